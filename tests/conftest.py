@@ -14,7 +14,13 @@ from tests.kit.cluster import Node
 from tests.kit.console import CONSOLE_MODULES, Console
 from tests.kit.forks import NODE_MODULES, Forks
 
-pytest_plugins = ["tests.kit.suites", "tests.kit.leftovers"]
+pytest_plugins = [
+    "tests.kit.suites",
+    "tests.kit.leftovers",
+    "tests.kit.fixtures.api",
+    "tests.kit.fixtures.cli",
+    "tests.kit.fixtures.pages",
+]
 
 # Property tests draw the same examples in every run, unless `--hypothesis-profile=random` is given.
 settings.register_profile("random", deadline=None, suppress_health_check=[HealthCheck.too_slow])

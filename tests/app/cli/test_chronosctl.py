@@ -114,32 +114,36 @@ def test_what_get_prints_can_be_applied(run: Run, tmp_path: Path) -> None:
     assert result.stdout.split() == ["default/nightly", "unchanged"], result.output
 
 
-def test_what_is_confirmed_is_asked_of_the_leader_too(run: Run, door: Door, tmp_path: Path) -> None:
+def test_what_is_confirmed_is_asked_of_the_leader_too(
+    run: Run, served_door: Door, tmp_path: Path
+) -> None:
     run("job", "create", "-f", written(tmp_path, TWO))
-    before = door.store.index
+    before = served_door.store.index
     assert len(printed(run("--confirmed", "job", "list", "-o", "json"))) == 2
-    assert door.store.index == before + 1
-    door.store.is_ready = False
+    assert served_door.store.index == before + 1
+    served_door.store.is_ready = False
     assert run("job", "list").exit_code == 0
     alone = run("--confirmed", "job", "list")
     assert alone.exit_code == 1
     assert "NO_LEADER" in alone.output
 
 
-def test_a_job_is_switched_triggered_and_deleted(run: Run, door: Door, tmp_path: Path) -> None:
+def test_a_job_is_switched_triggered_and_deleted(
+    run: Run, served_door: Door, tmp_path: Path
+) -> None:
     run("job", "create", "-f", written(tmp_path, TWO))
     assert "enabled" in run("job", "enable", "ops/beat").stdout
     assert "disabled" in run("job", "disable", "ops/beat").stdout
     assert run("job", "next", "ops/beat", "--count", "3").stdout.count("Z") == 3
     execution = printed(run("job", "trigger", "ops/beat", "-o", "json"))
-    door.begin(execution["id"])
-    door.finish(execution["id"], AttemptOutcome.SUCCESS)
+    served_door.begin(execution["id"])
+    served_door.finish(execution["id"], AttemptOutcome.SUCCESS)
     listed = printed(run("execution", "list", "--job", "ops/beat", "-o", "json"))
     assert [row["id"] for row in listed] in ([execution["id"]], [])
     shown = run("execution", "get", execution["id"])
     assert "attempt 1: success" in shown.stdout
     assert "runs again" in run("execution", "replay", execution["id"]).stdout
-    (waiting,) = door.store.view.open_executions()
+    (waiting,) = served_door.store.view.open_executions()
     assert "cancelled" in run("execution", "cancel", waiting.id).stdout
     unfinished = run("job", "trigger", "ops/beat", "--wait", "10ms")
     assert unfinished.exit_code == 1
@@ -148,7 +152,7 @@ def test_a_job_is_switched_triggered_and_deleted(run: Run, door: Door, tmp_path:
 
 
 def test_rows_are_written_to_a_file_of_the_form_that_its_name_says(
-    run: Run, door: Door, tmp_path: Path
+    run: Run, served_door: Door, tmp_path: Path
 ) -> None:
     for name, read in (("a.parquet", "read_parquet"), ("a.csv", "read_csv")):
         file = tmp_path / name
@@ -170,7 +174,7 @@ def test_a_batch_that_nobody_has_seen_is_not_foretold(run: Run, tmp_path: Path) 
     assert "tag" in run("batch", "--tag", "team").stderr
 
 
-def test_schedules_sql_cluster_and_demo_are_a_word_away(run: Run, door: Door) -> None:
+def test_schedules_sql_cluster_and_demo_are_a_word_away(run: Run, served_door: Door) -> None:
     assert "02:25" in run("job", "explain", "25 2 * * 1-5").stdout
     window = ("job", "explain", "@daily", "--window", "1h", "--window-start")
     assert run(*window, "fixed").exit_code == 0
@@ -184,7 +188,7 @@ def test_schedules_sql_cluster_and_demo_are_a_word_away(run: Run, door: Door) ->
 
 
 def test_the_status_of_a_cluster_tells_what_is_alarming(
-    run: Run, door: Door, monkeypatch: pytest.MonkeyPatch
+    run: Run, served_door: Door, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     alarms = {
         "alarms": ["the disk of chronos-1 is slow: check which other processes write to the disk"],
@@ -201,9 +205,9 @@ def test_the_status_of_a_cluster_tells_what_is_alarming(
     ahead = {"node_id": "chronos-2", "clock_offset_us": 90_000_000, "clock_agrees": False}
     tasks = ["backup-writer", "budgets", "history-export", "notifier", "subscription-delivery"]
     ahead["failing_tasks"] = [{"name": name} for name in tasks]
-    whole = door.status() | alarms
+    whole = served_door.status() | alarms
     whole["nodes"] = [*whole["nodes"], ahead | {"version": "0.1.0"}]
-    monkeypatch.setattr(door, "status", lambda *_: whole)
+    monkeypatch.setattr(served_door, "status", lambda *_: whole)
     told = run("cluster", "status").stdout
     assert "the disk of chronos-1 is slow" in told
     assert "job cannot be scheduled (other jobs are unaffected): job_1: ZeroDivisionError" in told
@@ -289,7 +293,9 @@ def test_units_of_systemd_are_imported_from_a_folder_and_jobs_go_out_again(
     assert run("job", "export", "quartz").exit_code == 1
 
 
-def test_a_command_shows_its_output_and_exit_status(run: Run, door: Door, tmp_path: Path) -> None:
+def test_a_command_shows_its_output_and_exit_status(
+    run: Run, served_door: Door, tmp_path: Path
+) -> None:
     job = """
 name: dump
 schedule: "@daily"
@@ -298,23 +304,23 @@ retry_policy: {max_attempts: 1}
 """
     assert run("job", "create", "-f", written(tmp_path, job)).exit_code == 0
     execution = printed(run("job", "trigger", "default/dump", "-o", "json"))["id"]
-    door.begin(execution)
-    door.services.outputs.put(execution, 1, "dumping\n")
+    served_door.begin(execution)
+    served_door.services.outputs.put(execution, 1, "dumping\n")
     assert run("execution", "output", execution).stdout == "dumping\n"
     ended = AttemptResult(
         execution_id=execution,
         attempt=1,
         outcome=AttemptOutcome.FAILED,
-        started_us=door.clock.now_us(),
-        finished_us=door.clock.now_us(),
+        started_us=served_door.clock.now_us(),
+        finished_us=served_door.clock.now_us(),
         status_code=3,
         response="no space left\n",
         trace='[["response",10,{"exit_status":3}]]',
     )
-    door.store.apply(RecordExecutions(results=(ended,)))
+    served_door.store.apply(RecordExecutions(results=(ended,)))
     followed = run("execution", "output", execution, "--follow")
     assert (followed.stdout, followed.exit_code) == ("dumping\n", 1)
-    assert door.history.wait_for(door.store.index, 60)
+    assert served_door.history.wait_for(served_door.store.index, 60)
     shown = run("execution", "get", execution).stdout
     assert "failed (exit status 3)" in shown
     assert "output:\nno space left\n" in shown
@@ -393,10 +399,10 @@ def test_nobody_at_the_url_is_exit_code_3() -> None:
 
 
 def test_events_are_listed_oldest_first_and_followed_until_interrupted(
-    run: Run, door: Door, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    run: Run, served_door: Door, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     run("job", "create", "-f", written(tmp_path, TWO))
-    wait_for(lambda: door.live.newest.entry == door.store.index)
+    wait_for(lambda: served_door.live.newest.entry == served_door.store.index)
     listed = printed(run("events", "--kind", "job_created", "-o", "json"))
     assert [event["job_name"] for event in listed] == ["nightly", "beat"]
     assert "ops/beat" in run("events", "-n", "ops").stdout
@@ -416,14 +422,14 @@ def test_events_are_listed_oldest_first_and_followed_until_interrupted(
     ]
 
 
-def test_a_window_and_a_year_are_told_as_rows(run: Run, door: Door, tmp_path: Path) -> None:
+def test_a_window_and_a_year_are_told_as_rows(run: Run, served_door: Door, tmp_path: Path) -> None:
     run("job", "create", "-f", written(tmp_path, TWO))
     run("job", "trigger", "ops/beat")
-    identity = door.store.view.open_executions()[0].id
-    door.begin(identity)
+    identity = served_door.store.view.open_executions()[0].id
+    served_door.begin(identity)
     assert "ops/beat  1     0       1     0" in run("timeline").stdout
     run("execution", "cancel", identity)
-    assert door.history.wait_for(door.store.index, 120)
+    assert served_door.history.wait_for(served_door.store.index, 120)
     (day,) = printed(run("calendar", "-o", "json"))["days"]
     assert day["date"] in run("calendar", "--job", "ops/beat").stdout
     assert run("calendar", "--zone", "Mars").exit_code == 1

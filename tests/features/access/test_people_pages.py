@@ -11,66 +11,66 @@ from tests.kit.fixtures.pages import RecordingClient
 
 
 @pytest.fixture(autouse=True)
-def places(client: RecordingClient) -> None:
+def places(recorder: RecordingClient) -> None:
     found = [{"name": "web", "jobs": 3}, {"name": "etl", "jobs": 1}]
-    client.answers["groups"] = {"namespaces": found, "tags": []}
+    recorder.answers["groups"] = {"namespaces": found, "tags": []}
 
 
 def test_a_new_colleague_gets_a_password_and_a_role_in_one_namespace(
-    pages: Any, client: RecordingClient
+    pages: Any, recorder: RecordingClient
 ) -> None:
     at = pages.open("govern.people")
     at.text_input(key="new_name").set_value("bob")
     at.selectbox(key="new_place").select("web")
     press(at, "Give access")
-    assert client.called("save_resource")[0][0] == ("users", {"name": "bob"})
-    assert client.called("join_team")[0][0] == ("web", "bob", "developer")
-    ((_, password), _) = client.called("set_password")[0]
+    assert recorder.called("save_resource")[0][0] == ("users", {"name": "bob"})
+    assert recorder.called("join_team")[0][0] == ("web", "bob", "developer")
+    ((_, password), _) = recorder.called("set_password")[0]
     assert password in texts(at)
     press(at, "I have passed it on")
     assert password not in texts(at)
 
 
-def test_a_namespace_without_a_team_gets_one(pages: Any, client: RecordingClient) -> None:
+def test_a_namespace_without_a_team_gets_one(pages: Any, recorder: RecordingClient) -> None:
     at = pages.open("govern.people")
     at.text_input(key="new_name").set_value("ann")
     at.selectbox(key="new_place").select("etl")
     press(at, "Give access")
-    assert client.called("save_resource")[0][0] == (
+    assert recorder.called("save_resource")[0][0] == (
         "teams",
         {"name": "etl", "namespaces": ["etl"], "members": {"ann": "developer"}},
     )
-    assert not client.called("set_password")
+    assert not recorder.called("set_password")
 
 
 def test_somebody_is_locked_and_leaves_all_teams_when_deleted(
-    pages: Any, client: RecordingClient
+    pages: Any, recorder: RecordingClient
 ) -> None:
     at = pages.open("govern.people", person="ann")
     press(at, "Lock")
-    assert client.called("change_resource")[0][0] == ("users", "ann", {"enabled": False})
+    assert recorder.called("change_resource")[0][0] == ("users", "ann", {"enabled": False})
     press(at, "Delete now")
-    assert client.called("join_team")[0][0] == ("web", "ann", None)
-    assert client.called("delete_resource")[0][0] == ("users", "ann")
+    assert recorder.called("join_team")[0][0] == ("web", "ann", None)
+    assert recorder.called("delete_resource")[0][0] == ("users", "ann")
 
 
-def test_a_key_is_made_and_shown_once(pages: Any, client: RecordingClient) -> None:
-    client.answers["can_i"] = {"allowed": False, "ask": ["boss"]}
+def test_a_key_is_made_and_shown_once(pages: Any, recorder: RecordingClient) -> None:
+    recorder.answers["can_i"] = {"allowed": False, "ask": ["boss"]}
     at = pages.open("govern.people")
     at.text_input(key="key_name").set_value("mine")
     press(at, "Make it")
-    ((document,), _) = client.called("create_key")[0]
+    ((document,), _) = recorder.called("create_key")[0]
     assert set(document) == {"name", "expires_at"}
     assert "chr_shown-once" in texts(at)
     press(at, "I have kept it")
     assert "chr_shown-once" not in texts(at)
 
 
-def test_the_resources_of_a_user_are_mentioned_and_can_be_transferred(pages, client):
+def test_the_resources_of_a_user_are_mentioned_and_can_be_transferred(pages, recorder):
     assert "ann owns 1 resource" in pages.open("govern.people", person="ann").info[0].value
     at = pages.open("govern.people", people_view="Owners")
     at.multiselect(key="owners_selected").select("trigger/web/push")
     at.text_input(key="owners_to").set_value("bob").run()
     press(at, "Transfer resources")
-    ((owner,), options) = client.called("transfer_ownership")[0]
+    ((owner,), options) = recorder.called("transfer_ownership")[0]
     assert (owner, options["resources"]) == ("bob", ["trigger/web/push"])

@@ -13,11 +13,11 @@ from tests.kit.fixtures.cli import Run
 JOB = "{name: a, schedule: '@hourly', webhook: {url: 'http://127.0.0.1:9/'}}"
 
 
-def test_a_finding_is_shown_by_its_id(run: Run, door: Door) -> None:
+def test_a_finding_is_shown_by_its_id(run: Run, served_door: Door) -> None:
     run("job", "create", "-f", "-", stdin=JOB)
     (job,) = json.loads(run("job", "list", "-o", "json").stdout)
     made = replace(make_finding(), job_id=job["id"])
-    door.store.apply(RecordFindings(findings=(made,)))
+    served_door.store.apply(RecordFindings(findings=(made,)))
     shown = run("finding", "show", made.id)
     assert shown.exit_code == 0, shown.output
     assert f"id: {made.id}" in shown.stdout

@@ -12,8 +12,8 @@ ASK = "What should happen, and when?"
 URL = "https://example.com/run"
 
 
-def test_a_sentence_fills_the_form_and_is_saved_by_a_person(pages: Any, client: Any) -> None:
-    client.answers["parse_sentence"] = {
+def test_a_sentence_fills_the_form_and_is_saved_by_a_person(pages: Any, recorder: Any) -> None:
+    recorder.answers["parse_sentence"] = {
         "draft": {
             "name": "run",
             "schedule": "0 9 * * 1-5",
@@ -27,45 +27,45 @@ def test_a_sentence_fills_the_form_and_is_saved_by_a_person(pages: Any, client: 
     at = pages.open("build.editor")
     field(at, "text_input", ASK).set_value("post to it").run(timeout=30)
     assert field(at, "text_input", "Schedule").value == "0 9 * * 1-5"
-    assert client.called("create_job") == []
+    assert recorder.called("create_job") == []
     press(at, "Save")
-    [(args, _)] = client.called("create_job")
+    [(args, _)] = recorder.called("create_job")
     assert (args[0]["name"], args[0]["webhook"]["url"]) == ("run", URL)
     assert args[0]["retry_policy"]["max_attempts"] == 4
 
 
-def test_what_is_unclear_is_answered_by_a_click(pages: Any, client: Any) -> None:
+def test_what_is_unclear_is_answered_by_a_click(pages: Any, recorder: Any) -> None:
     answers = [
         {"draft": {}, "message": "is that the 2nd Tuesday?", "choices": ["the 2nd Tuesday"]},
         {"draft": {"schedule": "0 9 * * TUE#2"}, "message": "", "choices": []},
     ]
-    client.answers["parse_sentence"] = answers[0]
+    recorder.answers["parse_sentence"] = answers[0]
     at = pages.open("build.editor")
     field(at, "text_input", ASK).set_value("every second Tuesday").run(timeout=30)
     assert field(at, "text_input", "Schedule").value == "", "the usual one is not what was said"
-    client.answers["parse_sentence"] = answers[1]
+    recorder.answers["parse_sentence"] = answers[1]
     press(at, "the 2nd Tuesday")
     assert field(at, "text_input", ASK).value == "every second Tuesday, the 2nd Tuesday"
     assert field(at, "text_input", "Schedule").value == "0 9 * * TUE#2"
 
 
-def test_a_sentence_about_a_job_that_is_there_is_a_plan_first(pages: Any, client: Any) -> None:
+def test_a_sentence_about_a_job_that_is_there_is_a_plan_first(pages: Any, recorder: Any) -> None:
     said = {"about": "job", "provider": "grammar", "draft": {"schedule": "0 7 * * *"}}
-    client.answers["parse_sentence"] = {**said, "message": "", "choices": [], "plan": PLAN}
+    recorder.answers["parse_sentence"] = {**said, "message": "", "choices": [], "plan": PLAN}
     at = pages.open("build.editor")
     field(at, "text_input", ASK).set_value("move nightly-backup to 7am").run(timeout=30)
-    assert client.called("carry_out_plan") == []
+    assert recorder.called("carry_out_plan") == []
     press(at, "Change it")
-    [(args, _)] = client.called("carry_out_plan")
+    [(args, _)] = recorder.called("carry_out_plan")
     assert args == (PLAN,)
     assert pages.went[-1][0] == "job"
 
 
-def test_a_plan_that_a_policy_forbids_has_no_button(pages: Any, client: Any) -> None:
+def test_a_plan_that_a_policy_forbids_has_no_button(pages: Any, recorder: Any) -> None:
     broken = {"message": "No [jobs](http://x) at night", "policy_name": "quiet"}
     said = {"about": "job", "provider": "small-one", "draft": {}, "message": "", "choices": []}
     plan = {**PLAN, "allowed": False, "violations": [broken]}
-    client.answers["parse_sentence"] = {**said, "plan": plan}
+    recorder.answers["parse_sentence"] = {**said, "plan": plan}
     at = pages.open("build.editor")
     field(at, "text_input", ASK).set_value("move nightly-backup to 2am").run(timeout=30)
     assert all(button.label != "Change it" for button in at.button)
@@ -74,16 +74,16 @@ def test_a_plan_that_a_policy_forbids_has_no_button(pages: Any, client: Any) -> 
     assert "language model small" in shown
 
 
-def test_a_repair_is_planned_and_made_by_a_person(pages: Any, client: Any) -> None:
+def test_a_repair_is_planned_and_made_by_a_person(pages: Any, recorder: Any) -> None:
     at = pages.open("operate.job", id="job_1", job_tab="Repairs")
     assert "would have saved 14 of 17" in " ".join(one.value for one in at.markdown)
     press(at, "See the plan")
-    assert client.called("plan_job")[0][0][0] == {"retry_policy": {"max_attempts": 5}}
-    assert client.called("carry_out_plan") == []
+    assert recorder.called("plan_job")[0][0][0] == {"retry_policy": {"max_attempts": 5}}
+    assert recorder.called("carry_out_plan") == []
 
 
-def test_a_question_becomes_sql_in_the_text(pages: Any, client: Any) -> None:
+def test_a_question_becomes_sql_in_the_text(pages: Any, recorder: Any) -> None:
     at = pages.open("build.sql")
     field(at, "text_input", "Ask in your own words").set_value("which jobs failed?").run(timeout=30)
     assert at.text_area[0].value == "SELECT 1"
-    assert client.called("sql") == [], "a person runs it"
+    assert recorder.called("sql") == [], "a person runs it"

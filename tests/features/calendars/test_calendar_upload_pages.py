@@ -23,20 +23,20 @@ def preview(at: Any) -> Any:
     return next(one for one in at.button if one.label == "Preview").click().run(timeout=30)
 
 
-def test_events_are_read_or_their_encoding_is_asked_for(pages: Any, client: Any) -> None:
-    client.answers["create_business_calendar"] = {"closed": []}
+def test_events_are_read_or_their_encoding_is_asked_for(pages: Any, recorder: Any) -> None:
+    recorder.answers["create_business_calendar"] = {"closed": []}
     at = pages.open("build.calendars")
     upload = at.file_uploader[0]
     at = upload.set_value(("a.ics", EVENTS.encode("utf-16"), "text/calendar")).run(timeout=30)
     preview(at)
-    assert "für alle" in sent(client)
+    assert "für alle" in sent(recorder)
     upload = at.file_uploader[0]
     at = upload.set_value(("b.ics", EVENTS.encode("cp1252"), "text/calendar")).run(timeout=30)
     assert "would read 'SUMMARY\\:Weihnachten für alle'" in at.error[0].value
     assert next(one for one in at.button if one.label == "Preview").disabled
     (encoding,) = [box for box in at.selectbox if box.label == "Encoding"]
     preview(encoding.set_value("cp1252").run(timeout=30))
-    assert "für alle" in sent(client)
+    assert "für alle" in sent(recorder)
 
 
 def test_an_empty_file_does_not_open_all_days(pages: Any) -> None:

@@ -28,28 +28,28 @@ FOUND = {
 
 
 def test_a_version_that_is_tried_is_compared_and_promoted_with_a_reason(
-    pages: Any, client: Any
+    pages: Any, recorder: Any
 ) -> None:
-    client.answers["job"] = JOB | {"canary": {"version": 2, "before": 1, "percent": 20}}
-    client.answers["canary"] = FOUND
+    recorder.answers["job"] = JOB | {"canary": {"version": 2, "before": 1, "percent": 20}}
+    recorder.answers["canary"] = FOUND
     at = pages.open("operate.job", id="job_a")
     assert "Version 2 handles 20 % of the runs" in texts(at)
     assert "50 % after 30 good runs" in texts(at)
     assert "no difference is known yet" in texts(at)
     press(at, "Raise to 50 %")
-    assert client.called("raise_canary")
+    assert recorder.called("raise_canary")
     at = at.text_input(key="canary_reason").set_value("looks good").run(timeout=30)
     press(at, "Promote")
-    ((args, _),) = client.called("promote_canary")
+    ((args, _),) = recorder.called("promote_canary")
     assert args == ("job_a", "looks good")
 
 
-def test_a_new_version_is_tried_from_the_page(pages: Any, client: Any) -> None:
+def test_a_new_version_is_tried_from_the_page(pages: Any, recorder: Any) -> None:
     at = pages.open("operate.job", id="job_a", job_tab="Versions")
     at.text_area(key="canary_changes").set_value("{")
     assert "no JSON" in press(at, "Try it").error[0].value
     at.text_area(key="canary_changes").set_value('{"timeout": "9s"}')
     press(at, "Try it")
-    ((args, _),) = client.called("start_canary")
+    ((args, _),) = recorder.called("start_canary")
     assert args[1]["changes"] == {"timeout": "9s"}
     assert args[1]["steps"] == [10]

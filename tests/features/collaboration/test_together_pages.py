@@ -11,30 +11,30 @@ from tests.kit.fixtures.pages import Pages, RecordingClient, write, written
 
 
 def test_a_job_is_saved_as_text_at_the_version_of_its_draft(
-    pages: Pages, client: RecordingClient
+    pages: Pages, recorder: RecordingClient
 ) -> None:
     at = pages.open("build.job_text", id="job_a")
     assert "schedule: " in written(at)
     assert "next_run" not in written(at)
     write(at, "name: a\nschedule: '@hourly'  # mine\n")
     assert "Not saved yet" in texts(at)
-    client.answers["update_job"] = lambda *_, **__: {"id": "job_a", "version": 9}
+    recorder.answers["update_job"] = lambda *_, **__: {"id": "job_a", "version": 9}
     press(at, "Save")
-    ((args, how),) = client.called("update_job")
+    ((args, how),) = recorder.called("update_job")
     assert args[1] == {"name": "a", "schedule": "@hourly"}
     assert how["if_match"] == '"2"'
     assert "Not saved yet" not in texts(at)
     assert "# mine" in written(at), "the draft goes on as it was written"
     write(at, "name: [")
     press(at, "Save")
-    assert len(client.called("update_job")) == 1
+    assert len(recorder.called("update_job")) == 1
     press(at, "Discard")
     assert "schedule: " in written(at)
 
 
-def test_why_a_text_was_not_saved_stands_beside_it(pages: Pages, client: RecordingClient) -> None:
+def test_why_a_text_was_not_saved_stands_beside_it(pages: Pages, recorder: RecordingClient) -> None:
     fault = {"field": "schedule", "reason": "is no schedule", "hint": "such as @daily"}
-    client.refuse("update_job", ApiError("VALIDATION_ERROR", "no", [fault], 400))
+    recorder.refuse("update_job", ApiError("VALIDATION_ERROR", "no", [fault], 400))
     at = pages.open("build.job_text", id="job_a")
     write(at, "name: a\nschedule: never\n")
     press(at, "Save")
@@ -42,27 +42,27 @@ def test_why_a_text_was_not_saved_stands_beside_it(pages: Pages, client: Recordi
 
 
 def test_a_form_keeps_what_others_saved_in_other_fields(
-    pages: Pages, client: RecordingClient
+    pages: Pages, recorder: RecordingClient
 ) -> None:
     at = pages.open("build.editor", id="job_a")
     next(one for one in at.text_input if one.label == "Description").set_value("mine").run()
-    client.answers["job"] = {**client.answers["job"], "timeout": "77s", "version": 3}
+    recorder.answers["job"] = {**recorder.answers["job"], "timeout": "77s", "version": 3}
     press(pages.come_back(pages.leave(at)), "Save")
-    (((_, document), how),) = client.called("update_job")
+    (((_, document), how),) = recorder.called("update_job")
     assert (document["description"], document["timeout"]) == ("mine", "77s")
     assert how["if_match"] == '"3"'
 
 
 def test_comments_are_text_and_new_ones_say_whom_they_do_not_reach(
-    pages: Pages, client: RecordingClient
+    pages: Pages, recorder: RecordingClient
 ) -> None:
-    client.answers["add_comment"] = {"not_reached": ["bob"]}
+    recorder.answers["add_comment"] = {"not_reached": ["bob"]}
     at = pages.open("operate.job", id="job_a")
     assert r"Slow since \*Monday\*" in texts(at)
     field: Any = next(one for one in at.text_area if one.label == "Comment")
     field.set_value("See @bob").run(timeout=30)
     press(at, "Comment")
-    ((args, _),) = client.called("add_comment")
+    ((args, _),) = recorder.called("add_comment")
     assert args[1] == "See @bob"
     assert "Could not notify @bob" in texts(at)
 

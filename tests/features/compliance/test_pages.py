@@ -8,7 +8,7 @@ from tests.app.pages.test_pages import press, texts
 
 
 def test_a_failed_control_shows_its_remediation_and_can_be_attested(
-    pages: Any, client: Any
+    pages: Any, recorder: Any
 ) -> None:
     at = pages.open("govern.compliance")
     assert "close: failed" in texts(at)
@@ -16,6 +16,6 @@ def test_a_failed_control_shows_its_remediation_and_can_be_attested(
     assert "**Remediation:** Restore a backup" in texts(at)
     at.text_area[0].set_value("10,000 rows were there")
     press(at, "Attest")
-    ((args, _),) = client.called("save_resource")
+    ((args, _),) = recorder.called("save_resource")
     assert args[0] == "attestations"
     assert args[1]["evidence"] == "10,000 rows were there"

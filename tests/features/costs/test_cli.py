@@ -10,7 +10,7 @@ from tests.kit.fixtures.cli import Run
 
 
 def test_costs_are_shown_explained_exported_and_follow_a_bill(
-    door: Door, run: Run, tmp_path: Path
+    served_door: Door, run: Run, tmp_path: Path
 ) -> None:
     run(
         "job",
@@ -21,9 +21,9 @@ def test_costs_are_shown_explained_exported_and_follow_a_bill(
     )
     for _ in range(4):
         begun = json.loads(run("job", "trigger", "default/orders", "-o", "json").output)
-        door.begin(begun["id"])
-        door.finish(begun["id"])
-    assert door.history.wait_for(door.store.index, 60)
+        served_door.begin(begun["id"])
+        served_door.finish(begun["id"])
+    assert served_door.history.wait_for(served_door.store.index, 60)
     assert "1 job without a price" in run("cost", "show").output
 
     rate = "{kind: rate, name: cloud, service: aws/lambda, egress: 1000, discount: %s}"

@@ -16,33 +16,33 @@ NOTHING = SUMMARY | {
 }
 
 
-def test_the_first_price_is_a_rate_for_all_jobs(pages: Any, client: Any) -> None:
-    client.answers["cost_summary"] = NOTHING
+def test_the_first_price_is_a_rate_for_all_jobs(pages: Any, recorder: Any) -> None:
+    recorder.answers["cost_summary"] = NOTHING
     at = pages.open("understand.costs")
     assert "No prices are set yet" in plainly(at)
     press(at, "Use these prices")
-    ((kind, document), _), *_ = client.called("save_resource")
+    ((kind, document), _), *_ = recorder.called("save_resource")
     assert (kind, document) == (
         "rates",
         {"name": "all", "service": "aws/lambda", "cpus": 1.0, "memory": 512},
     )
 
 
-def test_where_nothing_ran_nothing_is_explained(pages: Any, client: Any) -> None:
-    client.answers["cost_summary"] = NOTHING | {"unpriced_jobs": 0, "unpriced_executions": 0}
-    client.answers["chargeback"] = {"entries": []}
-    client.answers["budget_states"] = []
+def test_where_nothing_ran_nothing_is_explained(pages: Any, recorder: Any) -> None:
+    recorder.answers["cost_summary"] = NOTHING | {"unpriced_jobs": 0, "unpriced_executions": 0}
+    recorder.answers["chargeback"] = {"entries": []}
+    recorder.answers["budget_states"] = []
     at = pages.open("understand.costs")
     assert not at.exception
     assert [one.label for one in at.toggle] == ["Look for savings"]
 
 
-def test_a_rate_follows_a_bill(pages: Any, client: Any) -> None:
+def test_a_rate_follows_a_bill(pages: Any, recorder: Any) -> None:
     at = pages.open("understand.costs")
     at = at.file_uploader[0].set_value(("bill.csv", b"a,b\n1,2\n", "text/csv")).run(timeout=30)
     assert "does not have the columns of a bill" in at.error[0].value
     at = at.file_uploader[0].set_value(("bill.csv", FOCUS.encode(), "text/csv")).run(timeout=30)
     assert "2026-10-01 to 2026-12-01: $7.00 were billed" in plainly(at).replace("\\", "")
     press(at, "Set a discount of 12.5 %")
-    ((kind, name, said), _), *_ = client.called("patch_resource")
+    ((kind, name, said), _), *_ = recorder.called("patch_resource")
     assert (kind, name, said) == ("rates", "cloud", {"discount": 12.5})

@@ -17,14 +17,14 @@ JOB = {
 }
 
 
-def test_what_failed_is_sent_again(run: Run, door: Door, tmp_path: Path) -> None:
+def test_what_failed_is_sent_again(run: Run, served_door: Door, tmp_path: Path) -> None:
     (tmp_path / "job.json").write_text(json.dumps(JOB))
     made = run("job", "create", "-f", str(tmp_path / "job.json"))
     assert made.exit_code == 0, made.output
     assert run("job", "trigger", "default/a").exit_code == 0
-    [execution] = door.store.view.open_executions()
-    door.begin(execution.id)
-    door.finish(execution.id, AttemptOutcome.FAILED)
+    [execution] = served_door.store.view.open_executions()
+    served_door.begin(execution.id)
+    served_door.finish(execution.id, AttemptOutcome.FAILED)
     found = json.loads(run("dead-letter", "list", "--output", "json").output)
     assert [one["execution_id"] for one in found] == [execution.id]
     counted = run("dead-letter", "list", "--by-target").output

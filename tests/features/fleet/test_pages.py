@@ -18,23 +18,23 @@ def test_what_is_wrong_comes_first_and_links_lead_to_a_cluster(pages: Any) -> No
     assert link in texts(at)
 
 
-def test_without_others_it_says_how_to_add_one(pages: Any, client: RecordingClient) -> None:
-    client.answers["fleet"] = []
+def test_without_others_it_says_how_to_add_one(pages: Any, recorder: RecordingClient) -> None:
+    recorder.answers["fleet"] = []
     assert "manages no other clusters" in plainly(pages.open("platform.fleet"))
 
 
-def test_a_baseline_is_pushed_as_it_was_planned(pages: Any, client: RecordingClient) -> None:
+def test_a_baseline_is_pushed_as_it_was_planned(pages: Any, recorder: RecordingClient) -> None:
     at = pages.open("platform.fleet", fleet_view="Baselines")
-    assert not client.called("baseline_plan"), "clusters are asked once somebody wants to know"
+    assert not recorder.called("baseline_plan"), "clusters are asked once somebody wants to know"
     at = press(at, "Plan")
     assert "created policy//no-nights" in plainly(at)
-    client.answers["baseline_plan"] = BASELINE_PLAN | {"version": 4, "plan_id": "edited"}
+    recorder.answers["baseline_plan"] = BASELINE_PLAN | {"version": 4, "plan_id": "edited"}
     press(at, "Push now")
-    (((name, version), more),) = client.called("push_baseline")
+    (((name, version), more),) = recorder.called("push_baseline")
     assert (name, version, more["plan_id"]) == ("house", 3, "planned")
 
 
-def test_it_says_who_may_be_upgraded(pages: Any, client: RecordingClient) -> None:
+def test_it_says_who_may_be_upgraded(pages: Any, recorder: RecordingClient) -> None:
     at = pages.open("platform.fleet", fleet_view="Upgrades", version="0.2.0")
     assert "next: **eu**" in plainly(at)
-    assert client.called("upgrade_order") == [(("0.2.0",), {})]
+    assert recorder.called("upgrade_order") == [(("0.2.0",), {})]

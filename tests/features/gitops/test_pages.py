@@ -9,14 +9,14 @@ from tests.features.resources.test_pages import field
 from tests.kit.fixtures.pages import RecordingClient
 
 
-def test_a_branch_is_planned_and_promoted(pages: Any, client: RecordingClient) -> None:
+def test_a_branch_is_planned_and_promoted(pages: Any, recorder: RecordingClient) -> None:
     at = pages.open("build.repositories")
-    assert not client.called("plan_repository")
+    assert not recorder.called("plan_repository")
     field(at, "text_input", "Branch").set_value("staging")
     press(at, "Show the plan")
-    assert client.called("plan_repository") == [(("ops", "staging"), {})]
+    assert recorder.called("plan_repository") == [(("ops", "staging"), {})]
     assert "1 changed" in plainly(at)
     assert "Night: is at noon" in plainly(at)
     press(at, "Open a pull request now")
-    (((name, branch), how),) = client.called("promote_branch")
+    (((name, branch), how),) = recorder.called("promote_branch")
     assert (name, branch, how["merge"]) == ("ops", "staging", False)

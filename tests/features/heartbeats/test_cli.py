@@ -24,13 +24,13 @@ def latest(door: Door) -> Any:
     return found[0][0]
 
 
-def test_a_watched_job_reports_how_its_command_went(run: Run, door: Door) -> None:
+def test_a_watched_job_reports_how_its_command_went(run: Run, served_door: Door) -> None:
     said = run("watch", "ops/backup", "--schedule", "0 3 * * *").output
     address = next(word for word in said.split() if "/ping/" in word)
     script = "import sys; print('copied'); print('no space', file=sys.stderr); sys.exit(3)"
     done = executed(address, sys.executable, "-c", script)
     assert (done.returncode, done.stdout, done.stderr) == (3, b"copied\n", b"no space\n")
-    found = latest(door)
+    found = latest(served_door)
     assert (found["status"], found["error"]) == ("failed", "exit status 3")
     assert sorted(found["response"].split("\n")) == ["", "copied", "no space"]
     assert executed(address, "/none/such").returncode == 127
@@ -42,8 +42,8 @@ def test_a_command_runs_where_nobody_listens() -> None:
     assert b"not reported" in done.stderr
 
 
-def test_a_command_creates_its_heartbeat_job(run: Run, door: Door) -> None:
+def test_a_command_creates_its_heartbeat_job(run: Run, served_door: Door) -> None:
     run("exec", "ops/backup", "--create", "0 3 * * *", "--", "true")
-    (job,) = door.store.view.jobs()
+    (job,) = served_door.store.view.jobs()
     assert (job.namespace, job.name, job.spec.schedule) == ("ops", "backup", "0 3 * * *")
-    assert latest(door)["status"] == "success"
+    assert latest(served_door)["status"] == "success"

@@ -55,28 +55,30 @@ def rows(door: Door) -> list[tuple[Any, ...]]:
 
 
 def test_a_csv_goes_into_the_history_and_again_adds_nothing(
-    run: Run, door: Door, write: Write
+    run: Run, served_door: Door, write: Write
 ) -> None:
     file = write("old cron.csv", HEAD + GOOD + NEXT)
     first = run("import", "history", file)
     assert first.exit_code == 0
     assert "end -> completed_at" in first.stderr
     assert "2 imported" in first.stderr
-    assert [row[2] for row in rows(door)] == ["success", "failed"]
-    assert rows(door)[0][5] == "import:old-cron"
+    assert [row[2] for row in rows(served_door)] == ["success", "failed"]
+    assert rows(served_door)[0][5] == "import:old-cron"
     again = run("import", "history", file)
     assert again.exit_code == 0
     assert "0 imported, 2 there already" in again.stderr
-    assert len(rows(door)) == 2
+    assert len(rows(served_door)) == 2
 
 
-def test_a_file_that_grew_brings_only_what_is_new(run: Run, door: Door, write: Write) -> None:
+def test_a_file_that_grew_brings_only_what_is_new(
+    run: Run, served_door: Door, write: Write
+) -> None:
     reported(run, write("a.csv", HEAD + GOOD))
     report = reported(run, write("a.csv", HEAD + NEXT + GOOD))
     assert (report["imported"], report["duplicates"]) == (1, 1)
 
 
-def test_two_runs_of_one_second_are_two(run: Run, door: Door, write: Write) -> None:
+def test_two_runs_of_one_second_are_two(run: Run, served_door: Door, write: Write) -> None:
     twin = GOOD.replace("09:00:05", "09:00:09").replace("success", "failed")
     without = write("a.csv", HEAD + GOOD + twin)
     assert reported(run, without)["imported"] == 2
@@ -86,11 +88,11 @@ def test_two_runs_of_one_second_are_two(run: Run, door: Door, write: Write) -> N
     assert (report["imported"], report["duplicates"]) == (0, 3)
     assert reported(run, write("b.csv", named))["imported"] == 3
     assert reported(run, write("b.csv", named))["duplicates"] == 3
-    assert [row[2] for row in rows(door)].count("failed") == 3
+    assert [row[2] for row in rows(served_door)].count("failed") == 3
 
 
 def test_a_fire_time_has_one_run_also_when_it_ended_anew(
-    run: Run, door: Door, write: Write
+    run: Run, served_door: Door, write: Write
 ) -> None:
     head = HEAD.replace("job", "due,job")
     reported(run, write("a.csv", f"{head}2026-01-31T09:00:00Z,{GOOD}"))
@@ -98,7 +100,9 @@ def test_a_fire_time_has_one_run_also_when_it_ended_anew(
     assert reported(run, write("a.csv", f"{head}2026-01-31T09:00:00Z,{later}"))["duplicates"] == 1
 
 
-def test_parquet_and_json_lines_say_the_same_as_csv(run: Run, door: Door, write: Write) -> None:
+def test_parquet_and_json_lines_say_the_same_as_csv(
+    run: Run, served_door: Door, write: Write
+) -> None:
     start, end = datetime(2026, 1, 31, 9, tzinfo=UTC), datetime(2026, 1, 31, 9, 0, 5, tzinfo=UTC)
     table = pa.table({"job": ["orders"], "start": [start], "end": [end], "status": ["success"]})
     sink = io.BytesIO()
@@ -111,42 +115,42 @@ def test_parquet_and_json_lines_say_the_same_as_csv(run: Run, door: Door, write:
     ):
         report = reported(run, write(name, data))
         assert (report["imported"], report["refused"]) == (1, 0), name
-    assert len({row[:5] for row in rows(door)}) == 1
-    assert {row[5] for row in rows(door)} == {"import:a", "import:b", "import:c"}
+    assert len({row[:5] for row in rows(served_door)}) == 1
+    assert {row[5] for row in rows(served_door)} == {"import:a", "import:b", "import:c"}
 
 
 def test_columns_job_namespace_label_and_zone_can_be_said(
-    run: Run, door: Door, write: Write
+    run: Run, served_door: Door, write: Write
 ) -> None:
     file = write("x.csv", "von;bis;wie\n2026-07-01 09:00:00;2026-07-01 09:00:07;ok\n")
     options = ["--map", "von=started_at", "--map", "bis=completed_at", "--map", "wie=status"]
     options += ["--job", "abgleich", "-n", "shop", "--label", "alt", "--timezone", "Europe/Berlin"]
     assert reported(run, file, *options)["imported"] == 1
-    ((name, namespace, _, started, _, node),) = rows(door)
+    ((name, namespace, _, started, _, node),) = rows(served_door)
     assert (name, namespace, node) == ("abgleich", "shop", "import:alt")
     assert started == 1_782_889_200_000_000  # 07:00 UTC
 
 
-def test_a_dry_run_writes_nothing(run: Run, door: Door, write: Write) -> None:
+def test_a_dry_run_writes_nothing(run: Run, served_door: Door, write: Write) -> None:
     result = run("import", "history", write("a.csv", HEAD + GOOD + NEXT), "--dry-run")
     assert "2 would be imported" in result.stderr
-    assert rows(door) == []
+    assert rows(served_door) == []
 
 
-def test_more_rows_than_a_batch_holds_all_arrive(run: Run, door: Door, write: Write) -> None:
+def test_more_rows_than_a_batch_holds_all_arrive(run: Run, served_door: Door, write: Write) -> None:
     lines = "".join(
         f"orders,{1769850000 + n * 60},{1769850000 + n * 60 + 5},ok\n" for n in range(4_500)
     )
     report = reported(run, write("many.csv", HEAD + lines + "orders,x,y,z\n"))
     assert (report["imported"], report["refused"], report["lines"]) == (4_500, 1, 4_501)
     assert {fault["line"] for fault in report["refusals"]} == {4_502}
-    assert len(rows(door)) == 4_500
+    assert len(rows(served_door)) == 4_500
 
 
-def test_standard_input_is_read_when_its_form_is_said(run: Run, door: Door) -> None:
+def test_standard_input_is_read_when_its_form_is_said(run: Run, served_door: Door) -> None:
     result = run("import", "history", "-", "--format", "csv", stdin=HEAD + GOOD)
     assert result.exit_code == 0, result.output
-    assert len(rows(door)) == 1
+    assert len(rows(served_door)) == 1
 
 
 @pytest.mark.parametrize(
@@ -170,7 +174,7 @@ def test_standard_input_is_read_when_its_form_is_said(run: Run, door: Door) -> N
     ],
 )
 def test_a_bad_row_is_told_by_its_line_and_the_others_come_in(
-    run: Run, door: Door, write: Write, bad: str | bytes, line: int, word: str
+    run: Run, served_door: Door, write: Write, bad: str | bytes, line: int, word: str
 ) -> None:
     middle = bad.encode() if isinstance(bad, str) else bad
     file = write("a.csv", (HEAD + GOOD).encode() + middle + NEXT.encode())
@@ -179,7 +183,7 @@ def test_a_bad_row_is_told_by_its_line_and_the_others_come_in(
     assert result.stdout.split()[0] == str(line)
     assert word in result.stdout
     assert "2 imported, 0 there already, 1 refused, of 3 rows" in result.stderr
-    assert len(rows(door)) == 2
+    assert len(rows(served_door)) == 2
 
 
 @pytest.mark.parametrize(
@@ -198,12 +202,12 @@ def test_a_bad_row_is_told_by_its_line_and_the_others_come_in(
     ],
 )
 def test_a_file_that_is_none_is_refused_whole(
-    run: Run, door: Door, write: Write, name: str, data: str | bytes, word: str
+    run: Run, served_door: Door, write: Write, name: str, data: str | bytes, word: str
 ) -> None:
     result = run("import", "history", write(name, data))
     assert result.exit_code == 2
     assert word in result.stderr
-    assert rows(door) == []
+    assert rows(served_door) == []
 
 
 @pytest.mark.parametrize(
@@ -217,7 +221,7 @@ def test_a_file_that_is_none_is_refused_whole(
     ],
 )
 def test_wrong_options_are_wrong_usage(
-    run: Run, door: Door, write: Write, options: list[str], word: str
+    run: Run, served_door: Door, write: Write, options: list[str], word: str
 ) -> None:
     result = run("import", "history", write("a.csv", HEAD + GOOD), *options)
     assert result.exit_code == 2
@@ -235,7 +239,7 @@ def test_a_file_that_is_not_there_and_a_bad_label(run: Run, write: Write) -> Non
     "bad", ["{", "7", '"x"', "[]", '{"job": {"a": 1}, "end": [], "status": 1}']
 )
 def test_a_bad_json_line_is_told_by_its_number(
-    run: Run, door: Door, write: Write, bad: str
+    run: Run, served_door: Door, write: Write, bad: str
 ) -> None:
     good = json.dumps({"job": "a", "end": 1769850000, "status": "ok"})
     report = reported(run, write("a.jsonl", f"{good}\n{bad}\n\n"))
@@ -243,7 +247,9 @@ def test_a_bad_json_line_is_told_by_its_number(
     assert {fault["line"] for fault in report["refusals"]} == {2}
 
 
-def test_a_damaged_parquet_file_brings_what_can_be_read(run: Run, door: Door, write: Write) -> None:
+def test_a_damaged_parquet_file_brings_what_can_be_read(
+    run: Run, served_door: Door, write: Write
+) -> None:
     sink = io.BytesIO()
     table = pa.table(
         {"job": ["a"] * 9, "end": list(range(1769850000, 1769850009)), "status": ["ok"] * 9}

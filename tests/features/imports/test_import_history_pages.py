@@ -30,8 +30,8 @@ def answer(label: str, executions: list[Any], **_: Any) -> dict[str, Any]:
 
 
 @pytest.fixture
-def page(pages: Any, client: Any) -> AppTest:
-    client.answers["import_history"] = answer
+def page(pages: Any, recorder: Any) -> AppTest:
+    recorder.answers["import_history"] = answer
     at: AppTest = pages.open(PAGE)
     return at
 
@@ -64,7 +64,7 @@ def test_without_a_file_the_page_says_what_it_wants(page: AppTest) -> None:
 
 
 def test_a_file_is_shown_as_it_would_be_read_and_nothing_is_sent(
-    page: AppTest, client: Any
+    page: AppTest, recorder: Any
 ) -> None:
     at = upload(page)
     assert not at.exception
@@ -78,13 +78,13 @@ def test_a_file_is_shown_as_it_would_be_read_and_nothing_is_sent(
     assert table["job"].tolist() == ["orders", ""]
     assert "tomorrow" in table["fault"][1]
     assert at.text_input[0].value == "old"
-    assert client.called("import_history") == []
+    assert recorder.called("import_history") == []
 
 
-def test_a_dry_run_tells_the_counts_and_the_bad_lines(page: AppTest, client: Any) -> None:
+def test_a_dry_run_tells_the_counts_and_the_bad_lines(page: AppTest, recorder: Any) -> None:
     at = press(upload(page), "Dry run")
     assert not at.exception
-    (((label, rows), options),) = client.called("import_history")
+    (((label, rows), options),) = recorder.called("import_history")
     assert label == "old"
     assert [row["job_name"] for row in rows] == ["orders"]
     assert options["dry_run"] is True
@@ -93,14 +93,14 @@ def test_a_dry_run_tells_the_counts_and_the_bad_lines(page: AppTest, client: Any
     assert "nothing was written" in told(at)
 
 
-def test_an_import_leads_to_the_executions(page: AppTest, client: Any, pages: Any) -> None:
+def test_an_import_leads_to_the_executions(page: AppTest, recorder: Any, pages: Any) -> None:
     at = press(upload(page), "Import")
-    assert client.called("import_history")[0][1]["dry_run"] is False
+    assert recorder.called("import_history")[0][1]["dry_run"] is False
     press(at, "Executions")
     assert pages.went == [("executions", {})]
 
 
-def test_a_column_can_be_read_as_something_else(page: AppTest, client: Any) -> None:
+def test_a_column_can_be_read_as_something_else(page: AppTest, recorder: Any) -> None:
     at = upload(page, "who,when,how\nx,2026-01-31,ok\n")
     assert "no column" in told(at)
     assert not at.button
@@ -109,7 +109,7 @@ def test_a_column_can_be_read_as_something_else(page: AppTest, client: Any) -> N
         at = box.select(field).run(timeout=30)
     assert not at.exception
     press(at, "Import")
-    ((_, rows), _) = client.called("import_history")[0]
+    ((_, rows), _) = recorder.called("import_history")[0]
     assert rows[0]["job_name"] == "x"
 
 
@@ -145,18 +145,20 @@ def test_a_zone_that_is_none_is_told_and_the_rest_stays(page: AppTest) -> None:
     ],
 )
 def test_a_refusal_and_silence_are_told(
-    page: AppTest, client: Any, error: Exception, word: str
+    page: AppTest, recorder: Any, error: Exception, word: str
 ) -> None:
-    client.refuse("import_history", error)
+    recorder.refuse("import_history", error)
     at = press(upload(page), "Import")
     assert not at.exception
     assert word in told(at)
     assert not at.metric
 
 
-def test_an_imported_execution_says_why_its_attempts_are_not_known(pages: Any, client: Any) -> None:
-    client.answers["execution"] = {
-        **client.answers["execution"],
+def test_an_imported_execution_says_why_its_attempts_are_not_known(
+    pages: Any, recorder: Any
+) -> None:
+    recorder.answers["execution"] = {
+        **recorder.answers["execution"],
         "node_id": "import:old",
         "attempts_detail": [],
     }

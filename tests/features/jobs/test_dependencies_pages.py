@@ -11,9 +11,9 @@ from tests.kit.fixtures.responses.jobs import EXECUTION, JOB
 GIVEN = {"depends_on": ["extract", "billing/close"], "condition": "any_success", "timeout": "2h"}
 
 
-def test_a_job_leads_to_those_before_and_after_it(pages: Any, client: Any) -> None:
+def test_a_job_leads_to_those_before_and_after_it(pages: Any, recorder: Any) -> None:
     found = JOB | {"dependencies": GIVEN, "waited_for_by": ["etl/report"]}
-    client.answers["job"] = found
+    recorder.answers["job"] = found
     at = pages.open("operate.job", id="job_a")
     assert "Begins once one succeeded" in texts(at)
     for name in ("default/extract", "billing/close", "etl/report"):
@@ -25,19 +25,19 @@ def test_a_job_leads_to_those_before_and_after_it(pages: Any, client: Any) -> No
     ]
 
 
-def test_a_run_leads_to_the_job_that_it_waits_for(pages: Any, client: Any) -> None:
+def test_a_run_leads_to_the_job_that_it_waits_for(pages: Any, recorder: Any) -> None:
     reason = "waits for etl/extract of 2026-12-23T02:00:00Z"
-    client.answers["execution"] = EXECUTION | {"status": "pending", "reason": reason}
+    recorder.answers["execution"] = EXECUTION | {"status": "pending", "reason": reason}
     press(pages.open("operate.execution", id="exe_a"), "The job etl/extract")
     assert pages.went == [("job", {"id": "etl/extract"})]
 
 
-def test_the_editor_keeps_and_changes_what_a_job_waits_for(pages: Any, client: Any) -> None:
-    client.answers["job"] = JOB | {"dependencies": GIVEN}
+def test_the_editor_keeps_and_changes_what_a_job_waits_for(pages: Any, recorder: Any) -> None:
+    recorder.answers["job"] = JOB | {"dependencies": GIVEN}
     for label, value in (("Waits at most", "3h"), ("Waits for jobs", "")):
         at = pages.open("build.editor", id="job_a")
         assert field(at, "text_input", "Waits for jobs").value == "extract, billing/close"
         field(at, "text_input", label).set_value(value).run(timeout=30)
         press(at, "Save")
-    saved = [args[1]["dependencies"] for args, _ in client.called("update_job")]
+    saved = [args[1]["dependencies"] for args, _ in recorder.called("update_job")]
     assert saved == [GIVEN | {"timeout": "3h"}, None]

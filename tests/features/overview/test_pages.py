@@ -33,14 +33,14 @@ def pick(at: AppTest, selection: dict[str, Any]) -> AppTest:
 # ---- timeline -----------------------------------------------------------------------------------
 
 
-def test_a_window_follows_now_and_shows_a_sixth_ahead(pages: Any, client: Any) -> None:
+def test_a_window_follows_now_and_shows_a_sixth_ahead(pages: Any, recorder: Any) -> None:
     pages.open("operate.timeline", timeline_window="6h")
-    window = asked(client, "timeline")
+    window = asked(recorder, "timeline")
     length = datetime.fromisoformat(window["until"]) - datetime.fromisoformat(window["since"])
     assert length == timedelta(hours=7)
 
 
-def test_a_link_to_a_window_is_shown_as_it_says(pages: Any, client: Any) -> None:
+def test_a_link_to_a_window_is_shown_as_it_says(pages: Any, recorder: Any) -> None:
     pages.open(
         "operate.timeline",
         timeline_from=SINCE,
@@ -50,7 +50,7 @@ def test_a_link_to_a_window_is_shown_as_it_says(pages: Any, client: Any) -> None
         timeline_by="namespace",
         timeline_status="failed",
     )
-    assert asked(client, "timeline") == {
+    assert asked(recorder, "timeline") == {
         "since": SINCE,
         "until": UNTIL,
         "q": "nightly",
@@ -65,11 +65,11 @@ def test_a_link_to_a_window_is_shown_as_it_says(pages: Any, client: Any) -> None
     ("since", "until"), [("yesterday", UNTIL), (UNTIL, SINCE), (SINCE, ""), ("2026-11-25", UNTIL)]
 )
 def test_a_window_that_means_nothing_follows_now(
-    pages: Any, client: Any, since: str, until: str
+    pages: Any, recorder: Any, since: str, until: str
 ) -> None:
     at = pages.open("operate.timeline", timeline_from=since, timeline_to=until)
     assert not at.exception
-    assert asked(client, "timeline")["until"] != UNTIL
+    assert asked(recorder, "timeline")["until"] != UNTIL
 
 
 @pytest.mark.parametrize(
@@ -82,17 +82,17 @@ def test_a_window_that_means_nothing_follows_now(
     ],
 )
 def test_a_window_is_moved_and_stretched(
-    pages: Any, client: Any, label: str, since: str, until: str
+    pages: Any, recorder: Any, label: str, since: str, until: str
 ) -> None:
     press(pages.open("operate.timeline", timeline_from=SINCE, timeline_to=UNTIL), label)
-    window = asked(client, "timeline")
+    window = asked(recorder, "timeline")
     assert (window["since"], window["until"]) == (since, until)
 
 
-def test_now_follows_again(pages: Any, client: Any) -> None:
+def test_now_follows_again(pages: Any, recorder: Any) -> None:
     at = press(pages.open("operate.timeline", timeline_from=SINCE, timeline_to=UNTIL), "Now")
     assert "timeline_from" not in at.query_params
-    assert asked(client, "timeline")["until"] != UNTIL
+    assert asked(recorder, "timeline")["until"] != UNTIL
 
 
 @pytest.mark.parametrize(
@@ -118,33 +118,33 @@ def test_a_click_opens_what_it_points_at(
     ],
 )
 def test_a_drag_and_a_click_on_many_runs_look_closer(
-    pages: Any, client: Any, selection: dict[str, Any]
+    pages: Any, recorder: Any, selection: dict[str, Any]
 ) -> None:
     at = pages.open("operate.timeline", timeline_from=SINCE, timeline_to=UNTIL)
     pick(at, selection)
-    window = asked(client, "timeline")
+    window = asked(recorder, "timeline")
     assert window["since"] == "2026-11-25T14:10:00+00:00"
     assert window["until"] == "2026-11-25T14:20:00+00:00"
 
 
-def test_an_empty_window_says_what_to_do(pages: Any, client: Any) -> None:
-    client.answers["timeline"] = {**client.answers["timeline"], "lanes": [], "lanes_total": 0}
+def test_an_empty_window_says_what_to_do(pages: Any, recorder: Any) -> None:
+    recorder.answers["timeline"] = {**recorder.answers["timeline"], "lanes": [], "lanes_total": 0}
     assert "Nothing in this window" in texts(pages.open("operate.timeline"))
 
 
 # ---- calendar -----------------------------------------------------------------------------------
 
 
-def test_the_calendar_asks_for_the_year_and_the_zone(pages: Any, client: Any) -> None:
+def test_the_calendar_asks_for_the_year_and_the_zone(pages: Any, recorder: Any) -> None:
     pages.open("operate.calendar", calendar_zone="Asia/Tokyo", calendar_job="default/x")
-    year = asked(client, "calendar")
+    year = asked(recorder, "calendar")
     assert (year["zone"], year["job_id"], year["namespace"]) == ("Asia/Tokyo", "default/x", None)
 
 
-def test_a_zone_that_is_none_is_named(pages: Any, client: Any) -> None:
+def test_a_zone_that_is_none_is_named(pages: Any, recorder: Any) -> None:
     at = pages.open("operate.calendar", calendar_zone="Mars/Base")
     assert "Mars/Base" in at.warning[0].value
-    assert not client.called("calendar")
+    assert not recorder.called("calendar")
 
 
 def test_a_chosen_day_leads_to_its_timeline_and_its_executions(pages: Any) -> None:
@@ -175,62 +175,62 @@ def test_a_chosen_day_comes_from_the_address(pages: Any) -> None:
     assert named(elsewhere.date_input, "Day").value is None
 
 
-def test_executions_of_a_stretch_are_asked_for_and_left_again(pages: Any, client: Any) -> None:
+def test_executions_of_a_stretch_are_asked_for_and_left_again(pages: Any, recorder: Any) -> None:
     at = pages.open("operate.executions", executions_since=SINCE, executions_until=UNTIL)
-    assert asked(client, "executions")["until"] == UNTIL.replace("+00:00", "Z")
+    assert asked(recorder, "executions")["until"] == UNTIL.replace("+00:00", "Z")
     at.text_input(key="executions_until").set_value("").run(timeout=30)
-    assert asked(client, "executions")["until"] is None
+    assert asked(recorder, "executions")["until"] is None
     at.text_input(key="executions_since").set_value("at noon").run(timeout=30)
     assert "is not a time" in texts(at)
 
 
-def test_a_year_without_runs_says_so(pages: Any, client: Any) -> None:
-    client.answers["calendar"] = {**client.answers["calendar"], "days": [], "hours": []}
+def test_a_year_without_runs_says_so(pages: Any, recorder: Any) -> None:
+    recorder.answers["calendar"] = {**recorder.answers["calendar"], "days": [], "hours": []}
     assert "Nothing ran in 2026" in texts(pages.open("operate.calendar"))
 
 
 # ---- live ---------------------------------------------------------------------------------------
 
 
-def test_events_are_asked_for_from_where_one_was(pages: Any, client: Any) -> None:
+def test_events_are_asked_for_from_where_one_was(pages: Any, recorder: Any) -> None:
     at = pages.open("operate.live", live_kind="ended", live_q="night")
-    ((args, kwargs),) = client.called("recent_events")
+    ((args, kwargs),) = recorder.called("recent_events")
     assert args == (None,)
     assert (kwargs["kind"], kwargs["q"]) == ("ended", "night")
     at.run(timeout=30)
-    assert client.called("recent_events")[-1][0] == ("7-0",)
+    assert recorder.called("recent_events")[-1][0] == ("7-0",)
     (table,) = at.dataframe
     assert len(table.value) == 2
 
 
-def test_a_pause_keeps_what_is_shown(pages: Any, client: Any) -> None:
+def test_a_pause_keeps_what_is_shown(pages: Any, recorder: Any) -> None:
     at = pages.open("operate.live", live_pause="true")
     at.run(timeout=30)
-    assert len(client.called("recent_events")) == 1
+    assert len(recorder.called("recent_events")) == 1
     assert len(at.dataframe) == 1
 
 
-def test_other_filters_begin_anew(pages: Any, client: Any) -> None:
+def test_other_filters_begin_anew(pages: Any, recorder: Any) -> None:
     at = pages.open("operate.live")
     at = named(at.text_input, "Namespace").set_value("ops").run(timeout=30)
-    args, kwargs = client.called("recent_events")[-1]
+    args, kwargs = recorder.called("recent_events")[-1]
     assert (args, kwargs["namespace"]) == ((None,), "ops")
 
 
-def test_the_row_that_was_chosen_is_opened_whatever_came_since(pages: Any, client: Any) -> None:
+def test_the_row_that_was_chosen_is_opened_whatever_came_since(pages: Any, recorder: Any) -> None:
     at = pages.open("operate.live")
-    event = client.answers["recent_events"]["events"][0]
+    event = recorder.answers["recent_events"]["events"][0]
     newer = {**event, "id": "8-0", "execution_id": "exe_b"}
-    client.answers["recent_events"] = {"events": [newer], "newest": "8-0", "missed": False}
+    recorder.answers["recent_events"] = {"events": [newer], "newest": "8-0", "missed": False}
     at.session_state["live_table"] = {"selection": {"rows": [0], "columns": [], "cells": []}}
     at.run(timeout=30)
     assert pages.went == [("execution", {"id": "exe_a"})]
 
 
-def test_lost_events_and_silence_are_said(pages: Any, client: Any, silence: Exception) -> None:
-    client.answers["recent_events"] = {"events": [], "newest": "9-0", "missed": True}
+def test_lost_events_and_silence_are_said(pages: Any, recorder: Any, silence: Exception) -> None:
+    recorder.answers["recent_events"] = {"events": [], "newest": "9-0", "missed": True}
     at = pages.open("operate.live")
     assert "too many" in at.warning[0].value
     press(at, "Clear")
-    client.refuse("recent_events", silence)
+    recorder.refuse("recent_events", silence)
     assert "does not answer" in texts(pages.open("operate.live"))

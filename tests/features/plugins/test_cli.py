@@ -30,11 +30,13 @@ def test_an_author_hears_what_a_module_says_and_what_is_wrong(run: Run, tmp_path
     assert (missing.exit_code, "cannot be read" in missing.stderr) == (2, True)
 
 
-def test_a_plugin_is_added_changed_and_switched(run: Run, door: Door, tmp_path: Path) -> None:
+def test_a_plugin_is_added_changed_and_switched(
+    run: Run, served_door: Door, tmp_path: Path
+) -> None:
     file = tmp_path / "own.wasm"
     file.write_bytes(answering("{}", "request"))
-    door.plugins.files.keep(file.read_bytes())
-    compile_into(door.plugins.files, file.read_bytes())
+    served_door.plugins.files.keep(file.read_bytes())
+    compile_into(served_door.plugins.files, file.read_bytes())
     added = run("plugin", "add", "own", str(file), "--tag", "team:data", "--setting", "limit=2")
     assert added.output == "own is at version 1, and called for: request\n"
     assert run("plugin", "set", "own", "--on-error", "fail").exit_code == 0

@@ -19,27 +19,27 @@ def test_it_says_what_a_plugin_costs_and_why_it_rests(pages: Any) -> None:
     assert "pulsar" in at.dataframe[2].value.to_string()
 
 
-def test_a_plugin_is_switched_off(pages: Any, client: RecordingClient) -> None:
+def test_a_plugin_is_switched_off(pages: Any, recorder: RecordingClient) -> None:
     at = pages.open("platform.plugins")
     at.toggle[0].set_value(False).run(timeout=30)
-    (((plural, name, said), _),) = client.called("patch_resource")
+    (((plural, name, said), _),) = recorder.called("patch_resource")
     assert (plural, name, said) == ("plugins", "sign", {"enabled": False})
 
 
-def test_a_module_becomes_a_plugin(pages: Any, client: RecordingClient) -> None:
-    client.answers["plugin_states"] = PLUGINS | {"plugins": [], "installed": [], "total": 0}
-    client.answers["set_resource"] = {"name": "new"}
+def test_a_module_becomes_a_plugin(pages: Any, recorder: RecordingClient) -> None:
+    recorder.answers["plugin_states"] = PLUGINS | {"plugins": [], "installed": [], "total": 0}
+    recorder.answers["set_resource"] = {"name": "new"}
     at = pages.open("platform.plugins")
     assert "No plugin yet" in plainly(at)
     at.text_input[0].set_value("new").run(timeout=30)
     at.file_uploader[0].set_value(("new.wasm", b"\0asm", "application/wasm")).run(timeout=30)
     press(at, "Add")
-    assert client.called("send_plugin_module") == [((b"\0asm",), {})]
-    (((plural, name, said), _),) = client.called("set_resource")
+    assert recorder.called("send_plugin_module") == [((b"\0asm",), {})]
+    (((plural, name, said), _),) = recorder.called("set_resource")
     assert (plural, name, said) == ("plugins", "new", {"module": "1" * 64})
 
 
-def test_a_node_without_the_library_says_so(pages: Any, client: RecordingClient) -> None:
+def test_a_node_without_the_library_says_so(pages: Any, recorder: RecordingClient) -> None:
     lacking = "wasmtime is not installed here"
-    client.answers["plugin_states"] = PLUGINS | {"plugins": [PLUGIN_STATE], "lacking": lacking}
+    recorder.answers["plugin_states"] = PLUGINS | {"plugins": [PLUGIN_STATE], "lacking": lacking}
     assert lacking in pages.open("platform.plugins").warning[0].value

@@ -8,7 +8,9 @@ from tests.app.pages.test_pages import plainly, press
 from tests.kit.fixtures.pages import RecordingClient
 
 
-def test_a_policy_is_tried_and_saved_as_it_is_written(pages: Any, client: RecordingClient) -> None:
+def test_a_policy_is_tried_and_saved_as_it_is_written(
+    pages: Any, recorder: RecordingClient
+) -> None:
     at = pages.open("govern.policies")
     at.selectbox(key="policy").select("library owner-tag").run()
     assert "version" not in at.text_area(key="policy_text").value
@@ -18,7 +20,7 @@ def test_a_policy_is_tried_and_saved_as_it_is_written(pages: Any, client: Record
     assert "contradicts **plain**" in warnings
     assert "did you mean webhook?" in warnings
     press(at, "Save")
-    ((plural, document), _) = client.called("save_resource")[0]
+    ((plural, document), _) = recorder.called("save_resource")[0]
     assert (plural, document["id"], document["rules"][0]["name"]) == (
         "policies",
         "owner-tag",
@@ -26,15 +28,15 @@ def test_a_policy_is_tried_and_saved_as_it_is_written(pages: Any, client: Record
     )
 
 
-def test_what_is_no_document_is_said_and_not_sent(pages: Any, client: RecordingClient) -> None:
+def test_what_is_no_document_is_said_and_not_sent(pages: Any, recorder: RecordingClient) -> None:
     at = pages.open("govern.policies")
     at.text_area(key="policy_text").set_value("a: [").run()
     at = press(at, "Preview")
     assert at.error
-    assert client.called("preview_policy") == []
+    assert recorder.called("preview_policy") == []
 
 
-def test_an_exception_is_approved_with_one_click(pages: Any, client: RecordingClient) -> None:
+def test_an_exception_is_approved_with_one_click(pages: Any, recorder: RecordingClient) -> None:
     at = press(pages.open("govern.policies"), "Approve")
     assert not at.exception
-    assert client.called("approve_exception")[0][0] == ("default/old",)
+    assert recorder.called("approve_exception")[0][0] == ("default/old",)

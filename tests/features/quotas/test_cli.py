@@ -16,10 +16,10 @@ def test_quotas_are_set_shown_and_lifted(run: Run) -> None:
     assert run("quota", "set", "etl", "jobs=5").exit_code == 2
 
 
-def test_who_has_a_semaphore(run: Run, door: Door) -> None:
+def test_who_has_a_semaphore(run: Run, served_door: Door) -> None:
     assert run("semaphore", "set", "db", "--permits", "2").output == "default/db has 2 permits\n"
     assert run("job", "create", "-f", "-", stdin=JOB).exit_code == 0
     assert run("job", "trigger", "default/a").exit_code == 0
-    (execution,) = door.store.view.open_executions()
-    door.begin(execution.id)
+    (execution,) = served_door.store.view.open_executions()
+    served_door.begin(execution.id)
     assert execution.id in run("semaphore", "who").output

@@ -8,8 +8,8 @@ from tests.app.pages.test_pages import press, texts
 from tests.kit.fixtures.pages import RecordingClient
 
 
-def test_a_quota_is_saved_beside_what_was_there(pages: Any, client: RecordingClient) -> None:
-    client.answers["resource"] = {
+def test_a_quota_is_saved_beside_what_was_there(pages: Any, recorder: RecordingClient) -> None:
+    recorder.answers["resource"] = {
         "name": "etl",
         "title": "Nightly loads",
         "owner": "data",
@@ -22,7 +22,7 @@ def test_a_quota_is_saved_beside_what_was_there(pages: Any, client: RecordingCli
     at.selectbox(key="namespace_chosen").select("etl").run()
     at.number_input(key="quota_max_concurrent_jobs").set_value(5)
     press(at, "Save")
-    (saved,) = client.called("save_resource")
+    (saved,) = recorder.called("save_resource")
     plural, document = saved[0]
     assert (plural, document["labels"], document["weight"]) == ("namespaces", {"cost": "7"}, 2.0)
     assert document["quotas"] == {

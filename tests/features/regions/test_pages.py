@@ -11,15 +11,15 @@ from tests.kit.fixtures.responses.jobs import JOB
 GIVEN = {"data_residency": ["DE", "FR"], "latitude": 50.1, "longitude": 8.7}
 
 
-def test_the_editor_keeps_and_changes_where_a_job_may_run(pages: Any, client: Any) -> None:
-    client.answers["job"] = JOB | {"region_config": GIVEN}
+def test_the_editor_keeps_and_changes_where_a_job_may_run(pages: Any, recorder: Any) -> None:
+    recorder.answers["job"] = JOB | {"region_config": GIVEN}
     at = pages.open("build.editor", id="job_a")
     assert field(at, "text_input", "Runs only in the countries").value == "DE, FR"
     field(at, "selectbox", "Its region is chosen").set_value("nearest").run(timeout=30)
     field(at, "number_input", "Latitude").set_value(48.9).run(timeout=30)
     field(at, "text_input", "Runs only in the regions").set_value("paris").run(timeout=30)
     press(at, "Save")
-    [(args, _)] = client.called("update_job")
+    [(args, _)] = recorder.called("update_job")
     assert args[1]["region_config"] == {
         "data_residency": "DE, FR",
         "regions": "paris",
@@ -29,8 +29,10 @@ def test_the_editor_keeps_and_changes_where_a_job_may_run(pages: Any, client: An
     }
 
 
-def test_a_job_that_says_nothing_of_regions_goes_on_saying_nothing(pages: Any, client: Any) -> None:
-    client.answers["job"] = JOB
+def test_a_job_that_says_nothing_of_regions_goes_on_saying_nothing(
+    pages: Any, recorder: Any
+) -> None:
+    recorder.answers["job"] = JOB
     press(pages.open("build.editor", id="job_a"), "Save")
-    [(args, _)] = client.called("update_job")
+    [(args, _)] = recorder.called("update_job")
     assert args[1]["region_config"] is None

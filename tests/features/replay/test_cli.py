@@ -44,8 +44,8 @@ def places(said: list[str]) -> list[str]:
     return [line.split()[1] for line in said if line.startswith("step ")]
 
 
-def test_an_execution_is_stepped_through_by_commands(run: Run, door: Door) -> None:
-    identity = ended(run, door)
+def test_an_execution_is_stepped_through_by_commands(run: Run, served_door: Door) -> None:
+    identity = ended(run, served_door)
     result = run("replay", "step", identity, "-b", "request", "-w", "detail.url", stdin="c\nc\nq\n")
     assert result.exit_code == 0, result.output
     assert f"beat {identity}: success, 2 steps" in result.stdout
@@ -129,21 +129,21 @@ def test_what_others_wrote_does_not_steer_the_terminal() -> None:
     assert not any(ord(sign) in (0x1B, 0x9B) for line in said for sign in line)
 
 
-def test_two_executions_are_compared(run: Run, door: Door) -> None:
-    one, other = ended(run, door), ended(run, door)
+def test_two_executions_are_compared(run: Run, served_door: Door) -> None:
+    one, other = ended(run, served_door), ended(run, served_door)
     same = run("replay", "compare", one, other)
     assert same.exit_code == 0, same.output
     assert "both did the same" in same.stdout
-    worse = run("replay", "compare", one, ended(run, door, AttemptOutcome.FAILED))
+    worse = run("replay", "compare", one, ended(run, served_door, AttemptOutcome.FAILED))
     assert worse.exit_code == 1
     assert "first difference: attempt 1, outcome" in worse.stdout
     assert json.loads(run("replay", "compare", one, other, "-o", "json").stdout)["rows"]
 
 
 def test_an_export_is_written_and_stepped_through_without_a_node(
-    run: Run, door: Door, tmp_path: Path
+    run: Run, served_door: Door, tmp_path: Path
 ) -> None:
-    identity = ended(run, door)
+    identity = ended(run, served_door)
     page, file = tmp_path / "run.html", tmp_path / "run.json"
     assert (
         run("replay", "export", identity, "--format", "html", "--output", str(page)).exit_code == 0

@@ -85,8 +85,8 @@ def answering(client: Any, shown: dict[str, Any]) -> None:
 
 
 @pytest.fixture(autouse=True)
-def node(client: Any) -> None:
-    answering(client, retried())
+def node(recorder: Any) -> None:
+    answering(recorder, retried())
 
 
 def exported(stops: tuple[Breakpoint, ...] = ()) -> dict[str, Any]:
@@ -150,8 +150,10 @@ def test_a_step_is_gone_to_by_its_number_and_shown_on_the_timeline(pages: Any) -
     assert "the replay is positioned after step 7" in chart.proto.alt
 
 
-def test_the_replay_of_a_failed_run_opens_at_the_step_that_failed(pages: Any, client: Any) -> None:
-    client.answers["execution"] = client.answers["execution"] | {"status": "failed"}
+def test_the_replay_of_a_failed_run_opens_at_the_step_that_failed(
+    pages: Any, recorder: Any
+) -> None:
+    recorder.answers["execution"] = recorder.answers["execution"] | {"status": "failed"}
     press(pages.open("operate.execution", id="exe_a"), "open_replay")
     ((page, params),) = pages.went
     assert (page, params["id"]) == ("replay", "exe_a")
@@ -187,10 +189,10 @@ def test_a_watch_shows_its_value_or_its_fault(pages: Any) -> None:
 
 
 def test_another_execution_is_compared_with_the_first_difference_named(
-    pages: Any, client: Any
+    pages: Any, recorder: Any
 ) -> None:
     at = pages.open("operate.replay", id="exe_a", other="exe_b")
-    assert client.called("compare_executions") == [(("exe_a", "exe_b"), {})]
+    assert recorder.called("compare_executions") == [(("exe_a", "exe_b"), {})]
     assert "First difference" in texts(at)
     assert "on the right" in texts(at)
     left, right = (block.value for block in at.code[-2:])
@@ -249,31 +251,31 @@ def test_what_a_step_changed_of_the_state_is_told(pages: Any) -> None:
     assert told == "nothing yet"
 
 
-def test_a_comparison_that_is_refused_says_so(pages: Any, client: Any) -> None:
-    client.refuse("compare_executions", ApiError("NOT_FOUND", "there is no execution", [], 404))
+def test_a_comparison_that_is_refused_says_so(pages: Any, recorder: Any) -> None:
+    recorder.refuse("compare_executions", ApiError("NOT_FOUND", "there is no execution", [], 404))
     at = pages.open("operate.replay", id="exe_a", other="exe_x")
     assert "there is no execution" in at.error[0].value
 
 
-def test_an_execution_without_steps_says_why(pages: Any, client: Any) -> None:
-    answering(client, execution(attempt(1, outcome="lost")))
+def test_an_execution_without_steps_says_why(pages: Any, recorder: Any) -> None:
+    answering(recorder, execution(attempt(1, outcome="lost")))
     at = pages.open("operate.replay", id="exe_a")
     assert not at.exception
     assert "No steps were recorded" in texts(at)
 
 
-def test_a_long_recording_shows_the_steps_around_the_cursor(pages: Any, client: Any) -> None:
-    answering(client, execution(attempt(1, *[step("retry", n) for n in range(500)])))
+def test_a_long_recording_shows_the_steps_around_the_cursor(pages: Any, recorder: Any) -> None:
+    answering(recorder, execution(attempt(1, *[step("retry", n) for n in range(500)])))
     at = pages.open("operate.replay", id="exe_a", step="250")
     assert not at.exception
     assert "steps 221 to 280 of 500" in texts(at)
 
 
-def test_what_others_wrote_is_never_markdown(pages: Any, client: Any) -> None:
+def test_what_others_wrote_is_never_markdown(pages: Any, recorder: Any) -> None:
     hostile = "![x](http://127.0.0.1:9/beacon)"
     run = retried(job_name=hostile, status=hostile)
     run["attempts_detail"][0]["steps"][4]["detail"]["error"] = hostile
-    answering(client, run)
+    answering(recorder, run)
     at = pages.open("operate.replay", id="exe_a", step="5")
     marked = "\n".join(str(block.value) for block in [*at.markdown, *at.caption, *at.error])
     assert "beacon" in marked
@@ -302,15 +304,15 @@ def test_without_an_execution_a_file_can_be_opened(pages: Any) -> None:
     assert step_of(press(at, "replay_continue")) == "6"  # the file's own breakpoint
 
 
-def test_a_file_is_sent_once_and_again_when_the_node_forgot_it(pages: Any, client: Any) -> None:
+def test_a_file_is_sent_once_and_again_when_the_node_forgot_it(pages: Any, recorder: Any) -> None:
     (field,) = (at := pages.open("operate.replay")).file_uploader
     at = field.set_value(("run.json", json.dumps(exported()).encode(), "application/json"))
     at = press(at.run(timeout=30), "replay_forward")
-    assert times_sent(client) == 1
-    client.forget_sessions()
+    assert times_sent(recorder) == 1
+    recorder.forget_sessions()
     at = press(at, "replay_forward")
     assert step_of(at) == "2"
-    assert times_sent(client) == 2
+    assert times_sent(recorder) == 2
 
 
 @pytest.mark.parametrize(("content", "said"), [(b"{", "is not JSON"), (b"[]", "not an object")])
@@ -321,16 +323,16 @@ def test_a_file_of_something_else_is_refused(pages: Any, content: bytes, said: s
     assert not at.exception
 
 
-def test_a_node_that_falls_silent_on_a_move_is_said(pages: Any, client: Any) -> None:
+def test_a_node_that_falls_silent_on_a_move_is_said(pages: Any, recorder: Any) -> None:
     at = pages.open("operate.replay", id="exe_a", step="3")
-    evaluate = client.answers["evaluate_replay"]
+    evaluate = recorder.answers["evaluate_replay"]
 
     def silent(**how: Any) -> Any:
         if "move" in how:
             raise Unreachable("http://127.0.0.1:8080", "connection refused")
         return evaluate(**how)
 
-    client.answers["evaluate_replay"] = silent
+    recorder.answers["evaluate_replay"] = silent
     at = press(at, "replay_forward")
     assert not at.exception
     assert "No response from the node" in at.error[0].value
@@ -447,23 +449,23 @@ def test_a_tick_with_the_address_from_before_does_not_lead_back(pages: Any) -> N
     assert place_of(at.run(timeout=30)) == here
 
 
-def test_a_node_that_falls_silent_ends_the_playing(pages: Any, client: Any) -> None:
+def test_a_node_that_falls_silent_ends_the_playing(pages: Any, recorder: Any) -> None:
     at = press(pages.open("operate.replay", id="exe_a", step="2"), "replay_play")
-    evaluate = client.answers["evaluate_replay"]
+    evaluate = recorder.answers["evaluate_replay"]
 
     def silent(**how: Any) -> Any:
         if "move" in how:
             raise Unreachable("http://127.0.0.1:8080", "connection refused")
         return evaluate(**how)
 
-    client.answers["evaluate_replay"] = silent
+    recorder.answers["evaluate_replay"] = silent
     at = at.run(timeout=30)
     assert not playing(at)
     assert "No response from the node" in at.error[0].value
 
 
-def test_of_many_attempts_three_are_drawn(pages: Any, client: Any) -> None:
-    answering(client, execution(*[failed(number) for number in range(1, 9)]))
+def test_of_many_attempts_three_are_drawn(pages: Any, recorder: Any) -> None:
+    answering(recorder, execution(*[failed(number) for number in range(1, 9)]))
     at = pages.open("operate.replay", id="exe_a", step="23")
     (chart,) = at.get("vega_lite_chart")
     assert "attempts 4 to 6" in chart.proto.alt

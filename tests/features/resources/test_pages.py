@@ -20,7 +20,9 @@ def field(at: Any, kind: str, label: str) -> Any:
     return found
 
 
-def test_the_form_edits_the_text_and_the_text_the_form(pages: Any, client: RecordingClient) -> None:
+def test_the_form_edits_the_text_and_the_text_the_form(
+    pages: Any, recorder: RecordingClient
+) -> None:
     at = pages.open("build.resources", id="rota/default/week")
     write(at, ROTA_TEXT)
     assert field(at, "text_input", "Since").value == "now"
@@ -28,62 +30,62 @@ def test_the_form_edits_the_text_and_the_text_the_form(pages: Any, client: Recor
     assert written(at) == ROTA_TEXT + "turn: 1d\n"
     assert "Not saved yet" in texts(at)
     press(at, "Save")
-    ((args, how),) = client.called("replace_resource")
+    ((args, how),) = recorder.called("replace_resource")
     assert args[:2] == ("rotas", "default/week")
     assert (args[2]["turn"], how["version"]) == ("1d", 1)
     assert pages.went == [("resources", {"id": "rota/default/week"})]
 
 
-def test_text_that_cannot_be_read_stays_and_says_why(pages: Any, client: RecordingClient) -> None:
+def test_text_that_cannot_be_read_stays_and_says_why(pages: Any, recorder: RecordingClient) -> None:
     at = pages.open("build.resources", id="rota/default/week")
     write(at, "kind: [rota")
     assert field(at, "text_input", "Turn").disabled
     press(at, "Save")
-    assert client.called("replace_resource") == []
+    assert recorder.called("replace_resource") == []
     assert written(at) == "kind: [rota"
     assert "is not YAML" in texts(at)
     press(at, "Discard")
     assert "since" in written(at)
 
 
-def test_a_secret_is_saved_and_never_in_the_text(pages: Any, client: RecordingClient) -> None:
-    client.answers["create_resource"] = SECRET
+def test_a_secret_is_saved_and_never_in_the_text(pages: Any, recorder: RecordingClient) -> None:
+    recorder.answers["create_resource"] = SECRET
     at = pages.open("build.resources", new="secret")
     field(at, "text_input", "Name").set_value("slack").run(timeout=30)
     field(at, "text_input", "Value").set_value("s3cret").run(timeout=30)
     assert "value: '***'" in field(at, "text_area", "YAML").value
     press(at, "Save")
-    ((args, _),) = client.called("create_resource")
+    ((args, _),) = recorder.called("create_resource")
     assert args[1] == {"kind": "secret", "name": "slack", "namespace": "default", "value": "s3cret"}
 
 
 def test_faults_stand_beside_their_fields_and_what_was_written_stays(
-    pages: Any, client: RecordingClient
+    pages: Any, recorder: RecordingClient
 ) -> None:
     details = [
         {"field": "turn", "reason": "must be at least an hour", "hint": "such as 7d"},
         {"field": "version", "reason": "is at version 3", "hint": ""},
     ]
-    client.refuse("replace_resource", ApiError("CONFLICT", "no", details, 409))
+    recorder.refuse("replace_resource", ApiError("CONFLICT", "no", details, 409))
     at = pages.open("build.resources", id="rota/default/week")
     field(at, "text_input", "Turn").set_value("1m").run(timeout=30)
     press(at, "Save")
     assert "must be at least an hour" in texts(at)
     assert "version is at version 3" in texts(at).replace("\\", "")
-    client.answers["resource"] = lambda *_: ROTA | {"version": 3}
+    recorder.answers["resource"] = lambda *_: ROTA | {"version": 3}
     at.run(timeout=30)
     assert "version 3 was saved since" in texts(at)
     assert field(at, "text_input", "Turn").value == "1m"
 
 
 def test_what_policies_warn_of_is_said_once_it_is_saved(
-    pages: Any, client: RecordingClient
+    pages: Any, recorder: RecordingClient
 ) -> None:
     def replace(*_: Any, **__: Any) -> dict[str, Any]:
         hear('[{"policy": "turns", "message": "A turn should be a week"}]')
         return ROTA | {"version": 2}
 
-    client.answers["replace_resource"] = replace
+    recorder.answers["replace_resource"] = replace
     at = pages.open("build.resources", id="rota/default/week")
     press(at, "Save")
     (toast,) = pages.come_back(at).toast
@@ -91,11 +93,13 @@ def test_what_policies_warn_of_is_said_once_it_is_saved(
     assert "A turn should be a week" in toast.value
 
 
-def test_an_earlier_version_is_compared_and_taken_back(pages: Any, client: RecordingClient) -> None:
+def test_an_earlier_version_is_compared_and_taken_back(
+    pages: Any, recorder: RecordingClient
+) -> None:
     at = pages.open("build.resources", id="rota/default/week")
     assert "-turn: 1d\n+turn: 2d" in texts(at)
     press(at, "Roll back to version 1")
-    ((args, _),) = client.called("roll_back_resource")
+    ((args, _),) = recorder.called("roll_back_resource")
     assert args == ("rotas", "default/week", 1)
 
 
@@ -109,8 +113,8 @@ def test_the_list_is_filtered_and_leads_to_pages_of_their_own(pages: Any) -> Non
     assert pages.went == [("notifications", {})]
 
 
-def test_a_job_leads_to_a_new_trigger_of_it(pages: Any, client: RecordingClient) -> None:
-    client.answers["job"] = JOB | {"name": "nightly-backup"}
+def test_a_job_leads_to_a_new_trigger_of_it(pages: Any, recorder: RecordingClient) -> None:
+    recorder.answers["job"] = JOB | {"name": "nightly-backup"}
     at = pages.open("operate.job", id="job_a")
     assert "Started by" in texts(at)
     press(at, "default/paid")
@@ -122,10 +126,10 @@ def test_a_job_leads_to_a_new_trigger_of_it(pages: Any, client: RecordingClient)
     assert "job: nightly-backup" in written(at)
 
 
-def test_a_trigger_whose_files_nobody_sees_says_so(pages: Any, client: RecordingClient) -> None:
+def test_a_trigger_whose_files_nobody_sees_says_so(pages: Any, recorder: RecordingClient) -> None:
     blind = TRIGGER | {"files": "/data/in/*.csv", "unwatched": True}
-    client.answers["resources"] = {"triggers": [blind]}.get
-    client.answers["resource"] = {"triggers": blind}.get
+    recorder.answers["resources"] = {"triggers": [blind]}.get
+    recorder.answers["resource"] = {"triggers": blind}.get
     said = "do not let it watch /data/in"
     for at in (
         pages.open("operate.triggers"),

@@ -14,10 +14,10 @@ See [disks](install.md#disk), [why](../adr/0001-four-floors.md) and [more](https
 """
 
 
-def test_a_page_is_shown_with_its_links(pages: Any, client: Any) -> None:
-    client.answers["manual"] = lambda name: {"name": name, "text": TEXT}
+def test_a_page_is_shown_with_its_links(pages: Any, recorder: Any) -> None:
+    recorder.answers["manual"] = lambda name: {"name": name, "text": TEXT}
     shown = texts(pages.open("understand.manual", topic="how-to/pause-jobs"))
-    assert client.called("manual") == [(("how-to/pause-jobs",), {})]
+    assert recorder.called("manual") == [(("how-to/pause-jobs",), {})]
     assert "Pause jobs" in shown
     assert "[disks](manual?topic=how-to/install), why and [more](https://example.com/a)" in shown
     assert "images" not in shown

@@ -8,14 +8,14 @@ from tests.kit.fixtures.cli import Run
 from tests.kit.servers.clouds import Clouds
 
 
-def test_a_vault_is_set_changed_and_tried(run: Run, door: Door) -> None:
+def test_a_vault_is_set_changed_and_tried(run: Run, served_door: Door) -> None:
     clouds = Clouds()
     try:
         said = ("--provider", "kubernetes", "--url", clouds.url, "--namespace", "etl")
         made = run("vault", "set", "k8s", *said, "--password", stdin=f"{clouds.token()}\n")
         assert made.output == "k8s saved; try it: chronosctl vault test k8s\n"
         assert run("vault", "set", "k8s", "--namespace", "", "--keep", "0s").exit_code == 0
-        vault = open_vault(door.store.view, door.keyring, "k8s")
+        vault = open_vault(served_door.store.view, served_door.keyring, "k8s")
         assert (vault.namespaces, vault.keep_us) == ((), 0)
         assert vault.access.password in clouds.tokens
         assert "login succeeded" in run("vault", "test").output

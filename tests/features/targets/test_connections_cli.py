@@ -13,14 +13,16 @@ from tests.kit.fixtures.cli import Run
 JOB = "{name: a, schedule: '@daily', dispatch: {type: nats, nats: {connection: mq, subject: a.b}}}"
 
 
-def test_a_connection_is_set_changed_tried_and_named(run: Run, door: Door, tmp_path: Path) -> None:
+def test_a_connection_is_set_changed_tried_and_named(
+    run: Run, served_door: Door, tmp_path: Path
+) -> None:
     certificate, key = Authority(tmp_path).issue("client")
     url = f"nats://127.0.0.1:{free_ports(1)[0]}"
     files = ("--certificate", str(certificate), "--private-key", str(key))
     made = run("connection", "set", "mq", "--url", url, "--password", *files, stdin="s3cret\n")
     assert made.output.startswith("default/mq saved")
     assert run("connection", "set", "mq", "--username", "ann").exit_code == 0
-    server = open_connection(door.store.view, door.keyring, "default/mq")
+    server = open_connection(served_door.store.view, served_door.keyring, "default/mq")
     assert (server.url, server.username, server.password) == (url, "ann", "s3cret")
     assert server.private_key == key.read_text()
     listed = run("connection", "list").output
@@ -50,7 +52,9 @@ def test_a_crontab_runs_over_ssh_as_whom_the_connection_logs_in(run: Run, tmp_pa
     assert "connection: default/db1" in run("job", "get", "default/date-1").output
 
 
-def test_each_field_of_a_connection_is_an_option(run: Run, door: Door, tmp_path: Path) -> None:
+def test_each_field_of_a_connection_is_an_option(
+    run: Run, served_door: Door, tmp_path: Path
+) -> None:
     authority = Authority(tmp_path)
     (tmp_path / "api.pb").write_bytes(b"\x0a\x00\xff")
     said = {
@@ -66,13 +70,13 @@ def test_each_field_of_a_connection_is_an_option(run: Run, door: Door, tmp_path:
     files = ("--ca", str(authority.file), "--descriptors", str(tmp_path / "api.pb"))
     made = run("connection", "set", "billing", *options, "--password", *files, stdin="s3cret\n")
     assert made.exit_code == 0, made.stderr
-    server = open_connection(door.store.view, door.keyring, "default/billing")
+    server = open_connection(served_door.store.view, served_door.keyring, "default/billing")
     assert said == {name: getattr(server, name) for name in said}
     assert (server.password, server.descriptors) == ("s3cret", "CgD/")
     assert server.ca == authority.file.read_text()
 
     assert run("connection", "set", "billing", "--ca", "", "--scope", "").exit_code == 0
-    server = open_connection(door.store.view, door.keyring, "default/billing")
+    server = open_connection(served_door.store.view, served_door.keyring, "default/billing")
     assert (server.ca, server.scope, server.tenant) == ("", "", "t1")
     refused = run("connection", "set", "billing", "--auth", "oath")
     assert refused.exit_code == 1

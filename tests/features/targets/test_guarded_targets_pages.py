@@ -8,13 +8,13 @@ from tests.app.pages.test_pages import press, texts
 from tests.kit.fixtures.pages import RecordingClient
 
 
-def test_a_target_is_opened_for_a_while(pages: Any, client: RecordingClient) -> None:
+def test_a_target_is_opened_for_a_while(pages: Any, recorder: RecordingClient) -> None:
     at = pages.open("operate.targets")
     assert "half-open]" in texts(at)
     assert "9 of 10 calls failed" in texts(at)
     at.text_input(key="target_reason").input("a new disk")
     press(at, "Open now")
-    ((action, document),) = [call for call, _ in client.called("switch_target")]
+    ((action, document),) = [call for call, _ in recorder.called("switch_target")]
     assert action == "open"
     assert document == {"target": "api.example:443", "for": "1h", "reason": "a new disk"}
 

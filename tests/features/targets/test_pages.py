@@ -31,7 +31,7 @@ def choose(at: Any, label: str) -> Any:
     return act.set_value(label).run(timeout=30)
 
 
-def test_a_protocol_is_chosen_filled_in_and_saved(pages: Any, client: RecordingClient) -> None:
+def test_a_protocol_is_chosen_filled_in_and_saved(pages: Any, recorder: RecordingClient) -> None:
     at = choose(pages.open("build.editor"), "NATS")
     assert not at.exception
     connection = field(at, "selectbox", "Connection")
@@ -41,7 +41,7 @@ def test_a_protocol_is_chosen_filled_in_and_saved(pages: Any, client: RecordingC
     field(at, "text_area", "Headers").set_value("a: b").run(timeout=30)
     field(at, "text_area", "Body").set_value("one\ntwo").run(timeout=30)
     press(at, "Save")
-    (((document,), _),) = client.called("create_job")
+    (((document,), _),) = recorder.called("create_job")
     assert "webhook" not in document
     assert document["dispatch"]["type"] == "nats"
     assert document["dispatch"]["nats"] == {
@@ -52,13 +52,13 @@ def test_a_protocol_is_chosen_filled_in_and_saved(pages: Any, client: RecordingC
     }
 
 
-def test_arguments_may_be_equal_and_have_lines(pages: Any, client: RecordingClient) -> None:
+def test_arguments_may_be_equal_and_have_lines(pages: Any, recorder: RecordingClient) -> None:
     at = choose(pages.open("build.editor"), "Kubernetes")
     field(at, "text_input", "Image").set_value("etl:2").run(timeout=30)
     field(at, "text_area", "Args").set_value("- -v\n- -v\n- |\n  a\n  b").run(timeout=30)
     field(at, "text_area", "Resources").set_value("limits: {cpu: 1}").run(timeout=30)
     press(at, "Save")
-    (((document,), _),) = client.called("create_job")
+    (((document,), _),) = recorder.called("create_job")
     assert document["dispatch"]["kubernetes"] == {
         "image": "etl:2",
         "args": ["-v", "-v", "a\nb"],
@@ -67,13 +67,13 @@ def test_arguments_may_be_equal_and_have_lines(pages: Any, client: RecordingClie
 
 
 def test_what_the_node_says_of_an_option_stands_beside_it(
-    pages: Any, client: RecordingClient
+    pages: Any, recorder: RecordingClient
 ) -> None:
     details = [
         {"field": "dispatch.nats", "reason": "needs one of connection and url", "hint": ""},
         {"field": "dispatch.nats.subject", "reason": "is missing", "hint": ""},
     ]
-    client.refuse("create_job", ApiError("VALIDATION_ERROR", "no", details, 400))
+    recorder.refuse("create_job", ApiError("VALIDATION_ERROR", "no", details, 400))
     at = press(choose(pages.open("build.editor"), "NATS"), "Save")
     assert texts(at).count("is missing") == 1
     assert "needs one of connection and url" in texts(at)
@@ -89,25 +89,25 @@ def test_a_draft_of_options_survives_another_page(pages: Any) -> None:
 
 
 def test_a_node_without_the_library_says_what_brings_it(
-    pages: Any, client: RecordingClient
+    pages: Any, recorder: RecordingClient
 ) -> None:
-    known = client.answers["protocols"]["protocols"]
+    known = recorder.answers["protocols"]["protocols"]
     without = [one | {"lacks": "pip install 'chronos-cron[nats]' brings it"} for one in known]
-    client.answers["protocols"] = {"protocols": without}
+    recorder.answers["protocols"] = {"protocols": without}
     at = choose(pages.open("build.editor"), "NATS")
     assert "brings it" in at.warning[0].value
 
 
-def test_a_heartbeat_has_the_same_form(pages: Any, client: RecordingClient) -> None:
+def test_a_heartbeat_has_the_same_form(pages: Any, recorder: RecordingClient) -> None:
     at = choose(pages.open("build.editor"), "Runs elsewhere, reports here")
     field(at, "text_input", "Grace").set_value("10m").run(timeout=30)
     press(at, "Save")
-    (((document,), _),) = client.called("create_job")
+    (((document,), _),) = recorder.called("create_job")
     assert document["dispatch"] == {"type": "heartbeat", "heartbeat": {"grace": "10m"}}
 
 
-def test_a_run_says_what_its_target_answered(pages: Any, client: RecordingClient) -> None:
-    client.answers["execution"] = RUN
+def test_a_run_says_what_its_target_answered(pages: Any, recorder: RecordingClient) -> None:
+    recorder.answers["execution"] = RUN
     at = pages.open("operate.execution", id="exe_a")
     assert "stream JOBS" in texts(at)
     assert "HTTP" not in next(one.value for one in at.markdown if "Attempt 1" in one.value)
@@ -115,42 +115,42 @@ def test_a_run_says_what_its_target_answered(pages: Any, client: RecordingClient
     assert pages.went == [("again", {"id": "exe_a"})]
 
 
-def test_a_message_is_sent_again_with_another_body(pages: Any, client: RecordingClient) -> None:
-    client.answers |= {"execution": RUN, "job": MESSAGE}
-    client.answers["replay_execution"] = client.answers["replay_execution"] | {"request": SENT}
+def test_a_message_is_sent_again_with_another_body(pages: Any, recorder: RecordingClient) -> None:
+    recorder.answers |= {"execution": RUN, "job": MESSAGE}
+    recorder.answers["replay_execution"] = recorder.answers["replay_execution"] | {"request": SENT}
     at = pages.open("operate.again", id="exe_a")
     assert not [one for one in at.selectbox if one.label == "Connection"]
     field(at, "text_area", "Body").set_value("three").run(timeout=30)
     press(at, "Run again")
-    (_, asked) = client.called("replay_execution")[-1]
+    (_, asked) = recorder.called("replay_execution")[-1]
     assert asked["change"] == {"body": "three"}
-    client.answers["job"] = JOB
+    recorder.answers["job"] = JOB
     assert "uses a different protocol" in texts(pages.open("operate.again", id="exe_a"))
 
 
-def test_a_connection_is_tried_and_its_key_has_lines(pages: Any, client: RecordingClient) -> None:
+def test_a_connection_is_tried_and_its_key_has_lines(pages: Any, recorder: RecordingClient) -> None:
     at = pages.open("build.resources", id="connection/default/broker")
     field(at, "text_area", "Private key").set_value("-----BEGIN\nx").run(timeout=30)
     assert "BEGIN" not in field(at, "text_area", "YAML").value
     press(at, "Test")
-    assert client.called("test_connection") == [(("default/broker",), {})]
+    assert recorder.called("test_connection") == [(("default/broker",), {})]
     assert "works from chronos" in at.toast[0].value
     unchecked = {"warning": "the login was not checked"}
-    client.answers["test_connection"] = client.answers["test_connection"] | unchecked
+    recorder.answers["test_connection"] = recorder.answers["test_connection"] | unchecked
     assert "login was not checked" in press(at, "Test").warning[0].value
     refused = ApiError("CONFLICT", "default/broker does not work: Authorization Violation", [], 409)
-    client.refuse("test_connection", refused)
+    recorder.refuse("test_connection", refused)
     assert "Authorization Violation" in press(at, "Test").error[0].value
     assert CONNECTION["used_by"] == ["default/orders"]
 
 
-def test_a_command_is_written_in_lines_and_saved(pages: Any, client: RecordingClient) -> None:
+def test_a_command_is_written_in_lines_and_saved(pages: Any, recorder: RecordingClient) -> None:
     at = choose(pages.open("build.editor"), "Commands")
     assert not at.exception
     field(at, "text_area", "Run").set_value("cd /srv\n./dump").run(timeout=30)
     field(at, "text_area", "Env").set_value("PATH: /usr/bin").run(timeout=30)
     press(at, "Save")
-    (((document,), _),) = client.called("create_job")
+    (((document,), _),) = recorder.called("create_job")
     command = document["dispatch"]["command"]
     assert command["run"] == "cd /srv\n./dump"
     assert command["env"] == {"PATH": "/usr/bin"}
@@ -170,23 +170,25 @@ def test_defaults_follow_the_target_type_and_are_shown_beside_save(pages: Any) -
     assert "1 attempt, stops after 36h" in captions(choose(at, "Commands"))
 
 
-def test_a_command_of_a_container_is_a_line_or_a_list(pages: Any, client: RecordingClient) -> None:
+def test_a_command_of_a_container_is_a_line_or_a_list(
+    pages: Any, recorder: RecordingClient
+) -> None:
     at = choose(pages.open("build.editor"), "Container")
     assert not at.exception
     field(at, "text_input", "Image").set_value("alpine").run(timeout=30)
     field(at, "text_area", "Command").set_value("date -u").run(timeout=30)
     field(at, "number_input", "Memory").set_value(64).run(timeout=30)
     press(at, "Save")
-    (((document,), _),) = client.called("create_job")
+    (((document,), _),) = recorder.called("create_job")
     container = {"image": "alpine", "command": "date -u", "memory": 64}
     assert document["dispatch"] == {"type": "container", "container": container}
     container["command"] = ["sh", "-c", "date -u"]
-    client.answers["job"] = MESSAGE | {"dispatch": {"type": "container", "container": container}}
+    recorder.answers["job"] = MESSAGE | {"dispatch": {"type": "container", "container": container}}
     at = pages.open("build.editor", id="job_a")
     assert field(at, "text_area", "Command").value == "- sh\n- -c\n- date -u\n"
 
 
-def test_a_job_of_a_cloud_is_filled_in_and_saved(pages: Any, client: RecordingClient) -> None:
+def test_a_job_of_a_cloud_is_filled_in_and_saved(pages: Any, recorder: RecordingClient) -> None:
     at = choose(pages.open("build.editor"), "Google Cloud Run")
     assert not at.exception
     job = "projects/shop/locations/europe-west1/jobs/nightly"
@@ -194,6 +196,6 @@ def test_a_job_of_a_cloud_is_filled_in_and_saved(pages: Any, client: RecordingCl
     field(at, "text_area", "Args").set_value("[--a, x, --b, x]").run(timeout=30)
     field(at, "number_input", "Tasks").set_value(3).run(timeout=30)
     press(at, "Save")
-    (((document,), _),) = client.called("create_job")
+    (((document,), _),) = recorder.called("create_job")
     written = {"job": job, "args": ["--a", "x", "--b", "x"], "tasks": 3}
     assert document["dispatch"]["cloudrun"] == written

@@ -27,7 +27,9 @@ def test_a_person_finds_a_template_and_what_it_asks_for(run: Run) -> None:
     assert "1.1.0, 1.0.0" in shown
 
 
-def test_a_job_is_previewed_then_installed_and_listed(run: Run, door: Door, tmp_path: Path) -> None:
+def test_a_job_is_previewed_then_installed_and_listed(
+    run: Run, served_door: Door, tmp_path: Path
+) -> None:
     secret = tmp_path / "hook"
     secret.write_text(HOOK + "\n")
     given = ("--set", "message=Hello = world", "--set-file", f"webhook_url={secret}")
@@ -35,7 +37,7 @@ def test_a_job_is_previewed_then_installed_and_listed(run: Run, door: Door, tmp_
     assert shown.exit_code == 0, shown.output
     assert "Hello = world" in shown.output
     assert "verysecretpath" not in shown.output
-    assert not door.store.view.jobs()
+    assert not served_door.store.view.jobs()
     made = run("template", "install", SLACK, *given, "--name", "hello", "--enable")
     assert made.output.startswith("default/hello created from notification/slack-message")
     assert "next run" in made.output

@@ -11,11 +11,11 @@ WELL = {"trigger": "default/orders", "up": True, "fault": "", "lag": 7, "silent"
 
 
 def test_a_source_that_cannot_be_read_says_why_and_others_how_much_waits(
-    pages: Any, client: Any
+    pages: Any, recorder: Any
 ) -> None:
-    client.answers["resources"] = {"triggers": [READ]}.__getitem__
+    recorder.answers["resources"] = {"triggers": [READ]}.__getitem__
     down = {"trigger": "default/old", "up": False, "fault": "it may not", "silent": "2h"}
-    client.answers["trigger_sources"] = [WELL, WELL | down | {"lag": None}]
+    recorder.answers["trigger_sources"] = [WELL, WELL | down | {"lag": None}]
     at = pages.open("operate.triggers")
     assert not at.exception
     assert "default/old** cannot read its source: it may not" in at.error[0].value
@@ -24,22 +24,22 @@ def test_a_source_that_cannot_be_read_says_why_and_others_how_much_waits(
 
 
 def test_without_a_leader_the_events_are_shown_all_the_same(
-    pages: Any, client: Any, refusal: Any
+    pages: Any, recorder: Any, refusal: Any
 ) -> None:
-    client.answers["resources"] = {"triggers": [READ]}.__getitem__
-    client.refuse("trigger_sources", refusal)
+    recorder.answers["resources"] = {"triggers": [READ]}.__getitem__
+    recorder.refuse("trigger_sources", refusal)
     at = pages.open("operate.triggers")
     assert at.error
     assert len(at.dataframe) == 2
 
 
-def test_a_job_a_server_and_a_topic_make_a_trigger(pages: Any, client: Any) -> None:
+def test_a_job_a_server_and_a_topic_make_a_trigger(pages: Any, recorder: Any) -> None:
     at = pages.open_part("operate.triggers", "read_messages")
     assert at.button[-1].disabled
     at.text_input(key="reading_topic").input("orders").run()
     at.button[-1].click().run()
     assert not at.exception
-    ((_, trigger), _) = client.called("create_resource")[0]
+    ((_, trigger), _) = recorder.called("create_resource")[0]
     assert trigger == {
         "name": "nightly-backup-by-messages",
         "namespace": "default",

@@ -7,20 +7,20 @@ from typing import Any
 from tests.kit.fixtures.responses.webhooks import BIN, CAPTURE
 
 
-def test_without_a_bin_it_says_what_one_is(pages: Any, client: Any) -> None:
-    client.answers["resources"] = []
+def test_without_a_bin_it_says_what_one_is(pages: Any, recorder: Any) -> None:
+    recorder.answers["resources"] = []
     at = pages.open("build.webhooks")
     assert not at.exception
     assert "No request bin yet" in at.markdown[1].value
 
 
-def test_a_capture_is_shown_with_its_address(pages: Any, client: Any) -> None:
-    client.answers["resources"] = [BIN]
+def test_a_capture_is_shown_with_its_address(pages: Any, recorder: Any) -> None:
+    recorder.answers["resources"] = [BIN]
     at = pages.open("build.webhooks", capture=CAPTURE["id"])
     assert not at.exception
     assert at.code[0].value == "http://127.0.0.1:8080/in/default/hooks/KEY"
     assert '"ref": "main"' in at.code[1].value
-    assert client.called("capture")[0][1] == {"revealed": False}
+    assert recorder.called("capture")[0][1] == {"revealed": False}
 
 
 def opened(pages: Any, client: Any, view: str) -> Any:
@@ -37,47 +37,47 @@ def press(at: Any, label: str) -> None:
     assert not at.exception
 
 
-def test_a_signature_is_explained(pages: Any, client: Any) -> None:
-    at = opened(pages, client, "Signature")
+def test_a_signature_is_explained(pages: Any, recorder: Any) -> None:
+    at = opened(pages, recorder, "Signature")
     at.text_input[0].input("s3cret")
     press(at, "Check")
-    ((args, said),) = client.called("diagnose_capture")
+    ((args, said),) = recorder.called("diagnose_capture")
     assert (args, said) == (("default/hooks", CAPTURE["id"]), {"secret": "s3cret"})
     assert "does not have a valid GitHub signature" in at.error[0].value
     assert "The secret is another" in at.markdown[-1].value.replace("\\", "")
 
 
-def test_it_is_sent_again_with_changes(pages: Any, client: Any) -> None:
-    at = opened(pages, client, "Send again")
+def test_it_is_sent_again_with_changes(pages: Any, recorder: Any) -> None:
+    at = opened(pages, recorder, "Send again")
     at.text_input[0].input("http://127.0.0.1:3000/")
     at.text_area[0].input("X-A: b\nX-Api-Key:")
     press(at, "Send")
-    ((_, wanted),) = client.called("send_capture")
+    ((_, wanted),) = recorder.called("send_capture")
     assert wanted == {"url": "http://127.0.0.1:3000/", "headers": {"X-A": "b", "X-Api-Key": None}}
     assert any("**200** in 12 ms" in one.value for one in at.markdown)
 
 
-def test_it_becomes_a_job(pages: Any, client: Any) -> None:
-    at = opened(pages, client, "Use it")
+def test_it_becomes_a_job(pages: Any, recorder: Any) -> None:
+    at = opened(pages, recorder, "Use it")
     press(at, "Create the job")
-    ((args, _),) = client.called("create_job")
+    ((args, _),) = recorder.called("create_job")
     assert args == ({"name": "hooks"},)
     assert pages.went == [("job", {"id": "job_a"})]
 
 
-def test_others_are_compared_with_it(pages: Any, client: Any) -> None:
-    at = opened(pages, client, "Compare")
+def test_others_are_compared_with_it(pages: Any, recorder: Any) -> None:
+    at = opened(pages, recorder, "Compare")
     assert list(at.dataframe[-1].value["field"]) == ["body.ref"]
 
 
-def test_a_new_bin_says_who_signs(pages: Any, client: Any) -> None:
+def test_a_new_bin_says_who_signs(pages: Any, recorder: Any) -> None:
     at = pages.open_part("build.webhooks", "new_bin")
     at.text_input(key="bin_name").input("pushes").run()
     at.selectbox(key="bin_sender").set_value("github").run()
     assert at.button[-1].disabled
     at.text_input(key="bin_secret").input("s").run()
     at.button[-1].click().run()
-    ((_, document), _) = client.called("create_resource")[0]
+    ((_, document), _) = recorder.called("create_resource")[0]
     assert document == {
         "name": "pushes",
         "namespace": "default",

@@ -17,9 +17,9 @@ from tests.kit.served import Served
 
 
 def test_a_workflow_is_applied_run_repaired_and_approved(
-    run: Run, door: Door, tmp_path: Path
+    run: Run, served_door: Door, tmp_path: Path
 ) -> None:
-    leader, file = Leader(door), tmp_path / "nightly.json"
+    leader, file = Leader(served_door), tmp_path / "nightly.json"
     file.write_text(json.dumps({"kind": "workflow"} | NIGHTLY))
     assert "created" in run("apply", "-f", str(file)).output
     assert "unchanged" in run("apply", "-f", str(file)).output
@@ -46,7 +46,7 @@ def test_a_workflow_is_applied_run_repaired_and_approved(
     again = run("workflow", "restart", "nightly", broke).output.split()[0]
     leader.finish()
     assert leader.called == ["publish"]
-    assert door.history.wait_for(door.store.view.applied_index, 60)
+    assert served_door.history.wait_for(served_door.store.view.applied_index, 60)
     runs = json.loads(run("workflow", "runs", "nightly", "--output", "json").output)
     assert [(one["id"], one["status"]) for one in runs] == [(again, "success"), (broke, "failed")]
     assert f"resumed as {again}: success" in run("workflow", "status", "nightly", broke).output
@@ -94,11 +94,13 @@ def test_the_text_of_a_workflow_stays_as_it_was_written(
     assert run("get", "workflow", "told").output == changed
 
 
-def test_the_status_of_a_broadcast_lists_its_workers(run: Run, door: Door, tmp_path: Path) -> None:
-    leader, file = Leader(door), tmp_path / "nightly.json"
+def test_the_status_of_a_broadcast_lists_its_workers(
+    run: Run, served_door: Door, tmp_path: Path
+) -> None:
+    leader, file = Leader(served_door), tmp_path / "nightly.json"
     file.write_text(json.dumps({"kind": "workflow", "name": "nightly", "nodes": {"rotate": STEP}}))
     run("apply", "-f", str(file))
-    door.store.apply(
+    served_door.store.apply(
         RegisterWorker(worker="web1", session="s", labels=("role=web",), version="", places=1)
     )
     run("workflow", "run", "nightly")

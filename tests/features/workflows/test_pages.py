@@ -15,7 +15,7 @@ PAGE = "build.workflow"
 
 
 @pytest.fixture
-def client() -> RecordingClient:
+def recorder() -> RecordingClient:
     return RecordingClient(
         workflows={"workflows": [workflow()], "total": 1},
         workflow=workflow(),
@@ -31,25 +31,25 @@ def _said(at) -> str:  # type: ignore[no-untyped-def]  # of Streamlit's own
     return "\n".join(str(one.value) for one in [*at.markdown, *at.caption, *at.error])
 
 
-def test_the_list_leads_to_a_workflow(pages: Pages, client: RecordingClient) -> None:
+def test_the_list_leads_to_a_workflow(pages: Pages, recorder: RecordingClient) -> None:
     at = pages.open(PAGE)
     assert not at.exception
     assert list(at.dataframe[0].value["name"]) == ["default/nightly"]
     at.button[0].click().run()
     assert pages.went == [("workflow", {"new": "1"})]
-    client.answers["workflows"] = {"workflows": [], "total": 0}
+    recorder.answers["workflows"] = {"workflows": [], "total": 0}
     assert "No workflow yet" in _said(pages.open(PAGE))
 
 
-def test_its_text_is_saved_with_its_comments(pages: Pages, client: RecordingClient) -> None:
+def test_its_text_is_saved_with_its_comments(pages: Pages, recorder: RecordingClient) -> None:
     at = pages.open(PAGE, id="job_1", by="06:00")
     assert not at.exception
     assert written(at) == SOURCE
-    assert client.called("plan_workflow")[0][1] == {"by": "06:00"}
+    assert recorder.called("plan_workflow")[0][1] == {"by": "06:00"}
     assert "10m late" in _said(at)
     write(at, SOURCE.replace("slow", "quick"))
     next(one for one in at.button if one.label == "Save").click().run()
-    ((_, document), how) = client.called("update_workflow")[0]
+    ((_, document), how) = recorder.called("update_workflow")[0]
     assert document["source"] == SOURCE.replace("slow", "quick")
     assert document["edges"] == ["load -> sign"]
     assert how["if_match"] == '"3"'
@@ -67,10 +67,10 @@ def _labelled(elements, label):  # type: ignore[no-untyped-def]  # as above
 
 @pytest.mark.usefixtures("chosen")
 def test_the_chosen_step_is_a_form_that_changes_the_text(
-    pages: Pages, client: RecordingClient
+    pages: Pages, recorder: RecordingClient
 ) -> None:
     fault = {"field": "nodes.load.config.url", "reason": "is no URL", "hint": ""}
-    client.refuse("plan_workflow", ApiError("VALIDATION_ERROR", "a fault", [fault], 400))
+    recorder.refuse("plan_workflow", ApiError("VALIDATION_ERROR", "a fault", [fault], 400))
     at = pages.open(PAGE, id="job_1")
     assert not at.exception
     assert "is no URL" in "".join(str(one.value) for one in at.caption)
@@ -93,22 +93,22 @@ def test_every_type_of_step_has_a_form(pages: Pages) -> None:
         assert _labelled(at.selectbox, "Condition"), kind
 
 
-def test_faults_of_the_text_stand_beside_it(pages: Pages, client: RecordingClient) -> None:
+def test_faults_of_the_text_stand_beside_it(pages: Pages, recorder: RecordingClient) -> None:
     fault = {"field": "nodes.load.config.url", "reason": "is no URL", "hint": ""}
-    client.refuse("plan_workflow", ApiError("VALIDATION_ERROR", "a fault", [fault], 400))
+    recorder.refuse("plan_workflow", ApiError("VALIDATION_ERROR", "a fault", [fault], 400))
     at = pages.open(PAGE, id="job_1")
     assert "is no URL" in _said(at)
     write(at, "nodes: [")
     assert "is not YAML" in _said(at)
 
 
-def test_a_run_shows_its_steps(pages: Pages, client: RecordingClient) -> None:
+def test_a_run_shows_its_steps(pages: Pages, recorder: RecordingClient) -> None:
     at = pages.open(PAGE, id="job_1", run="exe_1")
     assert not at.exception
     assert "Publish?" in _said(at), "what waits for a person is shown first"
-    client.answers["workflow_run"] = RUN | {"status": "failed", "error": "load: HTTP 503"}
-    client.answers["restart_workflow_run"] = RUN | {"id": "exe_9"}
-    client.answers["workflow_run"]["node_states"] = {}
+    recorder.answers["workflow_run"] = RUN | {"status": "failed", "error": "load: HTTP 503"}
+    recorder.answers["restart_workflow_run"] = RUN | {"id": "exe_9"}
+    recorder.answers["workflow_run"]["node_states"] = {}
     at = pages.open(PAGE, id="job_1", run="exe_1")
     assert "HTTP 503" in _said(at)
     assert "Choose a step" in _said(at)
@@ -116,25 +116,25 @@ def test_a_run_shows_its_steps(pages: Pages, client: RecordingClient) -> None:
     assert pages.went == [("workflow", {"id": "job_1", "run": "exe_9"})]
 
 
-def test_a_second_resume_must_be_forced(pages: Pages, client: RecordingClient) -> None:
+def test_a_second_resume_must_be_forced(pages: Pages, recorder: RecordingClient) -> None:
     resumed = [{"id": "exe_9", "status": "success"}]
-    client.answers["workflow_run"] = RUN | {"status": "failed", "resumed_as": resumed}
-    client.answers["restart_workflow_run"] = RUN | {"id": "exe_10"}
+    recorder.answers["workflow_run"] = RUN | {"status": "failed", "resumed_as": resumed}
+    recorder.answers["restart_workflow_run"] = RUN | {"id": "exe_10"}
     at = pages.open(PAGE, id="job_1", run="exe_1")
     assert "already resumed" in _said(at)
     assert next(button for button in at.button if button.label == "Resume now").disabled
     at.checkbox(key="force_exe_1").check().run()
     next(button for button in at.button if button.label == "Resume now").click().run()
-    assert client.called("restart_workflow_run")[0][1]["force"] is True
+    assert recorder.called("restart_workflow_run")[0][1]["force"] is True
 
 
-def test_a_run_is_given_what_it_takes(pages: Pages, client: RecordingClient) -> None:
-    client.answers["workflow"] = workflow(inputs={"day": "today", "most": 3})
-    client.answers["run_workflow"] = RUN
+def test_a_run_is_given_what_it_takes(pages: Pages, recorder: RecordingClient) -> None:
+    recorder.answers["workflow"] = workflow(inputs={"day": "today", "most": 3})
+    recorder.answers["run_workflow"] = RUN
     at = pages.open(PAGE, id="job_1")
     next(one for one in at.text_input if one.label == "most").set_value("5").run()
     next(one for one in at.button if one.label == "Run now").click().run()
-    assert client.called("run_workflow")[0][0] == ("job_1", {"most": 5})
+    assert recorder.called("run_workflow")[0][0] == ("job_1", {"most": 5})
 
 
 def test_the_text_says_what_is_kept() -> None:
@@ -150,9 +150,9 @@ def test_the_text_says_what_is_kept() -> None:
     assert "retry_policy" not in plain
 
 
-def test_a_broadcast_shows_a_row_for_each_worker(pages: Pages, client: RecordingClient) -> None:
+def test_a_broadcast_shows_a_row_for_each_worker(pages: Pages, recorder: RecordingClient) -> None:
     result = {"status": "success", "execution_id": "exe_2", "error": "", "output": "done"}
     state = {"status": "success", "workers": [result | {"worker": name} for name in "ab"]}
-    client.answers["workflow_run"] = RUN | {"status": "success", "node_states": {"load": state}}
+    recorder.answers["workflow_run"] = RUN | {"status": "success", "node_states": {"load": state}}
     at = pages.open(PAGE, id="job_1", run="exe_1")
     assert list(at.dataframe[0].value["worker"]) == ["a", "b"]
