@@ -17,7 +17,7 @@ from app.console.login import (
     show_missing_permission,
     sync_session_cookie,
 )
-from app.console.navigation import SECTIONS, Found, find_pages, is_offered
+from app.console.navigation import SECTIONS, ConsolePage, find_pages, is_offered
 from app.console.session import Console, connect, show_error, sync_browser_url
 from app.console.together.presence import show_presence
 from app.console.widgets.browser_history import install_back_button_handler
@@ -69,7 +69,7 @@ def main() -> None:
     chosen.run()
 
 
-def draw(one: Found, console: Console) -> None:
+def draw(one: ConsolePage, console: Console) -> None:
     """Render a console page, or the reason why it cannot be shown."""
     try:
         if console.may(one.page.needs):

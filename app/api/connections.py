@@ -79,7 +79,7 @@ class Server(uvicorn.Server):
             server_socket for server in self.servers for server_socket in server.sockets
         ):
             with listener.dup() as same:
-                same.check_silence(LISTEN_BACKLOG)
+                same.listen(LISTEN_BACKLOG)
 
 
 def connection_limited_protocol(connections_max: int) -> type[H11Protocol]:

@@ -33,6 +33,7 @@ from engine.model.targets.heartbeat import key_of
 from engine.state.machine import IDEMPOTENCY_KEY_REUSED
 
 if TYPE_CHECKING:
+    from app.node.context import NodeContext
     from app.node.services import Services
 
 LIMIT_MAX: Final = 1000
@@ -81,6 +82,11 @@ def node_services(request: Request) -> Services:
     """
     services: Services = request.app.state.visible.whole
     return services
+
+
+def node_of(request: Request) -> NodeContext:
+    """Return the node's parts and components, which are not limited to what the caller may see."""
+    return node_services(request).context
 
 
 def actor_of(request: Request) -> str:

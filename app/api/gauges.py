@@ -15,11 +15,6 @@ OVERDUE_US: Final = 120 * SECOND_US
 """Age at which an undecided fire time is overdue. Even under a pause, deciding takes a minute."""
 
 
-def is_leader_node(services: Services) -> bool:
-    """Return whether this node is the leader."""
-    return services.node.leader() == services.config.cluster.node_id
-
-
 def read_gauges(services: Services) -> Mapping[str, float]:
     """Return the current value of each metric in `GAUGES`, by name."""
     view, node, history = services.view, services.node, services.history
@@ -29,7 +24,7 @@ def read_gauges(services: Services) -> Mapping[str, float]:
     status = node.status()
     overdue = 0 if status.get("held") else view.count_due(services.clock.now_us() - OVERDUE_US)
     traces = status.get("traces") or {"sent": 0, "dropped": 0}
-    is_leader = float(is_leader_node(services))
+    is_leader = float(services.context.is_leader())
     return {
         "chronos_jobs": total,
         "chronos_jobs_total": total,

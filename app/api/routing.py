@@ -13,12 +13,13 @@ from typing import Any, Final, NamedTuple, TypeVar, get_args, get_origin
 from fastapi import APIRouter
 from fastapi.dependencies.models import Dependant
 from fastapi.routing import APIRoute
+from starlette.convertors import Convertor, register_url_convertor
 from starlette.requests import Request
 from starlette.responses import Response
 
 from app.api.body import refuse_body
 from app.api.deps import actor_of, node_services, services_of
-from app.api.middleware.paths import redacted_path
+from app.api.middleware.paths import JOB_NAME_SEPARATOR, redacted_path
 from app.api.problems import Refusal
 from app.auth.audit_events import AccessEvent
 from app.writes.refused import Refused, forbidden
@@ -38,6 +39,21 @@ browser libraries add it with a changing value to bypass caches.
 BY_NAMESPACE: Final = frozenset({"admin:audit"})
 """Admin permissions that can be granted per namespace instead of cluster-wide."""
 F = TypeVar("F", bound=Callable[..., Any])
+
+
+class JobRef(Convertor[str]):
+    """Path convertor for a job's ID or `namespace/name`."""
+
+    regex = "[^/]+(?:/[^/]+)?"
+
+    def convert(self, value: str) -> str:
+        return value.replace(JOB_NAME_SEPARATOR, "/")
+
+    def to_string(self, value: str) -> str:
+        return value
+
+
+register_url_convertor("jobref", JobRef())
 
 
 class Guard(NamedTuple):

@@ -1,12 +1,11 @@
-"""`chronosctl`: the client of a cluster's REST API.
+"""`chronosctl`: the command-line client of a cluster's REST API.
 
-Exit codes: 0 done, 1 refused or failed, 2 wrong usage, 3 not reachable.
+Exit codes: 0 success, 1 refused or failed, 2 incorrect usage, 3 cluster not reachable.
 """
 
 from __future__ import annotations
 
-from importlib import import_module
-from typing import Any, Final
+from typing import Any
 
 import typer
 from typer.core import TyperGroup
@@ -15,142 +14,40 @@ from typer.main import get_command, get_group
 from app.cli.files import Encoding, remember_encoding
 from app.cli.session import ApiKey, Confirmed, Url, store_client_options
 from app.cli.version import VersionOption
-
-GROUPS: Final = {
-    "Start": {
-        "job": "jobs.app",
-        "login": "login.login",
-        "logout": "login.logout",
-        "search": "search.search",
-        "manual": "search.manual",
-        "demo": "demo.demo",
-        "import": "imports.app",
-    },
-    "Jobs and resources": {
-        "apply": "kinds.apply",
-        "diff": "kinds.diff",
-        "get": "kinds.get",
-        "edit": "editing.edit",
-        "history": "kind_versions.history",
-        "rollback": "kind_versions.rollback",
-        "canary": "canaries.app",
-        "delete": "kinds.delete",
-        "explain": "kinds.explain",
-    },
-    "Operate": {
-        "bulk": "bulk.app",
-        "execution": "executions.app",
-        "workflow": "workflows.app",
-        "dead-letter": "dead_letters.app",
-        "events": "events.events",
-        "trigger": "sent_events.triggers",
-        "event": "sent_events.app",
-        "subscription": "subscriptions.app",
-        "timeline": "views.timeline",
-        "calendar": "views.calendar",
-        "why": "pauses.why",
-        "missed": "backfills.missed",
-        "backfill": "backfills.app",
-        "pause": "pauses.pause",
-        "resume": "pauses.resume",
-        "pauses": "pauses.pauses",
-        "replay": "replay.app",
-        "debug": "debug.debug",
-        "watch": "pings.watch",
-        "exec": "pings.execute",
-        "channel": "incidents.channels",
-        "rule": "incidents.rules",
-        "rota": "incidents.rotas",
-        "incident": "incidents.app",
-        "comment": "comments.app",
-        "target": "targets.app",
-        "cluster": "cluster.app",
-        "fleet": "fleet.app",
-        "baseline": "baselines.app",
-        "region": "regions.app",
-        "placement": "regions.placements",
-        "worker": "workers.app",
-    },
-    "Build": {
-        "ask": "assistant.ask",
-        "suggest": "assistant.suggest",
-        "mcp": "mcp.mcp",
-        "template": "templates.app",
-        "secret": "secrets.app",
-        "connection": "connections.app",
-        "vault": "vaults.app",
-        "calendars": "calendars.app",
-        "repository": "repositories.app",
-        "backup": "backups.app",
-        "depot": "depots.app",
-        "experiment": "experiments.app",
-        "scaler": "capacity.scalers",
-        "studio": "studio.app",
-        "plugin": "plugins.app",
-    },
-    "Understand": {
-        "finding": "findings.app",
-        "forecast": "forecasts.forecast",
-        "risk": "forecasts.risk",
-        "batch": "forecasts.batch",
-        "capacity": "capacity.app",
-        "model": "forecasts.models",
-        "troubleshoot": "assistant.troubleshoot",
-        "advice": "advice.advice",
-        "balance": "advice.balance",
-        "sql": "sql.sql",
-        "query": "sql.app",
-        "cost": "costs.app",
-        "report": "reports.app",
-        "export": "reports.export",
-    },
-    "Govern": {
-        "auth": "access.app",
-        "key": "keys.app",
-        "owner": "owners.app",
-        "quota": "shares.quotas",
-        "semaphore": "shares.semaphores",
-        "policy": "policies.app",
-        "exception": "policies.exceptions",
-        "audit": "audit.app",
-        "hold": "holds.app",
-        "compliance": "compliance.compliance",
-    },
-}
-"""By heading of the help: a command's group or function, by its place under `app.cli.commands`.
-
-Most headings are those of the console's menu.
-"""
-COMMANDS: Final = {name: place for group in GROUPS.values() for name, place in group.items()}
-_HEADINGS: Final = {name: heading for heading, group in GROUPS.items() for name in group}
+from app.feature import Command, Feature, Heading, features
 
 
-class Commands(TyperGroup):
-    """Imports a command when it is asked for, so that the program starts without the others."""
+class FeatureCommands(TyperGroup):
+    """The commands that features declare. Only the command that is run is imported."""
 
     def list_commands(self, ctx: Any) -> list[str]:
-        """The names, in the order of the help."""
-        return list(COMMANDS)
+        declared = [command for feature in features() for command in feature.commands]
+        declared.sort(key=lambda command: list(Heading).index(command.heading))
+        return list(dict.fromkeys(command.name for command in declared))
 
     def get_command(self, ctx: Any, cmd_name: str) -> Any:
-        """The command of that name; None if there is none."""
-        if cmd_name not in COMMANDS:
-            return None
-        module, _, attribute = COMMANDS[cmd_name].partition(".")
-        found = getattr(import_module(f"app.cli.commands.{module}"), attribute)
-        if isinstance(found, typer.Typer):
-            command: Any = get_group(found)
-        else:
-            alone = typer.Typer(add_completion=False)
-            alone.command()(found)
-            command = get_command(alone)
-        command.name = cmd_name
-        command.rich_help_panel = _HEADINGS[cmd_name]
-        return command
+        for feature in features(first=cmd_name):
+            for declared in feature.commands:
+                if declared.name == cmd_name:
+                    return _load_command(feature, declared)
+        return None
+
+
+def _load_command(feature: Feature, declared: Command) -> Any:
+    target = feature.resolve(declared.ref)
+    if isinstance(target, typer.Typer):
+        command: Any = get_group(target)
+    else:
+        wrapper = typer.Typer(add_completion=False)
+        wrapper.command()(target)
+        command = get_command(wrapper)
+    command.name = declared.name
+    command.rich_help_panel = declared.heading.value
+    return command
 
 
 app = typer.Typer(
-    cls=Commands,
+    cls=FeatureCommands,
     name="chronosctl",
     help="Talk to a Chronos cluster.",
     no_args_is_help=True,
@@ -174,7 +71,7 @@ def root(
 
 
 def main() -> None:
-    """The program `chronosctl`."""
+    """Entry point of `chronosctl`."""
     app()
 
 

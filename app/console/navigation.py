@@ -1,21 +1,21 @@
-"""Finds the pages: every module under `pages/` that has a PAGE and a render."""
+"""Loads the console pages that features declare."""
 
 from __future__ import annotations
 
 import importlib
-import pkgutil
 from collections.abc import Callable
 from dataclasses import dataclass
 
 from app.console.page import Page
 from app.console.session import Console
+from app.feature import features
 
 SECTIONS = ("", "Operate", "Build", "Understand", "Platform", "Govern")
 
 
 @dataclass(frozen=True, slots=True)
-class Found:
-    """A page and what draws it."""
+class ConsolePage:
+    """A page's URL path, its menu entry, and the function that renders it."""
 
     path: str
     page: Page
@@ -23,20 +23,17 @@ class Found:
 
 
 def is_offered(page: Page, console: Console) -> bool:
-    """Whether a page has a menu entry for who looks; its address works all the same."""
+    """Return whether the menu shows a page to this user. Its URL works either way."""
     return (
         not page.hidden and console.may(page.needs) and bool(console.person or not page.with_logins)
     )
 
 
-def find_pages() -> list[Found]:
-    """All pages, by section and order."""
-    package = importlib.import_module("pages")  # above this floor: found, never imported
-    found = []
-    for module_info in pkgutil.walk_packages(package.__path__, "pages."):
-        if module_info.ispkg:
-            continue
-        module = importlib.import_module(module_info.name)
-        path = module_info.name.rpartition(".")[2]
-        found.append(Found(path, module.PAGE, module.render))
-    return sorted(found, key=lambda one: (SECTIONS.index(one.page.section), one.page.order))
+def find_pages() -> list[ConsolePage]:
+    """Return the pages of all features, in the order of the menu."""
+    pages = []
+    for feature in features():
+        for name in feature.page_modules():
+            module = importlib.import_module(name)
+            pages.append(ConsolePage(name.rpartition(".")[2], module.PAGE, module.render))
+    return sorted(pages, key=lambda entry: (SECTIONS.index(entry.page.section), entry.page.order))

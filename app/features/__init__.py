@@ -1,0 +1,1 @@
+"""The built-in features, one package each. See `app.feature`."""

@@ -1,4 +1,4 @@
-"""What brings attempts and messages to their targets."""
+"""The parts of a node that send attempts and notifications to their targets."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from app.node.command_monitor import CommandMonitor
 from app.node.credential_resolver import CredentialResolver
 from app.node.dispatch_feed import DispatchFeed
 from app.node.node_protocols import node_dispatcher_factories
-from app.node.replication import Replicated
+from app.node.replication import Replication
 from engine.dispatch.commands.leases import CommandLeases
 from engine.dispatch.commands.live import LiveOutput
 from engine.dispatch.outbox import Outbox
@@ -34,67 +34,68 @@ from engine.model.runs.execution import AttemptResult
 
 log = structlog.get_logger(__name__)
 
-COURIER_CONNECTIONS: Final = 200
+EXTRA_WORKER_CONNECTIONS: Final = 200
 
 
-class Sending:
-    """See the module.
+class Dispatch:
+    """The dispatch worker, with the credentials, plugins and tracing that attempts use.
 
     Args:
-        base: the log and its history.
-        targets_max: connections that attempts may have.
+        targets_max: the maximum number of connections that attempts may hold.
     """
 
-    def __init__(self, base: Replicated, targets_max: int):
-        config, view = base.config, base.view
+    def __init__(self, replication: Replication, targets_max: int):
+        config, view = replication.config, replication.view
         alone = not config.cluster.raft.peers
-        told = config.notifications
+        notifications = config.notifications
         if config.dispatcher.runs_commands and config.auth.type == "none":
             if config.auth.trusts_everyone:
                 log.warning("every local user can run commands, as auth.trusted_users contains *")
             if not alone and not config.cluster.raft.secret:
                 log.warning("every local user can reach the Raft port; set cluster.raft.secret")
-        self._base = base
-        self.outbox = Outbox(base.id, base.store)
-        self.reporter = Reporter(base.export_dir)
+        self._replication = replication
+        self.outbox = Outbox(replication.id, replication.store)
+        self.reporter = Reporter(replication.export_dir)
         self.outputs = LiveOutput()
         self.opener = CredentialResolver(
             view,
-            base.keyring,
-            base.machine_clock,
+            replication.keyring,
+            replication.machine_clock,
             config.dispatcher.secrets,
             http_settings(config),
-            base.note_use,
+            replication.note_use,
         )
         self.vaults = self.opener.vaults
         self.egress = self.opener.egress
         links = TraceLinks(config.traces)
         self.sender = Sender(
             view,
-            base.keyring,
-            told.console_url,
-            told.api_url,
-            base.queries.last_successes,
+            replication.keyring,
+            notifications.console_url,
+            notifications.api_url,
+            replication.queries.last_successes,
             lambda run: links.of(self.traces.ended.root_of(run) if self.traces else run),
-            output=partial(recorded_output, base.history, view),
+            output=partial(recorded_output, replication.history, view),
             egress=self.egress,
             node_url=config.server.http.url(),
         )
-        api_url = told.api_url or config.server.http.url()
+        api_url = notifications.api_url or config.server.http.url()
         self._resolver = Resolver(
             open_secret=self.opener.secret,
             open_connection=self.opener.connection,
             reach_of=view.reach,
             barred=view.barred,
-            callbacks=SealedCallbacks(base.keyring, api_url),
+            callbacks=SealedCallbacks(replication.keyring, api_url),
             doubt=self.vaults.doubt,
         )
-        self.plugins = Plugins(view, config.cluster.data_dir / "plugins", base.clock, base.epoch)
+        self.plugins = Plugins(
+            view, config.cluster.data_dir / "plugins", replication.clock, replication.epoch
+        )
         self.modules = ModuleDistributor(
             self.plugins.files,
             lambda: modules_of(view.resources(PLUGIN)),
-            peers=base.peers.urls,
-            tokens=base.tokens,
+            peers=replication.peers.urls,
+            tokens=replication.tokens,
             others=len(config.cluster.raft.peers),
             lacking=self.plugins.lacking,
             warm=self.plugins.warm,
@@ -102,8 +103,8 @@ class Sending:
         leases = CommandLeases(expire=not alone)
         self.worker = Worker(
             limits=worker_limits(config, targets_max),
-            clock=base.store.log_time,
-            may_send=base.raft.lease_valid,
+            clock=replication.store.log_time,
+            may_send=replication.raft.lease_valid,
             on_results=self.outbox.put,
             on_held=self.outbox.put_held,
             own=node_dispatcher_factories(
@@ -119,60 +120,60 @@ class Sending:
             between=self.plugins,
         )
         self.commands = CommandMonitor(
-            base.id,
-            base.store,
+            replication.id,
+            replication.store,
             leases,
             self.worker,
             self.outbox,
-            leading_epoch=lambda: base.epoch() if base.raft.lease_valid() else 0,
+            leading_epoch=lambda: replication.epoch() if replication.raft.lease_valid() else 0,
         )
         if config.dispatcher.commands.modes:
-            base.replica.subscribe(self.commands.take, contain_errors=True)
+            replication.replica.subscribe(self.commands.take, contain_errors=True)
         self.traces = exporter_of(
             config.traces,
             view,
-            node=base.id,
-            epoch=base.epoch,
-            clock=base.machine_clock,
+            node=replication.id,
+            epoch=replication.epoch,
+            clock=replication.machine_clock,
             is_busy=lambda: self.worker.is_behind,
         )
         if self.traces is not None:
-            base.replica.subscribe(self.traces.ended.take, contain_errors=True)
+            replication.replica.subscribe(self.traces.ended.take, contain_errors=True)
         self.feed = DispatchFeed(
             view,
             self.worker,
-            base.epoch,
+            replication.epoch,
             is_chosen=sampler_for(config.traces),
             expect_secrets=self.vaults.expect,
         )
 
-    def courier(
+    def create_worker(
         self,
         on_results: Callable[[list[AttemptResult]], None],
         may_send: Callable[[], bool] | None = None,
     ) -> Worker:
-        """A worker for subscriptions and the like: what these send takes no place of a job's.
+        """Create a separate worker, so that subscriptions and the like take no slots from jobs.
 
-        It sends only while this node leads, unless `may_send` says otherwise.
+        It sends only while this node is the leader, unless `may_send` is given.
         """
-        base = self._base
+        replication = self._replication
         return Worker(
-            limits=worker_limits(base.config, COURIER_CONNECTIONS),
-            clock=base.store.log_time,
-            may_send=may_send or base.raft.lease_valid,
+            limits=worker_limits(replication.config, EXTRA_WORKER_CONNECTIONS),
+            clock=replication.store.log_time,
+            may_send=may_send or replication.raft.lease_valid,
             on_results=on_results,
-            own={"http": partial(HttpDispatcher, settings=http_settings(base.config))},
+            own={"http": partial(HttpDispatcher, settings=http_settings(replication.config))},
             resolver=self._resolver,
         )
 
     def start(self) -> None:
-        """Send what is asked for; returns at once."""
+        """Start the dispatch and trace export threads."""
         self.worker.start()
         if self.traces is not None:
             self.traces.start()
 
     def stop(self, grace_us: int) -> None:
-        """End what is under way, after a time of grace; traces are still taken."""
+        """Cancel the attempts that outlast the grace period. The trace exporter keeps running."""
         self.worker.stop(grace_us)
         self.plugins.stop()
         self.vaults.close()

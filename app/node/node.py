@@ -1,36 +1,49 @@
-"""The composition root: puts a node together, starts its parts in order, stops them in reverse."""
+"""Creates the parts of a node, starts them in order, and stops them in reverse order."""
 
 from __future__ import annotations
 
 import asyncio
 import contextlib
 import gc
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Iterator
 from functools import partial
 from typing import Final
 
 import structlog
 from msgspec import structs
 
-from app.config.component_settings import registration
+from app.auth.accounts import Accounts
+from app.auth.audit_events import on_forbidden
+from app.auth.callers import Callers
+from app.auth.owners import Owners
+from app.auth.sessions import Sessions
+from app.config.component_settings import job_defaults, registration
 from app.config.load import Config
-from app.features.notifications.fallback import FallbackNotifier
-from app.node.api_services import Serving
+from app.node.api_services import create_services
+from app.node.context import NodeContext
+from app.node.control import Control
 from app.node.current_jobs import CurrentJobs
 from app.node.descriptors import divide_descriptors, raise_limit
-from app.node.dispatch import Sending
+from app.node.dispatch import Dispatch
+from app.node.features import FeatureHost
 from app.node.hang_detector import LoopBeat, ThreadWatchdog
-from app.node.planning import Planning
-from app.node.reaching import Reaching
+from app.node.leader_work import LeaderWork
 from app.node.registration import keep_registered, report_start
-from app.node.replication import Replicated
+from app.node.replication import Replication
+from app.node.server import ApiServer
+from app.node.standby import StandbyGate
 from app.node.task_monitor import TaskMonitor
-from app.node.writes import Writing
+from app.writes.gate import Gate
 from engine.core.clock import Clock
+from engine.core.extras import missing_extra
 from engine.core.skewed_clock import SkewedClock
 from engine.core.supervisor import Supervisor, spawn
 from engine.guard.directory import PASSWORD
+from engine.guard.namespace_set import NamespaceSet
+from engine.history.queries.events import runs_of_accepted_events
+from engine.history.sandbox.pool import SqlSandbox
 from engine.raft.leadership import Leadership
+from engine.scheduler.loop import Scheduler
 from engine.state.messages.cluster import CERTIFICATE_LEVEL, RegisterNode
 
 log = structlog.get_logger(__name__)
@@ -41,10 +54,10 @@ DRAIN_POLL_S: Final = 0.1
 
 
 class Node:
-    """One node, put together in the event loop that it runs in.
+    """One Chronos node. It must be created in the event loop in which it runs.
 
     Attributes:
-        failed: set once the node cannot go on.
+        failed: set when the node has failed and must stop.
         skips_drain: whether a stop terminates running commands instead of waiting for them.
         supervisor: runs its background tasks and threads.
     """
@@ -61,9 +74,12 @@ class Node:
         wanted = config.dispatcher.concurrency.max_concurrent_jobs
         share = divide_descriptors(raise_limit(), wanted)
         if share.targets < wanted:
-            log.warning("the limit of open files bounds attempts at once", attempts=share.targets)
+            log.warning(
+                "the open file limit reduces the number of concurrent attempts",
+                attempts=share.targets,
+            )
 
-        self._base = base = Replicated(
+        self._replication = replication = Replication(
             config,
             clock,
             epoch=lambda: self._leadership.epoch,
@@ -71,175 +87,250 @@ class Node:
             on_fatal=self._on_fatal,
             on_over=self._on_over,
         )
-        self.id, self.raft, self.history = base.id, base.raft, base.history
-        self._sending = sending = Sending(base, share.targets)
-        self._writing = writing = Writing(base, sending)
-        self._planning = planning = Planning(
-            base, sending, lambda: self._serving.control, lambda: self._serving.owners
-        )
-        self._reaching = reaching = Reaching(base, sending, writing, planning.scheduler)
-        work = planning.work(writing.beside | reaching.beside)
-        self._leadership = Leadership(base.id, base.store, writing.hold.before(work.run))
-        self._monitor = TaskMonitor(base.id, self.supervisor, base.peers.members, base.tokens)
-        self._serving = serving = Serving(
-            base,
-            sending,
-            writing,
-            planning,
-            reaching,
-            leadership=self._leadership,
-            tasks=self._monitor,
-            started_us=started_us,
-            callers_max=share.callers,
-            on_over=self._on_over,
+        self.id, self.raft, self.history = replication.id, replication.raft, replication.history
+        self._dispatch = dispatch = Dispatch(replication, share.targets)
+        self._scheduler = Scheduler(
+            self.id,
+            replication.store,
+            replication.clock,
+            tick_us=config.scheduler.tick_interval_us,
+            level=replication.level,
+            on_planned=dispatch.feed.expect,
+            is_sending=lambda: dispatch.worker.is_sending,
         )
         # These three must never miss an entry, so an error in one of them stops the node.
-        for essential in (base.feed, planning.scheduler, sending.feed):
-            base.replica.subscribe(essential.take)
-        for subscriber in (
-            *(base.live, serving.run_metrics, writing.desk, sending.plugins),
-            *planning.subscribers,
-        ):
-            base.replica.subscribe(subscriber.take, contain_errors=True)
-        self._pulse = ThreadWatchdog(
-            {"dispatch": lambda: sending.worker.turns, "scheduler": LoopBeat(self._loop)}
+        for essential in (replication.feed, self._scheduler, dispatch.feed):
+            replication.replica.subscribe(essential.take)
+        self._standby = StandbyGate(config.cluster.held)
+        work = LeaderWork(replication, dispatch, self._scheduler, self._start_leader_services)
+        self._leadership = Leadership(self.id, replication.store, self._standby.before(work.run))
+        self._sessions = Sessions(replication.keyring, replication.clock)
+        self._context = self._create_context(started_us)
+        self._sandbox = SqlSandbox(replication.export_dir, self.history.elsewhere)
+        self._services = services = create_services(self._context, self._sandbox)
+        for subscriber in (replication.live, services.run_metrics, services.desk, dispatch.plugins):
+            replication.replica.subscribe(subscriber.take, contain_errors=True)
+        if config.analytics.enabled and (reason := missing_extra("analytics")) is not None:
+            log.warning("this node finds no anomalies and trains no models", reason=reason)
+        self._features: FeatureHost = FeatureHost(self._context)
+        self._api = ApiServer(services, config, self._on_over, share.callers)
+        self._hang_detector = ThreadWatchdog(
+            {"dispatch": lambda: dispatch.worker.turns, "scheduler": LoopBeat(self._loop)}
         )
         self._registration = registration(config)
         self._created_us = clock.monotonic_us()
 
+    def _create_context(self, started_us: int) -> NodeContext:
+        replication, dispatch = self._replication, self._dispatch
+        config, view, clock = replication.config, replication.view, replication.clock
+        tasks = TaskMonitor(self.id, self.supervisor, replication.peers.members, replication.tokens)
+        control = Control(
+            config=config,
+            tokens=replication.tokens,
+            started_us=started_us,
+            clock=clock,
+            raft=self.raft,
+            view=view,
+            history=self.history,
+            feed=replication.feed,
+            worker=dispatch.worker,
+            outbox=dispatch.outbox,
+            scheduler=self._scheduler,
+            leadership=self._leadership,
+            tasks=tasks,
+            hold=self._standby,
+            hand_over=replication.hand_over,
+            keyring=replication.keyring,
+            audit_keeper=replication.audit_keeper,
+            feature_alarms=self._feature_alarms,
+            traces=dispatch.traces,
+        )
+        callers = Callers(config.auth, replication.store, clock, self._sessions)
+        return NodeContext(
+            config=config,
+            clock=clock,
+            store=replication.store,
+            view=view,
+            history=self.history,
+            keyring=replication.keyring,
+            gate=self._create_gate(),
+            egress=dispatch.egress,
+            epoch=replication.epoch,
+            level=replication.level,
+            peers=replication.peers,
+            peer_tokens=replication.tokens,
+            leader=replication.leader_calls,
+            control=control,
+            tasks=tasks,
+            callers=callers,
+            owners=Owners(config.auth, callers, view, clock),
+            accounts=Accounts(callers, replication.keyring, clock),
+            replication=replication,
+            dispatch=dispatch,
+            scheduler=self._scheduler,
+        )
+
+    def _create_gate(self) -> Gate:
+        replication, queries = self._replication, self._replication.queries
+        return Gate(
+            replication.store,
+            replication.clock,
+            find_version=queries.version,
+            find_execution=queries.execution,
+            found_upto=self.history.written_upto,
+            find_taken=partial(runs_of_accepted_events, self.history),
+            find_imported=queries.known,
+            keyring=replication.keyring,
+            defaults=job_defaults(replication.config),
+            members=replication.members,
+            is_held=lambda: self._standby.is_held,
+            on_forbidden=on_forbidden(replication.attempts.note),
+            check_jobs=self._dispatch.plugins.check,
+            confirm=self._dispatch.modules.confirm,
+            check_holds=replication.holds.problems,
+        )
+
     @contextlib.asynccontextmanager
     async def running(self) -> AsyncIterator[None]:
-        """The node runs inside; once.
+        """Run the node for the duration of the context. A node can be run only once.
 
         Raises:
-            Fatal: a file of the log is damaged, and there are no peers who have it.
+            Fatal: a file of the Raft log is damaged, and there is no peer to recover it from.
         """
-        # What was imported lives as long as the process. Before Raft ticks: a collection of all of
-        # it would hold every thread for seconds on a slow machine.
+        # Imported objects live as long as the process. Exclude them from garbage collection before
+        # Raft starts, because a full collection would block every thread for seconds on a slow
+        # machine.
         gc.freeze()
         self.supervisor.activate()
-        base, serving = self._base, self._serving
+        replication = self._replication
         try:
             self.history.start()
-            self._sending.start()
-            base.live.start()
+            self._dispatch.start()
+            replication.live.start()
             await asyncio.to_thread(self.raft.start, least=self.history.watermark)
             self._tasks += self._start_tasks()
-            serving.start()
-            self._pulse.start()
-            # Not before: it would export what is there while the state is being read.
-            self.history.set_jobs_source(CurrentJobs(base.view))
+            self._features.enter_lifespans()
+            self._api.start()
+            self._hang_detector.start()
+            # Any earlier, it would export an incomplete set of jobs while the log is being read.
+            self.history.set_jobs_source(CurrentJobs(replication.view))
             log.info("node started", node=self.id, http=self._registration.http_address)
             yield
         finally:
             log.info("node stops", node=self.id)
-            self._pulse.stop()
+            self._hang_detector.stop()
             if self._tasks:
-                self._tasks[0].cancel()  # leadership: nobody plans until the other has claimed it
-                await base.hand_over.before_stop(self._is_idle)
+                self._tasks[0].cancel()  # leadership: stop planning before the transfer
+                await replication.hand_over.before_stop(self._is_idle)
                 await self._drain_commands()
-            base.live.stop()  # streams have no end of their own, and a stop waits for answers
-            self._writing.desk.stop()
-            serving.stop()
-            # Without its log a node can neither begin nor report anything.
+            replication.live.stop()  # event streams never end, and the API waits for responses
+            self._services.desk.stop()
+            self._api.stop()
+            self._features.exit_lifespans()
+            # A node whose log has failed can neither start attempts nor report results.
             grace_us = 0 if self.raft.fault else GRACE_US
-            await asyncio.to_thread(self._sending.stop, grace_us)
+            await asyncio.to_thread(self._dispatch.stop, grace_us)
             if grace_us:
-                await self._sending.outbox.drain(DRAIN_S)
+                await self._dispatch.outbox.drain(DRAIN_S)
                 with contextlib.suppress(TimeoutError):
-                    await asyncio.wait_for(base.attempts.flush(whole=True), DRAIN_S)
-            if self._sending.traces is not None:
-                await asyncio.to_thread(self._sending.traces.stop)
+                    await asyncio.wait_for(replication.attempts.flush(whole=True), DRAIN_S)
+            if self._dispatch.traces is not None:
+                await asyncio.to_thread(self._dispatch.traces.stop)
             self.end_tasks()
             await asyncio.gather(*self._tasks, return_exceptions=True)
-            base.feed.stop()
+            replication.feed.stop()
             await asyncio.to_thread(self.raft.stop)
-            serving.sandbox.stop()
+            self._sandbox.stop()
             self.history.stop()
 
     async def _drain_commands(self) -> None:
         """Let running commands finish, and terminate those that outlast the drain timeout."""
-        base, commands = self._base, self._sending.commands
-        timeout_s = base.config.dispatcher.commands.drain_timeout_us / 1e6
+        replication, commands = self._replication, self._dispatch.commands
+        timeout_s = replication.config.dispatcher.commands.drain_timeout_us / 1e6
         if commands.running:
             log.info("waiting for running commands", count=commands.running, timeout_s=timeout_s)
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(timeout_s):
                 while commands.running and not (self.failed.is_set() or self.skips_drain):
                     await asyncio.sleep(DRAIN_POLL_S)
-                    await base.hand_over.before_stop(lambda: True)  # it may be elected again
+                    await replication.hand_over.before_stop(lambda: True)  # it may be elected again
         await commands.terminate_all()
 
     def _start_tasks(self) -> list[asyncio.Task[None]]:
         """Start the tasks that every node runs, whether it leads or not; leadership first."""
-        base, serving, sending = self._base, self._serving, self._sending
-        key_usage = serving.callers.last_use
-        fallback = FallbackNotifier(
-            base.view, base.clock, self._monitor.alarms, sending.sender.send
-        )
+        replication, dispatch = self._replication, self._dispatch
+        key_usage = self._context.callers.last_use
         joined = asyncio.Event()
         report = partial(
             report_start,
-            base.store,
-            base.id,
-            node_count=len(base.members),
-            uptime_us=lambda: base.clock.monotonic_us() - self._created_us,
+            replication.store,
+            replication.id,
+            node_count=len(replication.members),
+            uptime_us=lambda: replication.clock.monotonic_us() - self._created_us,
             joined=joined,
         )
         tasks = [
             spawn("leadership", self._leadership.run, is_urgent=True),
-            spawn("outbox", partial(sending.outbox.run, self._is_busy), is_urgent=True),
-            spawn("registration", partial(keep_registered, base.store, self._reached, joined.set)),
+            spawn("outbox", partial(dispatch.outbox.run, self._is_busy), is_urgent=True),
+            spawn(
+                "registration",
+                partial(keep_registered, replication.store, self._current_registration, joined.set),
+            ),
             spawn("start-report", report, may_return=True),
-            spawn("keyring", partial(base.keyring.keep_up, self._sealed, serving.sessions.unread)),
-            spawn("api-key-usage", partial(key_usage.run, base.id, base.store, base.level)),
-            spawn("access-attempts", base.attempts.run),
-            spawn("audit", base.audit_keeper.run),
-            spawn("cold-storage", self._reaching.depots.run),
-            spawn("plugin-modules", sending.modules.run),
-            spawn("fallback-notifier", fallback.run),
+            spawn(
+                "keyring",
+                partial(replication.keyring.keep_up, self._encrypted_values, self._sessions.unread),
+            ),
+            spawn(
+                "api-key-usage",
+                partial(key_usage.run, replication.id, replication.store, replication.level),
+            ),
+            spawn("access-attempts", replication.attempts.run),
+            spawn("audit", replication.audit_keeper.run),
+            spawn("plugin-modules", dispatch.modules.run),
+            *self._features.start_node_services(),
         ]
-        if base.config.cluster.raft.peers:
-            tasks.append(spawn("peer-monitor", self._monitor.run))
-        if base.config.dispatcher.commands.modes:
-            tasks.append(spawn("command-monitor", sending.commands.run, is_urgent=True))
-            tasks.append(spawn("command-leases", sending.commands.renew_in_log, is_urgent=True))
-        if base.config.scheduler.watched_folders or base.config.scheduler.namespace_folders:
-            tasks.append(spawn("file-triggers", self._writing.new_files.run))
-        if base.config.search.model:
-            tasks.append(spawn("search-embeddings", serving.embedder.run))
-        if serving.first_admin is not None:
-            tasks.append(spawn("first-admin", serving.first_admin.run, may_return=True))
+        if replication.config.cluster.raft.peers:
+            tasks.append(spawn("peer-monitor", self._context.tasks.run))
+        if replication.config.dispatcher.commands.modes:
+            tasks.append(spawn("command-monitor", dispatch.commands.run, is_urgent=True))
+            tasks.append(spawn("command-leases", dispatch.commands.renew_in_log, is_urgent=True))
         return tasks
 
+    def _start_leader_services(self) -> list[asyncio.Task[None]]:
+        return self._features.start_leader_services()
+
+    def _feature_alarms(self, namespaces: NamespaceSet) -> Iterator[str]:
+        return self._features.alarms(namespaces)
+
     def end_tasks(self) -> None:
-        """Propose nothing more."""
+        """Cancel all tasks, so that the node proposes no more commands."""
         for task in self._tasks:
             task.cancel()
 
     def _is_busy(self) -> bool:
-        return self._sending.worker.is_behind or self._planning.scheduler.is_claiming
+        return self._dispatch.worker.is_behind or self._scheduler.is_claiming
 
     def _is_idle(self) -> bool:
-        # In this order: what leaves the one is in the next by then.
-        worker = self._sending.worker
-        return not (worker.in_flight or worker.unreported or self._sending.outbox.size)
+        # Check in the order in which a result moves through these stages, so none is missed.
+        worker = self._dispatch.worker
+        return not (worker.in_flight or worker.unreported or self._dispatch.outbox.size)
 
-    def _sealed(self) -> list[str]:
-        view = self._base.view
+    def _encrypted_values(self) -> list[str]:
+        view = self._replication.view
         sealed = [text for item in view.resources() for text in item.sealed.values()]
         passwords = [user.own.get(PASSWORD) for user in view.resources("user")]
         return sealed + [password for password in passwords if password]
 
     # ---- called in other threads -------------------------------------------------------------
 
-    def _reached(self) -> RegisterNode:
-        """How this node is reached now, with the certificate that is in its files by now."""
-        tls = self._serving.api.tls
+    def _current_registration(self) -> RegisterNode:
+        """Return this node's addresses, and the certificate that its TLS files hold now."""
+        tls = self._api.tls
         if tls is not None and tls.renew():
-            self._base.peers.renew()
+            self._replication.peers.renew()
         # Older nodes would drop it from their state.
-        if tls is None or self._base.level() < CERTIFICATE_LEVEL:
+        if tls is None or self._replication.level() < CERTIFICATE_LEVEL:
             return self._registration
         return structs.replace(self._registration, certificate=tls.certificate)
 
@@ -253,5 +344,5 @@ class Node:
         self._loop.call_soon_threadsafe(self.failed.set)
 
     def _on_over(self) -> None:
-        """The API cannot listen, or DuckDB cannot open its file anew in this process."""
+        """Stop the node: the API cannot listen, or DuckDB cannot reopen its file."""
         self._loop.call_soon_threadsafe(self.failed.set)

@@ -55,7 +55,7 @@ def listen_error(address: str) -> int:
         with socket.socket(family, kind) as listener:
             listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             listener.bind(socket_address)
-            listener.check_silence(1)
+            listener.listen(1)
     except socket.gaierror:
         return errno.EADDRNOTAVAIL
     except OSError as error:

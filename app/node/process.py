@@ -16,6 +16,7 @@ from app.node.datadir import check_restore_finished, lock_data_dir, set_private_
 from app.node.health import wait_for_writable_disk
 from app.node.logs import reopen_logs
 from app.node.memory import configure_allocator
+from app.feature import features
 from app.node.node import Node
 from app.node.ports import check_ports
 from app.node.restart import restart_process
@@ -71,6 +72,7 @@ def serve(config: Config) -> int:
 def _add_installed() -> None:
     """Load the extensions of installed Python packages, and log those that cannot be used."""
     add_installed()
+    list(features())
     for extension in installed():
         added = extension._asdict()
         if extension.problem:

@@ -9,6 +9,7 @@ from typing import Any, Final, Self
 import httpx
 import msgspec
 
+from app.node.context import NodeContext
 from engine.core.errors import ChronosError, Problem
 from engine.dispatch.egress import Egress, Route
 from engine.dispatch.http.headers import auth_header
@@ -187,3 +188,7 @@ class ClusterConnector:
         """
         server, route = await self._egress.open_for_cluster(cluster.body["connection"])
         return await asyncio.to_thread(ClusterClient, server, route)  # it may load CA certificates
+
+
+def cluster_connector(node: NodeContext) -> ClusterConnector:
+    return ClusterConnector(node.egress)

@@ -1,4 +1,4 @@
-"""The log, and what every node makes of it."""
+"""The Raft log, and the state, history and audit log that every node derives from it."""
 
 from __future__ import annotations
 
@@ -30,16 +30,16 @@ from engine.raft.store import RaftStore
 from engine.state.messages.cluster import NodeRegistered
 
 
-class Replicated:
-    """See the module; what the other parts of a node are built upon.
+class Replication:
+    """The replicated parts of a node, on which all other parts are built.
 
     Args:
-        config: of this node.
-        clock: of this machine.
-        epoch: of this node's leadership; 0 where it does not lead.
-        on_role: called in Raft's thread with each new role.
-        on_fatal: called in any thread once the log cannot go on.
-        on_over: called in any thread once the history cannot go on.
+        config: this node's settings.
+        clock: this machine's clock.
+        epoch: returns the epoch of this node's leadership, or 0 if it is not the leader.
+        on_role: called in Raft's thread whenever the node's role changes.
+        on_fatal: called in any thread if the log fails irrecoverably.
+        on_over: called in any thread if the history fails irrecoverably.
     """
 
     def __init__(
@@ -124,14 +124,14 @@ class Replicated:
         self.audit_keeper.before_check = DraftEraser(cluster.data_dir / FOLDER, view).look
 
     def level(self) -> int:
-        """The level of the log that every member reads."""
+        """Return the log format level that every member understands."""
         return self.view.level(self.members)
 
     def note_use(self, name: str) -> None:
-        """Have the audit report that a secret of this machine was used."""
+        """Record in the audit log that a secret stored on this machine was used."""
         self.attempts.note(AccessEvent("use_secret", self.id, target=f"secret/{name}"))
 
-    # For parts that are made before the state is.
+    # Accessors for the parts that are created before the view exists.
 
     def _nodes(self) -> list[NodeRegistered]:
         return self.view.nodes()

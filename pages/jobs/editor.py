@@ -179,7 +179,7 @@ def _basic_fields(console: Console, draft: Draft) -> dict[str, Any]:
             namespace = st.text_input("Namespace", stored["namespace"], **draft.field("namespace"))
             show_field_error(draft, "namespace")
         with row[2]:
-            st.effective_namespace("small")
+            st.space("small")
             enabled = st.toggle("Enabled", stored["enabled"], **draft.field("enabled"))
         row = st.columns([2, 1])
         with row[0]:

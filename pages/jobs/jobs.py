@@ -118,7 +118,7 @@ def _filters() -> tuple[dict[str, Any], str]:
             "Tag", key="jobs_tag", bind="query-params", placeholder="team:data", width=180
         )
         state = st.pills("State", ["enabled", "disabled"], key="jobs_state", bind="query-params")
-        st.effective_namespace("stretch")
+        st.space("stretch")
         sort = st.selectbox(
             "Sort by",
             list(SORTS),

@@ -137,7 +137,7 @@ def _cards(console: Console, data: dict[str, Any], window: str) -> None:
         console.link("Executions", "executions")
     with row[2], _number("running"):
         _metric("Running now", data["running"], f"{data['pending']} waiting")
-        st.effective_namespace("stretch")
+        st.space("stretch")
         console.link("Running executions", "executions", executions_status="running")
     with row[3], _number("lateness"):
         _metric(
@@ -149,7 +149,7 @@ def _cards(console: Console, data: dict[str, Any], window: str) -> None:
         console.link("By minute", "sql", query="lateness-by-minute")
     with row[4], _number("jobs"):
         _metric("Jobs", data["jobs_total"], f"{data['jobs_enabled']} enabled")
-        st.effective_namespace("stretch")
+        st.space("stretch")
         console.link("Jobs", "jobs")
 
 

@@ -120,7 +120,7 @@ def _card(console: Console, template: dict[str, Any]) -> None:
         **namespace_param,
     )
     st.caption(plain(template["description"]))
-    st.effective_namespace("stretch")
+    st.space("stretch")
     tags = [f":gray-badge[{plain(tag)}]" for tag in template["tags"]]
     if not template["built_in"]:
         tags.insert(0, f":violet-badge[:material/group: {plain(template['namespace'])}]")

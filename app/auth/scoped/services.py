@@ -1,4 +1,4 @@
-"""What a caller gets of the services: all, or as much of each as it may see."""
+"""Scopes a node's services to what a caller may see."""
 
 from __future__ import annotations
 
@@ -19,57 +19,55 @@ from engine.guard.visibility import FULL_VISIBILITY, visibility_of
 from engine.history.queries.history import Queries
 from engine.history.readable import VisibleHistory
 
-KEPT_MAX: Final = 200
+CACHED_SCOPES_MAX: Final = 200
 
 
 class VisibleReports:
-    """Has reports written of the runs that somebody may see."""
+    """Limits reports to the runs that a caller may see."""
 
     def __init__(self, whole: Reports, rows: str):
         self._whole = whole
         self._rows = rows
 
     def write(self, wanted: ReportRequest) -> RenderedReport:
-        """As in `Reporter`."""
         return self._whole.write(msgspec.structs.replace(wanted, rows=self._rows))
 
     def draw(self, report: Report, form: str) -> RenderedReport:
-        """As in `Reporter`."""
         return self._whole.draw(report, form)
 
 
-class Visible:
-    """Keeps the services of the latest callers that do not see everything.
+class ServiceScopes:
+    """Caches the scoped services of recent callers that may not see everything.
 
     Attributes:
-        whole: the services as they are.
+        whole: the unscoped services.
     """
 
     def __init__(self, services: Services):
         self.whole = services
         self._jobs = VisibleJobCache(services.view)
-        self._kept: OrderedDict[int, tuple[Access, Services]] = OrderedDict()
+        self._cache: OrderedDict[int, tuple[Access, Services]] = OrderedDict()
 
     def to(self, access: Access) -> Services:
-        """The services as an access shows them."""
-        sight = visibility_of(access)
-        if sight == FULL_VISIBILITY and access.is_full:
+        """Return the services as a caller with these permissions may see them."""
+        visibility = visibility_of(access)
+        if visibility == FULL_VISIBILITY and access.is_full:
             return self.whole
-        _, found = self._kept.pop(id(access), (None, None))
-        if found is None:
+        _, scoped = self._cache.pop(id(access), (None, None))
+        if scoped is None:
             whole = self.whole
-            history = VisibleHistory(whole.history, sight)
-            found = replace(
+            history = VisibleHistory(whole.history, visibility)
+            scoped = replace(
                 whole,
                 access=access,
                 view=VisibleView(whole.view, access, self._jobs),
                 history=history,
                 queries=Queries(history),
-                sandbox=VisibleSandbox(whole.sandbox, sight),
-                reporter=VisibleReports(whole.reporter, sight.rows("executions")),
-                recordings=whole.recordings.scoped_to(sight.runs),
+                sandbox=VisibleSandbox(whole.sandbox, visibility),
+                reporter=VisibleReports(whole.reporter, visibility.rows("executions")),
+                recordings=whole.recordings.scoped_to(visibility.runs),
             )
-        self._kept[id(access)] = access, found
-        if len(self._kept) > KEPT_MAX:
-            self._kept.popitem(last=False)
-        return found
+        self._cache[id(access)] = access, scoped
+        if len(self._cache) > CACHED_SCOPES_MAX:
+            self._cache.popitem(last=False)
+        return scoped

@@ -16,6 +16,7 @@ from app.api.routing import ApiRouter
 from app.auth.passwords import validate_new_password
 from app.auth.sessions import SESSION_LIFETIME_US, all_sessions_key
 from app.features.access.schemas import Credentials, LoggedIn, LoggedOut, NewPassword
+from app.features.access.session_writes import SessionWrites
 from app.node.services import Services
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
@@ -64,7 +65,7 @@ async def log_out(request: Request, key: Key, everywhere: bool = False) -> Respo
             all_sessions_key(session.user),
             services.clock.now_us() + SESSION_LIFETIME_US,
         )
-    await services.gate.ended_sessions.end(
+    await services.gate.writer(SessionWrites).end(
         name, ends_us, actor=actor_of(request), request_id=str(key)
     )
     return answer({"user": session.user, "everywhere": everywhere})

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from app.writes.proposer import Proposer
+from app.writes.gate import Gate
 from engine.state.messages.owners import TransferOwnership
 
 
-class Ownerships:
+class OwnershipWrites:
     """Write operations that change an owner without editing the job or resource."""
 
-    def __init__(self, proposer: Proposer):
-        self._proposer = proposer
+    def __init__(self, gate: Gate):
+        self._proposer = gate.proposer
 
     async def transfer(
         self, keys: Sequence[str], owner: str, *, actor: str, request_id: str

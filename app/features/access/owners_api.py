@@ -14,6 +14,7 @@ from app.api.deps import Key, actor_of, confirm_read, node_services, services_of
 from app.api.envelope import Envelope, documents, json_body
 from app.api.problems import answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
+from app.features.access.owner_writes import OwnershipWrites
 from app.features.access.owners_schemas import OwnedResources, TransferRequest
 from app.writes.refused import Refused
 from engine.core.errors import Problem
@@ -73,7 +74,9 @@ async def transfer_ownership(request: Request, key: Key) -> Response:
             reason = f"{entries[selected]['resource']} needs {missing}, which {owner} does not have"
             problem = Problem("to", reason, "grant it, or choose another owner")
             raise Refused("CONFLICT", reason, (problem,))
-    await services.gate.ownerships.transfer(keys, owner, actor=actor_of(request), request_id=key)
+    await services.gate.writer(OwnershipWrites).transfer(
+        keys, owner, actor=actor_of(request), request_id=key
+    )
     moved = [entries[selected] | {"owner": owner, "suspended_reason": ""} for selected in keys]
     return answer({"resources": moved, "total": len(moved)})
 

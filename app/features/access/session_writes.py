@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from app.writes.proposer import Proposer
+from app.writes.gate import Gate
 from engine.core.ids import Instant
 from engine.state.messages.callers import EndSession
 
 
-class EndedSessions:
+class SessionWrites:
     """Write operation that records a revoked session for the whole cluster."""
 
-    def __init__(self, proposer: Proposer):
-        self._proposer = proposer
+    def __init__(self, gate: Gate):
+        self._proposer = gate.proposer
 
     async def end(self, session: str, ends_us: Instant, *, actor: str, request_id: str) -> None:
         """Revoke a session, so that it no longer authenticates. Arguments are as in `EndSession`.

@@ -1,0 +1,16 @@
+"""Recommendations for schedules and retries, and balancing of crowded start times."""
+
+from app.feature import Command, Feature, Heading, Routes
+
+FEATURE = Feature(
+    requires=("jobs",),
+    routes=(
+        Routes("api:router", under=("/api/v1/jobs/*/recommendations",)),
+        Routes("balance_api:router", under=("/api/v1/balance",)),
+    ),
+    commands=(
+        Command("advice", "cli:advice", Heading.UNDERSTAND),
+        Command("balance", "cli:balance", Heading.UNDERSTAND),
+    ),
+    pages=("schedules",),
+)

@@ -1,0 +1,17 @@
+"""Detection of anomalies in the runs of jobs."""
+
+from app.feature import Command, Feature, Heading, Routes, Service
+from engine.core.extras import missing_extra
+
+FEATURE = Feature(
+    routes=(Routes("api:router", under=("/api/v1/findings", "/api/v1/jobs/*/anomalies")),),
+    commands=(Command("finding", "cli:app", Heading.UNDERSTAND),),
+    pages=("anomalies",),
+    services=(
+        Service(
+            "analyst",
+            "wiring:anomaly_monitor",
+            enabled=lambda config: config.analytics.enabled and missing_extra("analytics") is None,
+        ),
+    ),
+)

@@ -24,6 +24,7 @@ from app.api.problems import answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.anomalies.schemas import Anomalies, Findings
 from app.features.anomalies.schemas import Finding as FindingShape
+from app.features.anomalies.writes import FindingWrites
 from engine.core.clock import rfc3339
 from engine.core.registry import UnknownName
 from engine.model.finding import Finding, FindingState
@@ -164,8 +165,10 @@ async def judge_finding(
     ] = "",
 ) -> Response:
     """Acknowledge, mute, resolve or reopen an anomaly. A muted one stays hidden until it ends."""
-    await services_of(request).gate.findings.judge(
-        finding_id, ACTIONS[action], note, actor=actor_of(request), request_id=key
+    await (
+        services_of(request)
+        .gate.writer(FindingWrites)
+        .judge(finding_id, ACTIONS[action], note, actor=actor_of(request), request_id=key)
     )
     return answer(_finding_by_id(request, finding_id))
 

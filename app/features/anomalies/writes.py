@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from app.writes.proposer import Proposer
+from app.writes.gate import Gate
 from engine.model.finding import FindingState
 from engine.state.messages.findings import ChangeFinding
 
 
-class Findings:
+class FindingWrites:
     """Write operations on anomalies."""
 
-    def __init__(self, proposer: Proposer):
-        self._proposer = proposer
+    def __init__(self, gate: Gate):
+        self._proposer = gate.proposer
 
     async def judge(
         self, finding_id: str, state: FindingState, note: str, *, actor: str, request_id: str

@@ -1,0 +1,18 @@
+"""The assistant, which turns natural language into jobs, queries and fixes."""
+
+from app.feature import Command, Feature, Heading, Routes
+
+FEATURE = Feature(
+    requires=("jobs", "sql"),
+    routes=(
+        Routes("api:router", under=("/api/v1/assistant",)),
+        Routes("questions_api:router", under=("/api/v1/assistant",)),
+        Routes("repairs_api:router", under=("/api/v1/assistant",)),
+        Routes("schedules_api:router", under=("/api/v1/assistant",)),
+    ),
+    commands=(
+        Command("ask", "cli:ask", Heading.BUILD),
+        Command("suggest", "cli:suggest", Heading.BUILD),
+        Command("troubleshoot", "cli:troubleshoot", Heading.UNDERSTAND),
+    ),
+)

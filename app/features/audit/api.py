@@ -37,6 +37,7 @@ from app.features.audit.schemas import (
     PersonErased,
     ResolveAuditAlarm,
 )
+from app.features.audit.writes import AuditWrites
 from engine.core.clock import rfc3339
 from engine.core.errors import NotReady, Problem
 from engine.core.ids import sub_request_id
@@ -246,7 +247,7 @@ async def resolve_audit_alarm(request: Request, key: Key) -> Response:
         raise Refusal("CONFLICT", f"signing was not restarted: {detail}", [problem])
     blanks = await run_in_threadpool(services.audit_keeper.unproven_blanks) if accepts else []
     accepted = tuple((blank.record, blank.part, blank.pseudonym) for blank in blanks)
-    await services.gate.audit.resolve(
+    await services.gate.writer(AuditWrites).resolve(
         reason, accepted, restart_signing=restart, actor=actor, request_id=key
     )
     return answer(await run_in_threadpool(_verification_status, services, accepts))
@@ -401,7 +402,7 @@ async def _erase(services: Services, name: str, actor: str, request_id: str) -> 
         if person and remaining == ErasurePlan():
             return person
         part = sub_request_id(request_id, f"again {number}") if number else request_id
-        pseudonym = await services.gate.audit.erase(
+        pseudonym = await services.gate.writer(AuditWrites).erase(
             name, *remaining, previous=previous, actor=actor, request_id=part
         )
         person = person or pseudonym

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from app.writes.proposer import Proposer
+from app.writes.gate import Gate
 from engine.state.messages.audit import ErasePerson, RedactedCopy, ResolveAuditAlarm
 
 
-class Audit:
+class AuditWrites:
     """Write operations on the audit log."""
 
-    def __init__(self, proposer: Proposer):
-        self._proposer = proposer
+    def __init__(self, gate: Gate):
+        self._proposer = gate.proposer
 
     async def erase(
         self,

@@ -1,0 +1,19 @@
+"""Capacity planning, and autoscalers for workers."""
+
+from app.feature import Command, Feature, Heading, Routes, Service, any_resource
+
+FEATURE = Feature(
+    requires=("forecasts",),
+    routes=(
+        Routes("api:router", under=("/api/v1/capacity",)),
+        Routes("scalers_api:router", under=("/api/v1/scalers/-", "/api/v1/scalers/*/-")),
+        Routes("internal_api:router", under=("/internal/scalers",)),
+    ),
+    commands=(
+        Command("scaler", "cli:scalers", Heading.BUILD),
+        Command("capacity", "cli:app", Heading.UNDERSTAND),
+    ),
+    pages=("capacity",),
+    services=(Service("autoscalers", "wiring:applier", when=any_resource("scaler")),),
+    lifespan="lifespan:serve_keda",
+)

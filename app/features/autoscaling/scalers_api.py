@@ -10,13 +10,14 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 from starlette.responses import Response
 
-from app.api.deps import confirm_read, node_services, services_of
+from app.api.deps import confirm_read, node_of, node_services, services_of
 from app.api.envelope import Envelope, documents
 from app.api.problems import fetched
 from app.api.resources import find_resource
 from app.api.routing import ApiRouter
 from app.features.autoscaling.decisions import Decision, scope_of
 from app.features.autoscaling.schemas import ScalerStates, ScalerStatus
+from app.features.autoscaling.wiring import applier, decider
 from app.node.services import Services
 from app.writes.refused import suspended
 from engine.core.errors import NotReady
@@ -60,7 +61,8 @@ async def _applied_counts(request: Request) -> Mapping[str, Mapping[str, Any]]:
     Only the leader has this data, so the result is empty while there is no leader.
     """
     try:
-        return await node_services(request).node.scaler_states()
+        node = node_of(request)
+        return await node.leader_state("/internal/scalers", lambda: node.get(applier).told)
     except NotReady:
         return {}
 
@@ -74,7 +76,7 @@ async def _status_document(
     if error := services.view.suspension(scaler.key):
         decision = Decision(now_us, 0, 0, 0)
     else:
-        decision = await run_in_threadpool(services.decider.decide, scaler, now_us)
+        decision = await run_in_threadpool(services.context.get(decider).decide, scaler, now_us)
         error = sent.get("fault", "")
     if not spec.enabled:
         state = "off"

@@ -24,6 +24,7 @@ from app.api.routing import ApiRouter, needs
 from app.features.backfills.planning import BackfillPlan, plan_backfill
 from app.features.backfills.schemas import Backfill as BackfillShape
 from app.features.backfills.schemas import BackfillPreview, BackfillRequest, Backfills, Missed
+from app.features.backfills.writes import BackfillWrites
 from app.node.services import Services
 from engine.core.clock import rfc3339
 from engine.core.durations import format_duration
@@ -79,7 +80,7 @@ async def start_backfill(request: Request, ref: str, key: Key, dry_run: bool = F
     )
     if dry_run:
         return answer(_preview(services, plan))
-    await services.gate.backfills.start(
+    await services.gate.writer(BackfillWrites).start(
         plan.backfill, generation=job.generation, actor=actor, request_id=key
     )
     return answer(_backfill_response(services, _find(services, plan.backfill.id)), 202)
@@ -115,7 +116,9 @@ async def read_backfill(request: Request, identity: str) -> Response:
 async def cancel_backfill(request: Request, identity: str, key: Key) -> Response:
     """Cancel a backfill. No more runs are started, and runs in progress continue."""
     services = services_of(request)
-    await services.gate.backfills.cancel(identity, actor=actor_of(request), request_id=key)
+    await services.gate.writer(BackfillWrites).cancel(
+        identity, actor=actor_of(request), request_id=key
+    )
     return answer(_backfill_response(services, _find(services, identity)))
 
 

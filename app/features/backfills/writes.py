@@ -2,23 +2,20 @@
 
 from __future__ import annotations
 
-from app.writes.level import ClusterLevel
-from app.writes.policies import Policies
-from app.writes.proposer import Proposer
+from app.writes.gate import Gate
 from app.writes.refused import known_job
 from engine.model.runs.backfill import Backfill
 from engine.state.messages.backfills import CancelBackfill, StartBackfill
-from engine.state.view import View
 
 
-class Backfills:
+class BackfillWrites:
     """Write operations on backfills."""
 
-    def __init__(self, proposer: Proposer, view: View, level: ClusterLevel, policies: Policies):
-        self._proposer = proposer
-        self._view = view
-        self._level = level
-        self._policies = policies
+    def __init__(self, gate: Gate):
+        self._proposer = gate.proposer
+        self._view = gate.view
+        self._level = gate.level
+        self._policies = gate.policies
 
     async def start(
         self, backfill: Backfill, *, generation: int, actor: str, request_id: str

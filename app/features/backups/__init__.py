@@ -1,0 +1,13 @@
+"""Online backups, and restoring a cluster from them."""
+
+from app.feature import Command, Feature, Heading, Routes, Service, any_resource
+
+FEATURE = Feature(
+    requires=("plugins",),
+    routes=(Routes("api:router", under=("/api/v1/backups/-", "/api/v1/backups/*/-")),),
+    commands=(Command("backup", "cli:app", Heading.BUILD),),
+    pages=("backups",),
+    services=(Service("backups", "wiring:backup_writer", when=any_resource("backup")),),
+    metrics=("metrics:collector",),
+    alarms="metrics:alarms",
+)

@@ -12,6 +12,7 @@ from app.api.problems import answer, fetched
 from app.api.resources import find_resource
 from app.api.routing import ApiRouter
 from app.features.backups.schemas import BackupStates, BackupStatus
+from app.features.backups.writes import BackupWrites
 from app.node.services import Services
 from engine.core.clock import rfc3339
 from engine.model.jobs.job import Document
@@ -51,7 +52,9 @@ async def run_backup(request: Request, ref: str, key: Key) -> Response:
     services = services_of(request)
     backup = find_resource(services, KINDS[BACKUP], ref)
     write_service = node_services(request).gate
-    await write_service.backups.ask(backup.name, actor=actor_of(request), request_id=key)
+    await write_service.writer(BackupWrites).ask(
+        backup.name, actor=actor_of(request), request_id=key
+    )
     return answer(_status_document(services, backup), 202)
 
 

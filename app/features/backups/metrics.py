@@ -8,8 +8,10 @@ from typing import Final
 from prometheus_client.core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
+from app.node.context import NodeContext
 from engine.core.clock import SECOND_US
 from engine.core.ids import Instant
+from engine.guard.namespace_set import NamespaceSet
 from engine.model.backup_progress import BackupProgress
 from engine.model.resource import BACKUP, Resource
 from engine.state.view import View
@@ -77,3 +79,11 @@ class BackupMetrics(Collector):
     def describe(self) -> Iterator[Metric]:
         """Describe no metrics, so that registration does not query the node before it starts."""
         return iter(())
+
+
+def collector(node: NodeContext) -> BackupMetrics:
+    return BackupMetrics(node.view, node.is_leader)
+
+
+def alarms(node: NodeContext, _namespaces: NamespaceSet) -> Iterator[str]:
+    return backup_alarms(node.view, node.clock.now_us(), node.control.uptime_s())

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from app.writes.proposer import Proposer
+from app.writes.gate import Gate
 from engine.state.messages.backups import AskBackup
 
 
-class Backups:
+class BackupWrites:
     """Write operations on backups, other than editing their configuration."""
 
-    def __init__(self, proposer: Proposer):
-        self._proposer = proposer
+    def __init__(self, gate: Gate):
+        self._proposer = gate.proposer
 
     async def ask(self, backup: str, *, actor: str, request_id: str) -> None:
         """Request that the leader back up the cluster's state now.

@@ -22,6 +22,7 @@ from app.features.calendars.schemas import (
     CalendarRequest,
     Countries,
 )
+from app.features.calendars.writes import CalendarWrites
 from app.node.services import Services
 from engine.core.clock import to_datetime
 from engine.core.errors import Problem
@@ -138,7 +139,7 @@ async def delete_calendar(request: Request, name: str, key: Key) -> Response:
     """Delete a business calendar that no job uses."""
     services = services_of(request)
     deleted = _calendar_response(services, _find(services, name))
-    await services.gate.calendars.delete(name, actor=actor_of(request), request_id=key)
+    await services.gate.writer(CalendarWrites).delete(name, actor=actor_of(request), request_id=key)
     return answer(deleted)
 
 
@@ -152,7 +153,7 @@ async def _parse_and_resolve(request: Request, document: Document) -> Calendar:
 
 async def _save(request: Request, calendar: Calendar, version: int | None, key: str) -> Document:
     services = services_of(request)
-    await services.gate.calendars.save(
+    await services.gate.writer(CalendarWrites).save(
         calendar, if_version=version, actor=actor_of(request), request_id=key
     )
     return _calendar_response(services, _find(services, calendar.name))

@@ -2,22 +2,19 @@
 
 from __future__ import annotations
 
-from app.writes.fire_times import FireTimes
-from app.writes.level import ClusterLevel
-from app.writes.proposer import Proposer
+from app.writes.gate import Gate
 from engine.model.calendar import Calendar
 from engine.state.messages.calendars import DeleteCalendar, SaveCalendar
-from engine.state.view import View
 
 
-class Calendars:
+class CalendarWrites:
     """Write operations on business calendars."""
 
-    def __init__(self, proposer: Proposer, view: View, fires: FireTimes, level: ClusterLevel):
-        self._proposer = proposer
-        self._view = view
-        self._fires = fires
-        self._level = level
+    def __init__(self, gate: Gate):
+        self._proposer = gate.proposer
+        self._view = gate.view
+        self._fires = gate.fires
+        self._level = gate.level
 
     async def save(
         self, calendar: Calendar, *, if_version: int | None, actor: str, request_id: str

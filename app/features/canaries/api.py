@@ -16,6 +16,7 @@ from app.api.problems import Refusal, answer, fetched
 from app.api.routing import ApiRouter, needs
 from app.features.canaries.queries import canary_version_runs
 from app.features.canaries.schemas import Canary, CanaryMove, CanaryRequest
+from app.features.canaries.writes import CanaryWrites
 from app.features.jobs.schemas import Job
 from app.features.jobs.versions_api import catch_up
 from engine.core.clock import rfc3339
@@ -106,7 +107,7 @@ async def raise_canary(request: Request, ref: str, key: Key) -> Response:
     """Advance a canary to its next share of runs now, without waiting for its rule."""
     services = services_of(request)
     reason, job = await _read_reason(request), find_job(services, ref)
-    raised = await services.gate.canaries.go_on(
+    raised = await services.gate.writer(CanaryWrites).go_on(
         job.id, reason=reason, actor=actor_of(request), request_id=key
     )
     return answer(job_response(services, raised))
@@ -137,7 +138,7 @@ async def roll_back_canary(request: Request, ref: str, key: Key) -> Response:
 async def _end_canary(request: Request, ref: str, key: str, *, is_promoted: bool) -> Response:
     services = services_of(request)
     reason, job = await _read_reason(request), find_job(services, ref)
-    ended = await services.gate.canaries.end(
+    ended = await services.gate.writer(CanaryWrites).end(
         job.id, is_promoted=is_promoted, reason=reason, actor=actor_of(request), request_id=key
     )
     return answer(job_response(services, ended))

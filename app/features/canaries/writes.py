@@ -4,20 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from app.writes.proposer import Proposer
+from app.writes.gate import Gate
 from app.writes.refused import Refused, known_job
 from engine.model.jobs.canary import Canary
 from engine.model.jobs.job import Job
 from engine.state.messages.canaries import EndCanary, RaiseCanary
-from engine.state.view import View
 
 
-class Canaries:
+class CanaryWrites:
     """Write operations on canary rollouts. A rollout starts with a job edit in `Jobs`."""
 
-    def __init__(self, proposer: Proposer, view: View):
-        self._proposer = proposer
-        self._view = view
+    def __init__(self, gate: Gate):
+        self._proposer = gate.proposer
+        self._view = gate.view
 
     async def end(
         self, ref: str, *, is_promoted: bool, reason: str, actor: str, request_id: str

@@ -1,0 +1,14 @@
+"""Chaos experiments, which inject faults and check that jobs still run."""
+
+from app.feature import Command, Feature, Heading, Routes, Service
+
+FEATURE = Feature(
+    routes=(
+        Routes("api:router", under=("/api/v1/experiments/-", "/api/v1/experiments/*/-")),
+        Routes("internal_api:router", under=("/internal/faults",)),
+    ),
+    commands=(Command("experiment", "cli:app", Heading.BUILD),),
+    pages=("experiments",),
+    services=(Service("experiments", "wiring:experiment_runner"),),
+    alarms="wiring:alarms",
+)

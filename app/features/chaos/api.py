@@ -17,6 +17,7 @@ from app.api.routing import ApiRouter, needs
 from app.features.chaos.experiments import is_start_requested, spec_of
 from app.features.chaos.queries import DueRuns
 from app.features.chaos.schemas import ExperimentStates, ExperimentStatus, ExperimentTimeline
+from app.features.chaos.writes import ExperimentWrites
 from app.node.services import Services
 from engine.core.clock import SECOND_US, rfc3339
 from engine.core.durations import parse_duration
@@ -53,7 +54,7 @@ async def list_experiment_states(request: Request) -> Response:
 async def stop_all_experiments(request: Request, key: Key) -> Response:
     """Stop all chaos experiments immediately."""
     write_service = node_services(request).gate
-    await write_service.experiments.end("", actor=actor_of(request), request_id=key)
+    await write_service.writer(ExperimentWrites).end("", actor=actor_of(request), request_id=key)
     return answer(await run_in_threadpool(_all_statuses, services_of(request)), 202)
 
 
@@ -84,7 +85,7 @@ async def run_experiment(request: Request, ref: str, key: Key) -> Response:
     services = services_of(request)
     experiment = find_resource(services, KINDS[EXPERIMENT], ref)
     write_service = node_services(request).gate
-    await write_service.experiments.begin(
+    await write_service.writer(ExperimentWrites).begin(
         _name(experiment), actor=actor_of(request), request_id=key
     )
     return answer(await run_in_threadpool(_status_document, services, experiment), 202)
@@ -101,7 +102,9 @@ async def stop_experiment(request: Request, ref: str, key: Key) -> Response:
     services = services_of(request)
     experiment = find_resource(services, KINDS[EXPERIMENT], ref)
     write_service = node_services(request).gate
-    await write_service.experiments.end(_name(experiment), actor=actor_of(request), request_id=key)
+    await write_service.writer(ExperimentWrites).end(
+        _name(experiment), actor=actor_of(request), request_id=key
+    )
     return answer(await run_in_threadpool(_status_document, services, experiment), 202)
 
 

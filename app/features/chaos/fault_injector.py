@@ -20,11 +20,13 @@ from engine.raft.pysync.node import RaftNode
 log = structlog.get_logger(__name__)
 
 
-def create_fault_hooks(raft: RaftNode, history: History, clock: SkewedClock) -> FaultHooks:
+def create_fault_hooks(
+    raft: RaftNode, history: History, clock: SkewedClock, silence: ExpiringValue[bool]
+) -> FaultHooks:
     """Create the hooks through which faults are injected into a node's components."""
     seams = FaultHooks(
         links=raft.links,
-        silence=ExpiringValue(),
+        silence=silence,
         ahead_us=clock.ahead_us,
         write_s=ExpiringValue(),
         burden=StressProcesses(),

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from app.writes.proposer import Proposer
+from app.writes.gate import Gate
 from engine.state.messages.experiments import AskTrial
 
 
-class Experiments:
+class ExperimentWrites:
     """Write operations on chaos experiments, other than editing their documents."""
 
-    def __init__(self, proposer: Proposer):
-        self._proposer = proposer
+    def __init__(self, gate: Gate):
+        self._proposer = gate.proposer
 
     async def begin(self, experiment: str, *, actor: str, request_id: str) -> None:
         """Request that the leader start the chaos experiment with the given `namespace/name`.

@@ -107,7 +107,7 @@ class Command(NamedTuple):
 
 
 COMMANDS: Final[Registry[Command]] = Registry(
-    "command", package="app.api.chat.commands", group="chronos.chat", has=Command._fields
+    "command", package="app.features.chatops.commands", group="chronos.chat", has=Command._fields
 )
 
 

@@ -22,6 +22,8 @@ from app.features.cluster.schemas import (
     Transfer,
     Transferred,
 )
+from app.features.cluster.writes import LogClock
+from app.features.pauses.writes import PauseWrites
 from app.writes.refused import Refused
 from engine.core.ids import sub_request_id
 from engine.guard.caller import access_of
@@ -61,7 +63,7 @@ async def set_time_back(request: Request, key: Key) -> Response:
     services = services_of(request)
     if services.node.status().get("held"):  # a standby would not reschedule its jobs
         raise Refused("CONFLICT", "this node is held in standby: release it first")
-    clock = services.gate.log_clock
+    clock = services.gate.writer(LogClock)
     return answer({"seconds": await clock.set_back(actor=actor_of(request), request_id=key)})
 
 
@@ -114,7 +116,7 @@ async def release_node(request: Request, key: Key) -> Response:
     cancelled = services.view.open_executions() if from_now else []
     if from_now:
         note = "held, and released from now on"
-        await services.gate.pauses.pass_over(note=note, actor=actor, request_id=key)
+        await services.gate.writer(PauseWrites).pass_over(note=note, actor=actor, request_id=key)
     for execution in cancelled:
         await services.gate.executions.cancel(
             execution.id, actor=actor, request_id=sub_request_id(key, execution.id)

@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-from app.writes.proposer import Proposer
+from app.writes.gate import Gate
 from app.writes.refused import Refused
-from engine.core.clock import Clock
-from engine.raft.store import Store
 from engine.scheduler.time_correction import BEHIND_US
 from engine.state.messages.time import SetTimeBack
 
@@ -13,10 +11,10 @@ from engine.state.messages.time import SetTimeBack
 class LogClock:
     """Write operations on the Raft log's time."""
 
-    def __init__(self, proposer: Proposer, store: Store, clock: Clock):
-        self._proposer = proposer
-        self._store = store
-        self._clock = clock
+    def __init__(self, gate: Gate):
+        self._proposer = gate.proposer
+        self._store = gate.store
+        self._clock = gate.clock
 
     async def set_back(self, *, actor: str, request_id: str) -> float:
         """Set the Raft log's time back to the cluster's time; return how many seconds it was ahead.

@@ -16,7 +16,7 @@ from app.api.merge import retry_on_version_conflict
 from app.api.problems import answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.collaboration.schemas import Comments, NewComment, Said
-from app.features.collaboration.writes import CommentSubject, comments_of
+from app.features.collaboration.writes import CommentSubject, DiscussionWrites, comments_of
 from app.features.executions.api import find_execution
 from app.node.services import Services
 from engine.core.clock import rfc3339
@@ -52,7 +52,7 @@ async def add_comment(request: Request, key: Key) -> Response:
     text = _required_string(body, "text")
     about = await _resolve_subject(services, _required_string(body, "about"))
     identity = f"com_{hashlib.blake2b(key.encode(), digest_size=10).hexdigest()}"
-    discussions = services.gate.discussions
+    discussions = services.gate.writer(DiscussionWrites)
 
     async def attempted(attempt: str) -> None:
         await discussions.say(about, text, actor=actor_of(request), request_id=attempt, id=identity)
@@ -72,7 +72,7 @@ async def remove_comment(
     subject = await _resolve_subject(services, about)
 
     async def attempted(attempt: str) -> None:
-        await services.gate.discussions.take_back(
+        await services.gate.writer(DiscussionWrites).take_back(
             subject, comment_id, actor=actor_of(request), request_id=attempt
         )
 

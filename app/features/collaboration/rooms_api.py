@@ -16,8 +16,9 @@ from starlette.websockets import WebSocket, WebSocketDisconnect
 from app.api.problems import failure, from_chronos_error
 from app.features.collaboration.room import Member
 from app.features.collaboration.room_names import has_draft, room_access
-from app.features.collaboration.rooms import RoomsFull
+from app.features.collaboration.rooms import FOLDER, Rooms, RoomsFull
 from app.features.collaboration.wire import InvalidFrame
+from app.node.context import NodeContext
 from app.node.services import Services
 from engine.core.errors import ChronosError
 from engine.guard.caller import Caller, access_of
@@ -94,7 +95,7 @@ async def _serve(socket: WebSocket, room: str, member: Member) -> None:
     await socket.accept()
     try:
         connection = _Connection(socket)
-        await services.rooms.serve(room, member, connection, is_kept=has_draft(room))
+        await services.context.get(rooms).serve(room, member, connection, is_kept=has_draft(room))
     except InvalidFrame as error:
         await socket.close(UNREADABLE, str(error)[:_CLOSE_REASON_MAX])
     except RoomsFull as error:
@@ -102,3 +103,7 @@ async def _serve(socket: WebSocket, room: str, member: Member) -> None:
 
 
 ROUTES: Final = (WebSocketRoute(PATH, join_room), WebSocketRoute(INTERNAL_PATH, join_room_as_node))
+
+
+def rooms(node: NodeContext) -> Rooms:
+    return Rooms(node.data_dir / FOLDER, node.peers.urls, node.peer_tokens, node.clock)

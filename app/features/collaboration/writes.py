@@ -10,15 +10,14 @@ import re
 from collections.abc import Iterator
 from typing import Any, Final, NamedTuple
 
+from app.writes.gate import Gate
 from app.writes.refused import Refused
-from app.writes.resources import Resources
-from engine.core.clock import MINUTE_US, Clock
+from engine.core.clock import MINUTE_US
 from engine.core.errors import InvalidDocument, Problem
 from engine.guard.caller import access_of
 from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS
 from engine.model.resource import Resource, key_of
-from engine.state.view import View
 
 DISCUSSION: Final = "discussion"
 COMMENTS: Final = "comments"
@@ -48,13 +47,13 @@ class CommentSubject(NamedTuple):
         return key_of(DISCUSSION, self.namespace, self.name.replace("/", "-"))
 
 
-class Discussions:
+class DiscussionWrites:
     """Write operations on comments."""
 
-    def __init__(self, resources: Resources, view: View, clock: Clock):
-        self._resources = resources
-        self._view = view
-        self._clock = clock
+    def __init__(self, gate: Gate):
+        self._resources = gate.resources
+        self._view = gate.view
+        self._clock = gate.clock
 
     async def say(
         self, about: CommentSubject, text: str, *, actor: str, request_id: str, id: str

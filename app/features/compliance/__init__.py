@@ -1,0 +1,10 @@
+"""Compliance reports, which check the cluster against frameworks of controls."""
+
+from app.feature import Command, Feature, Heading, Routes
+
+FEATURE = Feature(
+    requires=("audit", "backups", "notifications", "reports"),
+    routes=(Routes("api:router", under=("/api/v1/compliance",)),),
+    commands=(Command("compliance", "cli:compliance", Heading.GOVERN),),
+    pages=("compliance",),
+)

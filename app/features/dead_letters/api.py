@@ -22,6 +22,7 @@ from app.features.dead_letters.selection import (
     default_to_last_week,
     find_dead_letters,
 )
+from app.features.dead_letters.writes import RedriveWrites
 from app.features.executions.api import catch_up
 from app.node.services import Services
 from app.writes.refused import values_not_stored
@@ -144,7 +145,7 @@ async def start_redrive(request: Request, key: Key, dry_run: bool = False) -> Re
     )
     if dry_run:
         return answer(redrive_document(redrive))
-    await services.gate.redrives.start(redrive, actor=actor, request_id=key)
+    await services.gate.writer(RedriveWrites).start(redrive, actor=actor, request_id=key)
     return answer(redrive_document(_find_redrive(services, identity)), 202)
 
 
@@ -163,7 +164,9 @@ async def cancel_redrive(request: Request, identity: str, key: Key) -> Response:
     """Cancel a redrive. No more runs are started, and runs in progress continue."""
     services = services_of(request)
     _find_redrive(services, identity)
-    await services.gate.redrives.cancel(identity, actor=actor_of(request), request_id=key)
+    await services.gate.writer(RedriveWrites).cancel(
+        identity, actor=actor_of(request), request_id=key
+    )
     return answer(redrive_document(_find_redrive(services, identity)))
 
 

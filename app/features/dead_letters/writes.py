@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from app.writes.proposer import Proposer
+from app.writes.gate import Gate
 from engine.model.runs.redrive import Redrive
 from engine.state.messages.redrives import CancelRedrive, StartRedrive
 
 
-class Redrives:
+class RedriveWrites:
     """Write operations on redrives (reruns of dead letters)."""
 
-    def __init__(self, proposer: Proposer):
-        self._proposer = proposer
+    def __init__(self, gate: Gate):
+        self._proposer = gate.proposer
 
     async def start(self, redrive: Redrive, *, actor: str, request_id: str) -> None:
         """Start a redrive, which reruns failed runs.

@@ -1,0 +1,12 @@
+"""Demo jobs and history, and the echo target that they call."""
+
+from app.feature import Command, Feature, Heading, Routes
+
+FEATURE = Feature(
+    requires=("imports",),
+    routes=(
+        Routes("api:router", under=("/api/v1/demo",)),
+        Routes("echo_api:router", under=("/echo",)),
+    ),
+    commands=(Command("demo", "cli:demo", Heading.START),),
+)

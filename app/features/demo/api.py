@@ -18,6 +18,7 @@ from app.api.problems import Refusal, answer, invalid
 from app.api.routing import ApiRouter, needs
 from app.config.load import HttpServerSettings, split_address
 from app.features.imports.history_schemas import DemoCleared, DemoLoaded
+from app.features.imports.writes import ImportWrites
 from app.formats.document import parse
 from engine.core.durations import parse_duration
 from engine.core.errors import Problem
@@ -92,7 +93,7 @@ async def _load_history(services: Services, days: int, actor: str, key: str) -> 
     runs = await run_in_threadpool(synthetic_history, job.created_at // DAY_US * DAY_US, days)
     imported = 0
     for start in range(0, len(runs), BATCH):
-        done = await services.gate.imports.take(
+        done = await services.gate.writer(ImportWrites).take(
             label, runs[start : start + BATCH], actor=actor, request_id=sub_request_id(key, start)
         )
         imported += done.imported

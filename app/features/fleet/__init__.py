@@ -1,0 +1,19 @@
+"""Fleet management: monitoring other clusters and enforcing baselines on them."""
+
+from app.feature import Command, Feature, Heading, Routes, Service, any_resource
+
+FEATURE = Feature(
+    routes=(
+        Routes("api:router", under=("/api/v1/fleet",)),
+        Routes("baselines_api:router", under=("/api/v1/baselines/*/-",)),
+        Routes("internal_api:router", under=("/internal/fleet",)),
+    ),
+    commands=(
+        Command("fleet", "cli:app", Heading.OPERATE),
+        Command("baseline", "baselines_cli:app", Heading.OPERATE),
+    ),
+    pages=("fleet",),
+    services=(Service("fleet", "wiring:fleet_monitor", when=any_resource("cluster", "baseline")),),
+    metrics=("states:fleet_states",),
+    alarms="states:alarms",
+)

@@ -8,12 +8,13 @@ from fastapi import Depends, Query
 from starlette.requests import Request
 from starlette.responses import Response
 
-from app.api.deps import confirm_read, node_services, services_of
+from app.api.deps import confirm_read, node_of, services_of
 from app.api.envelope import Envelope, documents
 from app.api.problems import fetched, invalid
 from app.api.routing import ApiRouter
 from app.features.fleet.health import parse_version
 from app.features.fleet.schemas import Fleet, UpgradeOrder
+from app.features.fleet.states import polled_states
 from app.features.fleet.status import fleet_status
 from engine.core.version import VERSION
 from engine.model.jobs.job import Document
@@ -61,5 +62,5 @@ async def upgrade_order(
 
 
 async def _clusters(request: Request) -> list[Document]:
-    states = await node_services(request).node.fleet_states()
+    states = await polled_states(node_of(request))
     return fleet_status(services_of(request).view, states)

@@ -10,7 +10,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from app.api.body import read_object
-from app.api.deps import Key, actor_of, confirm_read, node_services, services_of
+from app.api.deps import Key, actor_of, confirm_read, node_of, node_services, services_of
 from app.api.envelope import Envelope, documents, json_body
 from app.api.problems import Refusal, answer, fetched, invalid
 from app.api.resources import find_resource
@@ -18,8 +18,9 @@ from app.api.routing import ApiRouter, needs
 from app.features.fleet.baselines import plan
 from app.features.fleet.pushes import last_push, next_push
 from app.features.fleet.schemas import BaselinePlan, BaselineStatus, Push
+from app.features.fleet.states import polled_states
 from app.features.fleet.status import baseline_status_of
-from app.node.remote_clusters import ClusterRequestError
+from app.node.remote_clusters import ClusterRequestError, cluster_connector
 from engine.core.errors import ChronosError
 from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS
@@ -55,7 +56,7 @@ async def plan_baseline(request: Request, ref: str) -> Response:
             async with (
                 at_once,
                 asyncio.timeout(PLAN_TIMEOUT_S),
-                await services.dialer.calls(cluster) as calls,
+                await node_of(request).get(cluster_connector).calls(cluster) as calls,
             ):
                 changes_found = await plan(calls, view, cluster, push)
             results = changes_found.differing | dict.fromkeys(changes_found.obsolete, "deleted")
@@ -122,7 +123,7 @@ async def baseline_status(request: Request, ref: str) -> Response:
 
 
 async def _status(request: Request, baseline: Resource) -> Document:
-    node = node_services(request)
-    states = await node.node.fleet_states()
+    node = node_of(request)
+    states = await polled_states(node)
     visible = services_of(request).view.resources(CLUSTER)
     return baseline_status_of(node.view, baseline, visible, states)

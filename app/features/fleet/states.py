@@ -11,8 +11,10 @@ from prometheus_client.core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
 from app.features.fleet.health import ClusterHealth
+from app.node.context import NodeContext
 from engine.core.clock import SECOND_US, Clock, rfc3339
 from engine.core.ids import Instant
+from engine.guard.namespace_set import NamespaceSet
 
 GRACE_US: Final = 60 * SECOND_US
 """How long a cluster may be unreachable before an alarm is raised."""
@@ -150,3 +152,17 @@ class FleetStates(Collector):
     def describe(self) -> Iterator[Metric]:
         """Describe no metrics, so that registration does not query the node before it runs."""
         return iter(())
+
+
+def fleet_states(node: NodeContext) -> FleetStates:
+    return FleetStates(node.clock)
+
+
+async def polled_states(node: NodeContext) -> dict[str, dict[str, Any]]:
+    """Return the state of each cluster, by name, as the leader last polled it."""
+    return await node.leader_state("/internal/fleet", node.get(fleet_states).told)
+
+
+def alarms(node: NodeContext, namespaces: NamespaceSet) -> Iterator[str]:
+    if namespaces.is_everywhere:
+        yield from node.get(fleet_states).alarms()

@@ -24,6 +24,7 @@ from app.api.paging import page_of
 from app.api.problems import answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.forecasts.schemas import ModelDetail, Models, Training, TrainingAsked
+from app.features.forecasts.writes import ModelWrites
 from engine.core.clock import rfc3339
 from engine.model.jobs.job import Document, Job
 from engine.model.model_card import ModelCard, ModelKind, Verdict
@@ -130,7 +131,9 @@ async def train_models(request: Request, key: Key) -> Response:
             "job", "is not a string", "use a job id, namespace/name, or null for all jobs"
         )
     job = find_job(services, ref) if ref else None
-    requested_us = await services.gate.models.train(job, actor=actor_of(request), request_id=key)
+    requested_us = await services.gate.writer(ModelWrites).train(
+        job, actor=actor_of(request), request_id=key
+    )
     return answer({"job_id": job.id if job else "", "requested_at": rfc3339(requested_us)}, 202)
 
 

@@ -2,17 +2,17 @@
 
 from __future__ import annotations
 
-from app.writes.proposer import Proposer
+from app.writes.gate import Gate
 from engine.core.ids import Instant
 from engine.model.jobs.job import Job
 from engine.state.messages.models import TrainModels
 
 
-class Models:
+class ModelWrites:
     """Write operations on forecast models."""
 
-    def __init__(self, proposer: Proposer):
-        self._proposer = proposer
+    def __init__(self, gate: Gate):
+        self._proposer = gate.proposer
 
     async def train(self, job: Job | None, *, actor: str, request_id: str) -> Instant:
         """Request model training for one job or all jobs, and return since when it is queued.

@@ -1,0 +1,18 @@
+"""GitOps: syncing jobs and resources from Git repositories."""
+
+from app.feature import Command, Feature, Heading, Routes, Service, any_resource
+
+FEATURE = Feature(
+    requires=("costs", "notifications"),
+    routes=(
+        Routes("api:router", under=("/api/v1/repositories/-", "/api/v1/repositories/*/-")),
+        Routes("api:hooks", under=("/hooks",)),
+    ),
+    commands=(Command("repository", "cli:app", Heading.BUILD),),
+    pages=("repositories",),
+    services=(
+        Service("git-sync", "wiring:controller", when=any_resource("repository")),
+        Service("pull-requests", "wiring:pull_request_plans", when=any_resource("repository")),
+    ),
+    alarms="alarms:alarms",
+)

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
+from app.node.context import NodeContext
+from engine.guard.namespace_set import NamespaceSet
 from engine.model.resource import REPOSITORY
 from engine.state.view import View
 
@@ -20,3 +22,15 @@ def repository_alarms(view: View) -> Iterator[str]:
             problem = "fails" if synced.fault else "waits for approval of a removal"
             remedy = f"for details, run chronosctl repository status {name}"
             yield f"Git sync of the repository {name} {problem}: {remedy}"
+
+
+def alarm_sources(_node: NodeContext) -> list[Callable[[], Iterator[str]]]:
+    """Create the list to which GitOps tasks add their alarms once they are loaded."""
+    return []
+
+
+def alarms(node: NodeContext, namespaces: NamespaceSet) -> Iterator[str]:
+    yield from repository_alarms(node.view)
+    if namespaces.is_everywhere:
+        for source in node.get(alarm_sources):
+            yield from source()

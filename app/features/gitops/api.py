@@ -11,7 +11,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from app.api.body import body_of, read_object
-from app.api.deps import Key, actor_of, confirm_read, node_services, services_of
+from app.api.deps import Key, actor_of, confirm_read, node_of, node_services, services_of
 from app.api.envelope import Envelope, documents, json_body
 from app.api.problems import Refusal, answer, fetched, not_found
 from app.api.resources import find_resource
@@ -29,6 +29,8 @@ from app.features.gitops.schemas import (
     RepositoryStatus,
     Sync,
 )
+from app.features.gitops.wiring import planner, promoter
+from app.features.gitops.writes import RepositoryWrites
 from app.node.services import Services
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
@@ -134,7 +136,7 @@ async def plan_repository(
 ) -> Response:
     """Show what syncing a repository's latest commit would change, without applying it."""
     repository = find_resource(services_of(request), KINDS[REPOSITORY], ref)
-    plan = await node_services(request).planner.plan(repository, branch)
+    plan = await node_of(request).get(planner).plan(repository, branch)
     return fetched(request, _plan_document(repository, plan))
 
 
@@ -175,8 +177,10 @@ async def promote_branch(request: Request, ref: str, key: Key) -> Response:
     services, actor = node_services(request), actor_of(request)
     repository = find_resource(services_of(request), KINDS[REPOSITORY], ref)
     branch, merge = _promotion(await read_object(request))
-    done = await services.promoter.promote(repository, branch, actor, merge=merge)
-    await services.gate.repositories.ask(repository.name, "", actor=actor, request_id=key)
+    done = await node_of(request).get(promoter).promote(repository, branch, actor, merge=merge)
+    await services.gate.writer(RepositoryWrites).ask(
+        repository.name, "", actor=actor, request_id=key
+    )
     body = {"plan": _plan_document(repository, done.plan), "url": done.url, "commit": done.commit}
     return answer(body)
 
@@ -206,8 +210,10 @@ async def sync_repository(request: Request, ref: str, key: Key) -> Response:
     services = services_of(request)
     repository = find_resource(services, KINDS[REPOSITORY], ref)
     agreed = str((await read_object(request)).get("agreed") or "")
-    await node_services(request).gate.repositories.ask(
-        repository.name, agreed, actor=actor_of(request), request_id=key
+    await (
+        node_services(request)
+        .gate.writer(RepositoryWrites)
+        .ask(repository.name, agreed, actor=actor_of(request), request_id=key)
     )
     return answer(await run_in_threadpool(_status_document, services, repository), 202)
 
@@ -229,5 +235,7 @@ async def take_push(request: Request, name: str) -> Response:
             "this repository's secret"
         )
         raise Refusal("UNAUTHENTICATED", reason)
-    await services.gate.repositories.ask(name, "", actor="", request_id=new_request_id())
+    await services.gate.writer(RepositoryWrites).ask(
+        name, "", actor="", request_id=new_request_id()
+    )
     return answer({}, 202)

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from app.writes.proposer import Proposer
+from app.writes.gate import Gate
 from engine.state.messages.repositories import AskSync
 
 
-class Repositories:
+class RepositoryWrites:
     """Write operations on Git repositories, other than editing their documents."""
 
-    def __init__(self, proposer: Proposer):
-        self._proposer = proposer
+    def __init__(self, gate: Gate):
+        self._proposer = gate.proposer
 
     async def ask(self, repository: str, agreed: str, *, actor: str, request_id: str) -> None:
         """Request that the leader sync a repository, approving the deletions in commit `agreed`.

@@ -16,6 +16,7 @@ from starlette.requests import Request
 from starlette.responses import PlainTextResponse, Response
 
 from app.api.deps import node_services
+from app.features.heartbeats.writes import PingWrites
 from engine.model.jobs.job import Job
 from engine.state.messages.pings import Signal
 from engine.state.rules.pings import RUN_OUTPUT_MAX
@@ -56,11 +57,11 @@ async def ping(request: Request, key: UUID, signal: str = "", rid: Run = "") -> 
     meaning = parse_ping_signal(signal.strip("/").lower())
     if meaning is None or len(rid) > RUN_MAX:
         return PlainTextResponse("invalid url format", 400, _HEADERS)
-    job = services.gate.pings.find(str(key))
+    job = services.gate.writer(PingWrites).find(str(key))
     if job is None:
         # the job may be so new that only other nodes know it
         await services.gate.proposer.barrier()
-        job = services.gate.pings.find(str(key))
+        job = services.gate.writer(PingWrites).find(str(key))
     if job is None:
         return PlainTextResponse("not found", 404, _HEADERS)
     await take_ping(request, job, meaning, rid)
@@ -70,13 +71,17 @@ async def ping(request: Request, key: UUID, signal: str = "", rid: Run = "") -> 
 async def take_ping(request: Request, job: Job, meaning: tuple[Signal, int], rid: str) -> None:
     """Record a ping with the request's body as its output."""
     signal, exit_status = meaning
-    await node_services(request).gate.pings.take(
-        job,
-        signal,
-        run=rid,
-        exit_status=exit_status,
-        text=await _read_output(request),
-        source=request.client.host if request.client else "",
+    await (
+        node_services(request)
+        .gate.writer(PingWrites)
+        .take(
+            job,
+            signal,
+            run=rid,
+            exit_status=exit_status,
+            text=await _read_output(request),
+            source=request.client.host if request.client else "",
+        )
     )
 
 

@@ -5,24 +5,22 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Sequence
 
+from app.writes.gate import Gate
 from app.writes.gathering import RequestBatcher
-from app.writes.proposer import Proposer
-from engine.core.clock import Clock
 from engine.core.ids import JobId, job_id_from_ping_key, new_request_id, requested_execution_id
 from engine.model.jobs.job import Job
 from engine.model.targets.heartbeat import accepts_key, key_of
 from engine.scheduler.pings import assign_fire_time
 from engine.state.messages.pings import Ping, RecordPings, Signal
-from engine.state.view import View
 
 
-class Pings:
+class PingWrites:
     """Accepts heartbeat pings on any node, batching thousands into a few Raft log entries."""
 
-    def __init__(self, proposer: Proposer, view: View, clock: Clock):
-        self._proposer = proposer
-        self._view = view
-        self._clock = clock
+    def __init__(self, gate: Gate):
+        self._proposer = gate.proposer
+        self._view = gate.view
+        self._clock = gate.clock
         self._gathering = RequestBatcher(self._propose)
         self._jobs: Sequence[Job] = ()
         self._by_key: dict[str, JobId] = {}

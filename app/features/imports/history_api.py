@@ -15,7 +15,7 @@ from app.api.envelope import Envelope, documents, json_body
 from app.api.problems import answer
 from app.api.routing import ApiRouter
 from app.features.imports.history_schemas import HistoryImport, HistoryImported
-from app.features.imports.writes import Imported
+from app.features.imports.writes import Imported, ImportWrites
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.job import Document
 from engine.model.runs.finished_run import FinishedRun, parse_finished
@@ -47,7 +47,7 @@ async def import_history(request: Request, key: Key) -> Response:
     runs, row_indexes, refusals = await run_in_threadpool(_parse_rows, services, rows)
     done = Imported(0, ())
     if runs:
-        done = await services.gate.imports.take(
+        done = await services.gate.writer(ImportWrites).take(
             label, runs, actor=actor_of(request), request_id=key, dry_run=dry_run
         )
     return answer(

@@ -5,11 +5,11 @@ from __future__ import annotations
 import asyncio
 import hashlib
 import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from app.writes.proposer import Proposer
+from app.writes.gate import Gate
 from app.writes.refused import Refused, refused
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant, imported_execution_id, imported_job_id
@@ -17,7 +17,6 @@ from engine.model.runs.finished_run import FinishedRun
 from engine.state.messages import Accepted
 from engine.state.messages.imports import ImportedJob, ImportedRun, ImportExecutions
 from engine.state.rules.imports import IMPORT_ROWS_MAX
-from engine.state.view import View
 
 BYTES_MAX: Final = 4 << 20
 ROW_BYTES: Final = 200
@@ -25,8 +24,6 @@ ROW_BYTES: Final = 200
 TRIES: Final = 5
 WAIT_S: Final = 10.0
 _LABEL: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
-
-FindImported = Callable[[str, Sequence[str], int, float], tuple[int, dict[str, Instant]]]
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,19 +34,13 @@ class Imported:
     repeated: tuple[int, ...]
 
 
-class Imports:
-    """Write operations that import past runs into the history.
+class ImportWrites:
+    """Write operations that import past runs into the history."""
 
-    Args:
-        proposer: proposes the commands.
-        view: the state with the jobs and each label's latest import.
-        find: returns the runs that were already imported under a label, like `Queries.known`.
-    """
-
-    def __init__(self, proposer: Proposer, view: View, find: FindImported):
-        self._proposer = proposer
-        self._view = view
-        self._find = find
+    def __init__(self, gate: Gate):
+        self._proposer = gate.proposer
+        self._view = gate.view
+        self._find = gate.find_imported
 
     async def take(
         self,

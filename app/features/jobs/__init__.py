@@ -1,0 +1,23 @@
+"""Jobs: creating, editing, listing and versioning them, one at a time or in bulk."""
+
+from app.feature import Command, Feature, Heading, Routes, Service
+
+FEATURE = Feature(
+    requires=("costs", "executions", "gitops", "pauses"),
+    routes=(
+        Routes("apply_api:router", under=("/api/v1/jobs/apply",)),
+        Routes("groups_api:router", under=("/api/v1/groups",)),
+        Routes("versions_api:router", under=("/api/v1/jobs/*/versions", "/api/v1/jobs/*/rollback")),
+        Routes("statistics_api:router", under=("/api/v1/jobs/*/statistics",)),
+        Routes("api:router"),
+        Routes("edit_api:router"),
+        Routes("schedules_api:router", under=("/api/v1/schedules",)),
+        Routes("bulk_api:router", under=("/api/v1/bulk",)),
+    ),
+    commands=(
+        Command("job", "cli:app", Heading.START),
+        Command("bulk", "bulk_cli:app", Heading.OPERATE),
+    ),
+    pages=("editor", "job", "job_text", "jobs"),
+    services=(Service("finished-jobs", "wiring:finished_job_cleaner"),),
+)

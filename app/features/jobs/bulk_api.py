@@ -22,6 +22,7 @@ from app.api.problems import answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter
 from app.features.jobs.bulk_schemas import BulkBatches, BulkDone, BulkRequest
 from app.features.jobs.rescheduling import batch_name, batches_of, undo_moves
+from app.features.pauses.writes import PauseWrites
 from app.node.services import Services
 from app.writes.refused import Refused
 from engine.core.clock import rfc3339
@@ -181,7 +182,9 @@ def _bulk_action(
         if dry_run:
             return {}
         document = {**_pause_options(body), "scope": f"job:{job.id}"}
-        created = await write_service.pauses.pause(document, actor=actor, request_id=request_id)
+        created = await write_service.writer(PauseWrites).pause(
+            document, actor=actor, request_id=request_id
+        )
         return {"pause": created.id}
 
     async def delete(job: Job, request_id: str) -> Document:
@@ -333,7 +336,7 @@ async def _resume(
     changed, skipped = [], []
     for identity in pauses[:JOBS_MAX]:
         try:
-            ended = await services.gate.pauses.resume(
+            ended = await services.gate.writer(PauseWrites).resume(
                 identity, actor=actor, request_id=sub_request_id(key, identity), dry_run=dry_run
             )
         except Refused as error:

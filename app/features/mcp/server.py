@@ -21,7 +21,7 @@ from mcp.types.version import is_version_at_least
 from pydantic import BaseModel, ValidationError
 from pydantic.json_schema import GenerateJsonSchema
 
-from app.cli.mcp import tools
+from app.features.mcp import tools
 from app.client.client import Client
 from app.client.errors import ApiError, Unreachable
 from app.client.hearing import hearing, warning_words

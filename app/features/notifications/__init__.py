@@ -1,0 +1,37 @@
+"""Alert rules, incidents, notification channels and the mobile web app."""
+
+from app.feature import Command, Feature, Heading, Routes, Service
+
+FEATURE = Feature(
+    requires=("collaboration",),
+    routes=(
+        Routes("api:router", under=("/api/v1/incidents", "/api/v1/channels/*/-")),
+        Routes("acknowledge_api:router", under=("/answer",)),
+        Routes("phone_api:router", under=("/phone",)),
+    ),
+    public_paths=(
+        "/phone",
+        "/phone/icon.png",
+        "/phone/manifest.json",
+        "/phone/phone.css",
+        "/phone/phone.js",
+        "/phone/worker.js",
+    ),
+    commands=(
+        Command("channel", "cli:channels", Heading.OPERATE),
+        Command("rule", "cli:rules", Heading.OPERATE),
+        Command("rota", "cli:rotas", Heading.OPERATE),
+        Command("incident", "cli:app", Heading.OPERATE),
+    ),
+    pages=("notifications",),
+    services=(
+        Service("notifier", "wiring:notifier"),
+        Service("mentions", "wiring:mention_notifier"),
+        Service("fallback-notifier", "wiring:fallback_notifier", on="every node"),
+        Service(
+            "external-watcher",
+            "wiring:external_heartbeat",
+            enabled=lambda config: bool(config.notifications.watcher_url),
+        ),
+    ),
+)

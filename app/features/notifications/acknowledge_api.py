@@ -14,6 +14,7 @@ from starlette.responses import HTMLResponse
 from app.api.deps import node_services
 from app.api.page import page
 from app.features.notifications.acknowledgement_links import PATH, parse_acknowledgement_token
+from app.features.notifications.writes import IncidentWrites
 from app.node.services import Services
 from engine.core.clock import rfc3339
 from engine.core.ids import new_request_id
@@ -43,7 +44,7 @@ async def acknowledge(request: Request, token: str) -> HTMLResponse:
         return result
     incident, channel = result
     note, key = "by the link of a message", new_request_id()
-    await services.gate.incidents.answer(
+    await services.gate.writer(IncidentWrites).answer(
         incident.id, note, is_over=False, actor=channel.partition("/")[2], request_id=key
     )
     return page("Thank you", f"Nobody else will be paged about this incident: {incident.title}")

@@ -17,6 +17,7 @@ from app.api.routing import ApiRouter, check, needs
 from app.features.notifications.schemas import Incident as IncidentShape
 from app.features.notifications.schemas import Incidents, Sent
 from app.features.notifications.sending import Undelivered, incident_document
+from app.features.notifications.writes import IncidentWrites
 from engine.core.clock import rfc3339
 from engine.model.incident import Incident, Message
 from engine.model.jobs.job import Document
@@ -86,8 +87,12 @@ async def answer_incident(
     ] = "",
 ) -> Response:
     """Acknowledge an incident, so that nobody else is paged, or resolve it."""
-    await services_of(request).gate.incidents.answer(
-        incident_id, note, is_over=action == "resolve", actor=actor_of(request), request_id=key
+    await (
+        services_of(request)
+        .gate.writer(IncidentWrites)
+        .answer(
+            incident_id, note, is_over=action == "resolve", actor=actor_of(request), request_id=key
+        )
     )
     return answer(_incident_by_id(request, incident_id))
 

@@ -14,7 +14,7 @@ from starlette.responses import FileResponse
 
 router = APIRouter(include_in_schema=False)
 
-_FOLDER: Final = Path(__file__).parents[2] / "phone"
+_FOLDER: Final = Path(__file__).parent / "phone"
 _PAGE: Final = "index.html"
 FILES: Final = {
     "/phone" if file.name == _PAGE else f"/phone/{file.name}": file for file in _FOLDER.iterdir()

@@ -113,7 +113,7 @@ def using_route(route: Route) -> Iterator[None]:
 
 
 CHANNEL_BACKENDS: Final[Registry[ChannelBackend]] = Registry(
-    "channel", package="app.notify.channels", group="chronos.channels"
+    "channel", package="app.features.notifications.channels", group="chronos.channels"
 )
 """Registry of channel backends, by the URL scheme of their addresses."""
 FALLBACK_BACKEND: Final = "apprise"

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from app.writes.proposer import Proposer
+from app.writes.gate import Gate
 from engine.state.messages.incidents import AnswerIncident
 
 
-class Incidents:
+class IncidentWrites:
     """Write operations on incidents."""
 
-    def __init__(self, proposer: Proposer):
-        self._proposer = proposer
+    def __init__(self, gate: Gate):
+        self._proposer = gate.proposer
 
     async def answer(
         self, identity: str, note: str, *, is_over: bool, actor: str, request_id: str

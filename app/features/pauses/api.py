@@ -12,6 +12,7 @@ from app.api.envelope import Envelope, documents, json_body
 from app.api.problems import answer, fetched
 from app.api.routing import ApiRouter, needs
 from app.features.pauses.schemas import Pause, PauseRequest, Pauses
+from app.features.pauses.writes import PauseWrites
 
 router = ApiRouter(
     prefix="/api/v1/pauses",
@@ -47,7 +48,9 @@ async def pause_jobs(request: Request, key: Key) -> Response:
     """
     services = services_of(request)
     document = await read_object(request)
-    pause = await services.gate.pauses.pause(document, actor=actor_of(request), request_id=key)
+    pause = await services.gate.writer(PauseWrites).pause(
+        document, actor=actor_of(request), request_id=key
+    )
     return answer(pause_response(services, pause), 201)
 
 
@@ -59,5 +62,7 @@ async def end_pause(request: Request, identity: str, key: Key) -> Response:
     The response shows the pause as it was before this request.
     """
     services = services_of(request)
-    ended = await services.gate.pauses.resume(identity, actor=actor_of(request), request_id=key)
+    ended = await services.gate.writer(PauseWrites).resume(
+        identity, actor=actor_of(request), request_id=key
+    )
     return answer(pause_response(services, ended))

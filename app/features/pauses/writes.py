@@ -6,24 +6,22 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
+from app.writes.gate import Gate
 from app.writes.policies import add_warning
-from app.writes.proposer import Proposer
 from app.writes.refused import Refused, known_job
-from engine.core.clock import Clock
 from engine.core.ids import pause_id
 from engine.model.pause import Pause, Scope, ScopeKind
 from engine.model.pause_document import parse_pause
-from engine.raft.store import Store
 from engine.state.messages.pauses import PauseJobs, ResumeJobs
 
 
-class Pauses:
+class PauseWrites:
     """Write operations on pauses."""
 
-    def __init__(self, proposer: Proposer, store: Store, clock: Clock):
-        self._proposer = proposer
-        self._store = store
-        self._clock = clock
+    def __init__(self, gate: Gate):
+        self._proposer = gate.proposer
+        self._store = gate.store
+        self._clock = gate.clock
 
     async def pause(self, document: Mapping[str, Any], *, actor: str, request_id: str) -> Pause:
         """Pause the jobs in a scope, from now or from a later time.

@@ -1,0 +1,13 @@
+"""WebAssembly plugins that validate jobs and transform requests and responses."""
+
+from app.feature import Command, Feature, Heading, Routes
+
+FEATURE = Feature(
+    routes=(
+        Routes("api:router", under=("/api/v1/plugins/-",)),
+        Routes("internal_api:router", under=("/internal/plugins",)),
+    ),
+    commands=(Command("plugin", "cli:app", Heading.BUILD),),
+    pages=("plugins",),
+    metrics=("wiring:collector",),
+)

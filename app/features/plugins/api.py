@@ -9,13 +9,14 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from app.api.body import body_of
-from app.api.deps import confirm_read, node_services, services_of
+from app.api.deps import confirm_read, node_of, node_services, services_of
 from app.api.envelope import Envelope, documents
 from app.api.problems import answer, fetched, invalid
 from app.api.routing import ApiRouter, needs
 from app.features.plugins.protocol import MODULE_BYTES_MAX
 from app.features.plugins.schemas import PluginModule, PluginStates
 from app.features.plugins.status import merge_installed
+from app.features.plugins.wiring import status_collector
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.resource import PLUGIN
 
@@ -38,7 +39,7 @@ _MODULE: Final[dict[str, Any]] = {
 @router.get("/-/status", responses=documents(200, Envelope[PluginStates]))
 async def list_plugin_states(request: Request) -> Response:
     """Show the status of each plugin on all nodes, and how much time it takes."""
-    gathering = node_services(request).gathering
+    gathering = node_of(request).get(status_collector)
     nodes = await gathering.all()
     states = gathering.states(services_of(request).view.resources(PLUGIN), nodes)
     body = {

@@ -21,6 +21,7 @@ from app.api.resource_schemas import shapes_of
 from app.api.routing import ApiRouter, check, needs
 from app.features.policies.builtin_policies import load_builtin_policies
 from app.features.policies.schemas import PolicyPreview, PolicyShelf
+from app.features.policies.writes import ExceptionWrites
 from app.node.services import Services
 from engine.guard.policy.cache import readable_specs
 from engine.guard.policy.preview import preview
@@ -82,7 +83,7 @@ async def approve_exception(request: Request, ref: str, key: Key) -> Response:
     services = services_of(request)
     actor, exception = actor_of(request), _exception(services, ref)
     check(request, "exception:approve", exception.namespace)
-    await services.gate.exceptions.approve(exception, actor=actor, request_id=key)
+    await services.gate.writer(ExceptionWrites).approve(exception, actor=actor, request_id=key)
     return answer(EXCEPTION.document(_exception(services, ref)) | {"used_by": []})
 
 

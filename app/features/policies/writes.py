@@ -2,22 +2,21 @@
 
 from __future__ import annotations
 
-from app.writes.proposer import Proposer
+from app.writes.gate import Gate
 from app.writes.refused import Refused
 from engine.core.errors import Problem
 from engine.guard.caller import ANONYMOUS, responsible_user
 from engine.model.kinds.exception import APPROVED_BY, exception_requesters
 from engine.model.resource import Resource
 from engine.state.messages.resources import ApplyResources, Draft
-from engine.state.view import View
 
 
-class Exceptions:
+class ExceptionWrites:
     """Write operations on policy exceptions, other than editing their documents."""
 
-    def __init__(self, proposer: Proposer, view: View):
-        self._proposer = proposer
-        self._view = view
+    def __init__(self, gate: Gate):
+        self._proposer = gate.proposer
+        self._view = gate.view
 
     async def approve(self, resource: Resource, *, actor: str, request_id: str) -> None:
         """Approve a policy exception, so that it applies until it expires.

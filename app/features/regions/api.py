@@ -9,12 +9,13 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 from starlette.responses import Response
 
-from app.api.deps import confirm_read, node_services, services_of
+from app.api.deps import confirm_read, node_of, services_of
 from app.api.envelope import Envelope, documents
 from app.api.problems import fetched
 from app.api.routing import ApiRouter
 from app.features.regions.schemas import PlacedJobs, RegionStates
 from app.features.regions.status import status_of
+from app.features.regions.wiring import coordinator
 
 LIMIT_MAX: Final = 1_000
 
@@ -29,7 +30,7 @@ router = ApiRouter(
 @router.get("/-/status", responses=documents(200, Envelope[RegionStates], 503))
 async def region_states(request: Request) -> Response:
     """Show the status of each region and the number of jobs that it runs."""
-    services, regions = services_of(request), node_services(request).regions
+    services, regions = services_of(request), node_of(request).get(coordinator)
     peer_states = await regions.told()
     status = await run_in_threadpool(
         status_of, services.view, regions.atlas, peer_states, services.clock
@@ -57,7 +58,7 @@ async def placed_jobs(
     offset: Annotated[int, Query(ge=0)] = 0,
 ) -> Response:
     """List the region in which each job runs, and the reason for that placement."""
-    view, atlas = services_of(request).view, node_services(request).regions.atlas
+    view, atlas = services_of(request).view, node_of(request).get(coordinator).atlas
     placements = await run_in_threadpool(
         atlas.search, view, job, words=q, region=region, owner=owner
     )

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+from app.features.calendars.writes import CalendarWrites
 from app.features.regions.sharing import (
     HoldsSecret,
     body_of,
@@ -12,6 +13,7 @@ from app.features.regions.sharing import (
     job_in,
     without_internal_fields,
 )
+from app.features.regions.writes import ConflictWrites
 from app.writes.gate import Gate
 from app.writes.refused import Refused
 from engine.core.clock import rfc3339
@@ -71,7 +73,7 @@ async def resolve_conflict(
     if takes_edit:
         context = {"actor": actor, "request_id": sub_request_id(request_id, "edit")}
         await _write(view, gate, conflict, context)
-    await gate.conflicts.decide(conflict.id, actor=actor, request_id=request_id)
+    await gate.writer(ConflictWrites).decide(conflict.id, actor=actor, request_id=request_id)
 
 
 async def _write(view: View, gate: Gate, conflict: Conflict, context: dict[str, Any]) -> None:
@@ -83,7 +85,7 @@ async def _write(view: View, gate: Gate, conflict: Conflict, context: dict[str, 
         elif isinstance(resource, Resource):
             await gate.resources.delete(resource, **context)
         elif resource is not None:
-            await gate.calendars.delete(name, **context)
+            await gate.writer(CalendarWrites).delete(name, **context)
     elif kind == JOB:
         document, _ = job_in(body)
         if isinstance(resource, Job):
@@ -92,7 +94,7 @@ async def _write(view: View, gate: Gate, conflict: Conflict, context: dict[str, 
         else:
             await gate.jobs.create([document], **context)
     elif kind == CALENDAR:
-        await gate.calendars.save(calendar_in(body), if_version=None, **context)
+        await gate.writer(CalendarWrites).save(calendar_in(body), if_version=None, **context)
     elif kind in KINDS:
         await gate.resources.apply([(KINDS[kind], body)], **context)
     else:

@@ -8,9 +8,10 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from app.api.body import read_object
-from app.api.deps import node_services
+from app.api.deps import node_of
 from app.api.problems import answer
 from app.api.routing import ApiRouter
+from app.features.regions.wiring import coordinator
 
 MESSAGE_BODY: Final[dict[str, Any]] = {"requestBody": {"content": {"application/json": {}}}}
 
@@ -46,4 +47,4 @@ async def job_reports(request: Request) -> Response:
 async def _handle_message(request: Request, message_type: str) -> Response:
     """Pass a message from another region to the federation layer and return its reply."""
     document = await read_object(request)
-    return answer(await node_services(request).regions.take(message_type, document.get("said")))
+    return answer(await node_of(request).get(coordinator).take(message_type, document.get("said")))

@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from msgspec import structs
 
+from app.features.calendars.writes import CalendarWrites
 from app.features.regions.changes import IncomingChange, RemoteDocument, change_of, merge_notes
 from app.features.regions.editions import Editions, job_key, replica_of
 from app.features.regions.sharing import (
@@ -184,9 +185,11 @@ class RemoteEditApplier:
         elif isinstance(resource, Job):
             await self._gate.jobs.delete(resource.id, **context)
         elif kind == CALENDAR and body is not None:
-            await self._gate.calendars.save(calendar_in(body), if_version=None, **context)
+            await self._gate.writer(CalendarWrites).save(
+                calendar_in(body), if_version=None, **context
+            )
         elif kind == CALENDAR:
-            await self._gate.calendars.delete(name, **context)
+            await self._gate.writer(CalendarWrites).delete(name, **context)
         elif body is not None:
             await self._gate.resources.apply([(KINDS[kind], body)], **context)
         elif isinstance(resource, Resource):

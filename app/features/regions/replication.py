@@ -24,6 +24,7 @@ from app.features.regions.editions import (
     job_key,
     replica_of,
 )
+from app.features.regions.previous_versions import PreviousVersionFinder
 from app.features.regions.remote_edits import RemoteEditApplier
 from app.features.regions.sharing import (
     DEFAULT_PLACING,
@@ -34,7 +35,8 @@ from app.features.regions.sharing import (
     job_in,
     tags_of,
 )
-from app.node.remote_clusters import ClusterClient, ClusterConnector
+from app.node.context import NodeContext
+from app.node.remote_clusters import ClusterClient, ClusterConnector, cluster_connector
 from app.node.resource_tasks import ResourceTasks
 from app.writes.gate import Gate
 from app.writes.jobs import ReplicatedJobData
@@ -312,3 +314,15 @@ class RegionReplicator:
             conflict for conflict in received if conflict.supersedes(find_conflict(conflict.id))
         ):
             await self._propose(ReplicationUpdate(conflicts=news))
+
+
+def replicator(node: NodeContext) -> RegionReplicator:
+    return RegionReplicator(
+        node.id,
+        node.store,
+        node.gate,
+        node.get(cluster_connector),
+        epoch=node.epoch,
+        clock=node.clock,
+        find_before=PreviousVersionFinder(node.history, node.replication.queries),
+    )

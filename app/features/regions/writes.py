@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from app.writes.proposer import Proposer
+from app.writes.gate import Gate
 from engine.state.messages.replicas import DecideConflict
 
 
-class Conflicts:
+class ConflictWrites:
     """Write operations on conflicts, where one region's edit was overruled by another's."""
 
-    def __init__(self, proposer: Proposer):
-        self._proposer = proposer
+    def __init__(self, gate: Gate):
+        self._proposer = gate.proposer
 
     async def decide(self, conflict: str, *, actor: str, request_id: str) -> None:
         """Mark a conflict between regions as resolved, accepting the current document.

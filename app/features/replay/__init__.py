@@ -1,0 +1,24 @@
+"""Step-by-step replay and debugging of recorded runs."""
+
+from app.feature import Command, Feature, Heading, Routes
+
+FEATURE = Feature(
+    requires=("executions",),
+    routes=(
+        Routes(
+            "api:router",
+            under=(
+                "/api/v1/executions/*/replay",
+                "/api/v1/executions/*/replay.json",
+                "/api/v1/executions/*/replay.html",
+                "/api/v1/executions/*/compare",
+                "/api/v1/replay",
+            ),
+        ),
+    ),
+    commands=(
+        Command("replay", "cli:app", Heading.OPERATE),
+        Command("debug", "debug_cli:debug", Heading.OPERATE),
+    ),
+    pages=("replay",),
+)

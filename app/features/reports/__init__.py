@@ -1,0 +1,12 @@
+"""Reports over the history, as HTML, PDF or spreadsheets."""
+
+from app.feature import Command, Feature, Heading, Routes
+
+FEATURE = Feature(
+    routes=(Routes("api:router", under=("/api/v1/reports", "/api/v1/executions/*/report")),),
+    commands=(
+        Command("report", "cli:app", Heading.UNDERSTAND),
+        Command("export", "cli:export", Heading.UNDERSTAND),
+    ),
+    pages=("reports",),
+)

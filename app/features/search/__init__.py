@@ -1,0 +1,21 @@
+"""Search across jobs, runs, templates, console pages and the manual."""
+
+from app.feature import Command, Feature, Heading, Routes, Service
+
+FEATURE = Feature(
+    requires=("templates",),
+    routes=(Routes("api:router", under=("/api/v1/search", "/api/v1/manual")),),
+    commands=(
+        Command("search", "cli:search", Heading.START),
+        Command("manual", "cli:manual", Heading.START),
+    ),
+    pages=("manual",),
+    services=(
+        Service(
+            "search-embeddings",
+            "wiring:embedding_task",
+            on="every node",
+            enabled=lambda config: bool(config.search.model),
+        ),
+    ),
+)

@@ -12,13 +12,14 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 from starlette.responses import Response
 
-from app.api.deps import actor_of, confirm_read, services_of
+from app.api.deps import actor_of, confirm_read, node_of, services_of
 from app.api.envelope import Envelope, documents
 from app.api.problems import fetched, invalid, not_found
 from app.api.routing import ApiRouter
 from app.features.search.manual import pages
 from app.features.search.results import SearchScope
 from app.features.search.schemas import Found, ManualPage
+from app.features.search.wiring import finder
 from engine.guard.caller import access_of
 
 router = ApiRouter(
@@ -52,7 +53,7 @@ async def search(
         raise invalid("q", f"is longer than {QUESTION_MAX} characters", "a few words")
     services = services_of(request)
     scope = SearchScope(services.view, services.queries, access_of(actor_of(request)))
-    outcome = await run_in_threadpool(services.finder.find, q, scope, limit)
+    outcome = await run_in_threadpool(node_of(request).get(finder).find, q, scope, limit)
     query, results = outcome.asked, outcome.results
     return fetched(
         request,

@@ -15,6 +15,7 @@ from app.api.deps import Key, actor_of, confirm_read, find_job, services_of
 from app.api.envelope import Envelope, Shape, documents, json_body
 from app.api.problems import answer, invalid
 from app.api.routing import ApiRouter
+from app.features.secrets.writes import SecretExtractor
 from engine.model.credentials.references import replace_spec_secrets
 from engine.model.jobs.job import Job
 from engine.state.view import View
@@ -65,7 +66,7 @@ async def move_secrets(request: Request, key: Key, dry_run: bool = False) -> Res
         raise invalid("jobs", f"is not a list of at most {JOBS_MAX} jobs", '["default/backup"]')
     jobs = [find_job(services, str(ref)) for ref in refs]
     jobs = jobs or await run_in_threadpool(_jobs_with_inline_secrets, services.view)
-    moved = await services.gate.moved_secrets.move(
+    moved = await services.gate.writer(SecretExtractor).move(
         jobs[:JOBS_MAX], actor=actor_of(request), request_id=str(key), dry_run=dry_run
     )
     return answer({"moved": [secret._asdict() for secret in moved], "more": len(jobs) > JOBS_MAX})

@@ -9,8 +9,7 @@ from typing import Final, NamedTuple
 
 from msgspec import structs
 
-from app.writes.jobs import Jobs
-from app.writes.resources import Resources
+from app.writes.gate import Gate
 from engine.core.ids import sub_request_id
 from engine.model.credentials.references import replace_spec_secrets
 from engine.model.jobs.document import job_document
@@ -33,10 +32,10 @@ class MovedSecret(NamedTuple):
 class SecretExtractor:
     """Write operation that replaces the inline secret values in jobs with references."""
 
-    def __init__(self, jobs: Jobs, resources: Resources, view: View):
-        self._jobs = jobs
-        self._resources = resources
-        self._view = view
+    def __init__(self, gate: Gate):
+        self._jobs = gate.jobs
+        self._resources = gate.resources
+        self._view = gate.view
 
     async def move(
         self, jobs: Iterable[Job], *, actor: str, request_id: str, dry_run: bool = False

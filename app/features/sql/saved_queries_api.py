@@ -27,6 +27,7 @@ from app.features.sql.saved_queries import all_queries, built_in_queries, find_q
 from app.features.sql.schemas import Queries, QueryDeleted, QueryRequest, QueryRun, SqlRows
 from app.features.sql.schemas import Query as QueryShape
 from app.features.sql.sql_query import QUERY_OPTIONS, parse_sql_query, run_sql_query
+from app.features.sql.writes import SavedQueryWrites
 from app.node.services import Services
 from engine.core.errors import Problem
 from engine.model.jobs.job import Document
@@ -149,7 +150,7 @@ async def delete_query(request: Request, name: str, key: Key, if_version: IfVers
     services = services_of(request)
     if services.view.saved_query(name) is None:
         _refuse_built_in(name, "deleted")
-    await services.gate.saved_queries.delete(
+    await services.gate.writer(SavedQueryWrites).delete(
         name, if_version=if_version, actor=actor_of(request), request_id=key
     )
     return answer({"name": name, "deleted": True})
@@ -181,7 +182,7 @@ async def _save(
 ) -> object:
     services = services_of(request)
     _refuse_built_in(query.name, "changed")
-    await services.gate.saved_queries.save(
+    await services.gate.writer(SavedQueryWrites).save(
         query, if_version=expected_version, actor=actor_of(request), request_id=key
     )
     return query_document(_find(services, query.name))

@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from app.writes.proposer import Proposer
+from app.writes.gate import Gate
 from engine.model.saved_query import SavedQuery
 from engine.state.messages.queries import DeleteQuery, SaveQuery
 
 
-class SavedQueries:
+class SavedQueryWrites:
     """Write operations on saved queries."""
 
-    def __init__(self, proposer: Proposer):
-        self._proposer = proposer
+    def __init__(self, gate: Gate):
+        self._proposer = gate.proposer
 
     async def save(
         self, query: SavedQuery, *, if_version: int | None, actor: str, request_id: str

@@ -1,0 +1,13 @@
+"""Event subscriptions, which deliver events to other programs."""
+
+from app.feature import Command, Feature, Heading, Routes, Service
+
+FEATURE = Feature(
+    requires=("jobs", "triggers"),
+    routes=(Routes("api:router", under=("/api/v1/subscriptions/-", "/api/v1/subscriptions/*/-")),),
+    commands=(Command("subscription", "cli:app", Heading.OPERATE),),
+    pages=("subscriptions",),
+    services=(Service("subscriptions", "wiring:subscription_manager"),),
+    metrics=("metrics:collector",),
+    alarms="metrics:alarms",
+)

@@ -16,6 +16,7 @@ from app.api.resources import find_resource
 from app.api.routing import ApiRouter, needs
 from app.features.jobs.versions_api import catch_up
 from app.features.subscriptions.schemas import Resend, SubscriptionStates, SubscriptionStatus
+from app.features.subscriptions.writes import SubscriptionWrites
 from app.node.services import Services
 from engine.core.clock import SECOND_US, rfc3339
 from engine.history.queries.journal import UndeliveredEvent, entry_before, latest_undelivered
@@ -114,7 +115,9 @@ async def resend_events(request: Request, ref: str, key: Key) -> Response:
     if since:
         since_us = instant(since, "since")
         after = await run_in_threadpool(entry_before, services.history, since_us)
-    await node_services(request).gate.subscriptions.resend(
-        subscription.key, after, actor=actor_of(request), request_id=key
+    await (
+        node_services(request)
+        .gate.writer(SubscriptionWrites)
+        .resend(subscription.key, after, actor=actor_of(request), request_id=key)
     )
     return answer({**_status_document(services, subscription), "undelivered": []}, 202)

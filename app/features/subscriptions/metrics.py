@@ -8,6 +8,7 @@ from typing import Final
 from prometheus_client.core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
+from app.node.context import NodeContext
 from engine.core.clock import SECOND_US, Clock
 from engine.core.ids import Instant
 from engine.guard.namespace_set import NamespaceSet
@@ -71,3 +72,11 @@ class SubscriptionMetrics(Collector):
     def describe(self) -> Iterator[Metric]:
         """Describe no metrics, so that registration does not query the node before it starts."""
         return iter(())
+
+
+def collector(node: NodeContext) -> SubscriptionMetrics:
+    return SubscriptionMetrics(node.view, node.clock, node.is_leader)
+
+
+def alarms(node: NodeContext, namespaces: NamespaceSet) -> Iterator[str]:
+    return subscription_alarms(node.view, node.view.now_us, namespaces)

@@ -8,30 +8,24 @@ from typing import Final
 
 import orjson
 
+from app.writes.gate import Gate
 from app.writes.gathering import ENTRY_BYTES, ENTRY_EVENTS, RequestBatcher
-from app.writes.proposer import Proposer
 from app.writes.refused import Refused
 from engine.core.ids import event_mark, new_request_id
 from engine.guard.caller import access_of
 from engine.guard.namespace_set import NamespaceSet
 from engine.model.events.event import HOPS_MAX, Event, hops_of, matches_event_type
 from engine.state.messages.subscriptions import PublishedEvent, PublishEvents, ResendEvents
-from engine.state.view import View
 
 CACHED_TYPES_MAX: Final = 10_000
 
 
-class Subscriptions:
-    """Write operations on event subscriptions. Use it from a single event loop.
+class SubscriptionWrites:
+    """Write operations on event subscriptions. Use it from a single event loop."""
 
-    Args:
-        proposer: proposes the commands.
-        view: the state with the subscriptions.
-    """
-
-    def __init__(self, proposer: Proposer, view: View):
-        self._proposer = proposer
-        self._view = view
+    def __init__(self, gate: Gate):
+        self._proposer = gate.proposer
+        self._view = gate.view
         self._gathering = RequestBatcher(self._propose)
         self._edition = -1
         self._by_namespace: dict[str, tuple[str, ...]] = {}

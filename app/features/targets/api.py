@@ -17,6 +17,7 @@ from app.api.problems import answer, fetched, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.targets.schemas import Switched, SwitchRequest, TargetsUse
 from app.features.targets.status import SPAN_US, jobs_by_target, target_in_use, targets_in_use
+from app.features.targets.writes import TargetWrites
 from app.node.services import Services
 from app.writes.refused import Refused
 from engine.core.clock import rfc3339
@@ -69,7 +70,7 @@ async def switch_target(request: Request, action: Literal["open", "close"], key:
             raise Refused(
                 "CONFLICT", f"{name} is not called by the cluster's nodes: {reason}", (problem,)
             )
-    switch = await services.gate.targets.switch(
+    switch = await services.gate.writer(TargetWrites).switch(
         document, is_open=action == "open", actor=actor_of(request), request_id=key
     )
     state = "open" if switch.is_open else "closed"

@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator
 from prometheus_client.core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
+from app.node.context import NodeContext
 from engine.state.view import View
 
 
@@ -47,3 +48,7 @@ class TargetMetrics(Collector):
     def describe(self) -> Iterator[Metric]:
         """Describe no metrics, so that registration does not query the node before it starts."""
         return iter(())
+
+
+def collector(node: NodeContext) -> TargetMetrics:
+    return TargetMetrics(node.view, node.is_leader)

@@ -5,27 +5,26 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
-from app.writes.proposer import Proposer
-from engine.core.clock import SECOND_US, Clock
+from app.writes.gate import Gate
+from engine.core.clock import SECOND_US
 from engine.core.errors import InvalidDocument, Problem
 from engine.dispatch.target_names import normalize_target_name
 from engine.model.circuit import Circuit
 from engine.model.validation.reader import Reader
 from engine.state.messages.targets import SwitchTarget
-from engine.state.view import View
 
 HOUR_US: Final = 3_600 * SECOND_US
 DURATION_MAX_US: Final = 30 * 24 * HOUR_US
 REASON_BYTES_MAX: Final = 500
 
 
-class Targets:
+class TargetWrites:
     """Write operations on the circuit breakers of targets."""
 
-    def __init__(self, proposer: Proposer, view: View, clock: Clock):
-        self._proposer = proposer
-        self._view = view
-        self._clock = clock
+    def __init__(self, gate: Gate):
+        self._proposer = gate.proposer
+        self._view = gate.view
+        self._clock = gate.clock
 
     async def switch(
         self, document: Mapping[str, Any], *, is_open: bool, actor: str, request_id: str

@@ -63,6 +63,7 @@ from app.features.templates.upgrade import (
     redacted_changes,
     secrets_of_plan,
 )
+from app.features.templates.writes import TemplateWrites
 from app.formats.definitions import TEXT_BYTES_MAX, read_yaml
 from app.formats.document import write_yaml
 from app.node.services import Services
@@ -469,7 +470,7 @@ async def publish_template(
         problem = Problem("name", reason, "choose another name")
         raise Refusal("CONFLICT", reason, [problem])
     if not dry_run:
-        await services.gate.templates.publish(
+        await services.gate.writer(TemplateWrites).publish(
             template, text, namespace=target_namespace, actor=actor_of(request), request_id=key
         )
     detail = _detail(CatalogEntry(target_namespace, (template,)), template)
@@ -520,7 +521,7 @@ async def withdraw_template(
         raise Refusal(
             "CONFLICT", reason, [Problem("name", reason, "only custom templates can be withdrawn")]
         )
-    await services.gate.templates.withdraw(
+    await services.gate.writer(TemplateWrites).withdraw(
         ref, namespace=namespace, version=version, actor=actor_of(request), request_id=key
     )
     return answer({"template": ref, "namespace": namespace, "version": version})

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from app.writes.proposer import Proposer
+from app.writes.gate import Gate
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.templates.template import Template, template_id
 from engine.state.messages.templates import PublishTemplate, WithdrawTemplate
@@ -13,11 +13,11 @@ from engine.state.messages.templates import PublishTemplate, WithdrawTemplate
 _NAMESPACE: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,127}")
 
 
-class Templates:
+class TemplateWrites:
     """Write operations on a namespace's custom job templates."""
 
-    def __init__(self, proposer: Proposer):
-        self._proposer = proposer
+    def __init__(self, gate: Gate):
+        self._proposer = gate.proposer
 
     async def publish(
         self, template: Template, text: str, *, namespace: str, actor: str, request_id: str

@@ -12,13 +12,16 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from app.api.body import body_of, content_type, read_json
-from app.api.deps import Key, Limit, actor_of, confirm_read, node_services, services_of
+from app.api.deps import Key, Limit, actor_of, confirm_read, node_of, node_services, services_of
 from app.api.envelope import Envelope, documents, json_body
 from app.api.problems import Refusal, answer, fetched, invalid
 from app.api.resources import find_resource
 from app.api.routing import ApiRouter
 from app.features.jobs.versions_api import catch_up
+from app.features.subscriptions.writes import SubscriptionWrites
+from app.features.triggers.metrics import source_states
 from app.features.triggers.schemas import ReceivedEvents, SentEvent, TriggerEvents, TriggerSources
+from app.features.triggers.writes import EventWrites
 from app.node.services import Services
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
@@ -109,7 +112,7 @@ async def send_events(
                 replace(problem, field=prefix + problem.field) for problem in error.problems
             ]
         else:
-            if schema_error := gate.schemas.fault(events[-1]):
+            if schema_error := gate.writer(EventWrites).schemas.fault(events[-1]):
                 problems.append(Problem(f"{prefix}data", schema_error))
     if any(event["type"].startswith(CLUSTER_EVENT_PREFIX) for event in events):
         problems.append(
@@ -124,8 +127,10 @@ async def send_events(
         for event in events:
             event.setdefault(TRACEPARENT, caller)
     if not dry_run:
-        await gate.subscriptions.publish(events, actor=actor, namespace=namespace)
-    fates = await gate.events.take(events, actor=actor, namespace=namespace, dry_run=dry_run)
+        await gate.writer(SubscriptionWrites).publish(events, actor=actor, namespace=namespace)
+    fates = await gate.writer(EventWrites).take(
+        events, actor=actor, namespace=namespace, dry_run=dry_run
+    )
     results = [
         {
             "id": event["id"],
@@ -166,7 +171,8 @@ async def _read_json_fast(request: Request) -> Any:
 async def list_trigger_sources(request: Request) -> Response:
     """Show the status of the servers that triggers read, and which triggers have gone silent."""
     view = services_of(request).view
-    all_sources = await node_services(request).node.trigger_sources()
+    node = node_of(request)
+    all_sources = await node.leader_state("/internal/sources", node.get(source_states).told)
     sources = [source for source in all_sources if view.resource(f"trigger/{source['trigger']}")]
     return fetched(request, {"sources": sources, "total": len(sources)})
 

@@ -12,7 +12,7 @@ from typing import Final
 
 import structlog
 
-from app.features.triggers.writes import Events
+from app.features.triggers.writes import EventWrites
 from engine.core.clock import SECOND_US
 from engine.core.containment import report_item_failure
 from engine.core.errors import ChronosError
@@ -50,7 +50,7 @@ class InternalEventReader:
         events: passes events to triggers.
     """
 
-    def __init__(self, node: str, store: Store, history: Readable, events: Events):
+    def __init__(self, node: str, store: Store, history: Readable, events: EventWrites):
         self._node = node
         self._store = store
         self._history = history

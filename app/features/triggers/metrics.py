@@ -9,6 +9,7 @@ from typing import Any, Final
 from prometheus_client.core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
+from app.node.context import NodeContext
 from engine.core.clock import SECOND_US, Clock
 from engine.guard.namespace_set import EVERYWHERE, NamespaceSet
 
@@ -107,3 +108,11 @@ class SourceStates(Collector):
     def describe(self) -> Iterator[Metric]:
         """Describe no metrics, so that registration does not query the node before it starts."""
         return iter(())
+
+
+def source_states(node: NodeContext) -> SourceStates:
+    return SourceStates(node.clock)
+
+
+def alarms(node: NodeContext, namespaces: NamespaceSet) -> Iterator[str]:
+    return node.get(source_states).alarms(namespaces)

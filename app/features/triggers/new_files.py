@@ -22,7 +22,7 @@ import msgspec
 import structlog
 
 from app.features.triggers.file_tracker import FileTracker, ScannedFile, TrackedFile
-from app.features.triggers.writes import Events
+from app.features.triggers.writes import EventWrites
 from app.node.watched_folders import WatchedFolders
 from engine.core.clock import SECOND_US, rfc3339
 from engine.core.containment import contained, report_item_failure, report_item_success
@@ -59,7 +59,7 @@ class FileWatcher:
         node: str,
         folders: WatchedFolders,
         view: View,
-        events: Events,
+        events: EventWrites,
         now: Callable[[], float] = time.monotonic,
         *,
         checkpoints: Path,

@@ -17,7 +17,7 @@ import orjson
 import structlog
 
 from app.features.triggers.metrics import SourceStates
-from app.features.triggers.writes import Events
+from app.features.triggers.writes import EventWrites
 from engine.core.clock import Clock, rfc3339
 from engine.core.containment import describe_error, report_item_failure
 from engine.core.errors import ChronosError
@@ -69,7 +69,7 @@ class SourceContext:
     """
 
     view: View
-    events: Events
+    events: EventWrites
     clock: Clock
     egress: Egress
     limits: WorkerLimits

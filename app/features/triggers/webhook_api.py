@@ -13,6 +13,7 @@ from app.api.deps import node_services
 from app.api.envelope import Envelope, documents
 from app.api.problems import Refusal, answer, not_found
 from app.features.triggers.schemas import ReceivedEvents
+from app.features.triggers.writes import EventWrites
 from app.writes.refused import suspended
 from engine.core.clock import rfc3339
 from engine.core.ids import new_request_id
@@ -71,7 +72,7 @@ async def take_hook(request: Request, namespace: str, name: str) -> Response:
     if event_fields is None:
         return answer({"events": []}, 202)
     event = event_of(event_fields, identity=new_request_id(), now=rfc3339(now))
-    (fates,) = await services.gate.events.take([event], actor="", only=key)
+    (fates,) = await services.gate.writer(EventWrites).take([event], actor="", only=key)
     results = [fate._asdict() for fate in fates]
     received = {"id": event["id"], "source": event["source"], "results": results}
     return answer({"events": [received]}, 202)

@@ -11,10 +11,11 @@ from typing import Any, Final, NamedTuple
 import orjson
 
 from app.features.triggers.event_schemas import Schemas
+from app.writes.gate import Gate
 from app.writes.gathering import ENTRY_BYTES, ENTRY_EVENTS, RequestBatcher
-from app.writes.proposer import DECIDE_TRIES, Proposer
+from app.writes.proposer import DECIDE_TRIES
 from app.writes.refused import Refused, refused
-from engine.core.clock import SECOND_US, Clock
+from engine.core.clock import SECOND_US
 from engine.core.containment import contained, describe_error, report_item_failure
 from engine.core.ids import (
     ExecutionId,
@@ -36,7 +37,6 @@ from engine.state.rules.events import OWN_RUN_MARKER
 from engine.state.rules.sequences import PARTIAL_MATCH_MARKER
 from engine.state.view import View
 
-FindTaken = Callable[[Collection[int]], dict[int, ExecutionId]]
 OnInvalidEvent = Callable[[Event, Exception], None]
 IN_FLIGHT_BYTES_MAX: Final = 8 << 20
 """Maximum size of the events that a node has in flight. A single request may exceed it."""
@@ -115,35 +115,21 @@ class _MatchedEvent(NamedTuple):
     event: TakenEvent
 
 
-class Events:
+class EventWrites:
     """Accepts events on any node, batching thousands of them into a few Raft log entries.
 
     Use it from a single event loop.
-
-    Args:
-        proposer: proposes the commands.
-        view: the state with the triggers, jobs and latest events.
-        clock: the cluster's clock.
-        find_taken: returns the runs of events that were taken earlier, from this node's history.
-        found_upto: as in `Executions`.
     """
 
-    def __init__(
-        self,
-        proposer: Proposer,
-        view: View,
-        clock: Clock,
-        find_taken: FindTaken,
-        found_upto: Callable[[int], int],
-    ):
-        self._proposer = proposer
-        self._view = view
-        self._clock = clock
-        self._find_taken = find_taken
-        self._found_upto = found_upto
+    def __init__(self, gate: Gate):
+        self._proposer = gate.proposer
+        self._view = gate.view
+        self._clock = gate.clock
+        self._find_taken = gate.find_taken
+        self._found_upto = gate.found_upto
         self._gathering = RequestBatcher(self._propose)
-        self._listeners = _Listeners(view, view.resource_changes)
-        self._schemas = Schemas(view)
+        self._listeners = _Listeners(gate.view, gate.view.resource_changes)
+        self.schemas = Schemas(gate.view)
         self._under_way = 0
 
     async def take(
@@ -249,7 +235,7 @@ class Events:
                 try:
                     if (intake := intakes.get(listener.name)) is None:
                         intake = intakes[listener.name] = self._intake(listener, now)
-                    refusal = self._view.suspension(listener.resource.key) or self._schemas.fault(
+                    refusal = self._view.suspension(listener.resource.key) or self.schemas.fault(
                         event
                     )
                     outcome = refusal or _match_trigger(listener, intake, event, text)

@@ -1,0 +1,15 @@
+"""The webhook studio: request bins and test requests."""
+
+from app.feature import Command, Feature, Heading, Routes
+
+FEATURE = Feature(
+    routes=(
+        Routes("api:router", under=("/api/v1/bins/*/-",)),
+        Routes("api:test_request_router", under=("/api/v1/webhooks",)),
+        Routes("internal_api:router", under=("/internal/captures",)),
+        Routes("bins_api:ROUTE", under=("/in",)),
+    ),
+    commands=(Command("studio", "cli:app", Heading.BUILD),),
+    pages=("webhooks",),
+    lifespan="wiring:lifespan",
+)

@@ -20,6 +20,7 @@ from app.api.deps import (
     actor_of,
     confirm_read,
     find_job,
+    node_of,
     node_services,
     services_of,
     timeout_us,
@@ -50,6 +51,7 @@ from app.features.webhook_studio.schemas import (
     TurnedCapture,
 )
 from app.features.webhook_studio.studio import SINCE, CaptureList
+from app.features.webhook_studio.wiring import capture_sender, request_bins
 from app.writes.resources import new_bin_key
 from engine.core.errors import NotReady
 from engine.guard.caller import address_of
@@ -99,7 +101,7 @@ async def list_captures(
 ) -> Response:
     """List the requests that a bin captured on any node, newest first or after given IDs."""
     request_bin = _find_bin(request, ref)
-    studio = services_of(request).studio
+    studio = node_of(request).get(request_bins)
     if after is None:
         result = await studio.latest(request_bin, limit)
     else:
@@ -219,7 +221,11 @@ async def diagnose_capture(request: Request, ref: str, capture: str) -> Response
         fields.get("sender") or request_bin.body.get("webhook", ""),
         fields.get("secret"),
     )
-    signing_secret = secret if isinstance(secret, str) else services.studio.secret(request_bin)
+    signing_secret = (
+        secret
+        if isinstance(secret, str)
+        else services.context.get(request_bins).secret(request_bin)
+    )
     if fields.get("trigger"):
         trigger = find_resource(services_of(request), KINDS["trigger"], str(fields["trigger"]))
         if not (sender := trigger.body.get("webhook", "")):
@@ -282,7 +288,11 @@ async def send_capture(request: Request, ref: str, capture: str) -> Response:
             f"{str(sender)[:40]!r} is not a known signature scheme",
             "one of " + ", ".join(SCHEMES),
         )
-    secret = (fields.get("secret") or services.studio.secret(request_bin)) if sender else ""
+    secret = (
+        (fields.get("secret") or services.context.get(request_bins).secret(request_bin))
+        if sender
+        else ""
+    )
     if sender and not secret:
         raise invalid("secret", "is missing", "send a secret, because the bin has none")
     try:
@@ -292,7 +302,9 @@ async def send_capture(request: Request, ref: str, capture: str) -> Response:
     except ValueError as error:
         raise invalid("secret", str(error), "use whsec_ followed by a base64-encoded key") from None
     await count_test_request(request, request_bin.namespace)
-    return answer(await services.capture_sender.send(request_bin.namespace, webhook, lines))
+    return answer(
+        await services.context.get(capture_sender).send(request_bin.namespace, webhook, lines)
+    )
 
 
 @test_request_router.post(
@@ -319,7 +331,7 @@ async def send_test_request(request: Request) -> Response:
             "timeout", "is out of range", "give the timeout in nanoseconds, up to 5 minutes"
         )
     await count_test_request(request, namespace)
-    sender = node_services(request).capture_sender
+    sender = node_of(request).get(capture_sender)
     return answer(await sender.send(namespace, webhook, timeout_us=max(1, timeout // 1000)))
 
 
@@ -347,7 +359,7 @@ async def capture_job_request(request: Request, ref: str) -> Response:
         services.clock.now_us(),
         str(actor_of(request)),
     )
-    studio = node_services(request).studio
+    studio = node_of(request).get(request_bins)
     capture = structs.replace(
         capture, node=studio.node, bin=f"{request_bin.namespace}/{request_bin.name}"
     )
@@ -414,7 +426,7 @@ async def _find_capture(
                 request_bin.namespace,
             )
         )
-    studio = services_of(request).studio
+    studio = node_of(request).get(request_bins)
     try:
         if identity == LATEST:
             newest = (await studio.latest(request_bin, 1)).captures

@@ -18,6 +18,7 @@ from app.api.problems import Refusal, not_found
 from app.api.wire import WIRE, Wire
 from app.features.webhook_studio.capture import Capture
 from app.features.webhook_studio.store import CaptureNotStored
+from app.features.webhook_studio.wiring import request_bins
 from app.node.services import Services
 from engine.core.durations import parse_duration
 from engine.model.kinds.bin import BinSpec, PlayedAnswer
@@ -54,7 +55,7 @@ class RequestBinReceiver:
         services: Services = scope["app"].state.visible.whole
         scope["route"] = ROUTE
         request_bin = await _find(services, **scope["path_params"])
-        studio = services.studio
+        studio = services.context.get(request_bins)
         if self._slow_responses >= SLOW_MAX or not studio.consume_rate_limit(request_bin):
             raise Refusal(
                 "RATE_LIMITED",
@@ -126,10 +127,10 @@ async def _find(services: Services, namespace: str, name: str, key: str, rest: s
     """
     request_bin = None
     if not rest or rest.startswith("/"):
-        request_bin = services.studio.find(namespace, name, key)
+        request_bin = services.context.get(request_bins).find(namespace, name, key)
         if request_bin is None:
             await services.gate.proposer.barrier()  # catch up, in case another node just created it
-            request_bin = services.studio.find(namespace, name, key)
+            request_bin = services.context.get(request_bins).find(namespace, name, key)
     if request_bin is None:
         raise not_found(
             "bin", f"{namespace}/{name}", "use the complete URL shown on the bin's page"

@@ -34,6 +34,7 @@ from app.features.workers.schemas import (
     WorkerReport,
     Workers,
 )
+from app.features.workers.writes import WorkerWrites
 from engine.core.clock import rfc3339
 from engine.model.jobs.job import Document
 from engine.model.runs.execution import Execution
@@ -102,14 +103,18 @@ async def register_worker(request: Request, name: str, key: Key) -> Response:
     Runs still held by an earlier process with the same worker name are marked as lost.
     """
     registration = await _read(request, Register)
-    await services_of(request).gate.workers.register(
-        name,
-        session=registration.session,
-        labels=registration.labels,
-        version=registration.version,
-        places=registration.places,
-        actor=actor_of(request),
-        request_id=key,
+    await (
+        services_of(request)
+        .gate.writer(WorkerWrites)
+        .register(
+            name,
+            session=registration.session,
+            labels=registration.labels,
+            version=registration.version,
+            places=registration.places,
+            actor=actor_of(request),
+            request_id=key,
+        )
     )
     return answer({"name": name, "silence_s": SILENCE_US / 1e6})
 

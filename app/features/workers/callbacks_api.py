@@ -19,7 +19,9 @@ from app.api.problems import Refusal, answer, invalid
 from app.api.routing import ApiRouter
 from app.features.executions.api import catch_up, find_execution
 from app.features.workers.callbacks import AttemptRef, attempt_of
+from app.features.workers.reports import TargetReports
 from app.features.workers.schemas import Completion, Noted, Words
+from app.node.context import NodeContext
 from app.node.services import Services
 from engine.core.errors import Problem
 from engine.dispatch.http.async_targets import TOKEN_HEADER
@@ -68,7 +70,7 @@ async def complete_execution(request: Request, execution_id: str) -> Response:
     execution = services.view.execution(execution_id)
     if execution is None or execution.captures_output:  # a follower may not know the run yet
         result = with_output(result, reply_output(report.get("output", "")))
-    if await services.target_reports.take(result, _token(request)):
+    if await services.context.get(target_reports).take(result, _token(request)):
         return _report_response(attempt, status)
     return await _late_report_response(services, attempt, status)
 
@@ -95,7 +97,7 @@ async def log_execution(request: Request, execution_id: str) -> Response:
 
 async def _report_progress(request: Request, execution_id: str, text: str) -> Response:
     services, attempt = node_services(request), _authenticate_attempt(request, execution_id)
-    if await services.target_reports.take(
+    if await services.context.get(target_reports).take(
         Said(execution_id, attempt.number, text), _token(request)
     ):
         return _report_response(attempt, "running")
@@ -172,3 +174,8 @@ async def _late_report_response(services: Services, attempt: AttemptRef, status:
     suffix = f"; the execution is {execution['status']}, at attempt {execution['attempts']}"
     message = f"attempt {attempt.number} {became}{suffix}"
     raise Refusal("CONFLICT", message, [Problem("attempt", became, "there is nothing to do")])
+
+
+def target_reports(node: NodeContext) -> TargetReports:
+    credentials = node.dispatch.opener
+    return TargetReports(node.gate.proposer, node.view, credentials.secret, credentials.connection)

@@ -8,7 +8,7 @@ from typing import Final
 
 from pydantic import ValidationError
 
-from app.writes.proposer import Proposer
+from app.writes.gate import Gate
 from engine.core.errors import InvalidDocument, Problem
 from engine.guard.caller import access_of
 from engine.model.targets.command import Command
@@ -19,11 +19,11 @@ SLOTS_MAX: Final = 10_000
 _NAME: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
 
 
-class Workers:
+class WorkerWrites:
     """Write operations on workers."""
 
-    def __init__(self, proposer: Proposer):
-        self._proposer = proposer
+    def __init__(self, gate: Gate):
+        self._proposer = gate.proposer
 
     async def register(
         self,

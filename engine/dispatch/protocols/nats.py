@@ -98,7 +98,7 @@ class NatsClient:
     @property
     def is_open(self) -> bool:
         """Whether the client is connected to its NATS server."""
-        return self._client.mark_connected
+        return self._client.is_connected
 
     async def send(self, options: Options, headers: dict[str, str], request: Request) -> Reply:
         """Publish a message and wait for the confirmation that the job's delivery mode needs."""
@@ -210,7 +210,7 @@ class NatsClient:
 
         The library does not call its own disconnect callback if it still has unsent data.
         """
-        while self._client.mark_connected:  # noqa: ASYNC110  # the library has no event for this
+        while self._client.is_connected:  # noqa: ASYNC110  # the library has no event for this
             await asyncio.sleep(CONNECTION_POLL_S)
         error = ConnectionError(
             ": ".join(["the connection to the server was lost", *map(_error_text, self._errors)])

@@ -13,7 +13,7 @@ from typing import Any, Final
 
 import streamlit as st
 
-SCRIPT: Final = Path(__file__).parents[2] / "static" / "canvas.js"
+SCRIPT: Final = Path(__file__).parents[3] / "app" / "static" / "canvas.js"
 _VERSION: Final = sha256(SCRIPT.read_bytes()).hexdigest()[:12]
 
 _canvas = st.components.v2.component(

@@ -12,7 +12,7 @@ import httpx
 import pytest
 
 from app.features.compliance.frameworks import frameworks
-from app.govern.checks import CHECKS
+from app.features.compliance.checks import CHECKS
 from engine.model.targets import PROTOCOLS
 from engine.model.targets.server import Server
 from tests.kit.access import give_key

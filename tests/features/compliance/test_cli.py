@@ -11,7 +11,7 @@ import openpyxl
 import pypdf
 import pytest
 
-from app.govern.checks import CHECKS
+from app.features.compliance.checks import CHECKS
 from engine.core.clock import to_datetime
 from engine.state.messages.resources import ApplyResources, Draft
 from tests.kit.door import Door

@@ -5,6 +5,7 @@ from __future__ import annotations
 from app.api.problems import not_found
 from app.features.chatops.registry import Asked, command
 from app.features.chatops.replies import ChatReply, ChatTime, chat_reply
+from app.features.notifications.writes import IncidentWrites
 
 
 @command("ack", "INCIDENT")
@@ -23,7 +24,7 @@ async def acknowledge(asked: Asked, identity: str) -> ChatReply:
     if incident.acknowledged_us:
         prefix = f"{incident.title}: acknowledged by {incident.by} at "
         return chat_reply((prefix, ChatTime(incident.acknowledged_us)))
-    await asked.services.gate.incidents.answer(
+    await asked.services.gate.writer(IncidentWrites).answer(
         incident.id, "", is_over=False, actor=asked.caller, request_id=asked.request_id
     )
     return chat_reply(f"{incident.title}: acknowledged by you; nobody else will be paged")

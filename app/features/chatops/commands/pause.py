@@ -5,6 +5,7 @@ from __future__ import annotations
 from app.features.chatops.formatting import pause_status_line
 from app.features.chatops.registry import Asked, command
 from app.features.chatops.replies import Button, ChatReply, chat_reply
+from app.features.pauses.writes import PauseWrites
 from engine.model.pause import ScopeKind
 
 
@@ -19,7 +20,7 @@ async def pause(asked: Asked, ref: str, *length: str) -> ChatReply:
     )
     if length or not is_held:  # a second click must not create another pause
         fields = {"scope": f"job:{job.id}", "for": "".join(length).removeprefix("for")}
-        await services.gate.pauses.pause(
+        await services.gate.writer(PauseWrites).pause(
             {key: value for key, value in fields.items() if value},
             actor=asked.caller,
             request_id=asked.request_id,

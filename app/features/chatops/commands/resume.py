@@ -5,6 +5,7 @@ from __future__ import annotations
 from app.features.chatops.formatting import pause_status_line
 from app.features.chatops.registry import Asked, command
 from app.features.chatops.replies import ChatReply, chat_reply
+from app.features.pauses.writes import PauseWrites
 from engine.core.ids import sub_request_id
 from engine.model.pause import Scope, ScopeKind
 
@@ -19,7 +20,7 @@ async def resume(asked: Asked, ref: str) -> ChatReply:
         pause for pause in services.view.pauses() if pause.scope == scope and pause.holds(now)
     ]
     for pause in job_pauses:
-        await services.gate.pauses.resume(
+        await services.gate.writer(PauseWrites).resume(
             pause.id, actor=asked.caller, request_id=sub_request_id(asked.request_id, pause.id)
         )
     wider = services.view.pause_at(job, now) if not job_pauses else None

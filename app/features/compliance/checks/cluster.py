@@ -6,7 +6,7 @@ from collections import Counter
 
 from app.config.load import is_loopback, split_address
 from app.features.compliance.findings import Findings
-from app.govern.checks import check
+from app.features.compliance.checks import check
 from app.node.services import Services
 
 

@@ -37,6 +37,9 @@ class Exporter:
 
 
 exporters: Final = Registry[Exporter](
-    "form", package="app.exporters.forms", group="chronos.exporters", has=Exporter.__slots__
+    "form",
+    package="app.features.imports.exporters.forms",
+    group="chronos.exporters",
+    has=Exporter.__slots__,
 )
 """Registry of all exporters, by the format name that users type."""

@@ -104,7 +104,7 @@ class Importer:
 
 importers: Final = Registry[Importer](
     "importer",
-    package="app.importers.systems",
+    package="app.features.imports.importers.systems",
     group="chronos.importers",
     has=Importer.__slots__,
 )

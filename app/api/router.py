@@ -1,0 +1,136 @@
+"""Routes requests, and imports the routes of a feature at the first request for them.
+
+There are about 600 routes, and matching a request against all of them takes a millisecond. They
+are therefore indexed by the fixed prefix of their paths.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from collections.abc import Iterable, Iterator
+from typing import Any, Final, NamedTuple
+
+from fastapi import APIRouter
+from starlette.routing import BaseRoute
+from starlette.types import Receive, Scope, Send
+
+from app.feature import Feature, Routes
+
+API: Final = "/api/"
+
+
+class PendingRoutes(NamedTuple):
+    """Declared routes that have not been imported yet, and the paths that they may serve."""
+
+    paths: re.Pattern[str]
+    feature: Feature
+    ref: str
+
+
+class FeatureRouter:
+    """ASGI router for the routes that features declare.
+
+    Args:
+        router: the application's router. Routes are added to it as they are imported.
+        declared: the routes to serve.
+    """
+
+    def __init__(self, router: APIRouter, declared: Iterable[tuple[Feature, Routes]]):
+        self._router = router
+        self._pending: list[PendingRoutes] = []
+        self._lock = asyncio.Lock()
+        for feature, routes in declared:
+            if routes.under:
+                self._pending.append(PendingRoutes(path_pattern(routes.under), feature, routes.ref))
+            else:
+                router.routes.extend(flatten(feature.resolve(routes.ref)))
+        self._index()
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        if scope["type"] == "lifespan":
+            await self._router.app(scope, receive, send)
+            return
+        path = scope["path"]
+        if self._any_pending.match(path):
+            await self._load(path)
+        router = self._by_prefix.get(route_prefix(path)) or self._by_prefix[""]
+        await router(scope, receive, send)
+
+    def load_all(self) -> None:
+        """Import all routes now."""
+        for pending in [*self._pending]:
+            self._add(pending, pending.feature.resolve(pending.ref))
+        self._index()
+
+    async def _load(self, path: str) -> None:
+        """Import the routes that may serve a path, in a thread so that other requests go on."""
+        async with self._lock:
+            for pending in [pending for pending in self._pending if pending.paths.match(path)]:
+                self._add(pending, await asyncio.to_thread(pending.feature.resolve, pending.ref))
+                self._index()
+
+    def _add(self, pending: PendingRoutes, routes: Any) -> None:
+        self._router.routes.extend(flatten(routes))
+        self._pending.remove(pending)
+
+    def _index(self) -> None:
+        self._router.routes.sort(key=precedence)
+        groups: dict[str, list[BaseRoute]] = {"": []}
+        for route in self._router.routes:
+            if prefix := route_prefix(getattr(route, "path", "")):
+                groups.setdefault(prefix, [*groups[""]]).append(route)
+            else:  # it can match a path with any prefix
+                for group in groups.values():
+                    group.append(route)
+        self._by_prefix = {
+            prefix: APIRouter(redirect_slashes=False, routes=routes)
+            for prefix, routes in groups.items()
+        }
+        patterns = [pending.paths.pattern for pending in self._pending]
+        self._any_pending = re.compile("|".join(patterns) or "(?!)", re.DOTALL)
+
+
+def flatten(routes: Any) -> Iterator[BaseRoute]:
+    """Yield the routes of a router, a route, or a sequence of either.
+
+    This avoids `include_router`, with which FastAPI would build every route a second time.
+    """
+    if isinstance(routes, BaseRoute):
+        yield routes
+    else:
+        for item in getattr(routes, "routes", routes):
+            yield from flatten(item)
+
+
+def precedence(route: BaseRoute) -> tuple[int, list[bool], str]:
+    """Sort key that puts specific routes first, whatever the order in which they were imported.
+
+    A job is named as `namespace/name`, so `/jobs/{ref}` would also match `/jobs/{ref}/versions`.
+    The route with more fixed segments wins; among equals, the one whose fixed segments come first.
+    """
+    path = getattr(route, "path", "")
+    is_parameter = ["{" in segment for segment in path.split("/")]
+    return -is_parameter.count(False), is_parameter, path
+
+
+def path_pattern(prefixes: Iterable[str]) -> re.Pattern[str]:
+    """Return a pattern for the paths at or below these prefixes, in which `*` matches any text.
+
+    >>> pattern = path_pattern(["/api/v1/jobs/*/canary"])
+    >>> [bool(pattern.match(f"/api/v1/jobs/a/b/{rest}")) for rest in ("canary/next", "canaryx")]
+    [True, False]
+    """
+    alternatives = "|".join(re.escape(prefix).replace(r"\*", ".*") for prefix in prefixes)
+    return re.compile(rf"(?:{alternatives})(?:/|$)", re.DOTALL)
+
+
+def route_prefix(path: str) -> str:
+    """Return the prefix by which a path is indexed, or "" if it contains a parameter.
+
+    >>> route_prefix("/api/v1/jobs/{ref:jobref}/next"), route_prefix("/{key}")
+    ('/api/v1/jobs', '')
+    """
+    depth = 4 if path.startswith(API) else 2
+    prefix = "/".join(path.split("/", depth)[:depth])
+    return "" if "{" in prefix else prefix

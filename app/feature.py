@@ -1,0 +1,170 @@
+"""Declarations of features, and their discovery.
+
+A feature is a package whose `__init__.py` defines `FEATURE`. Built-in features are the packages
+under `app/features`; other distributions name theirs in the entry-point group `chronos.features`.
+
+A declaration refers to code as `"module:attribute"`, relative to its package. Reading it therefore
+imports nothing, and each program imports only the parts that it uses.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, replace
+from enum import StrEnum
+from functools import cache
+from importlib import import_module
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple
+
+if TYPE_CHECKING:
+    from app.config.load import Config
+    from app.node.context import NodeContext
+
+ENTRY_POINT_GROUP: Final = "chronos.features"
+_FOLDER: Final = Path(__file__).parent / "features"
+
+
+def always(_: object) -> bool:
+    return True
+
+
+def any_resource(*kinds: str) -> Callable[[NodeContext], bool]:
+    """Return a condition that holds while the cluster has a resource of one of these kinds."""
+    return lambda node: any(node.view.resources(kind) for kind in kinds)
+
+
+class Routes(NamedTuple):
+    """HTTP routes of a feature.
+
+    Attributes:
+        ref: a router, a Starlette route, or a sequence of either.
+        under: path prefixes that cover all of the routes; `*` matches any text. The first request
+            under one of them imports the routes. Without prefixes, they load at start-up.
+        when: whether the node's settings enable the routes.
+    """
+
+    ref: str
+    under: tuple[str, ...] = ()
+    when: Callable[[Config], bool] = always
+
+
+class Heading(StrEnum):
+    """The headings of `chronosctl --help`, in order."""
+
+    START = "Start"
+    RESOURCES = "Jobs and resources"
+    OPERATE = "Operate"
+    BUILD = "Build"
+    UNDERSTAND = "Understand"
+    GOVERN = "Govern"
+
+
+class Command(NamedTuple):
+    """A `chronosctl` command. `ref` is a Typer application, or a function for a single command."""
+
+    name: str
+    ref: str
+    heading: Heading
+
+
+class Service(NamedTuple):
+    """A background task, which the node's supervisor restarts if it fails.
+
+    Attributes:
+        name: the task's name in logs, metrics and `/health`.
+        ref: a factory that takes the `NodeContext` and returns an object with `async run()`.
+        on: whether the task runs only on the leader or on every node.
+        enabled: whether the node's settings enable the task.
+        when: delays the import and the start of the task until this condition first holds. Without
+            one, the task is created before the node reads its log, so it may subscribe to the log.
+        may_return: whether the task is finite. Otherwise, returning counts as a failure.
+    """
+
+    name: str
+    ref: str
+    on: Literal["leader", "every node"] = "leader"
+    enabled: Callable[[Config], bool] = always
+    when: Callable[[NodeContext], bool] | None = None
+    may_return: bool = False
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Feature:
+    """Everything that a feature adds to a node, to `chronosctl` and to the console.
+
+    Attributes:
+        requires: the other built-in features whose modules this one imports.
+        public_paths: paths that can be requested without authentication.
+        pages: modules with a `PAGE` and a `render` function. A page's URL is its module name. They
+            are in `pages/<feature>/` for a built-in feature, and in its own package for any other.
+        metrics: factories that take the `NodeContext` and return a Prometheus collector.
+        alarms: a function that takes the `NodeContext` and the namespaces that the caller may see,
+            and yields the texts of alarms. It loads at start-up, so its module should be small.
+        lifespan: a context manager function that takes the `NodeContext`. It is entered before the
+            API starts, and left after the API has stopped.
+        package: set on discovery.
+    """
+
+    requires: tuple[str, ...] = ()
+    routes: tuple[Routes, ...] = ()
+    public_paths: tuple[str, ...] = ()
+    commands: tuple[Command, ...] = ()
+    pages: tuple[str, ...] = ()
+    services: tuple[Service, ...] = ()
+    metrics: tuple[str, ...] = ()
+    alarms: str = ""
+    lifespan: str = ""
+    package: str = ""
+
+    def resolve(self, ref: str) -> Any:
+        """Import and return the object that a reference of this declaration names."""
+        module, _, attribute = ref.partition(":")
+        return getattr(import_module(f"{self.package}.{module}"), attribute)
+
+    def page_modules(self) -> list[str]:
+        """Return the full module names of this feature's console pages."""
+        name = self.package.removeprefix("app.features.")
+        package = self.package if name == self.package else f"pages.{name}"
+        return [f"{package}.{page}" for page in self.pages]
+
+
+def features(*, first: str = "") -> Iterator[Feature]:
+    """Yield the built-in features, and then those of other installed packages.
+
+    Args:
+        first: start with the features whose names begin with this text. A caller that stops early
+            then avoids reading the other declarations.
+    """
+    for name in sorted(_builtin_names(), key=lambda name: not name.startswith(first)):
+        yield _declaration(f"app.features.{name}")
+    yield from _installed()
+
+
+@cache
+def _builtin_names() -> list[str]:
+    return sorted(path.parent.name for path in _FOLDER.glob("*/__init__.py"))
+
+
+@cache
+def _declaration(package: str) -> Feature:
+    declared: Feature = import_module(package).FEATURE
+    return replace(declared, package=package)
+
+
+@cache
+def _installed() -> list[Feature]:
+    """Load the features of other packages. One that cannot be used is left out and reported."""
+    from engine.core.extensions import UnusableExtension, load
+
+    installed: dict[str, Feature] = {}
+
+    def add(name: str, package: Any) -> None:
+        if not isinstance(getattr(package, "FEATURE", None), Feature):
+            raise UnusableExtension("must name a package that defines FEATURE")
+        if name in installed or name in _builtin_names():
+            raise UnusableExtension(f"declares the feature {name}, which already exists")
+        installed[name] = _declaration(package.__name__)
+
+    load(ENTRY_POINT_GROUP, installed, add)
+    return list(installed.values())

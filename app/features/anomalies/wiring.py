@@ -1,0 +1,15 @@
+"""Creates the background task that detects anomalies."""
+
+from __future__ import annotations
+
+from app.features.anomalies.analyst import AnomalyMonitor
+from app.node.context import NodeContext
+
+
+def anomaly_monitor(node: NodeContext) -> AnomalyMonitor:
+    interval_us = node.config.analytics.interval_us
+    monitor = AnomalyMonitor(
+        node.id, node.store, node.clock, export_dir=node.export_dir, interval_us=interval_us
+    )
+    node.replication.replica.subscribe(monitor.take, contain_errors=True)
+    return monitor

@@ -1,0 +1,45 @@
+"""Internal routes by which nodes exchange plugin modules and their status."""
+
+from __future__ import annotations
+
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.body import body_of
+from app.api.deps import node_of, node_services
+from app.api.internal import internal_router
+from app.api.problems import answer, invalid, not_found
+from app.features.plugins.protocol import MODULE_BYTES_MAX
+from app.features.plugins.wiring import status_collector
+
+router = internal_router()
+
+
+@router.get("/plugins")
+async def plugins(request: Request) -> Response:
+    """Return the status of plugins on this node only, without forwarding the request."""
+    return answer(node_of(request).get(status_collector).own())
+
+
+@router.get("/plugins/modules")
+async def module(request: Request, digest: str) -> Response:
+    """Return a plugin's WebAssembly module to a node that does not have it."""
+    data = await run_in_threadpool(node_services(request).modules.read, digest)
+    if data is None:
+        raise not_found("module", digest, "try another node")
+    return Response(data, media_type="application/wasm")
+
+
+@router.put("/plugins/modules")
+async def take_module(request: Request, digest: str) -> Response:
+    """Store a copy of a plugin's WebAssembly module sent by another node."""
+    data = await body_of(request, MODULE_BYTES_MAX)
+    stored_digest = await run_in_threadpool(node_services(request).modules.keep, data)
+    if stored_digest != digest:
+        raise invalid(
+            "digest",
+            f"does not match the uploaded bytes, whose digest is {stored_digest}",
+            "upload the module again",
+        )
+    return answer({})

@@ -1,0 +1,21 @@
+"""Creates the search index, and the background task that computes embeddings for it."""
+
+from __future__ import annotations
+
+from app.features.search.embedder import Embedder
+from app.features.search.finder import Finder
+from app.node.context import NodeContext
+
+
+def _embedder(node: NodeContext) -> Embedder:
+    return Embedder(node.config.search.model, node.data_dir / "search")
+
+
+def finder(node: NodeContext) -> Finder:
+    return Finder(node.view, node.get(_embedder).meanings)
+
+
+def embedding_task(node: NodeContext) -> Embedder:
+    embedder = node.get(_embedder)
+    embedder.refresh = node.get(finder).refresh
+    return embedder
