@@ -1,4 +1,4 @@
-"""From judged runs to findings that are worth a word."""
+"""Tests for grouping flagged runs into anomalies."""
 
 from __future__ import annotations
 
@@ -21,21 +21,21 @@ def found(runs: Runs, name: str = "duration_outlier") -> list[Finding]:
     return list(findings("job_1", name, detector, runs, detector().judge(runs)))
 
 
-def test_near_flags_are_one_episode_with_its_worst_run() -> None:
+def test_nearby_flags_form_one_episode_that_names_its_worst_run() -> None:
     runs = noise(1, 400)
     runs.duration_ms[[300, 303, 306]] *= [6, 20, 6]
-    (one,) = found(runs)
-    assert one.runs == 3
-    assert one.execution_id == "exe_303"
-    assert one.first_us == runs.at_us[300]
-    assert "usual is" in one.evidence
-    assert one.value > one.high
+    (anomaly,) = found(runs)
+    assert anomaly.runs == 3
+    assert anomaly.execution_id == "exe_303"
+    assert anomaly.first_us == runs.at_us[300]
+    assert "usual is" in anomaly.evidence
+    assert anomaly.value > anomaly.high
 
 
-def test_flags_far_apart_are_two_episodes_with_ids_of_their_own() -> None:
+def test_distant_flags_form_separate_episodes() -> None:
     runs = noise(1, 400)
     runs.duration_ms[[300, 302 + EPISODE_GAP_RUNS]] *= 20
-    assert len({one.id for one in found(runs)}) == 2
+    assert len({anomaly.id for anomaly in found(runs)}) == 2
 
 
 def test_the_same_episode_seen_later_has_the_same_id() -> None:
@@ -48,26 +48,26 @@ def test_the_same_episode_seen_later_has_the_same_id() -> None:
     assert earlier.runs < later.runs
 
 
-def test_an_episode_is_over_after_enough_usual_runs() -> None:
+def test_episode_resolves_after_enough_normal_runs() -> None:
     runs = noise(1, 400)
     runs.duration_ms[400 - RUNS_TO_RESOLVE] *= 20
     assert found(runs)[0].state is FindingState.OPEN
     runs = noise(1, 400)
     runs.duration_ms[399 - RUNS_TO_RESOLVE] *= 20
-    (one,) = found(runs)
-    assert (one.state, one.by) == (FindingState.RESOLVED, "analyst")
+    (anomaly,) = found(runs)
+    assert (anomaly.state, anomaly.by) == (FindingState.RESOLVED, "analyst")
 
 
 @pytest.mark.slow
-def test_pure_noise_gives_at_most_one_finding_in_a_thousand_runs() -> None:
-    told: Counter[str] = Counter()
+def test_noise_gives_at_most_one_anomaly_per_thousand_runs() -> None:
+    counts: Counter[str] = Counter()
     for seed in range(20):
         runs = noise(100 + seed, 500)
-        told.update(one.detector for one in watch("job_1", runs, int(runs.at_us[-1])))
-    assert told.total() <= 10, told
+        counts.update(anomaly.detector for anomaly in watch("job_1", runs, int(runs.at_us[-1])))
+    assert counts.total() <= 10, counts
 
 
-def test_a_job_whose_nights_are_slow_is_watched_by_the_hour() -> None:
+def test_job_with_slow_nights_gets_the_seasonal_detector() -> None:
     runs = noise(3, 4 * 672)
     hours = (runs.at_us // 3_600_000_000) % 24
     runs.duration_ms[(hours >= 1) & (hours < 7)] *= 6
@@ -77,12 +77,12 @@ def test_a_job_whose_nights_are_slow_is_watched_by_the_hour() -> None:
     assert all(0 <= test.found <= 1 for test in tests)
 
 
-def test_too_few_runs_are_watched_by_the_detector_that_assumes_least() -> None:
+def test_job_with_few_runs_gets_the_outlier_detector() -> None:
     assert back_test(noise(1, 30), 1) == []
     assert detectors_for(noise(1, 30), 1)[0] == "duration_outlier"
 
 
-def test_what_ended_long_ago_is_not_told() -> None:
+def test_old_anomalies_are_not_reported() -> None:
     runs = noise(1, 400)
     runs.duration_ms[300] *= 20
     then = int(runs.at_us[300])
@@ -91,19 +91,19 @@ def test_what_ended_long_ago_is_not_told() -> None:
 
 
 @pytest.mark.parametrize("size", [0, 1, 19])
-def test_a_young_job_has_no_findings(size: int) -> None:
+def test_new_job_has_no_anomalies(size: int) -> None:
     assert watch("job_1", noise(1, size), 0) == []
 
 
-def test_numbers_that_json_cannot_carry_do_not_leave() -> None:
+def test_anomaly_values_are_finite() -> None:
     runs = noise(1, 60)
     runs.duration_ms[:] = 0.0
     runs.duration_ms[50] = 1e12
-    for one in found(runs, "duration_spike"):
-        assert np.isfinite([one.score, one.value, one.low, one.high]).all()
+    for anomaly in found(runs, "duration_spike"):
+        assert np.isfinite([anomaly.score, anomaly.value, anomaly.low, anomaly.high]).all()
 
 
-def test_a_detector_of_another_package_that_fails_silences_no_other(
+def test_failing_plugin_detector_does_not_block_the_others(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     class Fails(detectors.get("duration_spike")):  # type: ignore[misc]

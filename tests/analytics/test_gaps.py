@@ -1,4 +1,4 @@
-"""A scheduler that stood still is one finding, whoever misses runs and whenever that is seen."""
+"""Tests that a scheduler outage is one anomaly, however many jobs missed runs."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ BEGIN, END = MONDAY_US + 9 * 1440 * MINUTE_US, MONDAY_US + (9 * 1440 + 500) * MI
 
 
 def paused(number: int, minutes: int) -> Runs:
-    """A job that ran every so many minutes for ten days, but for 500 minutes of the last."""
+    """Return ten days of runs `minutes` apart, with a 500-minute gap on the last day."""
     size = 10 * 1440 // minutes
     runs = noise(number, size, every_us=minutes * MINUTE_US, fails=0.0)
     return runs.only((runs.at_us < BEGIN) | (runs.at_us >= END))
@@ -25,25 +25,25 @@ def paused(number: int, minutes: int) -> Runs:
 
 def told(numbers: range, known: list[Finding]) -> list[Finding]:
     alone = [
-        one
+        anomaly
         for number in numbers
-        for one in watch(f"job_{number}", paused(number, (10, 30, 60)[number % 3]), 0)
-        if one.signal == "cadence"
+        for anomaly in watch(f"job_{number}", paused(number, (10, 30, 60)[number % 3]), 0)
+        if anomaly.signal == "cadence"
     ]
     assert len(alone) == len(numbers)
     return list(shared_gaps(alone, known, NAMES))
 
 
-def test_one_gap_of_eleven_jobs_is_one_finding() -> None:
-    (one,) = told(range(11), [])
-    assert one.detector == "shared_gap"
-    assert one.value == 11.0
-    assert one.evidence.startswith("11 jobs missed their runs for 8.")
-    assert BEGIN - 11 * MINUTE_US <= one.first_us < one.last_us <= END + 11 * MINUTE_US
-    assert describe_detector(one.detector)[0] == "Scheduler gap"
+def test_gap_shared_by_eleven_jobs_is_one_anomaly() -> None:
+    (anomaly,) = told(range(11), [])
+    assert anomaly.detector == "shared_gap"
+    assert anomaly.value == 11.0
+    assert anomaly.evidence.startswith("11 jobs missed their runs for 8.")
+    assert BEGIN - 11 * MINUTE_US <= anomaly.first_us < anomaly.last_us <= END + 11 * MINUTE_US
+    assert describe_detector(anomaly.detector)[0] == "Scheduler gap"
 
 
-def test_jobs_that_are_seen_later_join_it() -> None:
+def test_jobs_analyzed_later_join_the_shared_gap() -> None:
     (alone,) = told(range(1), [])
     assert alone.detector == "cadence"
     alone = replace(alone, state=FindingState.OPEN)
@@ -54,13 +54,15 @@ def test_jobs_that_are_seen_later_join_it() -> None:
     assert (grown.id, grown.job_id) == (shared.id, shared.job_id)
 
 
-def test_gaps_at_other_times_stay_apart() -> None:
-    one, other = paused(1, 60), paused(2, 60)
-    other.at_us[:] += 3 * 1440 * MINUTE_US
+def test_gaps_at_different_times_are_not_merged() -> None:
+    first, second = paused(1, 60), paused(2, 60)
+    second.at_us[:] += 3 * 1440 * MINUTE_US
     alone = [
         finding
-        for name, runs in (("job_1", one), ("job_2", other))
+        for name, runs in (("job_1", first), ("job_2", second))
         for finding in watch(name, runs, 0)
         if finding.signal == "cadence"
     ]
-    assert np.array([one.detector == "cadence" for one in shared_gaps(alone, [], NAMES)]).all()
+    assert np.array(
+        [anomaly.detector == "cadence" for anomaly in shared_gaps(alone, [], NAMES)]
+    ).all()

@@ -1,4 +1,4 @@
-"""Jobs that fail together are one finding; those that fail by themselves are none."""
+"""Tests that correlated failures of several jobs are reported as one anomaly."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ END = 20_783 * DAY_US  # 2026-11-26T00:00:00Z
 DAYS = 30
 
 
-def test_the_outage_of_the_ledger_is_one_finding_that_names_it_and_both_jobs() -> None:
+def test_ledger_outage_is_one_anomaly_naming_the_host_and_both_jobs() -> None:
     failures, rates, names = demo_failures(END, DAYS)
     ((finding, jobs),) = shared_failures(failures, rates, names, END)
     assert jobs == {facts.CAUSE.name, facts.DEPENDENT.name}
@@ -23,35 +23,35 @@ def test_the_outage_of_the_ledger_is_one_finding_that_names_it_and_both_jobs() -
     assert finding.runs == 2 * length // 15
 
 
-def test_jobs_that_fail_by_themselves_share_nothing() -> None:
+def test_independent_failures_are_not_correlated() -> None:
     names = {f"job_{number}": f"job-{number}" for number in range(10)}
     rates = dict.fromkeys(names, 0.02)
     for seed in range(50):
         chance = np.random.default_rng(seed)
         failures = [
-            Failure(job, f"exe_{job}_{place}", int(place) * BIN_US, "HTTP 500", "target.example")
+            Failure(job, f"exe_{job}_{index}", int(index) * BIN_US, "HTTP 500", "target.example")
             for job in names
-            for place in np.flatnonzero(chance.random(1000) < rates[job])
+            for index in np.flatnonzero(chance.random(1000) < rates[job])
         ]
         assert list(shared_failures(failures, rates, names, END)) == []
 
 
-def test_a_job_that_always_fails_proves_nothing() -> None:
+def test_always_failing_jobs_are_not_correlated() -> None:
     names = {"job_a": "a", "job_b": "b"}
     failures = [
-        Failure(job, f"exe_{job}_{place}", place * BIN_US, "HTTP 500", "target.example")
+        Failure(job, f"exe_{job}_{index}", index * BIN_US, "HTTP 500", "target.example")
         for job in names
-        for place in range(100)
+        for index in range(100)
     ]
     assert list(shared_failures(failures, dict.fromkeys(names, 1.0), names, END)) == []
 
 
-def test_jobs_of_one_host_that_goes_down_are_named_with_the_host() -> None:
+def test_host_outage_names_the_host_and_its_jobs() -> None:
     names = {"job_a": "a", "job_b": "b", "job_c": "c"}
     failures = [
-        Failure(job, f"exe_{job}_{place}", place * BIN_US, "HTTP 503", "shop.example")
+        Failure(job, f"exe_{job}_{index}", index * BIN_US, "HTTP 503", "shop.example")
         for job in names
-        for place in range(100, 104)
+        for index in range(100, 104)
     ]
     ((finding, _),) = shared_failures(failures, dict.fromkeys(names, 0.01), names, 104 * BIN_US)
     assert finding.evidence == "shop.example: a, b and c failed together, 12 runs in 60.0 min"

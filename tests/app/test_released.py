@@ -1,4 +1,4 @@
-"""The current code is compatible with the recorded interface of every release."""
+"""Tests that the current code is compatible with every release's recorded interface."""
 
 import ast
 import json
@@ -63,8 +63,8 @@ def changes(part, old, new):
 
 @pytest.mark.parametrize(("release", "part"), RECORDINGS)
 def test_the_released_interface_still_works(release, part):
-    found = changes(part, recorded(release, part), current(part))
-    assert [change for change in found if change not in INTENDED.get(release, ())] == []
+    differences = changes(part, recorded(release, part), current(part))
+    assert [change for change in differences if change not in INTENDED.get(release, ())] == []
 
 
 def test_every_part_of_the_interface_has_a_recording():
@@ -87,7 +87,7 @@ def test_the_example_package_imports_only_public_names():
 
 
 @pytest.mark.parametrize(("release", "part"), [key for key in RECORDINGS if key[1] != "openapi"])
-def test_a_removal_is_noticed(release, part):
+def test_removal_is_detected(release, part):
     old = recorded(release, part)
     new = dict(old)
     removed, _ = new.popitem()
@@ -124,7 +124,7 @@ EDITS = [
 
 
 @pytest.mark.parametrize(("part", "path", "value", "message"), EDITS, ids=[e[3] for e in EDITS])
-def test_a_breaking_edit_is_noticed(part, path, value, message):
+def test_breaking_edit_is_detected(part, path, value, message):
     old, new = recorded("300809ae", part), recorded("300809ae", part)
     parent = new
     for key in path[:-1]:
@@ -158,7 +158,7 @@ def test_every_alternative_of_a_schema_is_compared():
         ([("a", int), ("c", int, 0), ("b", int, 0)], ["array > b > position was 1 and is 2"]),
     ],
 )
-def test_a_change_to_a_wire_format_is_noticed(fields, expected):
+def test_wire_format_change_is_detected(fields, expected):
     old = msgspec.defstruct("Old", [("a", int), ("b", int, 0)], array_like=True)
     new = msgspec.defstruct("New", fields, array_like=True)
     assert changes("log", describe_type(old), describe_type(new)) == expected

@@ -1,1 +1,1 @@
-"""What Chronos costs, measured on this machine: `make bench`."""
+"""Benchmarks of Chronos on this machine. Run them with `make bench`."""

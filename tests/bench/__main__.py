@@ -1,7 +1,8 @@
-"""`python -m tests.bench [name ...] [--quick]`: a Markdown table of what Chronos costs here.
+"""Run benchmarks and print the results as a Markdown table.
 
-Each benchmark is bounded, on loopback, and cleans up. Figures of different machines do not
-compare; ratios within one run do.
+Usage: `python -m tests.bench [name ...] [--quick]`. Each benchmark is bounded, uses loopback and
+cleans up after itself. Results from different machines are not comparable, but ratios within one
+run are.
 """
 
 from __future__ import annotations
@@ -121,19 +122,19 @@ SLOW = {
     "traces",
     "workers",
 }
-"""Left out of --quick unless named."""
+"""Benchmarks that --quick skips unless they are named."""
 
 
 def main(arguments: list[str]) -> int:
-    """Print the table as it grows; 2 for a name that is not known."""
+    """Print each result as it is measured. Exit with status 2 for an unknown name."""
     parser = argparse.ArgumentParser(prog="python -m tests.bench", description=__doc__)
     parser.add_argument("names", nargs="*", metavar="name", help=f"of {', '.join(BENCHES)}")
     parser.add_argument("--quick", action="store_true", help="smaller, under a minute")
     options = parser.parse_args(arguments)
     if unknown := [name for name in options.names if name not in BENCHES]:
         parser.error(f"unknown: {', '.join(unknown)}; known: {', '.join(BENCHES)}")
-    lacking = {"peers": harness() is None, "airflow": program() is None}
-    able = [name for name in BENCHES if not lacking.get(name)]
+    unavailable = {"peers": harness() is None, "airflow": program() is None}
+    able = [name for name in BENCHES if not unavailable.get(name)]
     names = options.names or [n for n in able if not (options.quick and n in SLOW)]
     sys.stdout.write("| what | figure | command |\n| --- | ---: | --- |\n")
     for name in names:

@@ -1,4 +1,4 @@
-"""10,000 jobs through the API in one request, until the answer is whole."""
+"""Benchmark of creating 10,000 jobs in one API request, including the full response."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ ROUNDS: Final = 3
 
 
 def adding(*sizes: int) -> Iterator[Row]:
-    """On clusters of these sizes, through the leader, several times each."""
+    """Time several batches sent to the leader, for each cluster size."""
     for size in sizes:
         with tempfile.TemporaryDirectory() as folder, cluster(Path(folder), size) as nodes:
             node = nodes.leader()
@@ -24,5 +24,5 @@ def adding(*sizes: int) -> Iterator[Row]:
             for number in range(ROUNDS):
                 quiet(node)
                 took.append(add(node, number * BATCH, BATCH))
-        shown = f"{median(took):.2f} s; {', '.join(f'{one:.2f}' for one in took)}"
-        yield Row(f"{BATCH:,} jobs added by one request, {size} nodes: median; each", shown)
+        figure = f"{median(took):.2f} s; {', '.join(f'{seconds:.2f}' for seconds in took)}"
+        yield Row(f"{BATCH:,} jobs added by one request, {size} nodes: median; each", figure)

@@ -1,7 +1,8 @@
-"""Workflows beside Airflow: a chain, and a step over a list; each step is a POST to the same sink.
+"""Benchmark of workflows against Airflow: a chain of steps, and a fan-out over a list.
 
-`CHRONOS_AIRFLOW` names the program: `python -m venv ENV`, `ENV/bin/pip install apache-airflow`,
-`ENV/bin/airflow`. What is measured is what the sink sees, on both sides.
+Each step is a POST to the same sink, and both systems are timed by arrivals there. Set
+`CHRONOS_AIRFLOW` to the Airflow executable: `python -m venv ENV`,
+`ENV/bin/pip install apache-airflow`, then `ENV/bin/airflow`.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ from tests.kit.cluster import cluster, free_ports, wait_for
 PATIENCE_S: Final = 900
 _SETTINGS: Final = {
     "AIRFLOW__CORE__LOAD_EXAMPLES": "False",
-    "AIRFLOW__CORE__PARALLELISM": "8",  # processes; more of them only take turns on two cores
+    "AIRFLOW__CORE__PARALLELISM": "8",  # more processes would only compete for two cores
     "AIRFLOW__SCHEDULER__SCHEDULER_IDLE_SLEEP_TIME": "0.1",
     "AIRFLOW__LOGGING__LOGGING_LEVEL": "WARNING",
     "AIRFLOW__USAGE_DATA_COLLECTION__ENABLED": "False",
@@ -55,36 +56,36 @@ with DAG("bench", **how):
 
 
 def program() -> str | None:
-    """Where Airflow is; None where nobody says."""
+    """Return the path of the Airflow executable, or None if it is not configured."""
     return os.environ.get("CHRONOS_AIRFLOW")
 
 
 def beside_airflow(steps: int, items: int, peer_steps: int, peer_items: int) -> Iterator[Row]:
-    """Both in turn; Airflow with fewer steps, as each takes longer."""
+    """Measure Chronos and then Airflow, which gets fewer steps because it is slower."""
     with Sink() as sink:
-        ours = _chronos(sink, steps, items)
+        chronos_s = _chronos(sink, steps, items)
         with _airflow(sink, peer_steps, peer_items) as run:
             since = sink.count()
             run("bench", peer_steps + peer_items)
-            theirs = _seen(sink, since, peer_steps, peer_items)
+            airflow_s = _seen(sink, since, peer_steps, peer_items)
     name = f"from one step to the next, in chains of {steps:,} and {peer_steps:,}"
-    yield Row(f"{name}: Chronos; Airflow", _figure(ours[0], theirs[0]))
+    yield Row(f"{name}: Chronos; Airflow", _figure(chronos_s[0], airflow_s[0]))
     name = f"an entry of a list, of {items:,} and {peer_items:,}"
-    yield Row(f"{name}: Chronos; Airflow", _figure(ours[1], theirs[1]))
+    yield Row(f"{name}: Chronos; Airflow", _figure(chronos_s[1], airflow_s[1]))
 
 
-def _figure(ours: float, theirs: float) -> str:
-    return f"{ours * 1e3:.2f}; {theirs * 1e3:,.0f} ms: {theirs / ours:,.0f}x"
+def _figure(chronos_s: float, airflow_s: float) -> str:
+    return f"{chronos_s * 1e3:.2f}; {airflow_s * 1e3:,.0f} ms: {airflow_s / chronos_s:,.0f}x"
 
 
 def _chronos(sink: Sink, steps: int, items: int) -> tuple[float, float]:
-    """Seconds from a step to the next, and for each entry."""
+    """Return the seconds between consecutive steps, and the seconds per list item."""
     http = {"type": "http", "config": {"url": sink.url, "method": "POST"}}
-    names = [f"s{place}" for place in range(steps)]
+    names = [f"s{index}" for index in range(steps)]
     many = {"type": "transform", "config": {"output": list(range(items))}}
     spread = http | {"each": "steps.many.output", "parallel": 500}
-    with tempfile.TemporaryDirectory() as folder, cluster(Path(folder), 1) as one:
-        (node,) = one.nodes
+    with tempfile.TemporaryDirectory() as folder, cluster(Path(folder), 1) as nodes:
+        (node,) = nodes.nodes
         chain = dict.fromkeys(names, http), [f"{a} -> {b}" for a, b in pairwise(names)]
         run_workflow(node, "chain", *chain)
         run_workflow(node, "wide", {"many": many, "spread": spread}, ["many -> spread"])
@@ -92,8 +93,8 @@ def _chronos(sink: Sink, steps: int, items: int) -> tuple[float, float]:
 
 
 def _seen(sink: Sink, since: int, steps: int, items: int) -> tuple[float, float]:
-    """What the sink saw of a chain and a list behind it."""
-    moments = [at for at, _ in sink.arrivals()][since:]
+    """Return the seconds per chain step and per list item, from arrivals at the sink."""
+    moments = [arrived for arrived, _ in sink.arrivals()][since:]
     assert len(moments) == steps + items
     chain, wide = moments[:steps], moments[steps:]
     return median(b - a for a, b in pairwise(chain)), (wide[-1] - wide[0]) / (items - 1)
@@ -101,7 +102,7 @@ def _seen(sink: Sink, since: int, steps: int, items: int) -> tuple[float, float]
 
 @contextmanager
 def _airflow(sink: Sink, steps: int, items: int) -> Iterator[Callable[[str, int], None]]:
-    """Airflow, warmed up; and what runs a graph there until its POSTs have arrived."""
+    """Start and warm up Airflow; yield a function that runs a DAG and awaits its POSTs."""
     command = program()
     assert command is not None, "set CHRONOS_AIRFLOW to the program airflow"
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:

@@ -1,6 +1,6 @@
-"""The detectors on the labelled series of the Numenta Anomaly Benchmark, by its own scoring.
+"""Benchmark of the detectors on the Numenta Anomaly Benchmark, using its scoring.
 
-Each value is judged as the analyst would: by so many of the latest as the detector looks at.
+As in production, each value is scored using only the detector's lookback window.
 """
 
 from __future__ import annotations
@@ -16,18 +16,21 @@ from tests.bench import nab
 from tests.bench.table import Row
 
 STRIDE = 100
-"""So many values are judged at a time, by what lies before their end."""
+"""Number of values scored at a time, using the data up to the last of them."""
 SCORED = ("surprise", "duration_spike", "duration_outlier", "level_shift", "isolation")
 
 
 def anomalies() -> Iterator[Row]:
-    """The series are metrics, not runs: each value is taken for a duration."""
+    """Score each detector, treating the metric values as run durations."""
     series = nab.load()
     for name in SCORED:
-        # Durations are never negative; one series is.
+        # One series has negative values, which durations cannot have.
         scores = [
-            _scores(name, Runs.of_values(one.at_us, one.value - min(0.0, one.value.min())))
-            for one in series
+            _scores(
+                name,
+                Runs.of_values(labelled.at_us, labelled.value - min(0.0, labelled.value.min())),
+            )
+            for labelled in series
         ]
         figures = (nab.score(series, scores, profile)[0] for profile in nab.PROFILES.values())
         figure = " / ".join(f"{figure:.1f}" for figure in figures)
@@ -39,6 +42,6 @@ def _scores(name: str, runs: Runs) -> NDArray[np.float64]:
     judge, scores = detectors.get(name)().judge, np.full(len(runs), np.nan)
     for start in range(0, len(runs), STRIDE):
         end = min(len(runs), start + STRIDE)
-        seen = judge(runs.only(slice(max(0, end - lookback_runs(name)), end)))
-        scores[start:end] = seen.score[start - end :]
+        result = judge(runs.only(slice(max(0, end - lookback_runs(name)), end)))
+        scores[start:end] = result.score[start - end :]
     return scores

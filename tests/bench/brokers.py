@@ -1,4 +1,4 @@
-"""Messages to each broker: what one costs beside a bare client, and whether a crash loses any."""
+"""Benchmark of publishing to each broker: cost against a bare client, and crash loss."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ RETRIES: Final = {"max_attempts": 100, "initial_interval": "500ms", "max_interva
 
 
 def messages(count: int, *, is_quick: bool = False) -> Iterator[Row]:
-    """For each broker that there is: a node, unless it is to be quick, and the dispatch alone."""
+    """Measure each available broker through a node (unless quick) and by dispatch alone."""
     for make in brokers():
         with tempfile.TemporaryDirectory() as folder:
             broker = make(Path(folder) / "broker")
@@ -52,7 +52,7 @@ def _job(broker: Broker, name: str, **more: Any) -> dict[str, Any]:
     return {"name": name, "dispatch": dispatch, **more}
 
 
-# ---- by a node: scheduler, log and history too --------------------------------------------------
+# ---- Through a node, including the scheduler, log and history ----
 
 
 def _by_a_node(broker: Broker, folder: Path, count: int) -> Iterator[Row]:
@@ -78,34 +78,34 @@ def _burst(node: Node, broker: Broker, count: int) -> Row:
 
 
 def _proof(node: Node, broker: Broker, count: int) -> Row:
-    """As many jobs again; the broker is killed when it has a third of them, and two."""
+    """Send `count` more messages, killing the broker at one and two thirds of them."""
     before = broker.count()
     _add(node, broker, "proof", count)
     killed = [_killed(broker, before + count * part // 3) - before for part in (1, 2)]
     wait_for(lambda: _succeeded(node) == 2 * count, what="all runs succeed")
-    runs, kept = {run["id"] for run in node.executions()}, broker.kept()
-    lost, doubled = len(runs - set(kept)), len(set(kept) - runs)
+    runs, stored_ids = {run["id"] for run in node.executions()}, broker.kept()
+    lost, doubled = len(runs - set(stored_ids)), len(set(stored_ids) - runs)
     when = " and ".join(f"{stored:,}" for stored in killed)
     return Row(
         f"{count:,} messages to {broker.protocol}, killed with {when} stored: lost / doubled where "
         "the id is honoured / stored again under the same id",
-        f"{lost} / {doubled} / {len(kept) - len(set(kept))}",
+        f"{lost} / {doubled} / {len(stored_ids) - len(set(stored_ids))}",
     )
 
 
 def _add(node: Node, broker: Broker, name: str, count: int) -> int:
-    """Add jobs that are due in the same second; that second."""
+    """Add jobs that are all due in the same second, and return that Unix time."""
     due = int(time.time()) + 5 + count // 1_500
-    at = datetime.fromtimestamp(due, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
-    how = {"schedule": f"@at {at}", "enabled": True, "retry_policy": RETRIES}
-    jobs = [_job(broker, f"{name}{number}", **how) for number in range(count)]
+    due_text = datetime.fromtimestamp(due, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+    options = {"schedule": f"@at {due_text}", "enabled": True, "retry_policy": RETRIES}
+    jobs = [_job(broker, f"{name}{number}", **options) for number in range(count)]
     node.request("POST", "/api/v1/jobs/batch", json={"jobs": jobs})
     assert time.time() < due - 1, "the jobs were not in ahead of the due second"
     return due
 
 
 def _killed(broker: Broker, stored: int) -> int:
-    """How many messages it had when it was killed; it is back when this returns."""
+    """Kill the broker once it has `stored` messages, restart it, and return its count."""
     while (count := broker.count()) < stored:
         time.sleep(0.005)
     broker.stop()
@@ -115,22 +115,22 @@ def _killed(broker: Broker, stored: int) -> int:
 
 
 def _succeeded(node: Node) -> int:
-    answer = node.request("GET", "/api/v1/executions?status=success&limit=1")
-    return int(answer["total"])
+    response = node.request("GET", "/api/v1/executions?status=success&limit=1")
+    return int(response["total"])
 
 
-# ---- the dispatch alone, beside a program that uses the same library ----------------------------
+# ---- Dispatch alone, compared with a program that uses the same library ----
 
 
 class _Cost(NamedTuple):
-    """Seconds, and processor seconds of this process."""
+    """Elapsed seconds, and CPU seconds of this process."""
 
     took: float
     cpu: float
 
 
 def _alone(broker: Broker, count: int) -> Iterator[Row]:
-    """Medians of rounds in turn; both send the same headers and bodies."""
+    """Compare medians of alternating rounds. Both send the same headers and bodies."""
     results: list[AttemptResult] = []
     worker = Worker(
         limits=WorkerLimits(in_flight_max=AT_ONCE),
@@ -151,32 +151,37 @@ def _alone(broker: Broker, count: int) -> Iterator[Row]:
     worker.start()
     try:
         for fire in range(ROUNDS + 1):
-            ours = _cost(send, _of_another_fire(attempts, 2 * fire))
-            assert all(one.outcome is AttemptOutcome.SUCCESS for one in results), results[0].error
-            headers = [identity_headers(one) for one in _of_another_fire(attempts, 2 * fire + 1)]
-            rounds.append((ours, _cost(broker.publish, headers, AT_ONCE)))
+            worker_cost = _cost(send, _of_another_fire(attempts, 2 * fire))
+            assert all(r.outcome is AttemptOutcome.SUCCESS for r in results), results[0].error
+            headers = [
+                identity_headers(attempt) for attempt in _of_another_fire(attempts, 2 * fire + 1)
+            ]
+            rounds.append((worker_cost, _cost(broker.publish, headers, AT_ONCE)))
     finally:
         worker.stop(0)
-    # The first round is left out: both have connected in it.
-    ours, bare = (
+    # Skip the first round, which includes connecting.
+    worker_cost, bare = (
         _Cost(*map(median, zip(*costs, strict=True))) for costs in zip(*rounds[1:], strict=True)
     )
     to = f"dispatch alone to {broker.protocol}, {AT_ONCE} under way"
-    rate = f"{count / ours.took:,.0f}; {bare.took / ours.took:.2f}x"
+    rate = f"{count / worker_cost.took:,.0f}; {bare.took / worker_cost.took:.2f}x"
     yield Row(f"{to}: messages a second; against its bare library", rate)
-    cpu = f"{ours.cpu / count * 1e6:,.0f} us; {ours.cpu / bare.cpu:.1f}x"
+    cpu = f"{worker_cost.cpu / count * 1e6:,.0f} us; {worker_cost.cpu / bare.cpu:.1f}x"
     yield Row(f"{to}: CPU of one; against its bare library", cpu)
 
 
-def _cost(do: Callable[..., object], *what: object) -> _Cost:
+def _cost(do: Callable[..., object], *args: object) -> _Cost:
     begun, cpu = time.monotonic(), time.process_time()
-    do(*what)
+    do(*args)
     return _Cost(time.monotonic() - begun, time.process_time() - cpu)
 
 
 def _of_another_fire(attempts: list[Request], fire: int) -> list[Request]:
-    """The same attempts for runs that no broker has seen."""
+    """Return the same attempts with run IDs that no broker has seen."""
     runs = [
-        structs.replace(one.execution, id=execution_id(one.job.id, fire, 1)) for one in attempts
+        structs.replace(attempt.execution, id=execution_id(attempt.job.id, fire, 1))
+        for attempt in attempts
     ]
-    return [structs.replace(one, execution=run) for one, run in zip(attempts, runs, strict=True)]
+    return [
+        structs.replace(attempt, execution=run) for attempt, run in zip(attempts, runs, strict=True)
+    ]

@@ -1,4 +1,4 @@
-"""Many jobs due in the same second on one node, measured where they arrive."""
+"""Benchmark of many jobs due in the same second on one node, measured at the target."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ from tests.bench.table import Row
 from tests.kit.cluster import Cluster, Node
 
 ARRIVALS_S = 45.0
-AGAIN_S = 0.5  # so long is listened for a second arrival of the same job
+AGAIN_S = 0.5  # how long to wait for duplicate deliveries
 RULES = 100
 
 
 class Burst(NamedTuple):
-    """What came of one: lateness is arrival at the sink less the due second."""
+    """Result of one burst. Lateness is the arrival time at the sink minus the due time."""
 
     late: list[float]
     different: int
@@ -30,22 +30,22 @@ class Burst(NamedTuple):
 
     @property
     def middle(self) -> float:
-        """The median of lateness."""
+        """Median lateness in seconds."""
         return quantiles(self.late, n=100)[49]
 
     @property
     def most(self) -> float:
-        """What one of a hundred exceeds."""
+        """99th percentile of lateness in seconds."""
         return quantiles(self.late, n=100)[98]
 
 
 def _add(node: Node, url: str, count: int, due: int) -> float:
-    """Seconds that the batch took; all are due at `due`, Unix seconds."""
-    at = datetime.fromtimestamp(due, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+    """Create jobs that are due at Unix time `due`, and return the seconds that it took."""
+    due_text = datetime.fromtimestamp(due, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
     documents = [
         {
             "name": f"b{k}",
-            "schedule": f"@at {at}",
+            "schedule": f"@at {due_text}",
             "webhook": {"url": f"{url}/j/{k}", "method": "POST", "body": "{}"},
             "enabled": True,
         }
@@ -58,7 +58,7 @@ def _add(node: Node, url: str, count: int, due: int) -> float:
 
 
 def _rule(node: Node, count: int) -> None:
-    """Have so many rules asked before each run, all of which hold."""
+    """Add a policy of `count` rules that are checked before each run and always pass."""
     rules = [
         {"condition": {"field": "webhook.url", "operator": "not_contains", "value": f"/old/{k}"}}
         for k in range(count)
@@ -89,28 +89,30 @@ def _burst(count: int, rules: int = 0) -> Burst:
             node.stop()
     assert len(arrivals) > 1, "nothing arrived"
     different = len({path for _at, path in arrivals})
-    return Burst(sorted(at - due for at, _path in arrivals), different, cpu, added)
+    return Burst(sorted(arrived - due for arrived, _path in arrivals), different, cpu, added)
 
 
 def burst(count: int) -> Iterator[Row]:
-    """What one costs, and how late its jobs are."""
-    name, it = f"{count:,} jobs due at once", _burst(count)
-    arrived = len(it.late)
-    yield Row(f"{name}: missed / double", f"{count - it.different} / {arrived - it.different}")
-    yield Row(f"{name}: first / last arrival", f"{it.late[0]:.3f} / {it.late[-1]:.3f} s")
-    yield Row(f"{name}: lateness p50 / p99", f"{it.middle:.3f} / {it.most:.3f} s")
-    yield Row(f"{name}: CPU of the node a POST", f"{it.cpu_s / arrived * 1e6:,.0f} us")
-    yield Row(f"{name}: added by one batch", f"{it.added_s:.2f} s")
+    """Measure the CPU cost and lateness of one burst."""
+    name, result = f"{count:,} jobs due at once", _burst(count)
+    arrived = len(result.late)
+    yield Row(
+        f"{name}: missed / double", f"{count - result.different} / {arrived - result.different}"
+    )
+    yield Row(f"{name}: first / last arrival", f"{result.late[0]:.3f} / {result.late[-1]:.3f} s")
+    yield Row(f"{name}: lateness p50 / p99", f"{result.middle:.3f} / {result.most:.3f} s")
+    yield Row(f"{name}: CPU of the node a POST", f"{result.cpu_s / arrived * 1e6:,.0f} us")
+    yield Row(f"{name}: added by one batch", f"{result.added_s:.2f} s")
 
 
 def judged(count: int, rounds: int) -> Iterator[Row]:
-    """Medians of rounds in turn, without and with rules that are asked before each run."""
+    """Compare medians of alternating rounds without and with execution policy rules."""
     pairs = [(_burst(count), _burst(count, RULES)) for _ in range(rounds)]
-    for what, numbers in (
+    for metric, numbers in (
         ("p50", [(free.middle, ruled.middle) for free, ruled in pairs]),
         ("p99", [(free.most, ruled.most) for free, ruled in pairs]),
         ("CPU of the node", [(free.cpu_s, ruled.cpu_s) for free, ruled in pairs]),
     ):
         free, ruled = (median(column) for column in zip(*numbers, strict=True))
-        name = f"{count:,} jobs due at once: {what}, {RULES} rules for runs against none"
+        name = f"{count:,} jobs due at once: {metric}, {RULES} rules for runs against none"
         yield Row(name, f"{ruled:.3f} / {free:.3f} s = {ruled / free:.2f}x")

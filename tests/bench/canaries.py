@@ -1,4 +1,4 @@
-"""How soon a worse version is taken back, and how often one that is as good: on drawn runs."""
+"""Simulation of how soon canaries roll back a worse version, and of false rollbacks."""
 
 from __future__ import annotations
 
@@ -14,35 +14,35 @@ from tests.bench.table import Row
 
 RUNS: Final = 2_000
 FAILS: Final = 0.05
-"""What part of the runs of the version before fails."""
+"""Failure rate of the previous version."""
 TAKES_MS, SPREAD = 1_000.0, 0.3
-"""Its median; two of three runs take between 0.74 and 1.35 times as long."""
+"""Median duration and spread: two thirds of runs take 0.74 to 1.35 times the median."""
 WORSE: Final = {
     "always fails": (1.0, 1.0),
     "fails 20 points more often": (FAILS + 0.2, 1.0),
     "takes twice as long": (FAILS, 2.0),
 }
-"""By what part of its runs fails, and how many times as long they take."""
+"""Worse versions, as (failure rate, duration factor)."""
 EACH: Final = 0.02
-"""It is looked after each run at first, and later when there are so many more."""
+"""Versions are compared after every run at first, then when the count grows by this share."""
 
 
 def canaries(times: int) -> Iterator[Row]:
-    """So many of each kind, at a share of 10 %."""
+    """Simulate canaries of each kind, with 10% of the runs on the new version."""
     chance = np.random.default_rng(68)
     equal = [_taken_back(chance, FAILS, 1.0) for _ in range(times)]
-    what = f"a version as good as the one before, {RUNS:,} runs: rolled back"
-    yield Row(what, f"{np.count_nonzero(equal)} of {times:,}")
-    for name, how in WORSE.items():
-        after = [_taken_back(chance, *how) for _ in range(max(times // 10, 10))]
-        seen = [runs or np.inf for runs in after]
-        most = np.quantile(seen, 0.9, method="higher")
-        what = f"one that {name}: rolled back after so many of its runs, median / nine of ten"
-        yield Row(what, f"{np.median(seen):.0f} / {most:.0f}")
+    label = f"a version as good as the one before, {RUNS:,} runs: rolled back"
+    yield Row(label, f"{np.count_nonzero(equal)} of {times:,}")
+    for name, scenario in WORSE.items():
+        after = [_taken_back(chance, *scenario) for _ in range(max(times // 10, 10))]
+        run_counts = [runs or np.inf for runs in after]
+        most = np.quantile(run_counts, 0.9, method="higher")
+        label = f"one that {name}: rolled back after so many of its runs, median / nine of ten"
+        yield Row(label, f"{np.median(run_counts):.0f} / {most:.0f}")
 
 
 def _taken_back(chance: np.random.Generator, fails: float, longer: float) -> int:
-    """After how many runs of the new version; 0: never."""
+    """Return the number of new-version runs before the rollback, or 0 if there is none."""
     canary = Canary(base=1, version=2, rule=CanaryRule(steps=(10,)), begun_us=(0,))
     is_new = np.array([canary.takes(run) for run in range(RUNS)])
     runs = pa.table(
@@ -55,9 +55,9 @@ def _taken_back(chance: np.random.Generator, fails: float, longer: float) -> int
             "started_us": np.arange(RUNS),
         }
     )
-    looked = 1
-    while looked <= RUNS:
-        if compare(canary, runs.slice(0, looked)).worse:
-            return int(np.count_nonzero(is_new[:looked]))
-        looked = max(looked + 1, int(looked * (1 + EACH)))
+    checked = 1
+    while checked <= RUNS:
+        if compare(canary, runs.slice(0, checked)).worse:
+            return int(np.count_nonzero(is_new[:checked]))
+        checked = max(checked + 1, int(checked * (1 + EACH)))
     return 0

@@ -1,8 +1,8 @@
-"""Workers by plan beside workers by what runs and waits, on recorded loads.
+"""Benchmark of predictive against reactive autoscaling on recorded loads.
 
-The benchmark jobs of the VM-noise trace (Azure Public Dataset, CC BY 4.0) run when they ran, for as
-long as they took. Of each CloudWatch series of the Numenta Anomaly Benchmark (MIT), twenty jobs
-work off every hour what came in during it: the busiest hours take them fifty minutes.
+The benchmark jobs of the VM-noise trace (Azure Public Dataset, CC BY 4.0) keep their recorded start
+times and durations. For each CloudWatch series of the Numenta Anomaly Benchmark (MIT), twenty
+hourly jobs process the previous hour's load, which takes fifty minutes in the busiest hours.
 """
 
 from __future__ import annotations
@@ -31,27 +31,32 @@ COMPARED = (Strategy.REACTIVE, Strategy.PREDICTIVE)
 
 
 def capacity() -> Iterator[Row]:
-    """Worker-hours and late runs of both, by trace."""
+    """Report worker-hours and late runs of both strategies for each trace."""
     for name, past in traces():
         before = process_time()
-        found = compared(past)
+        results = compared(past)
         took = process_time() - before
-        by = " / ".join(
-            f"{one.worker_hours:,.0f} h, {one.late:.1%} late, {one.wait_mean_s:.0f} s"
-            for one in found.values()
+        figure = " / ".join(
+            f"{result.worker_hours:,.0f} h, {result.late:.1%} late, {result.wait_mean_s:.0f} s"
+            for result in results.values()
         )
-        yield Row(f"capacity, {name}: worker-hours, late runs, mean wait; {' / '.join(found)}", by)
+        yield Row(
+            f"capacity, {name}: worker-hours, late runs, mean wait; {' / '.join(results)}", figure
+        )
         yield Row(f"capacity, {name}: CPU time of the back-test", f"{took:.1f} s")
 
 
 def compared(past: PastRuns) -> dict[Strategy, SimulationResult]:
-    """What came of each strategy, all days together."""
+    """Return each strategy's result, combined over all days."""
     days = [*backtest(past, DAYS, dict.fromkeys(COMPARED, Bounds()), WAIT_S)]
-    return {one: combine_simulations([(day.runs, day.by[one]) for day in days]) for one in COMPARED}
+    return {
+        strategy: combine_simulations([(day.runs, day.by[strategy]) for day in days])
+        for strategy in COMPARED
+    }
 
 
 def traces() -> Iterator[tuple[str, PastRuns]]:
-    """Recorded loads as jobs."""
+    """Yield each recorded load as a name and its runs."""
     yield "Azure VM noise", azure_jobs()
     for series in nab.load():
         kind, _, name = series.name.partition("/")
@@ -60,20 +65,20 @@ def traces() -> Iterator[tuple[str, PastRuns]]:
 
 
 def azure_jobs() -> PastRuns:
-    """The benchmark jobs of 2024."""
+    """Return the Azure trace's benchmark runs from 2024."""
     with gzip.open(nab.DATA / "traces" / "azure_vmnoise_Redis.csv.gz", "rt") as lines:
         runs = sorted(
             (datetime.fromisoformat(row["starttime"]).replace(tzinfo=UTC), float(row["runtime"]))
             for row in csv.DictReader(lines)
         )
-    due = np.array([at.timestamp() for at, _ in runs if at.year == 2024])
-    took = np.array([took for at, took in runs if at.year == 2024])
+    due = np.array([started.timestamp() for started, _ in runs if started.year == 2024])
+    took = np.array([took for started, took in runs if started.year == 2024])
     nobody = np.zeros(len(due), dtype=np.int64)
     return PastRuns(job=nobody, due_s=due, took_s=took, is_known=nobody == 0)
 
 
 def hourly_jobs(series: nab.Labelled) -> PastRuns:
-    """Jobs that work off, at each full hour, what a series counted in the hour before."""
+    """Return hourly runs whose duration follows the series' load in the previous hour."""
     hour = series.at_us // (HOUR_S * 1_000_000)
     first = int(hour.min())
     load = np.bincount(hour - first, np.maximum(0.0, series.value))

@@ -1,4 +1,4 @@
-"""Claims committed and flushed a second: the real log and state machine, without the door."""
+"""Benchmark of durable claims per second on the log and state machine, without the API."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def _say(reason: str) -> None:
 
 
 class Answer:
-    """What became of one proposal."""
+    """Pending result of one proposal."""
 
     def __init__(self) -> None:
         self._arrived = threading.Event()
@@ -44,7 +44,7 @@ class Answer:
         self._arrived.set()
 
     def accepted(self) -> Accepted:
-        """The acceptance; AssertionError for a refusal, a failure or silence."""
+        """Wait for acceptance. Raise AssertionError on rejection, failure or timeout."""
         assert self._arrived.wait(ANSWER_S), f"no answer within {ANSWER_S} s"
         assert isinstance(self._result, Accepted), self._result
         return self._result
@@ -65,25 +65,25 @@ class Member:
         self.raft.start()
 
     def propose(self, command: Command) -> Answer:
-        answer = Answer()
+        pending = Answer()
         entry = Entry(at=1, actor="bench", request_id="", command=command)
-        self.raft.propose(encode(entry), answer.settle)
-        return answer
+        self.raft.propose(encode(entry), pending.settle)
+        return pending
 
 
 def _commit(leader: Member, seconds: float) -> float:
-    """Claims a second. Only what the machine began is counted, and all of it is waited for."""
+    """Return claims per second, counting only started runs and awaiting all proposals."""
     jobs = [new_job(f"j{k}", SECOND, concurrency="replace") for k in range(FIRES)]
     leader.propose(CreateJobs(jobs=tuple(jobs))).accepted()
     leader.propose(ClaimLeadership(node="bench", nonce="1")).accepted()
-    epoch, at, total = leader.replica.view.epoch, SECOND, 0
+    epoch, fire_us, total = leader.replica.view.epoch, SECOND, 0
     flight: deque[Answer] = deque()
     begun = time.monotonic()
     while flight or time.monotonic() - begun < seconds:
         if time.monotonic() - begun < seconds:
-            fires = tuple(Fire(job.id, 1, at, at + SECOND) for job in jobs)
+            fires = tuple(Fire(job.id, 1, fire_us, fire_us + SECOND) for job in jobs)
             flight.append(leader.propose(StartExecutions(epoch=epoch, fires=fires)))
-            at += SECOND
+            fire_us += SECOND
             if len(flight) < IN_FLIGHT:
                 continue
         total += len(flight.popleft().accepted().value)
@@ -95,9 +95,9 @@ def _rate(nodes: int, seconds: float) -> float:
         addresses = [f"127.0.0.1:{port}" for port in free_ports(nodes)]
         members: list[Member] = []
         try:
-            for k, own in enumerate(addresses):
-                peers = tuple(a for a in addresses if a != own)
-                members.append(Member(Path(folder) / str(k), own, peers))
+            for k, address in enumerate(addresses):
+                peers = tuple(a for a in addresses if a != address)
+                members.append(Member(Path(folder) / str(k), address, peers))
             leader: Member = wait_for(
                 lambda: next((m for m in members if m.raft.status().role == "leader"), None)
             )
@@ -108,8 +108,8 @@ def _rate(nodes: int, seconds: float) -> float:
 
 
 def claims(seconds: float) -> Iterator[Row]:
-    """One node, then three that share this process and its interpreter."""
-    one, three = _rate(1, seconds), _rate(3, seconds)
-    yield Row("claims, 3 nodes: ratio to 1 node", f"{three / one:.2f}x")
-    yield Row("claims committed a second, 1 node", f"{one:,.0f}")
+    """Measure one node, then three nodes that share this process and its interpreter."""
+    single, three = _rate(1, seconds), _rate(3, seconds)
+    yield Row("claims, 3 nodes: ratio to 1 node", f"{three / single:.2f}x")
+    yield Row("claims committed a second, 1 node", f"{single:,.0f}")
     yield Row("claims committed a second, 3 nodes", f"{three:,.0f}")

@@ -1,4 +1,4 @@
-"""Next-fire computations a second, beside croniter and cronsim, all in the same zone."""
+"""Benchmark of next fire time computations against croniter and cronsim."""
 
 from __future__ import annotations
 
@@ -23,14 +23,14 @@ Next = Callable[[], object]
 
 
 def _ours(text: str, start: datetime) -> Next:
-    schedule, at = parse_schedule(text, ZONE), int(start.timestamp()) * SECOND
+    schedule, fire_us = parse_schedule(text, ZONE), int(start.timestamp()) * SECOND
 
     def step() -> int:
-        nonlocal at
-        found = schedule.next_after(at)
-        assert found is not None
-        at = found
-        return at
+        nonlocal fire_us
+        next_us = schedule.next_after(fire_us)
+        assert next_us is not None
+        fire_us = next_us
+        return fire_us
 
     return step
 
@@ -46,10 +46,10 @@ def _cronsim(text: str, start: datetime) -> Next:
 
 
 def _rate(engine: Callable[[str, datetime], Next], start: datetime) -> float:
-    """Fires a CPU second: the median of rounds after one that warms up.
+    """Return fire times per CPU second, as the median of several rounds after a warm-up.
 
-    Parsing is outside: Chronos shares a parsed schedule between jobs, so it would weigh in on the
-    peers' side only.
+    Parsing is not timed: Chronos shares a parsed schedule between jobs, so it would count against
+    the other libraries only.
     """
     rates = []
     for _ in range(ROUNDS + 1):
@@ -63,23 +63,23 @@ def _rate(engine: Callable[[str, datetime], Next], start: datetime) -> float:
 
 
 def _agree(start: datetime) -> None:
-    """A rate of wrong answers is worth nothing."""
+    """Check that Chronos and cronsim compute the same fire times."""
     for text in EXPRESSIONS:
-        schedule, at = parse_schedule(text, ZONE), int(start.timestamp()) * SECOND
+        schedule, fire_us = parse_schedule(text, ZONE), int(start.timestamp()) * SECOND
         fires = CronSim(text, start)
         for _ in range(STEPS):
             expected = int(next(fires).astimezone(UTC).timestamp()) * SECOND
-            found = schedule.next_after(at)
-            assert found == expected, (text, found, expected)
-            at = expected
+            actual = schedule.next_after(fire_us)
+            assert actual == expected, (text, actual, expected)
+            fire_us = expected
 
 
 def next_fires() -> Iterator[Row]:
-    """The same expressions, zone and steps for all three, after a check that the answers agree."""
-    start = datetime(2026, 3, 1, tzinfo=ZoneInfo(ZONE))  # both changes of the clock lie ahead
+    """Check the results, then time all three on the same expressions, zone and steps."""
+    start = datetime(2026, 3, 1, tzinfo=ZoneInfo(ZONE))  # both DST changes lie ahead
     _agree(start)
-    own = _rate(_ours, start)
+    chronos_rate = _rate(_ours, start)
     name = f"next fire times in {ZONE}"
-    yield Row(f"{name}: ratio to croniter", f"{own / _rate(_croniter, start):.0f}x")
-    yield Row(f"{name}: ratio to cronsim", f"{own / _rate(_cronsim, start):.0f}x")
-    yield Row(f"{name}: a CPU second", f"{own:,.0f}")
+    yield Row(f"{name}: ratio to croniter", f"{chronos_rate / _rate(_croniter, start):.0f}x")
+    yield Row(f"{name}: ratio to cronsim", f"{chronos_rate / _rate(_cronsim, start):.0f}x")
+    yield Row(f"{name}: a CPU second", f"{chronos_rate:,.0f}")

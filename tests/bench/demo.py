@@ -1,4 +1,4 @@
-"""What is found of the facts that the demo's 90 days hold, and what is claimed of pure noise."""
+"""Benchmark of detecting the demo history's planted patterns, and of false positives."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ NOISE_RUNS: Final = 1_000
 
 
 def demo() -> Iterator[Row]:
-    """One row a fact; the history ends on 2026-11-26, and is judged as the analyst does."""
+    """Report one row per pattern, analyzing a history that ends on 2026-11-26."""
     yield _best_hour()
     yield _herd()
     yield _drift()
@@ -46,54 +46,56 @@ def _best_hour() -> Row:
 
 
 def _herd() -> Row:
-    found = balance([planned(job) for job in facts.JOBS], END)
-    outside = sum(move.minutes * 60_000_000 > move.job.window_us for move in found.moves)
+    plan = balance([planned(job) for job in facts.JOBS], END)
+    outside = sum(move.minutes * 60_000_000 > move.job.window_us for move in plan.moves)
     return Row(
         "the herd at 02:00: starts in its busiest minute before / after; moves outside a window",
-        f"{found.peak_before} / {found.peak_after}; {outside} of {len(found.moves)}",
+        f"{plan.peak_before} / {plan.peak_after}; {outside} of {len(plan.moves)}",
     )
 
 
 def _drift() -> Row:
-    """Also when it would have been told first, had the analyst looked once a day."""
+    """Report the drift, and the first day on which a daily analysis would have found it."""
     name = facts.DRIFT.name
     first = next(
         day
         for day in range(facts.DRIFT_FROM_DAY, facts.DAYS)
         if "lasting_change" in _told(name, END - (facts.DAYS - day) * DAY_US)
     )
-    told = ", ".join(sorted(_told(name, END)))
+    detectors = ", ".join(sorted(_told(name, END)))
     return Row(
         f"`{name}`: found at the end; first told on day, of a drift from day "
         f"{facts.DRIFT_FROM_DAY}",
-        f"{told}; {first}",
+        f"{detectors}; {first}",
     )
 
 
 def _told(name: str, now_us: int) -> set[str]:
     runs = demo_runs(name, END, now_us)
-    return {one.detector for one in watch(name, runs, now_us)}
+    return {anomaly.detector for anomaly in watch(name, runs, now_us)}
 
 
 def _dependency() -> Row:
     failures, rates, names = demo_failures(END)
-    found = list(shared_failures(failures, rates, names, END))
-    right = sum(jobs == {facts.CAUSE.name, facts.DEPENDENT.name} for _, jobs in found)
+    anomalies = list(shared_failures(failures, rates, names, END))
+    right = sum(jobs == {facts.CAUSE.name, facts.DEPENDENT.name} for _, jobs in anomalies)
     return Row(
         "outages of the ledger in 90 days: planted / told with both jobs / told of others",
-        f"{len(facts.OUTAGES)} / {right} / {len(found) - right}",
+        f"{len(facts.OUTAGES)} / {right} / {len(anomalies) - right}",
     )
 
 
 def _weekend() -> Row:
     job = facts.WEEKEND
-    told = advise(past_of_demo(job.name, END), Timing(text=job.schedule), RetryPolicy()).insights
-    words = next((text for text in told if "Saturdays" in text), "not told")
-    return Row(f"`{job.name}`: told of its weekends", words)
+    insights = advise(
+        past_of_demo(job.name, END), Timing(text=job.schedule), RetryPolicy()
+    ).insights
+    insight = next((text for text in insights if "Saturdays" in text), "not told")
+    return Row(f"`{job.name}`: told of its weekends", insight)
 
 
 def _noise_of_the_demo() -> Row:
-    told = sum(len(watch(job.name, demo_runs(job.name, END), END)) for job in facts.NOISE)
+    anomaly_count = sum(len(watch(job.name, demo_runs(job.name, END), END)) for job in facts.NOISE)
     runs = sum(len(demo_runs(job.name, END)) for job in facts.NOISE)
     claims = sum(
         advise(
@@ -104,17 +106,17 @@ def _noise_of_the_demo() -> Row:
     )
     return Row(
         f"the six jobs of noise: findings of the last week; schedules suggested; runs {runs:,}",
-        f"{told}; {claims}",
+        f"{anomaly_count}; {claims}",
     )
 
 
 def _pure_noise() -> Row:
-    told = 0
+    anomaly_count = 0
     for number in range(NOISE_JOBS):
         runs = noise(number, NOISE_RUNS)
-        told += len(watch(f"job_{number}", runs, 0))
+        anomaly_count += len(watch(f"job_{number}", runs, 0))
     total = NOISE_JOBS * NOISE_RUNS
     return Row(
         f"{NOISE_JOBS} jobs of pure noise: findings in {total:,} runs, all detectors together",
-        f"{told}, {1000 * told / total:.2f} in 1,000",
+        f"{anomaly_count}, {1000 * anomaly_count / total:.2f} in 1,000",
     )

@@ -1,4 +1,4 @@
-"""How long the console's pages take with years of runs, of which the attempts are in a bucket."""
+"""Benchmark of console queries on a long history whose attempts are in cold storage."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ YEAR_US: Final = 365 * DAY_US
 AT_ONCE: Final = 2_000_000
 JOBS: Final = 1_000
 MOVED_DAYS: Final = 2
-"""Only so many have attempts at all: the server keeps them in memory."""
+"""Days that have attempts. They are few because the S3 server stores them in memory."""
 ASKED: Final = 20
 _RUNS: Final = """
 INSERT INTO executions BY NAME
@@ -68,7 +68,7 @@ WHERE recorded_at >= make_timestamp($since) AND recorded_at < make_timestamp($un
 
 
 def depots(runs: int) -> Iterator[Row]:
-    """A year of runs of a thousand jobs, asked as the pages ask; each question twenty times."""
+    """Run each console query twenty times on a year of runs of 1,000 jobs."""
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         fill(folder / "node", runs)
@@ -76,7 +76,7 @@ def depots(runs: int) -> Iterator[Row]:
 
 
 def fill(folder: Path, runs: int) -> None:
-    """Write the runs, and the attempts of some days half a year ago."""
+    """Write the runs, and the attempts of a few days half a year ago."""
     _opened(folder).stop()
     since = SystemClock().now_us() // DAY_US * DAY_US - YEAR_US
     with duckdb.connect(config={"memory_limit": "2GB", "threads": "2"}) as db:
@@ -90,21 +90,21 @@ def fill(folder: Path, runs: int) -> None:
         half = since + YEAR_US // 2 // DAY_US * DAY_US
         db.execute(_ATTEMPTS, {"since": half, "until": half + MOVED_DAYS * DAY_US})
         db.execute("INSERT INTO applied VALUES (?, now()::TIMESTAMP)", [runs])
-    derived.ENTRIES_MAX = AT_ONCE  # type: ignore[misc]  # nobody else needs the processor
+    derived.ENTRIES_MAX = AT_ONCE  # type: ignore[misc]  # nothing else needs the CPU
     history = _opened(folder)
     history.deriving.run_once()
     history.stop()
 
 
 def measured(data_dir: Path, folder: Path) -> Iterator[Row]:
-    """Move the attempts, then ask."""
+    """Move the attempts to cold storage, then time the queries."""
     stack = Ministack(folder, Authority(folder / "tls").issue("aws")).start()
     history = _opened(data_dir)
     try:
-        where = {"LocationConstraint": REGION}
-        stack.client("s3").create_bucket(Bucket="old", CreateBucketConfiguration=where)
+        bucket_config = {"LocationConstraint": REGION}
+        stack.client("s3").create_bucket(Bucket="old", CreateBucketConfiguration=bucket_config)
         url = f"http://127.0.0.1:{stack.port}"
-        place = StorageLocation(
+        location = StorageLocation(
             path="old/runs", endpoint=url, region=REGION, key=KEY, secret=SECRET
         )
         clock = SystemClock()
@@ -116,7 +116,7 @@ def measured(data_dir: Path, folder: Path) -> Iterator[Row]:
             settled=ClockStability(folder / "settled.json"),
             ended=threading.Event(),
         )
-        depot.storage = Storage(place, folder)
+        depot.storage = Storage(location, folder)
         history.elsewhere.fetch = lambda _, name, path: depot.fetch(name, path)
         depot.move(clock.now_us())
         yield from _pages(history)
@@ -131,8 +131,8 @@ def _pages(history: History) -> Iterator[Row]:
         now, count = db.execute(
             "SELECT epoch_us(max(completed_at)), count(*) FROM executions"
         ).fetchall()[0]
-        found = "SELECT DISTINCT job_id FROM executions WHERE raft_index < 2000 LIMIT ?"
-        jobs = [job for (job,) in db.execute(found, [ASKED]).fetchall()]
+        sql = "SELECT DISTINCT job_id FROM executions WHERE raft_index < 2000 LIMIT ?"
+        jobs = [job for (job,) in db.execute(sql, [ASKED]).fetchall()]
     days = [*history.elsewhere.days().values()]
 
     def past(_: str) -> None:
@@ -157,25 +157,26 @@ def _pages(history: History) -> Iterator[Row]:
         "a job": job_page,
         "a job's statistics": statistics,
     }
-    for name, ask in pages.items():
+    for name, query in pages.items():
         yield Row(
-            f"{count:,} runs: {name}, p95; processor time", _p95([_timed(ask, job) for job in jobs])
+            f"{count:,} runs: {name}, p95; processor time",
+            _p95([_timed(query, job) for job in jobs]),
         )
-    first, again = [], []
+    first, cached = [], []
     for number in range(ASKED):
         with history.cursor() as db:
             after = "recorded_at > ?::TIMESTAMP + to_seconds(?)"
             values = [days[number % len(days)].day, draw.randrange(80_000)]
-            found = f"SELECT id FROM executions WHERE {after} LIMIT 1"
-            (run,) = db.execute(found, values).fetchall()[0]
+            sql = f"SELECT id FROM executions WHERE {after} LIMIT 1"
+            (run,) = db.execute(sql, values).fetchall()[0]
         shutil.rmtree(history.elsewhere.folder / "attempts", ignore_errors=True)
         first.append(_timed(queries.execution, run))
-        again.append(_timed(queries.execution, run))
+        cached.append(_timed(queries.execution, run))
         document = queries.execution(run)
         assert document is not None
         assert len(document["attempts_detail"]) == 1, document
     yield Row("an old run with its steps, likewise, from the bucket", _p95(first))
-    yield Row("the same again", _p95(again))
+    yield Row("the same again", _p95(cached))
 
 
 def _opened(folder: Path) -> History:
@@ -184,13 +185,13 @@ def _opened(folder: Path) -> History:
     return history
 
 
-def _timed(ask: Callable[[str], object], job: str) -> tuple[float, float]:
-    """How long an answer took, and how much of that all processors worked for it."""
+def _timed(query: Callable[[str], object], job: str) -> tuple[float, float]:
+    """Return a query's elapsed seconds and its CPU seconds across all cores."""
     begun, worked = time.monotonic(), time.process_time()
-    ask(job)
+    query(job)
     return time.monotonic() - begun, time.process_time() - worked
 
 
-def _p95(taken: Sequence[tuple[float, float]]) -> str:
-    waited, worked = (quantiles(some, n=20)[-1] for some in zip(*taken, strict=True))
+def _p95(timings: Sequence[tuple[float, float]]) -> str:
+    waited, worked = (quantiles(column, n=20)[-1] for column in zip(*timings, strict=True))
     return f"{waited:.2f} s; {worked:.2f} s"

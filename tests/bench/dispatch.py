@@ -1,4 +1,4 @@
-"""POSTs a second of the dispatch worker alone: no log, no history, no door."""
+"""Benchmark of the dispatch worker's POSTs per second, without log, history or API."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ from tests.kit.cluster import wait_for
 from tests.kit.jobs import known, spec
 
 IN_FLIGHT = 64
-PEER_IN_FLIGHT = 8  # where httpx does best; it gets slower with more
+PEER_IN_FLIGHT = 8  # httpx is fastest here, and slows down with more
 PEER_POSTS = 500
 Cost = tuple[float, float]
 
 
 def attempt_of(name: str, **document: Any) -> Request:
-    """The first attempt of a job."""
+    """Return the request for a new job's first attempt."""
     job = known(f"job_{name}", spec(name, **document))
     execution = Execution(
         id=execution_id(job.id, 1, 1),
@@ -42,11 +42,11 @@ def attempt_of(name: str, **document: Any) -> Request:
 
 
 def _worker(count: int) -> Cost:
-    """POSTs a second and CPU seconds of this process a POST."""
+    """Return POSTs per second, and this process's CPU seconds per POST."""
     with Sink() as sink:
-        how = {"method": "POST", "body": "{}"}
+        options = {"method": "POST", "body": "{}"}
         requests = [
-            attempt_of(f"j{number}", webhook={"url": f"{sink.url}/j/{number}", **how})
+            attempt_of(f"j{number}", webhook={"url": f"{sink.url}/j/{number}", **options})
             for number in range(count)
         ]
         results: list[AttemptResult] = []
@@ -64,10 +64,10 @@ def _worker(count: int) -> Cost:
             cpu = time.process_time() - cpu
         finally:
             worker.stop(0)
-        assert all(one.outcome is AttemptOutcome.SUCCESS for one in results)
+        assert all(result.outcome is AttemptOutcome.SUCCESS for result in results)
         arrivals = sink.arrivals()
         assert len(arrivals) == count, len(arrivals)
-        return count / (max(at for at, _path in arrivals) - begun), cpu / count
+        return count / (max(arrived for arrived, _path in arrivals) - begun), cpu / count
 
 
 def _httpx(count: int) -> Cost:
@@ -77,8 +77,8 @@ def _httpx(count: int) -> Cost:
 
             async def lane() -> None:
                 for number in numbers:
-                    answer = await client.post(f"{url}/j/{number}", content=b"{}")
-                    assert answer.status_code == 200
+                    response = await client.post(f"{url}/j/{number}", content=b"{}")
+                    assert response.status_code == 200
 
             begun, cpu = time.monotonic(), time.process_time()
             await asyncio.gather(*(lane() for _ in range(PEER_IN_FLIGHT)))
@@ -89,7 +89,7 @@ def _httpx(count: int) -> Cost:
 
 
 def dispatch(count: int) -> Iterator[Row]:
-    """The worker beside httpx; the sink takes CPU of its own, in its own process."""
+    """Compare the worker with httpx. The sink uses CPU too, but in a separate process."""
     rate, cpu = _worker(count)
     peer_rate, peer_cpu = _httpx(PEER_POSTS)
     yield Row("dispatch worker alone: POSTs a second, ratio to httpx", f"{rate / peer_rate:.1f}x")

@@ -1,4 +1,4 @@
-"""Events that start jobs, on three nodes: a minute of them, and the leader dies in its middle."""
+"""Benchmark of event triggers on three nodes, with the leader killed halfway through."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from tests.kit.cluster import Cluster, Node, cluster, wait_for
 
 
 def events(rate: int, seconds: float, runs: int) -> Iterator[Row]:
-    """So many events a second, most of which gather; and so many runs that each begin with one."""
+    """Send `rate` mostly batched events per second, then `runs` that each start a run."""
     with (
         tempfile.TemporaryDirectory() as folder,
         counting() as sink,
@@ -37,12 +37,12 @@ def _mixed(nodes: Cluster, sink: Counting, rate: int, seconds: float) -> Iterato
     sent = send(nodes, rate, seconds)
     killing.join()
     wait_for(lambda: len(sink.counts()) >= sent.total, 60, "all events")
-    found = sink.counts()
+    counts = sink.counts()
     name = f"{rate:,} events a second for {seconds:.0f} s, leader killed"
-    twice = sum(times > 1 for times in found.values())
+    twice = sum(times > 1 for times in counts.values())
     yield Row(
         f"{name}: runs / events lost / in two",
-        f"{len(sink.runs):,} / {sent.total - len(found)} / {twice}",
+        f"{len(sink.runs):,} / {sent.total - len(counts)} / {twice}",
     )
     half, most = sent.waits[len(sent.waits) // 2], sent.waits[len(sent.waits) * 99 // 100]
     yield Row(
@@ -64,6 +64,6 @@ def _alone(nodes: Cluster, sink: Counting, runs: int) -> Row:
 
 
 def _most(node: Node) -> int:
-    """The most memory that a node's process has taken, in MiB."""
-    said = Path(f"/proc/{node.pid}/status").read_text()
-    return int(said.partition("VmHWM:")[2].split()[0]) >> 10
+    """Return the peak resident memory of a node's process, in MiB."""
+    status = Path(f"/proc/{node.pid}/status").read_text()
+    return int(status.partition("VmHWM:")[2].split()[0]) >> 10

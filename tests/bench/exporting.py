@@ -1,4 +1,4 @@
-"""What it costs a node to export its traces: 1,000 runs a second with and without, in turns."""
+"""Benchmark of trace export overhead: 1,000 runs per second with and without it."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def _collect(pipe: Connection) -> None:
 
 
 def _round() -> tuple[list[float], float]:
-    """How late runs arrived, and what the node computed for each, microseconds."""
+    """Return each run's lateness in seconds, and the node's CPU microseconds per run."""
     with tempfile.TemporaryDirectory() as folder, Sink() as sink:
         cluster = Cluster(Path(folder), 1)
         node = cluster.nodes[0]
@@ -47,25 +47,25 @@ def _round() -> tuple[list[float], float]:
             since, cpu = time.time(), cpu_s(node)
             time.sleep(SECONDS)
             until, cpu = time.time(), cpu_s(node) - cpu
-            late = [at % 1 for at, _path in sink.arrivals() if since <= at < until]
+            late = [arrived % 1 for arrived, _path in sink.arrivals() if since <= arrived < until]
         finally:
             node.stop()
     return late, cpu / len(late) * 1e6
 
 
 def exporting(rounds: int) -> Iterator[Row]:
-    """Lateness is arrival at the sink less the second that was due."""
+    """Alternate both modes. Lateness is the arrival time at the sink minus the due time."""
     pipe, child = multiprocessing.Pipe()
     spawn = multiprocessing.get_context("spawn")
     process = spawn.Process(target=_collect, args=(child,), daemon=True)
     process.start()
     url = pipe.recv()
-    found = defaultdict(list)
+    results = defaultdict(list)
     try:
         for _ in range(rounds):
             for way in WAYS:
                 os.environ[ENDPOINT] = url if way == WAYS[0] else ""
-                found[way].append(_round())
+                results[way].append(_round())
         pipe.send(True)
         spans = pipe.recv()
     finally:
@@ -73,23 +73,23 @@ def exporting(rounds: int) -> Iterator[Row]:
         process.kill()
         process.join()
     for way in WAYS:
-        cuts = [quantiles(late, n=100) for late, _ in found[way]]
-        shown = " / ".join(f"{median(cut[at] for cut in cuts) * 1e3:.0f}" for at in (49, 98))
-        yield Row(f"{JOBS:,} runs a second {way}: lateness p50 / p99", f"{shown} ms")
-        cpu = median(cpu for _, cpu in found[way])
+        cuts = [quantiles(late, n=100) for late, _ in results[way]]
+        figure = " / ".join(f"{median(cut[index] for cut in cuts) * 1e3:.0f}" for index in (49, 98))
+        yield Row(f"{JOBS:,} runs a second {way}: lateness p50 / p99", f"{figure} ms")
+        cpu = median(cpu for _, cpu in results[way])
         yield Row(f"{JOBS:,} runs a second {way}: CPU of the node a run", f"{cpu:,.0f} us")
     yield Row("spans that arrived", f"{spans:,}")
     yield Row("CPU to make and pack a span", f"{_span_us():.1f} us")
 
 
 def _span_us() -> float:
-    batches, some = (
+    batches, runs = (
         SpanBatchBuilder({"service.name": "chronos"}),
         [ended(number) for number in range(250)],
     )
-    begun, made = time.process_time(), 0
+    begun, span_count = time.process_time(), 0
     for _ in range(20):
-        batch = batches.batch(some)
-        made += len(batch.resource_spans[0].scope_spans[0].spans)
+        batch = batches.batch(runs)
+        span_count += len(batch.resource_spans[0].scope_spans[0].spans)
         batch.SerializeToString()
-    return (time.process_time() - begun) / made * 1e6
+    return (time.process_time() - begun) / span_count * 1e6

@@ -1,4 +1,4 @@
-"""Three nodes under fifty jobs a second; the leader is killed three times within a minute."""
+"""Benchmark of failover: three nodes, 50 runs per second, three leader kills a minute."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ KILLS = 3
 
 
 def failover() -> Iterator[Row]:
-    """The gap is the longest time between two arrivals of one job; all fire once a second."""
+    """Measure missed runs and the longest gap between arrivals of a once-a-second job."""
     with (
         tempfile.TemporaryDirectory() as folder,
         target() as sink,
@@ -32,12 +32,12 @@ def failover() -> Iterator[Row]:
         begun = time.time()
         kills = [_kill_and_restart(nodes, begun, number) for number in range(KILLS)]
         time.sleep(max(0.0, begun + LONG_S - time.time()))
-        arrivals = [one for one in sink.arrivals if one.at < begun + LONG_S]
+        arrivals = [arrival for arrival in sink.arrivals if arrival.at < begun + LONG_S]
     yield from _rows(arrivals, begun, kills)
 
 
 def _kill_and_restart(nodes: Cluster, begun: float, number: int) -> float:
-    """When the leader was killed, Unix seconds; it is back before this returns."""
+    """Kill and restart the leader, and return the Unix time of the kill."""
     time.sleep(max(0.0, begun + 5 + number * LONG_S / KILLS - time.time()))
     leader = nodes.leader()
     leader.kill()
@@ -51,17 +51,24 @@ def _kill_and_restart(nodes: Cluster, begun: float, number: int) -> float:
 def _rows(arrivals: list[Arrival], begun: float, kills: list[float]) -> Iterator[Row]:
     by_job: dict[str, list[Arrival]] = defaultdict(list)
     keys: dict[tuple[str, str], set[str]] = defaultdict(set)
-    for one in arrivals:
-        by_job[one.path].append(one)
-        keys[one.path, one.scheduled].add(one.key)
-    fired = {path: {_second(one) for one in ones} for path, ones in by_job.items()}
+    for arrival in arrivals:
+        by_job[arrival.path].append(arrival)
+        keys[arrival.path, arrival.scheduled].add(arrival.key)
+    fired = {
+        path: {_second(arrival) for arrival in job_arrivals}
+        for path, job_arrivals in by_job.items()
+    }
     seconds = range(int(begun) + 1, int(begun + LONG_S) - 5)
     missed = sum(second not in fired[path] for path in fired for second in seconds)
     repeated = len(arrivals) - len(keys)
-    gaps = [second.at - first.at for ones in by_job.values() for first, second in pairwise(ones)]
+    gaps = [
+        second.at - first.at
+        for job_arrivals in by_job.values()
+        for first, second in pairwise(job_arrivals)
+    ]
     first = {}
-    for one in arrivals:
-        first.setdefault((one.path, one.scheduled), one.at - _second(one))
+    for arrival in arrivals:
+        first.setdefault((arrival.path, arrival.scheduled), arrival.at - _second(arrival))
     cuts = quantiles(first.values(), n=100)
     name = f"{JOBS} jobs a second, {KILLS} leaders killed in {LONG_S:.0f} s"
     yield Row(f"{name}: fire times run / missed", f"{len(keys):,} / {missed}")
@@ -69,10 +76,13 @@ def _rows(arrivals: list[Arrival], begun: float, kills: list[float]) -> Iterator
     yield Row(f"{name}: claimed twice / sent again under the same id", f"{twice} / {repeated}")
     yield Row(f"{name}: longest gap at the sink", f"{max(gaps):.2f} s")
     yield Row(f"{name}: lateness p50 / p99", f"{cuts[49]:.3f} / {cuts[98]:.3f} s")
-    after = [min(one.at for one in arrivals if one.at > killed + 0.05) - killed for killed in kills]
-    words = ", ".join(f"{wait:.2f}" for wait in after)
-    yield Row(f"{name}: first arrival after each kill", f"{words} s")
+    after = [
+        min(arrival.at for arrival in arrivals if arrival.at > killed + 0.05) - killed
+        for killed in kills
+    ]
+    figure = ", ".join(f"{wait:.2f}" for wait in after)
+    yield Row(f"{name}: first arrival after each kill", f"{figure} s")
 
 
-def _second(one: Arrival) -> int:
-    return int(datetime.fromisoformat(one.scheduled).timestamp())
+def _second(arrival: Arrival) -> int:
+    return int(datetime.fromisoformat(arrival.scheduled).timestamp())

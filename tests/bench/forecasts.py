@@ -1,7 +1,8 @@
-"""Forecasts beside the seasonal naive on public series, and risks beside the base rate on the demo.
+"""Benchmark of forecasts against seasonal naive, and of risks against the base rate.
 
-The series come with statsmodels, so that nothing is fetched: CO2 at Mauna Loa, sunspots, El Nino,
-US real GDP, the Nile. The demo's history ends at a fixed day, so that each run is the same.
+Forecasts use series bundled with statsmodels, so nothing is downloaded: CO2 at Mauna Loa, sunspots,
+El Nino, US real GDP and the Nile. Risks use the demo history, which ends on a fixed day so that
+results are reproducible.
 """
 
 from __future__ import annotations
@@ -26,31 +27,32 @@ END_US = 20_000 * DAY_US
 
 
 def forecasts() -> Iterator[Row]:
-    """MASE and coverage on the series; then Brier scores and the reliability on the demo."""
+    """Report MASE and coverage on the series, then Brier scores and demo calibration."""
     for name, values, period in public_series():
-        found = forecast(Series(values=values, periods=(period,)), period, horizon=max(4, period))
-        mase = f"{found.mase:.2f} / {found.naive_mase:.2f} / {found.coverage:.0%}"
-        what = f"{name}, {len(values)} values: MASE of the blend / of the floor / coverage"
-        yield Row(what, mase)
+        result = forecast(Series(values=values, periods=(period,)), period, horizon=max(4, period))
+        mase = f"{result.mase:.2f} / {result.naive_mase:.2f} / {result.coverage:.0%}"
+        label = f"{name}, {len(values)} values: MASE of the blend / of the floor / coverage"
+        yield Row(label, mase)
     pooled = _Pooled()
     for name, runs in demo_runs().items():
         for outcome in Outcome:
-            known = features_of_runs(runs, outcome)
-            tested = train_and_validate(known.table, known.happened)
+            features = features_of_runs(runs, outcome)
+            tested = train_and_validate(features.table, features.happened)
             if tested is None:
                 continue
             pooled.add(tested)
             verdict = "shown" if tested.beats_base else "not shown"
             scores = f"{tested.brier:.4f} / {tested.base_brier:.4f}, {verdict}"
             yield Row(f"demo, {name} {outcome.value}: Brier score / of the base rate", scores)
-    for said, came, count in pooled.bins():
+    for predicted, observed, count in pooled.bins():
         yield Row(
-            f"demo, shown models said {said:.1%}: came, of {count} unseen runs", f"{came:.1%}"
+            f"demo, shown models said {predicted:.1%}: came, of {count} unseen runs",
+            f"{observed:.1%}",
         )
 
 
 def public_series() -> Iterator[tuple[str, np.ndarray, int]]:
-    """(name, values, season in steps)."""
+    """Yield (name, values, season length in steps) for each series."""
     monthly = co2.load_pandas().data["co2"].resample("MS").mean().interpolate()
     yield "CO2 by month", monthly.to_numpy(), 12
     yield "sunspots by year", sunspots.load_pandas().data["SUNACTIVITY"].to_numpy(), 11
@@ -60,31 +62,31 @@ def public_series() -> Iterator[tuple[str, np.ndarray, int]]:
 
 
 def demo_runs() -> dict[str, Runs]:
-    """The runs of each job of the demo's history."""
+    """Return the demo history's runs by job name."""
     by_name: dict[str, list[FinishedRun]] = {}
     for run in synthetic_history(END_US):
         by_name.setdefault(run.name, []).append(run)
-    return {name: _runs(found) for name, found in by_name.items()}
+    return {name: _runs(job_runs) for name, job_runs in by_name.items()}
 
 
-def _runs(found: list[FinishedRun]) -> Runs:
-    at = np.array([run.scheduled_us for run in found], dtype=np.int64)
-    began = np.array([run.started_us or 0 for run in found], dtype=np.int64)
-    ended = np.array([run.completed_us for run in found], dtype=np.int64)
+def _runs(finished: list[FinishedRun]) -> Runs:
+    scheduled = np.array([run.scheduled_us for run in finished], dtype=np.int64)
+    began = np.array([run.started_us or 0 for run in finished], dtype=np.int64)
+    ended = np.array([run.completed_us for run in finished], dtype=np.int64)
     return Runs(
-        ids=np.arange(len(found)).astype(str),
-        at_us=at,
+        ids=np.arange(len(finished)).astype(str),
+        at_us=scheduled,
         duration_ms=(ended - began) / 1000,
-        lateness_ms=(began - at) / 1000,
-        failed=np.array([run.status is Status.FAILED for run in found]),
-        attempts=np.ones(len(found), dtype=np.int64),
-        version=np.ones(len(found), dtype=np.int64),
+        lateness_ms=(began - scheduled) / 1000,
+        failed=np.array([run.status is Status.FAILED for run in finished]),
+        attempts=np.ones(len(finished), dtype=np.int64),
+        version=np.ones(len(finished), dtype=np.int64),
     )
 
 
 @dataclass
 class _Pooled:
-    """The reliability of all models that are shown, taken together."""
+    """Calibration data pooled over all models that beat the base rate."""
 
     shown: list[tuple[float, float, int]] = field(default_factory=list)
 
@@ -95,8 +97,8 @@ class _Pooled:
     def bins(self) -> Iterator[tuple[float, float, int]]:
         edges = (0.0, 0.02, 0.1, 0.3, 0.6, 0.9, 1.01)
         for low, high in pairwise(edges):
-            part = [one for one in self.shown if low <= one[0] < high]
-            count = sum(one[2] for one in part)
+            part = [group for group in self.shown if low <= group[0] < high]
+            count = sum(group[2] for group in part)
             if count:
-                said = sum(one[0] * one[2] for one in part) / count
-                yield said, sum(one[1] * one[2] for one in part) / count, count
+                predicted = sum(group[0] * group[2] for group in part) / count
+                yield predicted, sum(group[1] * group[2] for group in part) / count, count

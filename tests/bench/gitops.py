@@ -1,4 +1,4 @@
-"""How long a node takes to keep to a Git repository, and to see that nothing is new."""
+"""Benchmark of a full GitOps sync, and of a sync that finds no changes."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ LOOKS: Final = 5
 
 
 def synced(jobs: int) -> Iterator[Row]:
-    """Real ones, over HTTP on loopback."""
+    """Sync from a real Git repository served over HTTP on loopback."""
     files = {
         f"{first}.yaml": "---\n".join(job(f"j{n}") for n in range(first, first + A_FILE))
         for first in range(0, jobs, A_FILE)
@@ -34,9 +34,9 @@ def synced(jobs: int) -> Iterator[Row]:
         commit = forge.commit(files)
         login = {"name": "forge", "url": forge.url, "username": USER, "password": TOKEN}
         node.request("POST", "/api/v1/connections", json=login)
-        known = {"name": "ops", "url": "/jobs.git", "connection": "forge"}
+        repository = {"name": "ops", "url": "/jobs.git", "connection": "forge"}
         began = time.monotonic()
-        node.request("POST", "/api/v1/repositories", json=known)
+        node.request("POST", "/api/v1/repositories", json=repository)
         path = "/api/v1/repositories/ops/-/status"
         wait_for(lambda: node.request("GET", path)["commit"] == commit)
         took = time.monotonic() - began

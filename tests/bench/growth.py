@@ -1,7 +1,7 @@
-"""How lateness, memory and processor time grow with the jobs that a node holds.
+"""Benchmark of how lateness, memory and CPU time grow with the number of jobs.
 
-At each size 100 of the jobs fire every second; the others are of another day. Beside the rows it
-writes the plot of the documentation.
+At each size, 100 jobs fire every second and the others are not due. The benchmark also writes the
+plot used in the documentation.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ PLOT: Final = ROOT / "docs" / "images" / "growth.svg"
 
 
 def growth(sizes: Sequence[int]) -> Iterator[Row]:
-    """Ascending sizes on one node."""
+    """Measure one node at each of the ascending `sizes`."""
     late50, late99, memory, cpu = [], [], [], []
     with tempfile.TemporaryDirectory() as folder, Sink() as sink, cluster(Path(folder), 1) as nodes:
         (node,) = nodes.nodes
@@ -33,15 +33,17 @@ def growth(sizes: Sequence[int]) -> Iterator[Row]:
         def job(number: int) -> dict[str, object]:
             return each_second(number, sink.url) if number < FIRING else dormant(number)
 
-        held = 0
+        job_count = 0
         for size in sizes:
-            add(node, held, size - held, job)
-            held = size
+            add(node, job_count, size - job_count, job)
+            job_count = size
             quiet(node, under=0.25)
             begun, used = time.time(), cpu_s(node)
             time.sleep(SPAN_S)
             used = cpu_s(node) - used
-            late = [at % 1.0 for at, _ in sink.arrivals() if begun <= at < begun + SPAN_S]
+            late = [
+                arrived % 1.0 for arrived, _ in sink.arrivals() if begun <= arrived < begun + SPAN_S
+            ]
             cuts = quantiles(late, n=100)
             late50.append(cuts[49] * 1000)
             late99.append(cuts[98] * 1000)
@@ -51,7 +53,7 @@ def growth(sizes: Sequence[int]) -> Iterator[Row]:
                 f"{size:,} jobs, {FIRING} fires a second: lateness p50 / p99, memory, CPU a 1,000",
                 f"{late50[-1]:.0f} / {late99[-1]:.0f} ms, {memory[-1]:,.0f} MiB, {cpu[-1]:.2f} s",
             )
-            if len(cpu) > 1:  # after each size: the last one takes longest
+            if len(cpu) > 1:  # plot after each size, as the last takes longest
                 panels = [
                     Panel("Lateness, p50 and p99", "ms", [late50, late99]),
                     Panel("Resident memory", "MiB", [memory]),

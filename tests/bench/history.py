@@ -1,4 +1,4 @@
-"""Rows that the history makes durable a second."""
+"""Benchmark of history rows written durably per second."""
 
 from __future__ import annotations
 
@@ -24,32 +24,32 @@ TRACE = (
 
 
 def _work(entries: int) -> Log:
-    """A log in which every execution was begun and ended: two rows each."""
+    """Return a log in which every run started and ended, producing two rows each."""
     log = Log().with_jobs(*(new_job(f"j{k}", SECOND) for k in range(RESULTS)))
     epoch = int(log.ok(ClaimLeadership(node="n1", nonce="1")))
     for turn in range(entries):
-        at = log.now = (turn + 1) * SECOND
-        fires = tuple(Fire(job, 1, at, at + SECOND) for job in log.state.jobs)
+        now_us = log.now = (turn + 1) * SECOND
+        fires = tuple(Fire(job, 1, now_us, now_us + SECOND) for job in log.state.jobs)
         begun = log.ok(StartExecutions(epoch=epoch, fires=fires))
         results = tuple(
             AttemptResult(
-                execution_id=one,
+                execution_id=run_id,
                 attempt=1,
                 outcome=AttemptOutcome.SUCCESS,
-                started_us=at,
-                finished_us=at + 1000,
+                started_us=now_us,
+                finished_us=now_us + 1000,
                 status_code=200,
                 response="ok" * 200,
                 trace=TRACE,
             )
-            for one in begun
+            for run_id in begun
         )
         assert log.ok(RecordExecutions(results=results)) == RESULTS
     return log
 
 
 def history(entries: int) -> Iterator[Row]:
-    """The log is made first; what is timed is the projection until its last row is durable."""
+    """Build the log, then time its projection until the last row is durable."""
     log = _work(entries)
     with tempfile.TemporaryDirectory() as folder:
         store = History(Path(folder), node="n1", clock=SystemClock())

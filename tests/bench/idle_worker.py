@@ -1,4 +1,4 @@
-"""`chronos worker` whose commands do nothing: what is left is what workers themselves cost."""
+"""A `chronos worker` whose commands do nothing, for measuring worker overhead."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ async def _nothing(*_arguments: object) -> Ran:
     return Ran(began=True, exit_status=0)
 
 
-runner.run = _nothing  # type: ignore[attr-defined]  # what it imported
+runner.run = _nothing  # type: ignore[attr-defined]  # replaces the imported name
 
 if __name__ == "__main__":
     main()

@@ -1,4 +1,4 @@
-"""Jobs by the batch, and what a node's process costs: its memory and its processor time."""
+"""Helpers for adding jobs in batches and measuring a node's memory and CPU time."""
 
 from __future__ import annotations
 
@@ -13,13 +13,13 @@ from tests.kit.cluster import Node
 
 BATCH: Final = 10_000
 FAR: Final = "{} {} 1 1 *"
-"""Schedules of New Year's Day, one for each minute of it: jobs share some and not others."""
+"""Schedule template for any minute of 1 January, so only some jobs share a schedule."""
 
 Document = dict[str, Any]
 
 
 def dormant(number: int) -> Document:
-    """A job that is not due while a benchmark runs."""
+    """Return a job that is not due during a benchmark."""
     return {
         "name": f"m{number}",
         "schedule": FAR.format(number % 60, number // 60 % 24),
@@ -29,7 +29,7 @@ def dormant(number: int) -> Document:
 
 
 def each_second(number: int, url: str) -> Document:
-    """A job that fires every second, at a path of its own below `url`."""
+    """Return a job that fires every second and calls its own path under `url`."""
     return {
         "name": f"every-second-{number}",
         "schedule": "* * * * * *",
@@ -39,7 +39,7 @@ def each_second(number: int, url: str) -> Document:
 
 
 def add(node: Node, first: int, count: int, job: Callable[[int], Document] = dormant) -> float:
-    """Add jobs `first` to `first + count`, a batch at a time; the seconds that the node took."""
+    """Add `count` jobs numbered from `first` in batches, and return the seconds taken."""
     took = 0.0
     for start in range(first, first + count, BATCH):
         end = min(start + BATCH, first + count)
@@ -57,18 +57,18 @@ def _process(node: Node) -> psutil.Process:
 
 
 def rss(node: Node) -> int:
-    """Resident bytes of a node's own process."""
+    """Return the resident memory of a node's main process, in bytes."""
     return int(_process(node).memory_info().rss)
 
 
 def cpu_s(node: Node) -> float:
-    """Processor seconds that a node's own process has used."""
+    """Return the CPU seconds used by a node's main process."""
     times = _process(node).cpu_times()
     return float(times.user + times.system)
 
 
 def quiet(node: Node, *, under: float = 0.05, span_s: float = 5.0, most_s: float = 240.0) -> None:
-    """Wait until a node has done what follows from what it was told: exports, a snapshot."""
+    """Wait until a node has finished background work such as exports and snapshots."""
     end = time.monotonic() + most_s
     while time.monotonic() < end:
         before = cpu_s(node)

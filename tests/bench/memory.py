@@ -1,6 +1,6 @@
-"""What a node costs that holds many jobs: memory, a start, doing nothing, and firing a few.
+"""Benchmark of a node with many jobs: memory, startup time, idle CPU and light load.
 
-APScheduler 3 is measured beside it where pip can fetch it into a folder that is thrown away.
+APScheduler 3 is measured for comparison if pip can install it into a temporary directory.
 """
 
 from __future__ import annotations
@@ -41,40 +41,40 @@ scheduler.shutdown(wait=False)
 
 
 def memory(*counts: int) -> Iterator[Row]:
-    """Ascending `counts`, multiples of a batch, on the same node, which then starts again."""
+    """Grow one node to each of `counts` (ascending batch multiples), then restart it."""
     with tempfile.TemporaryDirectory() as folder, cluster(Path(folder), 1) as nodes:
         (node,) = nodes.nodes
         quiet(node)
         empty = rss(node)
         yield Row("node without jobs: resident memory", f"{empty >> 20} MiB")
-        held, highest = 0, empty
+        job_count, highest = 0, empty
         for count in counts:
-            took = add(node, held, count - held)
+            took = add(node, job_count, count - job_count)
             highest = max(highest, rss(node))
             quiet(node)
             now = rss(node)
             name = f"node with {count:,} jobs"
-            yield Row(f"{name}: {count - held:,} of them added, in batches", f"{took:.1f} s")
+            yield Row(f"{name}: {count - job_count:,} of them added, in batches", f"{took:.1f} s")
             yield Row(f"{name}: resident memory, growth a job", _figure(now, empty, count))
             begun = cpu_s(node)
             time.sleep(IDLE_S)
             used = (cpu_s(node) - begun) / IDLE_S
             yield Row(f"{name}: of a core while none is due", f"{used:.1%}")
-            held = count
+            job_count = count
         yield Row(f"{name}: largest right after a batch", f"{highest >> 20} MiB")
         node.stop()
         begun = time.monotonic()
         node.start()
         wait_for(node.healthy, START_S_MAX)
-        wait_for(lambda: node.status()["jobs_total"] == held, START_S_MAX)
+        wait_for(lambda: node.status()["jobs_total"] == job_count, START_S_MAX)
         yield Row(f"{name}: start until all are there", f"{time.monotonic() - begun:.1f} s")
         quiet(node)
-        yield Row(f"{name}: memory after that start", _figure(rss(node), empty, held))
+        yield Row(f"{name}: memory after that start", _figure(rss(node), empty, job_count))
         yield Row(f"{name}: largest while {FIRING} more fire", f"{_firing(node) >> 20} MiB")
 
 
 def _firing(node: Node) -> int:
-    """The most resident bytes of a node while some jobs fire every second, and all are exported."""
+    """Return a node's peak resident bytes while some jobs fire and all are exported."""
     jobs = node.data_dir / "export" / "jobs" / "jobs.parquet"
     exported, sizes = jobs.stat().st_mtime_ns, []
 
@@ -93,7 +93,7 @@ def _figure(now: int, empty: int, count: int) -> str:
 
 
 def peer() -> Iterator[Row]:
-    """Growth a job of APScheduler 3, which keeps its jobs in memory only."""
+    """Measure the memory per job of APScheduler 3, which stores jobs only in memory."""
     with tempfile.TemporaryDirectory() as folder:
         get = [sys.executable, "-m", "pip", "install", "--quiet", "--target", folder]
         if subprocess.run([*get, "apscheduler<4"], check=False).returncode:

@@ -22,7 +22,7 @@ THRESHOLDS = 200
 
 @dataclass(frozen=True, slots=True)
 class Profile:
-    """What a hit, a false alarm and a miss weigh."""
+    """Scoring weights of a hit, a false alarm and a miss."""
 
     hit: float
     false_alarm: float
@@ -38,7 +38,7 @@ PROFILES = {
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Labelled:
-    """A series with its labelled windows, first and last place each."""
+    """A series with its anomaly windows, each given by its first and last index."""
 
     name: str
     at_us: NDArray[np.int64]
@@ -47,58 +47,63 @@ class Labelled:
 
     @property
     def probation(self) -> int:
-        """So many values are for learning and not scored."""
+        """Number of initial values that are used for learning and not scored."""
         return int(min(PROBATION * len(self.value), PROBATION * 5000))
 
 
 def load() -> list[Labelled]:
-    """The 28 labelled series."""
+    """Load the 28 labelled series."""
     series = []
     with gzip.open(DATA / "anomaly" / "series.jsonl.gz", "rt") as lines:
         for line in map(json.loads, lines):
-            at = np.array(line["timestamp"], dtype="datetime64[us]").astype(np.int64)
+            times_us = np.array(line["timestamp"], dtype="datetime64[us]").astype(np.int64)
             windows = [
                 tuple(int(np.datetime64(end, "us").astype(np.int64)) for end in window)
                 for window in line["anomaly_windows"]
             ]
-            places = [
-                (int(np.searchsorted(at, low)), int(np.searchsorted(at, high, side="right")) - 1)
+            index_ranges = [
+                (
+                    int(np.searchsorted(times_us, low)),
+                    int(np.searchsorted(times_us, high, side="right")) - 1,
+                )
                 for low, high in windows
             ]
-            series.append(Labelled(line["name"], at, np.array(line["value"], dtype=float), places))
+            series.append(
+                Labelled(line["name"], times_us, np.array(line["value"], dtype=float), index_ranges)
+            )
     return series
 
 
 def score(
     series: Sequence[Labelled], scores: Sequence[NDArray[np.float64]], profile: Profile
 ) -> tuple[float, float]:
-    """The best normalised score over all thresholds, and that threshold; 100 is perfect."""
-    windows = sum(len(one.windows) for one in series)
+    """Return the best normalized score (100 is perfect) and the threshold that gives it."""
+    windows = sum(len(labelled.windows) for labelled in series)
     pooled = np.concatenate(
-        [np.nan_to_num(s)[one.probation :] for one, s in zip(series, scores, strict=True)]
+        [np.nan_to_num(s)[labelled.probation :] for labelled, s in zip(series, scores, strict=True)]
     )
     tried = np.unique(np.quantile(pooled, 1 - np.geomspace(1e-5, 0.2, THRESHOLDS)))
     null, perfect = -profile.miss * windows, profile.hit * windows
     best = max(
         (
             sum(
-                _raw(one, np.nan_to_num(s) >= at, profile)
-                for one, s in zip(series, scores, strict=True)
+                _raw(labelled, np.nan_to_num(s) >= threshold, profile)
+                for labelled, s in zip(series, scores, strict=True)
             ),
-            at,
+            threshold,
         )
-        for at in tried
-        if at > 0
+        for threshold in tried
+        if threshold > 0
     )
     return max(0.0, 100 * (best[0] - null) / (perfect - null)), float(best[1])
 
 
-def _raw(one: Labelled, detected: NDArray[np.bool_], profile: Profile) -> float:
+def _raw(series: Labelled, detected: NDArray[np.bool_], profile: Profile) -> float:
     detected = detected.copy()
-    detected[: one.probation] = False
+    detected[: series.probation] = False
     total = 0.0
     inside = np.zeros(len(detected), dtype=bool)
-    for low, high in one.windows:
+    for low, high in series.windows:
         inside[low : high + 1] = True
         hits = np.flatnonzero(detected[low : high + 1])
         if len(hits):
@@ -106,12 +111,12 @@ def _raw(one: Labelled, detected: NDArray[np.bool_], profile: Profile) -> float:
             total += profile.hit * _sigmoid(position) / _sigmoid(-1.0)
         else:
             total -= profile.miss
-    ends = [(high, high - low + 1) for low, high in one.windows]
-    for place in np.flatnonzero(detected & ~inside):
-        earlier = [(high, width) for high, width in ends if high < place]
+    ends = [(high, high - low + 1) for low, high in series.windows]
+    for index in np.flatnonzero(detected & ~inside):
+        earlier = [(high, width) for high, width in ends if high < index]
         if earlier:
             high, width = earlier[-1]
-            total += profile.false_alarm * _sigmoid((place - high) / max(1, width - 1))
+            total += profile.false_alarm * _sigmoid((index - high) / max(1, width - 1))
         else:
             total -= profile.false_alarm
     return total

@@ -1,8 +1,8 @@
-"""Chronos beside its peers: ratios of one interleaved run of a harness that measures schedulers.
+"""Benchmark of Chronos against other schedulers, using an external harness.
 
-The harness is a folder that `CHRONOS_PEERS` names, with a program `bench` that starts each peer and
-takes `CHRONOS_COMMAND` as one more; `tests/bench/runner.py` is what it starts. A peer that is not
-installed there is left out.
+Results are ratios from one interleaved run. `CHRONOS_PEERS` names the harness directory, whose
+`bench` program starts each scheduler and takes `CHRONOS_COMMAND` (`tests/bench/runner.py`) as one
+more. Schedulers that are not installed there are skipped.
 """
 
 from __future__ import annotations
@@ -27,29 +27,33 @@ Results = dict[str, list[dict[str, Any]]]
 
 
 def harness() -> Path | None:
-    """Where the harness is; None where nobody says."""
+    """Return the harness directory, or None if it is not configured."""
     named = os.environ.get("CHRONOS_PEERS")
     return Path(named) if named else None
 
 
 def beside_peers(rounds: int) -> Iterator[Row]:
-    """A burst of three nodes and of each peer, in turn."""
+    """Run a burst on a three-node cluster and on each other scheduler in turn."""
     folder = harness()
     assert folder is not None, "set CHRONOS_PEERS to the folder of the harness"
-    found = _run(folder, rounds)
-    ours = found.pop("chronos")
+    results = _run(folder, rounds)
+    chronos = results.pop("chronos")
     name = f"{JOBS:,} at once, 3 nodes"
-    yield Row(f"{name}: POSTs a second", f"{_of(ours, 'posts_s'):,.0f}")
-    yield Row(f"{name}: CPU of all nodes a POST", f"{_of(ours, 'cpu_ms_per_post') * 1000:,.0f} us")
-    lost = sum(run["missed"] + run["double"] for run in ours)
+    yield Row(f"{name}: POSTs a second", f"{_of(chronos, 'posts_s'):,.0f}")
+    yield Row(
+        f"{name}: CPU of all nodes a POST", f"{_of(chronos, 'cpu_ms_per_post') * 1000:,.0f} us"
+    )
+    lost = sum(run["missed"] + run["double"] for run in chronos)
     yield Row(f"{name}: missed and double", f"{lost}")
-    for peer, runs in found.items():
-        for what, key in (
+    for peer, runs in results.items():
+        for metric, key in (
             ("POSTs a second", "posts_s"),
             ("first POST", "first_s"),
             ("CPU a POST", "cpu_ms_per_post"),
         ):
-            yield Row(f"{name}: {what}, ratio to {peer}", f"{_of(ours, key) / _of(runs, key):.2f}x")
+            yield Row(
+                f"{name}: {metric}, ratio to {peer}", f"{_of(chronos, key) / _of(runs, key):.2f}x"
+            )
 
 
 def _run(folder: Path, rounds: int) -> Results:
@@ -60,12 +64,12 @@ def _run(folder: Path, rounds: int) -> Results:
         command += ["--n", str(JOBS), "--rounds", str(rounds), "--out", str(out)]
         environment = os.environ | {"CHRONOS_COMMAND": runner}
         subprocess.run(command, env=environment, check=True, stdout=subprocess.DEVNULL)
-        found: Results = defaultdict(list)
+        results: Results = defaultdict(list)
         for line in out.read_text().splitlines():
             result = json.loads(line)
             if "error" not in result:
-                found[result["peer"]].append(result)
-    return found
+                results[result["peer"]].append(result)
+    return results
 
 
 def _of(runs: list[dict[str, Any]], key: str) -> float:

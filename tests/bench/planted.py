@@ -1,4 +1,4 @@
-"""A long history, put into the files of a node that is stopped: years of runs in a minute."""
+"""Quickly writes a long synthetic history into the files of a stopped node."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from engine.history.storage.schema import ATTEMPTS, EXECUTIONS, Table
 
 DAYS: Final = 365
 ENTRY: Final = 1
-"""The log entry that the planted rows claim to come from: below every node's watermark."""
+"""Log index given to the synthetic rows. It is below every node's watermark."""
 
 _RUNS: Final = """
 CREATE TEMP TABLE runs AS
@@ -59,13 +59,13 @@ FROM ({execution})
 
 
 def plant(data_dir: Path, jobs: list[dict[str, object]], rows: int, until_us: int) -> None:
-    """Write `rows` executions of `jobs`, evenly over the year before `until_us`.
+    """Write `rows` runs of `jobs`, spread evenly over the year before `until_us`.
 
     Args:
-        data_dir: of a node that is stopped and has applied at least one entry.
-        jobs: public documents of the jobs, as REST gives them.
-        rows: executions, each with one attempt.
-        until_us: no planted run is due at this instant or later; microseconds UTC.
+        data_dir: data directory of a stopped node that has applied at least one entry.
+        jobs: job documents, as the REST API returns them.
+        rows: number of runs, each with one attempt.
+        until_us: exclusive upper bound of the runs' fire times, in microseconds UTC.
     """
     span_us = DAYS * 86_400_000_000
     with duckdb.connect(config={"threads": "2"}) as db:
@@ -79,8 +79,8 @@ def plant(data_dir: Path, jobs: list[dict[str, object]], rows: int, until_us: in
         db.executemany(
             "INSERT INTO jobs VALUES (?, ?, ?, ?, ?, ?, ?)",
             [
-                (place, job["id"], job["name"], job["namespace"], _url(job), "{}", 20 + place % 400)
-                for place, job in enumerate(jobs)
+                (index, job["id"], job["name"], job["namespace"], _url(job), "{}", 20 + index % 400)
+                for index, job in enumerate(jobs)
             ],
         )
         db.execute(
@@ -90,7 +90,7 @@ def plant(data_dir: Path, jobs: list[dict[str, object]], rows: int, until_us: in
         execution = _EXECUTION.format(entry=ENTRY)
         _write(db, data_dir / "export", EXECUTIONS, execution)
         _write(db, data_dir / "export", ATTEMPTS, _ATTEMPT.format(execution=execution))
-        db.execute("DELETE FROM h.derived")  # of entries that had no such rows
+        db.execute("DELETE FROM h.derived")  # it was derived without the new rows
         db.execute("CHECKPOINT h")
 
 
@@ -101,7 +101,7 @@ def _url(job: dict[str, object]) -> str:
 
 
 def _write(db: duckdb.DuckDBPyConnection, export_dir: Path, table: Table, source: str) -> None:
-    """The rows of a table, in time order, into the file and as one segment a day."""
+    """Write a table's rows in time order to the database and to one segment per day."""
     name = f"h.{table.name}"
     db.execute(f"INSERT INTO {name} BY NAME {source}")
     days = db.execute(

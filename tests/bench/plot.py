@@ -1,4 +1,4 @@
-"""Small line charts beside each other, with a logarithmic axis below, as SVG."""
+"""Renders small side-by-side line charts with a logarithmic x axis as SVG."""
 
 from __future__ import annotations
 
@@ -15,17 +15,17 @@ COLOURS: Final = ("#1f6feb", "#d1242f")
 
 @dataclass(frozen=True)
 class Panel:
-    """One chart: its lines have a value for each place on the axis."""
+    """One chart, whose lines have a value for each x position."""
 
     title: str
     unit: str
     lines: list[list[float]]
 
 
-def plotted(axis: str, places: Sequence[int], panels: Sequence[Panel]) -> str:
-    """The SVG of the panels, which share what is below them."""
+def plotted(axis: str, x_values: Sequence[int], panels: Sequence[Panel]) -> str:
+    """Return an SVG of the panels, which share the same x axis."""
     parts = [
-        part for k, panel in enumerate(panels) for part in _panel(k * WIDTH, axis, places, panel)
+        part for k, panel in enumerate(panels) for part in _panel(k * WIDTH, axis, x_values, panel)
     ]
     head = (
         f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH * len(panels)}" '
@@ -34,13 +34,13 @@ def plotted(axis: str, places: Sequence[int], panels: Sequence[Panel]) -> str:
     return "\n".join([head, '<rect width="100%" height="100%" fill="#fff"/>', *parts, "</svg>\n"])
 
 
-def _panel(x0: int, axis: str, places: Sequence[int], panel: Panel) -> list[str]:
+def _panel(x0: int, axis: str, x_values: Sequence[int], panel: Panel) -> list[str]:
     top = _rounded_up(max(max(line) for line in panel.lines))
-    low, high = log10(places[0]), log10(places[-1])
+    low, high = log10(x_values[0]), log10(x_values[-1])
     wide, tall = WIDTH - LEFT - RIGHT, HEIGHT - TOP - BOTTOM
 
-    def x(place: int) -> float:
-        return x0 + LEFT + wide * (log10(place) - low) / (high - low)
+    def x(x_value: int) -> float:
+        return x0 + LEFT + wide * (log10(x_value) - low) / (high - low)
 
     def y(value: float) -> float:
         return TOP + tall * (1 - value / top)
@@ -55,16 +55,16 @@ def _panel(x0: int, axis: str, places: Sequence[int], panel: Panel) -> list[str]
             f'<path d="M{x0 + LEFT} {y(value):.1f}h{wide}" stroke="#d0d7de"/>'
             f'<text x="{x0 + LEFT - 6}" y="{y(value) + 4:.1f}" text-anchor="end">{value:g}</text>'
         )
-    for place in places:
+    for x_value in x_values:
         parts.append(
-            f'<text x="{x(place):.1f}" y="{TOP + tall + 16}" text-anchor="middle">'
-            f"{_short(place)}</text>"
+            f'<text x="{x(x_value):.1f}" y="{TOP + tall + 16}" text-anchor="middle">'
+            f"{_short(x_value)}</text>"
         )
     parts.append(
         f'<text x="{x0 + LEFT + wide / 2}" y="{HEIGHT - 8}" text-anchor="middle">{axis}</text>'
     )
     for colour, line in zip(COLOURS, panel.lines, strict=False):
-        points = " ".join(f"{x(p):.1f},{y(v):.1f}" for p, v in zip(places, line, strict=True))
+        points = " ".join(f"{x(p):.1f},{y(v):.1f}" for p, v in zip(x_values, line, strict=True))
         parts.append(
             f'<polyline points="{points}" fill="none" stroke="{colour}" stroke-width="2"/>'
         )
@@ -72,13 +72,13 @@ def _panel(x0: int, axis: str, places: Sequence[int], panel: Panel) -> list[str]
 
 
 def _rounded_up(value: float) -> float:
-    """The next of 1, 2 and 5 times a power of ten."""
+    """Round up to 1, 2 or 5 times a power of ten."""
     power = 10.0 ** ceil(log10(value) - 1)
     return next(step * power for step in (1, 2, 5, 10) if step * power >= value)
 
 
 def _short(count: int) -> str:
-    """A count in few letters.
+    """Abbreviate a count.
 
     >>> _short(100), _short(10_000), _short(1_000_000)
     ('100', '10k', '1M')

@@ -1,4 +1,4 @@
-"""The examples of plugins, compiled as they say, and what a call of each costs."""
+"""Benchmark that compiles the example plugins and times a call of each."""
 
 from __future__ import annotations
 
@@ -23,24 +23,24 @@ BUILDS: Final = {
     "assemblyscript": "npx --yes --package assemblyscript asc described.ts --optimize"
     " --runtime minimal --outFile $OUT/plugin.wasm",
 }
-"""As the examples say it of themselves."""
+"""Build commands, as documented in the examples."""
 SETTINGS: Final = {"key": "k", "header": "X-Sign"}
 
 
 def plugin_examples() -> Iterator[Row]:
-    """A row for each language whose compiler is here."""
+    """Report one row per language, or why its example did not compile."""
     for language, build in BUILDS.items():
         with tempfile.TemporaryDirectory() as out:
             source = Path(out) / "source"
             subprocess.run(["cp", "-r", str(EXAMPLES / language), str(source)], check=True)
-            how = {"cwd": source, "env": {**os.environ, "OUT": out}, "capture_output": True}
-            done = subprocess.run(build, shell=True, check=False, **how)  # type: ignore[call-overload]  # as above
+            options = {"cwd": source, "env": {**os.environ, "OUT": out}, "capture_output": True}
+            done = subprocess.run(build, shell=True, check=False, **options)  # type: ignore[call-overload]  # as above
             if done.returncode:
                 yield Row(f"plugin in {language}", f"not compiled: {done.stderr.decode()[-80:]!r}")
                 continue
-            found, tried = check((Path(out) / "plugin.wasm").read_bytes(), CallLimits(), SETTINGS)
-        assert not found.problems, found.problems
-        assert not any(one.fault for one in tried), tried
-        (one,) = tried
-        size = f"{found.size / 1024:,.0f} KiB"
-        yield Row(f"plugin in {language}: a call, p50; its module", f"{one.p50_us} us; {size}")
+            report, tried = check((Path(out) / "plugin.wasm").read_bytes(), CallLimits(), SETTINGS)
+        assert not report.problems, report.problems
+        assert not any(trial.fault for trial in tried), tried
+        (trial,) = tried
+        size = f"{report.size / 1024:,.0f} KiB"
+        yield Row(f"plugin in {language}: a call, p50; its module", f"{trial.p50_us} us; {size}")

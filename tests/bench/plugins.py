@@ -1,7 +1,7 @@
-"""What a call of a plugin costs beside its own work, and what a thousand modules take.
+"""Benchmark of plugin call overhead, and of the cost of loading 1,000 modules.
 
-`CHRONOS_EXTISM` names the Python beside which the same is measured: `python -m venv ENV`,
-`ENV/bin/pip install extism`, `ENV/bin/python`.
+To compare with Extism, set `CHRONOS_EXTISM` to a Python that has it: `python -m venv ENV`,
+`ENV/bin/pip install extism`, then `ENV/bin/python`.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ ECHO: Final = (
 )
 GIVEN: Final = b'{"hook":"request","body":"' + b"x" * 470 + b'"}'
 FUNCTIONS: Final = 300
-"""So many in each of the thousand: some 100 KB of machine code, as of a small one in Rust."""
+"""Functions per module. This gives about 100 KB of machine code, like a small Rust plugin."""
 _EXTISM: Final = """
 import extism, sys, time
 module, given, calls = sys.stdin.buffer.read(), {given}, {calls}
@@ -55,7 +55,7 @@ _GUEST: Final = """(module
 
 
 def plugins(modules: int, calls: int) -> Iterator[Row]:
-    """Each call takes 500 bytes and gives them back."""
+    """Time calls of a plugin that echoes a 500-byte input."""
     with tempfile.TemporaryDirectory() as folder:
         files = ModuleFiles(Path(folder))
         digest = _kept(files, plugin(ECHO, hook="request"))
@@ -65,23 +65,23 @@ def plugins(modules: int, calls: int) -> Iterator[Row]:
         if python := os.environ.get("CHRONOS_EXTISM"):
             yield Row("the same by Extism's Python SDK", _extism(python, calls))
         lane = PluginProcess(files.folder, "bench")
-        asked = _figure(lambda: _answer(lane, call), calls // 4)
-        yield Row("a call from the node and back, p50 / p99", asked)
+        round_trip = _figure(lambda: _answer(lane, call), calls // 4)
+        yield Row("a call from the node and back, p50 / p99", round_trip)
         lane.stop()
         yield from _thousand(files, sandbox, modules)
 
 
 def _thousand(files: ModuleFiles, sandbox: Sandbox, modules: int) -> Iterator[Row]:
-    more = " ".join(
-        f"(func (param i64) (result i64) (i64.div_u (local.get 0) (i64.const {one + 1})))"
-        for one in range(FUNCTIONS)
+    padding = " ".join(
+        f"(func (param i64) (result i64) (i64.div_u (local.get 0) (i64.const {index + 1})))"
+        for index in range(FUNCTIONS)
     )
-    found = [
-        _kept(files, plugin(ECHO, hook="request", more=f'{more} (data (i32.const 9) "{one}")'))
-        for one in range(modules)
+    digests = [
+        _kept(files, plugin(ECHO, hook="request", more=f'{padding} (data (i32.const 9) "{index}")'))
+        for index in range(modules)
     ]
     before, begun = _memory(), time.perf_counter()
-    for digest in found:
+    for digest in digests:
         assert not sandbox.call(PluginCall(digest=digest, hook="request", given=GIVEN)).fault
     took, used = time.perf_counter() - begun, _memory() - before
     yield Row(f"{modules:,} modules called once: memory / time", f"{used:.0f} MiB / {took:.1f} s")
@@ -93,11 +93,12 @@ def _kept(files: ModuleFiles, data: bytes) -> str:
 
 
 def _answer(lane: PluginProcess, call: PluginCall) -> PluginCallResult:
-    found: list[PluginCallResult] = []
+    results: list[PluginCallResult] = []
     done = threading.Event()
-    lane.ask(call, lambda answer: (found.append(answer), done.set()))  # type: ignore[func-returns-value]  # both happen
+    # both calls are for their side effects
+    lane.ask(call, lambda result: (results.append(result), done.set()))  # type: ignore[func-returns-value]
     done.wait()
-    return found[0]
+    return results[0]
 
 
 def _figure(call: Callable[[], PluginCallResult], calls: int) -> str:
@@ -111,9 +112,11 @@ def _figure(call: Callable[[], PluginCallResult], calls: int) -> str:
 
 
 def _shown(times: list[int]) -> str:
-    """Of the median thousand: what else runs on the machine holds up some of them."""
-    thousands = [sorted(times[at : at + 1_000]) for at in range(0, len(times), 1_000)]
-    half, most = (median(one[int(len(one) * part)] for one in thousands) for part in (0.5, 0.99))
+    """Format the median p50 and p99 of 1,000-call batches, to discount machine noise."""
+    thousands = [sorted(times[start : start + 1_000]) for start in range(0, len(times), 1_000)]
+    half, most = (
+        median(batch[int(len(batch) * part)] for batch in thousands) for part in (0.5, 0.99)
+    )
     return f"{half / 1e3:.0f} / {most / 1e3:.0f} us"
 
 
@@ -125,5 +128,5 @@ def _extism(python: str, calls: int) -> str:
 
 
 def _memory() -> float:
-    """MiB of this process that are its own, and those of files that it has mapped."""
+    """Return this process's resident memory in MiB, including mapped files."""
     return int(Path("/proc/self/statm").read_text().split()[1]) * 4096 / 2**20

@@ -1,4 +1,7 @@
-"""Answers of the API while 10,000 jobs fire: asked on a beat, whether or not the last one came."""
+"""Benchmark of API latency at a fixed request rate while 10,000 jobs fire.
+
+Latency counts from when a request was due, even if the previous response was late.
+"""
 
 from __future__ import annotations
 
@@ -31,33 +34,33 @@ PATHS: Final = (
 )
 
 Answer = tuple[float, float]
-"""When it was due to be asked for, Unix seconds, and the seconds until it was whole."""
+"""Unix time at which a request was due, and the seconds until its response was complete."""
 
 
 def reads() -> Iterator[Row]:
-    """Calm: before the jobs are due. Firing: from the due second until the last one arrived."""
+    """Compare latency before the jobs are due with latency until the last one arrives."""
     with tempfile.TemporaryDirectory() as folder, Sink() as sink, cluster(Path(folder), 1) as nodes:
         (node,) = nodes.nodes
         due = int(time.time()) + 60
-        at = datetime.fromtimestamp(due, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+        due_text = datetime.fromtimestamp(due, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
 
         def job(number: int) -> Document:
             return {
                 "name": f"r{number}",
-                "schedule": f"@at {at}",
+                "schedule": f"@at {due_text}",
                 "webhook": {"url": f"{sink.url}/{number}", "method": "POST", "body": "{}"},
                 "enabled": True,
             }
 
         add(node, 0, JOBS, job)
-        known = str(node.request("GET", "/api/v1/jobs?limit=1")["jobs"][0]["id"])
+        job_id = str(node.request("GET", "/api/v1/jobs?limit=1")["jobs"][0]["id"])
         quiet(node, most_s=max(1.0, due - time.time() - 2 * CALM_S))
         time.sleep(max(0.0, due - CALM_S - time.time()))
-        answers = _ask(node, known, due + LOOKED_S)
+        timings = _ask(node, job_id, due + LOOKED_S)
         arrivals = [moment for moment, _path in sink.arrivals()]
     assert len(arrivals) == JOBS, f"{len(arrivals)} arrived"
-    calm = [took for asked, took in answers if asked < due - 0.5]
-    firing = [took for asked, took in answers if due <= asked <= max(arrivals)]
+    calm = [took for sent_at, took in timings if sent_at < due - 0.5]
+    firing = [took for sent_at, took in timings if due <= sent_at <= max(arrivals)]
     name = f"API reads while {JOBS:,} jobs fire"
     yield Row(f"{name}: p50 / p99 before", _figure(calm))
     yield Row(f"{name}: p50 / p99 / max of {len(firing)}", f"{_figure(firing, most=True)}")
@@ -65,21 +68,21 @@ def reads() -> Iterator[Row]:
 
 
 def _ask(node: Node, job: str, end: float) -> list[Answer]:
-    """Several readers, each with a connection of its own, on beats between those of the others."""
-    answers: list[Answer] = []
+    """Poll the API with several staggered readers, each on its own connection."""
+    timings: list[Answer] = []
 
     def read(number: int) -> None:
         connection = HTTPConnection(node.http, timeout=60)
-        asked = time.time() + number * BEAT_S / READERS
+        send_at = time.time() + number * BEAT_S / READERS
         turn = number
-        while asked < end:
-            time.sleep(max(0.0, asked - time.time()))
+        while send_at < end:
+            time.sleep(max(0.0, send_at - time.time()))
             connection.request("GET", PATHS[turn % len(PATHS)].format(job))
             reply = connection.getresponse()
             reply.read()
             assert reply.status == 200
-            answers.append((asked, time.time() - asked))
-            asked, turn = asked + BEAT_S, turn + 1
+            timings.append((send_at, time.time() - send_at))
+            send_at, turn = send_at + BEAT_S, turn + 1
         connection.close()
 
     readers = [threading.Thread(target=read, args=(number,)) for number in range(READERS)]
@@ -87,10 +90,10 @@ def _ask(node: Node, job: str, end: float) -> list[Answer]:
         reader.start()
     for reader in readers:
         reader.join()
-    return answers
+    return timings
 
 
 def _figure(times: list[float], *, most: bool = False) -> str:
     cuts = quantiles(times, n=100)
-    shown = [cuts[49], cuts[98], *([max(times)] if most else [])]
-    return " / ".join(f"{one * 1000:.0f}" for one in shown) + " ms"
+    values = [cuts[49], cuts[98], *([max(times)] if most else [])]
+    return " / ".join(f"{seconds * 1000:.0f}" for seconds in values) + " ms"

@@ -1,8 +1,8 @@
-"""A session of 100,000 steps through every door: how long it takes to open, and to jump in it.
+"""Benchmark of opening and navigating a 100,000-step replay session in each interface.
 
-Jumps go to random places, one step on, one back, to the first and to the last, and each figure is
-what the caller waits. "Scan" continues on a condition that never holds, so that every step is
-looked at: from the start to the end.
+Jumps go to a random step, one step forward or back, or to the first or last step. Each figure is
+the caller's waiting time. "Scan" continues on a condition that is never true, so every step is
+evaluated.
 """
 
 from __future__ import annotations
@@ -33,15 +33,15 @@ from tests.kit.recordings import execution, failed, step
 
 WALKED: Final = 1000
 CLICKED: Final = 40
-"""In a browser, where each takes a fraction of a second to draw."""
+"""Number of jumps in a browser, where each takes a fraction of a second to render."""
 SCANS: Final = 5
 NEVER: Final = ("detail.status == 999", "state.failures > 1000000")
-"""The first asks for the step alone, the second for what all steps until there add up to."""
+"""Conditions that are never true. The first needs one step, the second the accumulated state."""
 WHAT: Final = f"{STEPS_MAX:,} steps"
 
 
 def replay(walked: int = WALKED, clicked: int = CLICKED) -> Iterator[Row]:
-    """The walk itself, REST, the terminal, the HTML file, the console's page."""
+    """Measure the session, the terminal, REST, the HTML export and the console page."""
     document = _document()
     text = json.dumps(document)
     yield Row(f"{WHAT}: the file", f"{len(text) / 1e6:.1f} MB")
@@ -61,9 +61,9 @@ def replay(walked: int = WALKED, clicked: int = CLICKED) -> Iterator[Row]:
 
 
 def _document() -> dict[str, Any]:
-    """An export of attempts that were each answered 503, with a retry after each."""
-    again = step("retry", 31.0, next_attempt=2, wait_ms=969.0)
-    attempts = [failed(number, again) for number in range(1, STEPS_MAX // 6 + 2)]
+    """Return an exported session whose attempts each got a 503 and were retried."""
+    retry = step("retry", 31.0, next_attempt=2, wait_ms=969.0)
+    attempts = [failed(number, retry) for number in range(1, STEPS_MAX // 6 + 2)]
     document = session_document(Session(recording_of(execution(*attempts))))
     return document | {"steps": document["steps"][:STEPS_MAX]}
 
@@ -74,7 +74,7 @@ def _ready(document: dict[str, Any]) -> Session:
     return session
 
 
-# ---- doors --------------------------------------------------------------------------------------
+# ---- Interfaces ----
 
 
 def _walk(session: Session, times: int) -> Iterator[Row]:
@@ -84,7 +84,7 @@ def _walk(session: Session, times: int) -> Iterator[Row]:
     yield _figures(f"{WHAT}, session: a jump", _jumps(times, STEPS_MAX, jump))
     for condition in NEVER:
         watched = replace(session, breakpoints=(parse_breakpoint(condition),))
-        yield _scan("session", condition, lambda one=watched: one.proceed().document())
+        yield _scan("session", condition, lambda current=watched: current.proceed().document())
 
 
 def _terminal(session: Session, times: int) -> Iterator[Row]:
@@ -99,34 +99,34 @@ def _terminal(session: Session, times: int) -> Iterator[Row]:
 def _rest(node: Node, document: dict[str, Any], times: int) -> Iterator[Row]:
     client = Client(node.url)
     before = _rss_mib(node)
-    place, sent_ms = _timed(lambda: client.evaluate_replay(session=document))
-    # What this process holds is no part of the node: its collections would be counted as waiting.
+    position, sent_ms = _timed(lambda: client.evaluate_replay(session=document))
+    # Freeze this process's objects, or its garbage collections would count as the node's latency.
     gc.collect()
     gc.freeze()
     yield Row(f"{WHAT}, REST: sent, read and hidden, once", f"{sent_ms:,.0f} ms")
-    source = {"recording": place["recording"], "around": 60}
+    source = {"recording": position["recording"], "around": 60}
     figures = _jumps(times, STEPS_MAX, _asking(client, source))
     yield _figures(f"{WHAT}, REST: a jump", figures)
     for condition in NEVER:
         question = {**source, "breakpoints": [condition], "move": "continue"}
-        yield _scan("REST", condition, lambda one=question: client.evaluate_replay(**one))
+        yield _scan("REST", condition, lambda request=question: client.evaluate_replay(**request))
     yield Row(f"{WHAT}, REST: the node keeps", f"{_rss_mib(node) - before:,} MiB more")
     client.close()
 
 
 def _longest_recorded(node: Node, times: int) -> Iterator[Row]:
-    """Of an execution that the node itself recorded: no job may have more attempts."""
+    """Measure a run that the node recorded itself, with the maximum number of attempts."""
     retries = {"max_attempts": 100, "initial_interval": "1ms", "max_interval": "1ms"}
     document = job("replay-bench", f"{node.url}/echo?status=503") | {"retry_policy": retries}
     created = node.request("POST", "/api/v1/jobs", json=document)
     url = f"/api/v1/jobs/{created['id']}/trigger"
     identity = node.request("POST", url, params={"wait": "120s"})["id"]
     client = Client(node.url)
-    place, first_ms = _timed(lambda: client.evaluate_replay(execution_id=identity))
-    what = f"an execution of 100 attempts, {place['total']} steps, REST"
-    yield Row(f"{what}: the first look", f"{first_ms:.0f} ms")
+    position, first_ms = _timed(lambda: client.evaluate_replay(execution_id=identity))
+    label = f"an execution of 100 attempts, {position['total']} steps, REST"
+    yield Row(f"{label}: the first look", f"{first_ms:.0f} ms")
     jump = _asking(client, {"execution_id": identity, "around": 60})
-    yield _figures(f"{what}: a jump", _jumps(times, place["total"], jump))
+    yield _figures(f"{label}: a jump", _jumps(times, position["total"], jump))
     client.close()
 
 
@@ -144,7 +144,7 @@ def _html(browser: Browser, session: Session, folder: Path, times: int) -> Itera
         took: float = page.evaluate(_JUMP, {"move": move, "to": to})
         return took
 
-    took = [jump(*one) for one in _places(times, STEPS_MAX)]
+    took = [jump(*step_move) for step_move in _places(times, STEPS_MAX)]
     yield _figures(f"{WHAT}, HTML: a jump, laid out", took)
     yield Row(f"{WHAT}, HTML: Continue to the end", f"{page.evaluate(_CONTINUE):.0f} ms")
     page.close()
@@ -190,7 +190,7 @@ def _open(page: Page, file: Path) -> None:
 
 
 def _clicks(page: Page, times: int) -> Iterator[float]:
-    """Milliseconds from the number until its step stands there."""
+    """Yield the milliseconds from entering a step number until that step is shown."""
     box = page.get_by_label("Step", exact=True)
     for _ in range(times):
         to = random.randrange(1, STEPS_MAX)
@@ -201,7 +201,7 @@ def _clicks(page: Page, times: int) -> Iterator[float]:
         yield (time.perf_counter() - begun) * 1000
 
 
-# ---- clocks -------------------------------------------------------------------------------------
+# ---- Timing ----
 
 
 Jump = Callable[[int, str, int], Any]
@@ -215,28 +215,29 @@ def _asking(client: Client, source: dict[str, Any]) -> Jump:
 
 
 def _places(times: int, total: int) -> Iterator[tuple[int, str, int]]:
-    """From where, how, and where to."""
+    """Yield (current step, move, target step) tuples."""
     for number in range(times):
-        here, there = random.randrange(1, total), random.randrange(1, total)
+        current, target = random.randrange(1, total), random.randrange(1, total)
         match number % 5:
             case 0:
-                yield here, "forward", 0
+                yield current, "forward", 0
             case 1:
-                yield here, "back", 0
+                yield current, "back", 0
             case 2:
-                yield here, "goto", random.choice((0, 1, total))
+                yield current, "goto", random.choice((0, 1, total))
             case _:
-                yield here, "goto", there
+                yield current, "goto", target
 
 
 def _jumps(times: int, total: int, jump: Jump) -> list[float]:
-    """Milliseconds of each jump."""
-    return [_timed(lambda one=one: jump(*one))[1] for one in _places(times, total)]  # type: ignore[misc]  # bound at once
+    """Return the duration of each jump in milliseconds."""
+    # bound by the default
+    return [_timed(lambda args=args: jump(*args))[1] for args in _places(times, total)]  # type: ignore[misc]
 
 
-def _scan(door: str, condition: str, go: Callable[[], Any]) -> Row:
+def _scan(interface: str, condition: str, go: Callable[[], Any]) -> Row:
     took = [_timed(go)[1] for _ in range(SCANS)]
-    return _figures(f"{WHAT}, {door}: scan, `{condition}`", took)
+    return _figures(f"{WHAT}, {interface}: scan, `{condition}`", took)
 
 
 def _timed(action: Callable[[], Any]) -> tuple[Any, float]:
@@ -245,10 +246,10 @@ def _timed(action: Callable[[], Any]) -> tuple[Any, float]:
     return value, (time.perf_counter() - begun) * 1000
 
 
-def _figures(what: str, took: list[float]) -> Row:
+def _figures(label: str, took: list[float]) -> Row:
     ordered = sorted(took)
     p50, p99 = (ordered[int(share * (len(ordered) - 1))] for share in (0.5, 0.99))
-    return Row(f"{what}, p50 / p99 / max", f"{p50:.1f} / {p99:.1f} / {ordered[-1]:.1f} ms")
+    return Row(f"{label}, p50 / p99 / max", f"{p50:.1f} / {p99:.1f} / {ordered[-1]:.1f} ms")
 
 
 def _rss_mib(node: Node) -> int:

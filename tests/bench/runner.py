@@ -1,16 +1,15 @@
-"""Chronos as one peer among others: `python -m tests.bench.runner [--nodes 3]`.
+"""Runs Chronos for a scheduler harness: `python -m tests.bench.runner [--nodes 3]`.
 
-It speaks the runner protocol of a harness that measures schedulers side by side. The environment
-says what to do:
+It implements the harness's runner protocol, and is configured by environment variables:
 
-- `BENCH_SINK`, `BENCH_N`: job `i` posts to `$BENCH_SINK/j/i`; how many there are.
-- `BENCH_PLAN`: `burst`, all at second `BENCH_SECOND` of each minute; `minute`, job `i` at second
-  `i % 60`; `second`, all in each; `far`, none for two months.
-- `BENCH_DIR`, `BENCH_REUSE`: the data directory; set where it holds the jobs already.
+- `BENCH_SINK`, `BENCH_N`: job `i` of `BENCH_N` posts to `$BENCH_SINK/j/i`.
+- `BENCH_PLAN`: `burst` fires all jobs at second `BENCH_SECOND` of each minute, `minute` fires job
+  `i` at second `i % 60`, `second` fires all jobs every second, and `far` fires none for two months.
+- `BENCH_DIR`: the data directory.
+- `BENCH_REUSE`: set if the data directory already contains the jobs.
 
-It prints `ADDED seconds`, `SCHED pid-of-the-leader pids-of-the-others` and `READY`. SIGTERM
-ends it. Everything is as it is shipped: journal and history are flushed, whatever store is asked
-for.
+It prints `ADDED seconds`, `SCHED leader-pid other-pids` and `READY`, and exits on SIGTERM. Default
+settings apply: the journal and history are flushed, whichever store the harness requests.
 """
 
 from __future__ import annotations
@@ -29,8 +28,8 @@ BATCH = 10_000
 PAD = "x" * 150
 
 
-def _say(*words: object) -> None:
-    sys.stdout.write(" ".join(map(str, words)) + "\n")
+def _say(*fields: object) -> None:
+    sys.stdout.write(" ".join(map(str, fields)) + "\n")
     sys.stdout.flush()
 
 
@@ -62,7 +61,7 @@ def _document(number: int, schedule: str, sink: str) -> dict[str, Any]:
 
 
 def _add(nodes: Cluster, environment: dict[str, str]) -> float:
-    """Seconds that it took to add all jobs through the leader's API."""
+    """Add all jobs through the leader's API, and return the seconds taken."""
     leader, count = nodes.leader(), int(environment["BENCH_N"])
     plan, sink = environment["BENCH_PLAN"], environment["BENCH_SINK"]
     second = int(environment.get("BENCH_SECOND") or 0)
@@ -89,8 +88,8 @@ def main(arguments: list[str]) -> int:
         took = 0.0 if environment.get("BENCH_REUSE") else _add(nodes, environment)
         _say("ADDED", f"{took:.3f}")
         leader = nodes.leader()
-        others = [node.pid for node in nodes.nodes if node is not leader]
-        _say("SCHED", leader.pid, *others)
+        follower_pids = [node.pid for node in nodes.nodes if node is not leader]
+        _say("SCHED", leader.pid, *follower_pids)
         _say("READY")
         signal.pause()
     return 0

@@ -1,8 +1,9 @@
-"""A year of ten million runs of 2,000 jobs on one node, looked at while 200 fires a second go on.
+"""Benchmark of the API and console on a year of history, under 200 runs per second.
 
-`CHRONOS_ROWS` plants fewer. The clock of a page starts with its address and stops when its heading
-is there ("first content") or when its script is over ("whole"); an interaction is a click until the
-script is over. Warm: each page was opened once before.
+One node has ten million runs of 2,000 jobs; set `CHRONOS_ROWS` for fewer. A page is timed from
+navigation until its heading appears ("first content") and until its script finishes ("whole"). An
+interaction is timed from the click until the script finishes. Each page is opened once beforehand
+to warm it up.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ JOBS: Final = 2_000
 EVERY_S: Final = 10
 ROWS: Final = int(os.environ.get("CHRONOS_ROWS", "10000000"))
 CALM_S: Final = 15
-"""Fires of the first seconds after a start are left out."""
+"""Seconds after a start during which runs are not measured."""
 WINDOW_S: Final = 60
 DAY_US: Final = 86_400_000_000
 _LISTEN: Final = """() => {
@@ -43,7 +44,7 @@ _LISTEN: Final = """() => {
         watch.observe(app, {attributes: true})
     })
 }"""
-"""Before a click the script is over, too: only what begins after this counts."""
+"""Waits for the next script run. The idle state before a click must not count as finished."""
 
 ANSWERS: Final = {
     "overview of an hour": "/api/v1/overview?window=1h",
@@ -107,7 +108,7 @@ INTERACTIONS: Final = {
 
 
 def scale() -> Iterator[Row]:
-    """Fires before and after the history is there, then answers and pages while they go on."""
+    """Measure lateness without and with the history, then the API and pages under load."""
     with (
         tempfile.TemporaryDirectory() as folder,
         Sink() as sink,
@@ -123,32 +124,32 @@ def scale() -> Iterator[Row]:
         names = _names(node, str(jobs[0]["id"]))
         _wait_until_derived(node, names)
         full = _lateness(node)
-        what = f"{ROWS / 1e6:.0f} million runs, {JOBS // EVERY_S} fires a second"
+        label = f"{ROWS / 1e6:.0f} million runs, {JOBS // EVERY_S} fires a second"
         yield Row(
-            f"{what}: lateness p50 / p99, empty history",
+            f"{label}: lateness p50 / p99, empty history",
             f"{empty['p50']:.1f} / {empty['p99']:.1f} ms",
         )
         yield Row(
-            f"{what}: lateness p50 / p99, full history; p99 against empty",
+            f"{label}: lateness p50 / p99, full history; p99 against empty",
             f"{full['p50']:.1f} / {full['p99']:.1f} ms; {full['p99'] / empty['p99']:.2f}",
         )
-        yield Row(f"{what}: resident memory of the node, at first", f"{_rss_mib(node):,} MiB")
+        yield Row(f"{label}: resident memory of the node, at first", f"{_rss_mib(node):,} MiB")
         for name, path in ANSWERS.items():
             took = _median(partial(node.request, "GET", path.format(**names)))
-            yield Row(f"{what}: {name}", f"{took * 1000:,.0f} ms")
+            yield Row(f"{label}: {name}", f"{took * 1000:,.0f} ms")
         for name, query in QUERIES.items():
             took = _median(partial(node.request, "POST", "/api/v1/sql", json={"sql": query}))
-            yield Row(f"{what}: {name}", f"{took * 1000:,.0f} ms")
+            yield Row(f"{label}: {name}", f"{took * 1000:,.0f} ms")
         with console_of(node, Path(folder)) as console:
-            yield from _pages(console, names, what)
-            looked = node.request("GET", f"/api/v1/overview?window={WINDOW_S}s")["lateness_ms"]
+            yield from _pages(console, names, label)
+            lateness = node.request("GET", f"/api/v1/overview?window={WINDOW_S}s")["lateness_ms"]
             yield Row(
-                f"{what}: lateness p50 / p99 while pages were opened",
-                f"{looked['p50']:.1f} / {looked['p99']:.1f} ms",
+                f"{label}: lateness p50 / p99 while pages were opened",
+                f"{lateness['p50']:.1f} / {lateness['p99']:.1f} ms",
             )
             rss = [_rss_mib(node), _rss_mib(console)]
         yield Row(
-            f"{what}: resident memory of node / console, at the end",
+            f"{label}: resident memory of node / console, at the end",
             f"{rss[0]:,} / {rss[1]:,} MiB",
         )
 
@@ -168,11 +169,11 @@ def _create_jobs(node: Node, url: str) -> list[dict[str, Any]]:
 
 
 def _lateness(node: Node, calm_s: int = CALM_S) -> dict[str, float]:
-    """Quantiles of lateness in milliseconds, over a minute that is waited for."""
+    """Wait a minute, and return its lateness quantiles in milliseconds."""
     time.sleep(calm_s + WINDOW_S)
     overview = node.request("GET", f"/api/v1/overview?window={WINDOW_S}s")
-    found: dict[str, float] = overview["lateness_ms"]
-    return found
+    lateness: dict[str, float] = overview["lateness_ms"]
+    return lateness
 
 
 def _names(node: Node, job_id: str) -> dict[str, str]:
@@ -184,7 +185,7 @@ def _names(node: Node, job_id: str) -> dict[str, str]:
 
 
 def _wait_until_derived(node: Node, names: dict[str, str]) -> None:
-    """Until the kept sums answer, rather than all rows."""
+    """Wait until queries use the derived tables instead of scanning all rows."""
 
     def quick() -> bool:
         begun = time.monotonic()
@@ -195,12 +196,12 @@ def _wait_until_derived(node: Node, names: dict[str, str]) -> None:
     node.request("GET", f"/api/v1/executions/{names['old']}")
 
 
-def _median(ask: Callable[[], Any], times: int = 7) -> float:
-    ask()
+def _median(request: Callable[[], Any], times: int = 7) -> float:
+    request()
     took = []
     for _ in range(times):
         begun = time.perf_counter()
-        ask()
+        request()
         took.append(time.perf_counter() - begun)
     return median(took)
 
@@ -213,10 +214,10 @@ def _pages(console: Console, names: dict[str, str], what: str) -> Iterator[Row]:
             url = console.url + path.format(**names)
             _open(page, url)
             shots = [_open(page, url) for _ in range(3)]
-            first, whole = (median(shot[at] for shot in shots) for at in (0, 1))
+            first, complete = (median(shot[index] for shot in shots) for index in (0, 1))
             yield Row(
                 f"{what}: page {name}, first content / whole",
-                f"{first * 1000:,.0f} / {whole * 1000:,.0f} ms",
+                f"{first * 1000:,.0f} / {complete * 1000:,.0f} ms",
             )
         for name, (path, label) in INTERACTIONS.items():
             took = []
@@ -228,7 +229,7 @@ def _pages(console: Console, names: dict[str, str], what: str) -> Iterator[Row]:
 
 
 def _open(page: Page, url: str) -> tuple[float, float]:
-    """Seconds until the heading is there, and until the script is over."""
+    """Return the seconds until the heading appears, and until the script finishes."""
     begun = time.perf_counter()
     page.goto(url, wait_until="commit")
     page.wait_for_selector("[data-testid=stMain] h3", timeout=120_000)
@@ -248,8 +249,10 @@ def _click(page: Page, label: str) -> float:
     return time.perf_counter() - begun
 
 
-def _rss_mib(of: Node | Console) -> int:
-    """Of a process and its children."""
-    assert of.pid is not None
-    root = psutil.Process(of.pid)
-    return sum(one.memory_info().rss for one in (root, *root.children(recursive=True))) >> 20
+def _rss_mib(server: Node | Console) -> int:
+    """Return the resident memory of a process and its children, in MiB."""
+    assert server.pid is not None
+    root = psutil.Process(server.pid)
+    return (
+        sum(process.memory_info().rss for process in (root, *root.children(recursive=True))) >> 20
+    )

@@ -1,4 +1,4 @@
-"""Search: how many questions are answered, and how long it takes among many jobs."""
+"""Benchmark of search accuracy, and of search time with many jobs."""
 
 from __future__ import annotations
 
@@ -24,18 +24,18 @@ from tests.kit.questions import Asked, questions, state
 MODEL = "Xenova/all-MiniLM-L6-v2"
 PATIENCE_S = 300
 TRIES = 5
-"""The shortest counts: others use the machine, too."""
+"""The fastest try counts, because other processes share the machine."""
 
 
 def search(jobs: int) -> Iterator[Row]:
-    """Questions that were written first, about few jobs; then the same about many."""
-    all_words, words = Asked(), Asked()
+    """Run prewritten queries on a few jobs for accuracy, then on many jobs for time."""
+    all_words, weighted = Asked(), Asked()
     count = len(questions())
     yield Row(
         f"{count} questions, right within five: all words must be there",
         _found(_all_words(all_words)),
     )
-    yield Row("by words, weighed", _found(lambda question: {*words.names(question)}))
+    yield Row("by words, weighed", _found(lambda question: {*weighted.names(question)}))
     with tempfile.TemporaryDirectory() as folder:
         embedder = Embedder(MODEL, Path(folder))
         few = Asked(embedder.meanings)
@@ -52,12 +52,12 @@ def search(jobs: int) -> Iterator[Row]:
 
 
 def _all_words(cluster: Asked) -> Callable[[str], set[str]]:
-    """The first five jobs that have every word of a question, in whatever form."""
-    known = cluster.seen.view.jobs()
+    """Return a baseline search for the top five jobs that match every query word."""
+    jobs = cluster.seen.view.jobs()
 
     def names(question: str) -> set[str]:
-        words = query_words(question)
-        values = [(score(words, one.name, _more(one.spec)), one.name) for one in known]
+        terms = query_words(question)
+        values = [(score(terms, job.name, _more(job.spec)), job.name) for job in jobs]
         return {name for value, name in sorted(values, reverse=True)[:5] if value}
 
     return names
@@ -84,7 +84,7 @@ def _times(jobs: int, meanings: EmbeddingStore) -> str:
     cluster = Asked(meanings, _many(jobs))
     cluster.finder.refresh()
     drawn = np.random.default_rng(1)
-    while waiting := meanings.waiting(10_000):  # what they say does not matter for the time
+    while waiting := meanings.waiting(10_000):  # vector content does not affect timing
         vectors = drawn.standard_normal((len(waiting), meanings.width), np.float32)
         meanings.learn(waiting, vectors / np.linalg.norm(vectors, axis=1, keepdims=True))
     took = [min(_time(cluster, question) for _ in range(TRIES)) for question, _ in questions()]
@@ -93,28 +93,28 @@ def _times(jobs: int, meanings: EmbeddingStore) -> str:
 
 
 def _time(cluster: Asked, question: str) -> float:
-    """Of the processor; endless where the model was late, and words answered alone."""
+    """Return a query's CPU seconds, or infinity if it fell back to keyword search."""
     began = time.process_time()
-    answer = cluster.finder.find(question, cluster.seen, 20)
+    result = cluster.finder.find(question, cluster.seen, 20)
     used = time.process_time() - began
-    return math.inf if "busy" in answer.note else used
+    return math.inf if "busy" in result.note else used
 
 
 def _many(jobs: int) -> State:
-    """The same jobs again and again, by other names, in other namespaces and at other minutes."""
-    few, found, drawn = state(), State(), random.Random(1)
+    """Return `jobs` copies of the sample jobs, with varied names, namespaces and minutes."""
+    few, many, drawn = state(), State(), random.Random(1)
     originals = list(few.jobs.values())
-    words = sorted({word for job in originals for word in job.name.split("-")})
+    vocabulary = sorted({part for job in originals for part in job.name.split("-")})
     for number in range(jobs):
         job = originals[number % len(originals)]
         spec = replace(
             job.spec,
-            name=f"{job.name}-{drawn.choice(words)}-{number:06}",
+            name=f"{job.name}-{drawn.choice(vocabulary)}-{number:06}",
             namespace=f"{job.namespace}-{number % 40}",
-            description=f"{job.spec.description} {drawn.choice(words)}",
+            description=f"{job.spec.description} {drawn.choice(vocabulary)}",
             schedule=f"{drawn.randrange(60)} {job.spec.schedule.partition(' ')[2]}",
         )
         identity = f"job_{number}"
-        found.jobs[identity] = replace(job, id=identity, spec=spec)
-        found.last_runs[identity] = few.last_runs[job.id]
-    return found
+        many.jobs[identity] = replace(job, id=identity, spec=spec)
+        many.last_runs[identity] = few.last_runs[job.id]
+    return many

@@ -1,4 +1,4 @@
-"""What a burst of one namespace does to the lateness of another, on one node."""
+"""Benchmark of how a burst in one namespace delays the runs of another."""
 
 from __future__ import annotations
 
@@ -18,19 +18,19 @@ ARRIVALS_S = 45.0
 
 
 def _late(large: int) -> list[float]:
-    """The lateness of the jobs of a small namespace, beside so many of another."""
+    """Return the small namespace's lateness beside `large` jobs in another namespace."""
     with tempfile.TemporaryDirectory() as folder, Sink() as sink:
         cluster = Cluster(Path(folder), 1)
         node = cluster.nodes[0]
         try:
             cluster.start()
             due = int(time.time()) + 5 + large // 1500
-            at = datetime.fromtimestamp(due, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+            due_text = datetime.fromtimestamp(due, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
             documents = [
                 {
                     "name": f"b{k}",
                     "namespace": namespace,
-                    "schedule": f"@at {at}",
+                    "schedule": f"@at {due_text}",
                     "webhook": {"url": f"{sink.url}/{namespace}/{k}", "method": "POST"},
                     "enabled": True,
                 }
@@ -52,15 +52,15 @@ def _late(large: int) -> list[float]:
 
 
 def shares(large: int, rounds: int) -> Iterator[Row]:
-    """The same jobs beside as many of another namespace, and beside a hundred times as many.
+    """Compare lateness beside an equally small namespace and beside a much larger one.
 
-    Medians of rounds in turn.
+    Results are medians of alternating rounds.
     """
-    found: dict[int, list[list[float]]] = {SMALL: [], large: []}
+    results: dict[int, list[list[float]]] = {SMALL: [], large: []}
     for _ in range(rounds):
-        for count, cuts in found.items():
+        for count, cuts in results.items():
             cuts.append(quantiles(_late(count), n=100))
-    for count, cuts in found.items():
-        middle, most = (median(one[place] for one in cuts) for place in (49, 98))
-        what = f"{SMALL} jobs beside {count:,} of another namespace: lateness p50 / p99"
-        yield Row(what, f"{middle * 1e3:.0f} / {most * 1e3:.0f} ms")
+    for count, cuts in results.items():
+        middle, most = (median(percentiles[index] for percentiles in cuts) for index in (49, 98))
+        label = f"{SMALL} jobs beside {count:,} of another namespace: lateness p50 / p99"
+        yield Row(label, f"{middle * 1e3:.0f} / {most * 1e3:.0f} ms")

@@ -1,4 +1,4 @@
-"""A target that does the least: answers 200, notes moment and path, in a process of its own."""
+"""A minimal target in its own process that returns 200 and records times and paths."""
 
 from __future__ import annotations
 
@@ -9,10 +9,10 @@ from multiprocessing.connection import Connection
 from types import TracebackType
 
 Arrival = tuple[float, str]
-"""Unix seconds, path."""
+"""Unix time in seconds, and the request path."""
 
 WELL, DOWN = 0.0, -1.0
-"""As `Sink.answer_after` takes them: at once, and never, with the connection closed."""
+"""Values for `Sink.answer_after`: respond at once, or close the connection without responding."""
 ANSWER = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"
 
 
@@ -31,8 +31,8 @@ class _Connection(asyncio.Protocol):
         while (end := self._rest.find(b"\r\n\r\n")) >= 0:
             path = self._rest.split(b" ", 2)[1].decode()
             head = self._rest[:end].lower()
-            at = head.find(b"content-length: ")
-            length = int(head[at + 16 :].split(b"\r", 1)[0]) if at >= 0 else 0
+            offset = head.find(b"content-length: ")
+            length = int(head[offset + 16 :].split(b"\r", 1)[0]) if offset >= 0 else 0
             if len(self._rest) < end + 4 + length:
                 return
             self._rest = self._rest[end + 4 + length :]
@@ -56,16 +56,16 @@ def _serve(pipe: Connection) -> None:
         )
         pipe.send(server.sockets[0].getsockname()[1])
         while True:
-            asked = await loop.run_in_executor(None, pipe.recv)
-            if isinstance(asked, float):
-                _Connection.answer_after_s = asked
-            pipe.send(len(arrivals) if asked == "count" else arrivals)
+            command = await loop.run_in_executor(None, pipe.recv)
+            if isinstance(command, float):
+                _Connection.answer_after_s = command
+            pipe.send(len(arrivals) if command == "count" else arrivals)
 
     asyncio.run(run())
 
 
 class Sink:
-    """The sink as its user sees it; a context manager."""
+    """Context manager that starts and controls the sink process."""
 
     def __enter__(self) -> Sink:
         self._pipe, child = multiprocessing.Pipe()
@@ -79,26 +79,26 @@ class Sink:
     def __exit__(
         self,
         _kind: type[BaseException] | None,
-        _fault: BaseException | None,
+        _error: BaseException | None,
         _tb: TracebackType | None,
     ) -> None:
         self._process.kill()
         self._process.join()
 
-    def _ask(self, what: str | float) -> object:
-        self._pipe.send(what)
+    def _ask(self, command: str | float) -> object:
+        self._pipe.send(command)
         return self._pipe.recv()
 
     def answer_after(self, seconds: float) -> None:
-        """Answer so late from now on; `DOWN` answers nobody."""
+        """Delay future responses by `seconds`, or drop connections if it is `DOWN`."""
         self._ask(seconds)
 
     def count(self) -> int:
-        """How many requests arrived."""
+        """Return the number of requests received."""
         return int(str(self._ask("count")))
 
     def arrivals(self) -> list[Arrival]:
-        """What arrived, in order."""
+        """Return the requests received, in order."""
         arrivals = self._ask("arrivals")
         assert isinstance(arrivals, list)
         return arrivals

@@ -1,4 +1,4 @@
-"""Messages of each broker that start jobs: how many a second one source is read at."""
+"""Benchmark of how many broker messages per second one trigger source consumes."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ KEY = "Idempotency-Key"
 
 
 def sources(count: int) -> Iterator[Row]:
-    """For each broker that there is, on one node: so many wait there when reading goes on."""
+    """For each available broker, time one node draining a backlog of `count` messages."""
     for make in brokers():
         with (
             tempfile.TemporaryDirectory() as folder,
@@ -37,17 +37,17 @@ def sources(count: int) -> Iterator[Row]:
 
 
 def _took(nodes: Cluster, broker: Broker, sink: Counting, count: int) -> float:
-    """Seconds until all were sent to the target."""
+    """Return the seconds until every message has reached the target."""
     listen(nodes, sink.url)
     trigger = read(nodes, broker.options(), within="1s", batch=1_000)
     sources = "/api/v1/triggers/-/sources"
     node = nodes.leader()
-    wait_for(lambda: any(one["up"] for one in node.request("GET", sources)["sources"]))
-    place = f"/api/v1/triggers/default/{trigger['name']}"
-    node.request("PUT", place, json=trigger | {"enabled": False})
+    wait_for(lambda: any(source["up"] for source in node.request("GET", sources)["sources"]))
+    path = f"/api/v1/triggers/default/{trigger['name']}"
+    node.request("PUT", path, json=trigger | {"enabled": False})
     wait_for(lambda: not node.request("GET", sources)["sources"])
     broker.publish([{KEY: str(number)} for number in range(count)], AT_ONCE)
-    node.request("PUT", place, json=trigger)
+    node.request("PUT", path, json=trigger)
     begun = time.monotonic()
     wait_for(lambda: len(sink.counts()) >= count, what="all messages")
     return time.monotonic() - begun

@@ -1,4 +1,4 @@
-"""How long a node takes from its start to its first healthy answer."""
+"""Benchmark of the time from a node's start to its first healthy response."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from tests.kit.cluster import Cluster, wait_for
 
 
 def start() -> Iterator[Row]:
-    """The first start makes the data directory; the others open one with history in it."""
+    """Time a first start, which creates the data directory, and three restarts."""
     with tempfile.TemporaryDirectory() as folder:
         node = Cluster(Path(folder), 1).nodes[0]
         times = []
@@ -24,5 +24,5 @@ def start() -> Iterator[Row]:
                 times.append(time.monotonic() - begun)
             finally:
                 node.stop()
-    later = ", ".join(f"{one:.1f}" for one in times[1:])
+    later = ", ".join(f"{seconds:.1f}" for seconds in times[1:])
     yield Row("one node, to health: first start / later ones", f"{times[0]:.1f} / {later} s")

@@ -1,4 +1,4 @@
-"""What a benchmark gives: one row of the table each."""
+"""The row type of the benchmark results table."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 
 class Row(NamedTuple):
-    """One measurement; a ratio says against what in `what`."""
+    """One measurement. For a ratio, `what` names the baseline."""
 
     what: str
     figure: str

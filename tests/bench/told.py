@@ -1,4 +1,4 @@
-"""How soon people hear: of silence among many heartbeats, and of a target that is down."""
+"""Benchmark of alert latency for missed heartbeats and for a target that is down."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ SELECT quantile_cont(epoch(completed_at) - epoch(coalesce(scheduled_until, sched
 
 
 def told(heartbeats: int, jobs: int) -> Iterator[Row]:
-    """Both on loopback, with a mail server of the test's own."""
+    """Run both scenarios on loopback, with a local mail server."""
     with tempfile.TemporaryDirectory() as folder, cluster(Path(folder), 1) as nodes:
         yield from _silence(nodes.nodes[0], heartbeats)
     with tempfile.TemporaryDirectory() as folder:
@@ -38,26 +38,26 @@ def _silence(node: Node, count: int) -> Iterator[Row]:
     dispatch = {"type": "heartbeat", "heartbeat": {"grace": "30s"}}
     for first in range(0, count, BATCH):
         documents = [
-            {"name": f"h{one}", "schedule": "@every 1m", "dispatch": dispatch, "enabled": True}
-            for one in range(first, min(first + BATCH, count))
+            {"name": f"h{index}", "schedule": "@every 1m", "dispatch": dispatch, "enabled": True}
+            for index in range(first, min(first + BATCH, count))
         ]
         node.request("POST", "/api/v1/jobs/batch", json={"jobs": documents})
-    paths = [one["ping"] for one in node.request("GET", "/api/v1/jobs?limit=100")["jobs"]]
+    paths = [monitor["ping"] for monitor in node.request("GET", "/api/v1/jobs?limit=100")["jobs"]]
 
     def call(path: str) -> int:
         connection = http.client.HTTPConnection(node.http, timeout=120)
-        taken = 0
+        accepted = 0
         for _ in range(BATCH // CALLERS):
             connection.request("GET", path)
-            taken += connection.getresponse().read() == b"OK"
-        return taken
+            accepted += connection.getresponse().read() == b"OK"
+        return accepted
 
     begun = time.monotonic()
     with ThreadPoolExecutor(CALLERS) as pool:
-        taken = sum(pool.map(call, paths))
+        accepted = sum(pool.map(call, paths))
     took = time.monotonic() - begun
-    yield Row(f"{BATCH:,} pings at once beside {count:,} heartbeats: lost", f"{BATCH - taken}")
-    yield Row("the same, a second, caller included", f"{taken / took:,.0f}")
+    yield Row(f"{BATCH:,} pings at once beside {count:,} heartbeats: lost", f"{BATCH - accepted}")
+    yield Row("the same, a second, caller included", f"{accepted / took:,.0f}")
     time.sleep(100)
     rows: Any = node.request("POST", "/api/v1/sql", json={"sql": LATE})["rows"]
     half, most = rows[0][0]
@@ -73,7 +73,9 @@ def _outage(folder: Path, count: int) -> Row:
         node.request("POST", "/api/v1/channels", json={"name": "ops", "address": address})
         target = subprocess.Popen(command, cwd=ROOT)
         once = {"retry_policy": {"max_attempts": 1}, "schedule": "@every 10s"}
-        documents = [job(f"j{one}", f"http://127.0.0.1:{port}/", **once) for one in range(count)]
+        documents = [
+            job(f"j{index}", f"http://127.0.0.1:{port}/", **once) for index in range(count)
+        ]
         node.request("POST", "/api/v1/jobs/batch", json={"jobs": documents})
         time.sleep(12)
         target.kill()

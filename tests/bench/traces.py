@@ -1,7 +1,7 @@
-"""The detectors of durations on real repeated jobs, with faults of known size planted into them.
+"""Benchmark of duration detectors on real runs with injected slowdowns.
 
-The trace is Azure's `vmnoise_Redis` (CC-BY-4.0): the same benchmark job on three machines for
-a year. It has no labels, so every hundredth run is made longer and looked for.
+The trace is Azure's `vmnoise_Redis` (CC-BY-4.0): the same benchmark job on three machines for a
+year. It has no labels, so every hundredth run is lengthened and should be detected.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ SEED = 1
 
 
 def traces() -> Iterator[Row]:
-    """Share of planted faults found, and of untouched runs flagged, for each detector."""
+    """Report each detector's detection rate and false positive rate."""
     if not FILE.exists():
         sys.stderr.write(
             f"traces: {FILE} is not there. Put azure_vmnoise_Redis.csv.gz (Azure Public Dataset) "
@@ -40,11 +40,11 @@ def traces() -> Iterator[Row]:
         label = f"{name}{' (plain z-score)' if name == 'duration_spike' else ''}"
         judge = detectors.get(name)().judge
         clean = np.concatenate([judge(runs).flagged[LEARN:] for runs in machines])
-        found = [_found(name, machines, factor) for factor in FACTORS]
-        shares = " / ".join(f"{share:.0%}" for share in found)
-        what = " / ".join(f"{factor:g}" for factor in FACTORS)
+        rates = [_found(name, machines, factor) for factor in FACTORS]
+        shares = " / ".join(f"{share:.0%}" for share in rates)
+        factors = " / ".join(f"{factor:g}" for factor in FACTORS)
         yield Row(
-            f"{label}: planted runs {what} times as long found; untouched runs flagged",
+            f"{label}: planted runs {factors} times as long found; untouched runs flagged",
             f"{shares}; {clean.mean():.2%}",
         )
 
@@ -52,26 +52,26 @@ def traces() -> Iterator[Row]:
 def _found(name: str, machines: list[Runs], factor: float) -> float:
     chance, hits = np.random.default_rng(SEED), []
     for runs in machines:
-        places = np.arange(LEARN, len(runs), EVERY) + chance.integers(0, EVERY // 2)
-        places = places[places < len(runs)]
+        indexes = np.arange(LEARN, len(runs), EVERY) + chance.integers(0, EVERY // 2)
+        indexes = indexes[indexes < len(runs)]
         spoiled = runs.duration_ms.copy()
-        spoiled[places] *= factor
+        spoiled[indexes] *= factor
         hits.append(
-            detectors.get(name)().judge(Runs.of_values(runs.at_us, spoiled)).flagged[places]
+            detectors.get(name)().judge(Runs.of_values(runs.at_us, spoiled)).flagged[indexes]
         )
     return float(np.concatenate(hits).mean())
 
 
 def _machines() -> list[Runs]:
-    """The runs of each machine, oldest first; `runtime` is in seconds."""
+    """Return each machine's runs, oldest first. The `runtime` column is in seconds."""
     rows: dict[str, list[tuple[int, float]]] = defaultdict(list)
     with gzip.open(FILE, "rt", newline="") as lines:
         for row in csv.DictReader(lines):
-            at = int(np.datetime64(row["starttime"], "us").astype(np.int64))
-            rows[row["VM_id"]].append((at, 1000 * float(row["runtime"])))
+            times_us = int(np.datetime64(row["starttime"], "us").astype(np.int64))
+            rows[row["VM_id"]].append((times_us, 1000 * float(row["runtime"])))
     machines = []
     for _, runs in sorted(rows.items()):
         runs.sort()
-        at, values = zip(*runs, strict=True)
-        machines.append(Runs.of_values(np.array(at), np.array(values)))
+        times_us, values = zip(*runs, strict=True)
+        machines.append(Runs.of_values(np.array(times_us), np.array(values)))
     return machines

@@ -1,4 +1,4 @@
-"""A burst of webhooks at a bin of one node, which is then killed: what is there to the byte."""
+"""Benchmark of a webhook burst to a request bin, and of its durability after SIGKILL."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ CONNECTIONS = 100
 
 
 def webhooks(number: int) -> Iterator[Row]:
-    """Send so many over a hundred connections, kill the node, and read its file."""
+    """Send `number` webhooks over 100 connections, kill the node and verify its file."""
     with tempfile.TemporaryDirectory() as folder:
         cluster = Cluster(Path(folder), 1)
         node = cluster.nodes[0]
@@ -36,35 +36,35 @@ def webhooks(number: int) -> Iterator[Row]:
         finally:
             node.stop()
         store = CaptureStore(node.data_dir / FOLDER, node.name, SystemClock(), lambda: None)
-        whole = sum(_is_whole(_read(store, identity), place) for identity, place in sent.items())
-    p50, p99 = (quantiles(waits, n=100)[place] * 1e3 for place in (49, 98))
-    what = f"{number:,} webhooks over {CONNECTIONS} connections"
+        intact = sum(_is_whole(_read(store, identity), index) for identity, index in sent.items())
+    p50, p99 = (quantiles(waits, n=100)[index] * 1e3 for index in (49, 98))
+    label = f"{number:,} webhooks over {CONNECTIONS} connections"
     yield Row(
-        f"{what}: captures a second; p50 / p99", f"{number / took:,.0f}; {p50:.0f} / {p99:.0f} ms"
+        f"{label}: captures a second; p50 / p99", f"{number / took:,.0f}; {p50:.0f} / {p99:.0f} ms"
     )
-    yield Row(f"{what}, then SIGKILL: lost or changed", f"{number - whole}")
+    yield Row(f"{label}, then SIGKILL: lost or changed", f"{number - intact}")
 
 
-def _body(place: int) -> bytes:
-    return hashlib.shake_128(b"%d" % place).digest(1 + place * 37 % 5_000)
+def _body(index: int) -> bytes:
+    return hashlib.shake_128(b"%d" % index).digest(1 + index * 37 % 5_000)
 
 
 async def _send(address: str, path: str, number: int) -> tuple[dict[str, int], list[float]]:
-    """What was answered, by the ids of the captures, and how long each answer took."""
+    """Return the request index of each capture ID, and each response time in seconds."""
     host, _, port = address.partition(":")
     sent: dict[str, int] = {}
     waits: list[float] = []
 
     async def caller(first: int) -> None:
         reader, writer = await asyncio.open_connection(host, int(port))
-        for place in range(first, number, CONNECTIONS):
-            body, begun = _body(place), time.monotonic()
-            head = f"POST {path}/{place} HTTP/1.1\r\nHost: {address}\r\nContent-Length: {len(body)}"
+        for index in range(first, number, CONNECTIONS):
+            body, begun = _body(index), time.monotonic()
+            head = f"POST {path}/{index} HTTP/1.1\r\nHost: {address}\r\nContent-Length: {len(body)}"
             writer.write(f"{head}\r\n\r\n".encode() + body)
-            answer = await reader.readuntil(b"\r\n\r\n")
-            assert answer.startswith(b"HTTP/1.1 200"), answer
-            identity = answer.partition(b"x-chronos-capture: ")[2].partition(b"\r\n")[0]
-            sent[identity.decode()] = place
+            response = await reader.readuntil(b"\r\n\r\n")
+            assert response.startswith(b"HTTP/1.1 200"), response
+            identity = response.partition(b"x-chronos-capture: ")[2].partition(b"\r\n")[0]
+            sent[identity.decode()] = index
             waits.append(time.monotonic() - begun)
         writer.close()
 
@@ -73,9 +73,9 @@ async def _send(address: str, path: str, number: int) -> tuple[dict[str, int], l
 
 
 def _read(store: CaptureStore, identity: str) -> Capture | None:
-    place = parse_capture_id(identity)
-    return store.one("default/burst", place[0]) if place else None
+    parsed = parse_capture_id(identity)
+    return store.one("default/burst", parsed[0]) if parsed else None
 
 
-def _is_whole(found: Capture | None, place: int) -> bool:
-    return found is not None and (found.path, found.body) == (f"/{place}", _body(place))
+def _is_whole(capture: Capture | None, index: int) -> bool:
+    return capture is not None and (capture.path, capture.body) == (f"/{index}", _body(index))

@@ -1,4 +1,4 @@
-"""Commands by three workers, beside the same commands within the node; and workers that die."""
+"""Benchmark of commands on three workers against the node, and of worker crashes."""
 
 from __future__ import annotations
 
@@ -22,22 +22,22 @@ ALLOWED = "CHRONOS_DISPATCHER__COMMANDS__MODES"
 
 
 def workers(commands: int, each_second: int, long_s: float) -> Iterator[Row]:
-    """A burst of real commands each way; then commands that do nothing, while workers are killed.
+    """Run a burst of real commands both ways, then no-op commands while killing workers.
 
     Args:
-        commands: of the burst.
-        each_second: so many runs are due while workers are killed.
-        long_s: so long workers are killed.
+        commands: number of commands in the burst.
+        each_second: runs due per second while workers are killed.
+        long_s: duration in seconds of the phase in which workers are killed.
     """
     with _node() as (node, folder):
-        there = _burst(node, commands, {})
+        on_node = _burst(node, commands, {})
         with _crew(folder, node, "") as crew:
             wait_for(lambda: len(_workers(node)) == WORKERS, what="the workers are there")
-            away = _burst(node, commands, {"pool": "test"})
+            on_workers = _burst(node, commands, {"pool": "test"})
         assert crew
     name = f"{commands:,} commands at once"
-    yield Row(f"{name}: {WORKERS} workers against the node itself", f"{away / there:.2f}x")
-    yield Row(f"{name}: a second, by the node / by workers", f"{there:,.0f} / {away:,.0f}")
+    yield Row(f"{name}: {WORKERS} workers against the node itself", f"{on_workers / on_node:.2f}x")
+    yield Row(f"{name}: a second, by the node / by workers", f"{on_node:,.0f} / {on_workers:,.0f}")
     with _node() as (node, folder), _crew(folder, node, "tests.bench.idle_worker") as crew:
         yield from _killed(node, crew, each_second, long_s)
 
@@ -59,18 +59,18 @@ def _node() -> Iterator[tuple[Node, Path]]:
 @contextmanager
 def _crew(folder: Path, node: Node, module: str) -> Iterator[list[WorkerProcess]]:
     crew = [WorkerProcess(folder, f"w{k + 1}", node, module=module) for k in range(WORKERS)]
-    for one in crew:
-        one.start()
+    for worker in crew:
+        worker.start()
     try:
         yield crew
     finally:
-        for one in crew:
-            one.stop()
+        for worker in crew:
+            worker.stop()
 
 
 def _workers(node: Node) -> list[Any]:
-    found: list[Any] = node.request("GET", "/api/v1/workers")["workers"]
-    return found
+    listed: list[Any] = node.request("GET", "/api/v1/workers")["workers"]
+    return listed
 
 
 def _job(name: str, schedule: str, labels: dict[str, str]) -> dict[str, Any]:
@@ -85,11 +85,11 @@ def _job(name: str, schedule: str, labels: dict[str, str]) -> dict[str, Any]:
 
 
 def _burst(node: Node, count: int, labels: dict[str, str]) -> float:
-    """How many commands a second are over, of so many that are due together."""
+    """Return the commands completed per second when `count` are due at once."""
     due = int(time.time()) + 3
-    at = datetime.fromtimestamp(due, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+    due_text = datetime.fromtimestamp(due, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
     kind = "away" if labels else "there"
-    jobs = [_job(f"{kind}-{k}", f"@at {at}", labels) for k in range(count)]
+    jobs = [_job(f"{kind}-{k}", f"@at {due_text}", labels) for k in range(count)]
     node.request("POST", "/api/v1/jobs/batch", json={"jobs": jobs})
     wait_for(lambda: _ended(node, kind)[0] == count, what="all commands are over")
     (_, last, bad) = _ended(node, kind)
@@ -98,9 +98,9 @@ def _burst(node: Node, count: int, labels: dict[str, str]) -> float:
 
 
 def _ended(node: Node, kind: str) -> tuple[int, float, int]:
-    """How many runs are over, when the last one was, and how many fire times lack a success."""
+    """Return the finished runs, the last one's end, and the fire times without a success."""
     sql = (
-        "SELECT coalesce(sum(n), 0), coalesce(max(last), 0), "  # ours
+        "SELECT coalesce(sum(n), 0), coalesce(max(last), 0), "  # no external input
         "coalesce(sum(date_diff('second', first, until) + 1 - good), 0) FROM (SELECT count(*) n, "
         "count(*) FILTER (status = 'success') good, epoch_us(max(completed_at)) last, "
         "min(scheduled_time) first, max(scheduled_time) until FROM executions "
@@ -119,14 +119,14 @@ def _killed(
     end, number = time.monotonic() + long_s, 0
     while time.monotonic() < end:
         time.sleep(5)
-        one = crew[number % WORKERS]
-        one.kill()
-        one.start()
+        victim = crew[number % WORKERS]
+        victim.kill()
+        victim.start()
         number += 1
     node.request("POST", "/api/v1/pauses", json={"scope": "all"})
     wait_for(lambda: node.status()["running"] + node.status()["pending"] == 0, what="all is over")
     name = f"{each_second:,} runs a second for {long_s:.0f} s, {number} workers killed"
-    with contextlib.suppress(AssertionError):  # the history has the last rows in a moment
+    with contextlib.suppress(AssertionError):  # the last rows take a moment to be written
         wait_for(lambda: not _ended(node, "each")[2], HISTORY_S)
     count, _, bad = _ended(node, "each")
     yield Row(f"{name}: runs / lost", f"{count:,} / {bad}")

@@ -1,4 +1,4 @@
-"""Workflows on one node: how soon a step follows the one before it, and a long list."""
+"""Benchmark of workflows on one node: latency between steps, and a large fan-out."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ from tests.kit.cluster import Node, cluster, wait_for
 
 
 def workflows(steps: int, items: int) -> Iterator[Row]:
-    """A chain, and a step that runs over a list."""
-    with tempfile.TemporaryDirectory() as folder, Sink() as sink, cluster(Path(folder), 1) as one:
-        (node,) = one.nodes
+    """Run a chain of steps, then one step over a list."""
+    with tempfile.TemporaryDirectory() as folder, Sink() as sink, cluster(Path(folder), 1) as nodes:
+        (node,) = nodes.nodes
         http = {"type": "http", "config": {"url": sink.url, "method": "POST"}}
-        names = [f"s{place}" for place in range(steps)]
+        names = [f"s{index}" for index in range(steps)]
         edges = [f"{before} -> {after}" for before, after in pairwise(names)]
         states = run_workflow(node, "chain", dict.fromkeys(names, http), edges)["node_states"]
         waits = [
@@ -40,10 +40,10 @@ def workflows(steps: int, items: int) -> Iterator[Row]:
 
 
 def run_workflow(node: Node, name: str, nodes: dict[str, Any], edges: list[str]) -> dict[str, Any]:
-    """Write a workflow and run it to its end."""
+    """Create a workflow, run it to completion and return the run."""
     document = {"name": name, "nodes": nodes, "edges": edges}
-    made = node.request("POST", "/api/v1/workflows", json=document)
-    path = f"/api/v1/workflows/{made['id']}"
+    workflow = node.request("POST", "/api/v1/workflows", json=document)
+    path = f"/api/v1/workflows/{workflow['id']}"
     run = node.request("POST", f"{path}/trigger")["id"]
     wait_for(
         lambda: node.request("GET", f"/api/v1/executions/{run}")["completed_at"], 600, "its end"

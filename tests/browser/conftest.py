@@ -1,6 +1,6 @@
-"""A real node, a real console, a real Chromium; started once for each module.
+"""Fixtures for a real node, console and Chromium, started once per module.
 
-Not for the whole session: they would take CPU from all the tests that come later.
+They are not session-scoped because they would take CPU from all later tests.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ def console(node: Node, tmp_path_factory: pytest.TempPathFactory) -> Iterator[st
 
 @pytest.fixture(scope="module")
 def ended(node: Node) -> dict[str, str]:
-    """A job with one execution that failed, and that execution."""
+    """IDs of a job and of its one failed run."""
     document = {
         "name": "browser-failing",
         "schedule": "@yearly",
@@ -58,8 +58,8 @@ def ended(node: Node) -> dict[str, str]:
     return {"job": job["id"], "execution": execution["id"]}
 
 
-# Not for the whole session: while it lives, Playwright's loop runs in this thread, and tests that
-# want a loop of their own could not start one.
+# Not session-scoped: Playwright's event loop runs in this thread while the browser is open, so
+# other tests could not start their own loop.
 @pytest.fixture(scope="module")
 def chromium() -> Iterator[Browser]:
     with sync_playwright() as playwright:
@@ -96,7 +96,7 @@ def private_page(chromium: Browser) -> Iterator[Page]:
 
 @contextmanager
 def opened(chromium: Browser) -> Iterator[Page]:
-    """A page in a profile of its own, in Berlin."""
+    """Open a page in a fresh browser profile, with the Berlin time zone."""
     context = chromium.new_context(
         reduced_motion="reduce",
         timezone_id="Europe/Berlin",

@@ -1,4 +1,4 @@
-"""No page of a console full of the demo has a serious barrier, in light or in dark."""
+"""Tests that no console page has serious accessibility violations in either theme."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ pytestmark = [pytest.mark.browser, pytest.mark.analytics]
 
 @pytest.fixture(scope="module")
 def names(node: Node, ended: dict[str, str]) -> dict[str, str]:
-    """The demo with its history, findings and models; a job behind its template; a failed run."""
+    """IDs from the loaded demo with anomalies and models, an outdated job and a failed run."""
     node.request("POST", "/api/v1/demo?history=90d")
     rows = {"sql": "SELECT count(*) FROM executions WHERE job_name = 'report-build'"}
     wait_for(
@@ -89,14 +89,14 @@ def names(node: Node, ended: dict[str, str]) -> dict[str, str]:
         "cluster",
     ],
 )
-def test_no_page_has_a_serious_barrier(
+def test_page_has_no_serious_accessibility_violations(
     console: str, tab: Page, names: dict[str, str], path: str
 ) -> None:
     navigate(tab, f"{console}/{path.format(**names)}")
     assert not barriers(tab)
 
 
-def test_the_statistics_of_a_job_have_no_serious_barrier(
+def test_job_statistics_have_no_serious_accessibility_violations(
     console: str, tab: Page, names: dict[str, str]
 ) -> None:
     navigate(tab, f"{console}/job?id={names['job']}")

@@ -1,4 +1,4 @@
-"""Two regions edited a job at once: a person takes the edit that was overruled."""
+"""Tests for resolving a conflict between concurrent edits of a job in two regions."""
 
 from __future__ import annotations
 
@@ -26,14 +26,14 @@ PATH = "jobs/default/orders"
 
 @pytest.fixture
 def served(tmp_path: Path) -> Iterator[list[Served]]:
-    """Regions that heard of each other's edits too late."""
-    made: list[Served] = []
+    """Two regions that edited the same job while they were disconnected."""
+    regions: list[Served] = []
 
     @asynccontextmanager
     async def opened(folder: Path) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
-        made.append(Served(folder))
-        async with httpx.AsyncClient(base_url=made[-1].url, timeout=60) as client:
-            yield made[-1].door, client
+        regions.append(Served(folder))
+        async with httpx.AsyncClient(base_url=regions[-1].url, timeout=60) as client:
+            yield regions[-1].door, client
 
     async def edit() -> None:
         async with federated(tmp_path, opened=opened) as (eu, us):
@@ -43,23 +43,25 @@ def served(tmp_path: Path) -> Iterator[list[Served]]:
             for region in (eu, us):
                 await region.write("PATCH", PATH, {"description": f"by {region.name}"})
             eu.is_cut = us.is_cut = False
-            await eu.until("regions/-/conflicts", lambda found: found["total"])
+            await eu.until("regions/-/conflicts", lambda conflicts: conflicts["total"])
 
     try:
-        with ThreadPoolExecutor(1) as apart:  # from the loop of the browser
+        with ThreadPoolExecutor(1) as apart:  # separate from the browser's event loop
             apart.submit(lambda: asyncio.run(edit())).result()
-        yield made
+        yield regions
     finally:
-        for one in made:
-            one.stop()
+        for server in regions:
+            server.stop()
 
 
-def test_decide_a_conflict(served: list[Served], tmp_path: Path, page: Page) -> None:
+def test_user_resolves_a_conflict_with_the_overruled_edit(
+    served: list[Served], tmp_path: Path, page: Page
+) -> None:
     eu = served[0]
 
     def description() -> str:
-        found: str = httpx.get(f"{eu.url}/api/v1/{PATH}").json()["data"]["description"]
-        return found
+        text: str = httpx.get(f"{eu.url}/api/v1/{PATH}").json()["data"]["description"]
+        return text
 
     assert description() == "by us"
     with console_of(eu, tmp_path) as console:

@@ -1,4 +1,4 @@
-"""The console in a real browser against a real node: one journey, and no barriers on any page."""
+"""End-to-end tests of the console in a real browser against a real node."""
 
 from __future__ import annotations
 
@@ -16,34 +16,37 @@ pytestmark = pytest.mark.browser
 
 AXE = {
     "runOnly": ["wcag2a", "wcag2aa", "wcag21aa"],
-    # Streamlit's own: sparklines of its metrics have no text alternative.
+    # Streamlit's own metric sparklines have no text alternative.
     "rules": {"svg-img-alt": {"enabled": False}},
     "resultTypes": ["violations"],
 }
 COLORS = {"runOnly": {"type": "rule", "values": ["color-contrast"]}, "resultTypes": ["violations"]}
-"""All that differs between two themes of one page."""
+"""Checks color contrast only, since nothing else differs between themes."""
 SCOPE = {"exclude": [["[data-testid=stSidebarNav]"]]}  # its sections are Streamlit's own markup
 OF_STREAMLIT = ("stMetricChart", "stDataFrame", "stToolbar", "stHeader")
 
 
 def barriers(page: Page) -> list[tuple[str, str, object]]:
-    """What axe calls serious or critical on the page in light and in dark: theme, rule, element.
+    """Return serious and critical axe violations in both themes as (theme, rule, element).
 
-    What is Streamlit's own is left out. A page that refreshes itself is pale while it does: it is
-    looked at once more, when it is done.
+    Streamlit's own elements are excluded. A page is dimmed while it refreshes, so any violations
+    are checked a second time.
     """
-    found: list[tuple[str, str, object]] = []
-    # Each change of theme draws the page again, so begin with the theme that is on.
+    violations: list[tuple[str, str, object]] = []
+    # Changing the theme redraws the page, so start with the current theme.
     is_dark = page.evaluate("matchMedia('(prefers-color-scheme: dark)').matches")
     for theme, rules in zip(THEMES[::-1] if is_dark else THEMES, (AXE, COLORS), strict=True):
         page.emulate_media(color_scheme=theme)
         idle(page)
-        found += [(theme, *one) for one in barriers_now(page, rules) and barriers_now(page, rules)]
-    return found
+        violations += [
+            (theme, *violation)
+            for violation in barriers_now(page, rules) and barriers_now(page, rules)
+        ]
+    return violations
 
 
 def barriers_now(page: Page, rules: dict[str, Any] = AXE) -> list[tuple[str, object]]:
-    """The same of one moment and in the theme that is on."""
+    """Return the serious and critical axe violations in the current theme."""
     page.wait_for_function("!document.querySelector('[data-stale=true]')")
     if not page.evaluate("'axe' in window"):
         page.evaluate(Axe().axe_script)
@@ -65,7 +68,7 @@ def fill(page: Page, label: str, text: str) -> None:
     idle(page)
 
 
-def test_a_secret_that_the_keyboard_leaves_is_saved(node: Node, console: str, page: Page) -> None:
+def test_secret_entered_by_keyboard_is_saved(node: Node, console: str, page: Page) -> None:
     page.goto(f"{console}/resources?new=channel")
     idle(page)
     fill(page, "Name ∗", "by-keyboard")
@@ -76,7 +79,7 @@ def test_a_secret_that_the_keyboard_leaves_is_saved(node: Node, console: str, pa
     assert channel["where"] == "http://127.0.0.1"
 
 
-def test_a_person_creates_sees_edits_restores_and_queries_a_job(
+def test_user_creates_edits_rolls_back_and_queries_a_job(
     node: Node, console: str, page: Page
 ) -> None:
     page.goto(f"{console}/editor")
@@ -110,10 +113,10 @@ def test_a_person_creates_sees_edits_restores_and_queries_a_job(
     assert node.request("GET", f"/api/v1/jobs/{job['id']}")["description"] == ""
 
     def queried() -> bool:
-        answer = node.request(
+        result = node.request(
             "POST", "/api/v1/sql", json={"sql": "SELECT count(*) FROM executions"}
         )
-        return bool(answer["rows"]) and answer["rows"][0][0] > 0
+        return bool(result["rows"]) and result["rows"][0][0] > 0
 
     wait_for(queried, what="the history is queryable")
     page.goto(f"{console}/sql")
@@ -126,7 +129,7 @@ def test_a_person_creates_sees_edits_restores_and_queries_a_job(
     node.request("POST", f"/api/v1/jobs/{job['id']}/disable")
 
 
-def test_a_mistake_is_shown_beside_its_field(console: str, page: Page) -> None:
+def test_validation_error_is_shown_beside_its_field(console: str, page: Page) -> None:
     page.goto(f"{console}/editor")
     idle(page)
     fill(page, "Name", "no good name")
@@ -135,7 +138,7 @@ def test_a_mistake_is_shown_beside_its_field(console: str, page: Page) -> None:
     expect(page.get_by_label("Name", exact=True)).to_have_value("no good name")
 
 
-def test_a_draft_is_there_again_after_a_look_at_another_page(console: str, page: Page) -> None:
+def test_draft_is_restored_after_visiting_another_page(console: str, page: Page) -> None:
     page.goto(f"{console}/editor")
     idle(page)
     fill(page, "Name", "half-written")
@@ -147,11 +150,11 @@ def test_a_draft_is_there_again_after_a_look_at_another_page(console: str, page:
     idle(page)
     expect(page.get_by_label("Name", exact=True)).to_have_value("half-written")
     page.get_by_role("button", name="Discard").click()
-    # Below the new field the old one may stand for a while, until the page is tidied up.
+    # The old field may remain below the new one until Streamlit removes it.
     expect(page.get_by_label("Name", exact=True).first).to_have_value("")
 
 
-def test_an_ended_execution_tells_why_and_can_run_again(
+def test_finished_run_shows_its_error_and_can_run_again(
     console: str, page: Page, ended: dict[str, str]
 ) -> None:
     page.goto(f"{console}/execution?id={ended['execution']}")
@@ -163,16 +166,16 @@ def test_an_ended_execution_tells_why_and_can_run_again(
     idle(page)
     facts = page.get_by_test_id("stTableStyledTable").first
     expect(facts.get_by_text("replay", exact=True)).to_be_visible()
-    expect(facts.get_by_text("failed", exact=True)).to_be_visible()  # by itself
+    expect(facts.get_by_text("failed", exact=True)).to_be_visible()  # without a reload
 
 
-def test_what_happens_is_shown_as_it_happens(
+def test_live_page_shows_new_events(
     node: Node, console: str, page: Page, ended: dict[str, str]
 ) -> None:
-    """The page hears of it from the console; it does not ask again and again."""
-    with page.expect_request(lambda request: "/live/changes" in request.url) as heard:
+    """The console pushes changes to the page, which does not poll."""
+    with page.expect_request(lambda request: "/live/changes" in request.url) as stream_request:
         page.goto(f"{console}/live?live_kind=ended")
-    assert heard.value.resource_type == "eventsource"
+    assert stream_request.value.resource_type == "eventsource"
     idle(page)
     rows = page.locator("[data-testid=stDataFrame] td", has_text="browser-failing")
     expect(rows.first).to_be_attached()
@@ -181,7 +184,7 @@ def test_what_happens_is_shown_as_it_happens(
     expect(rows).to_have_count(before + 1)
 
 
-def test_the_count_of_failures_leads_to_them(
+def test_failure_count_links_to_the_failed_runs(
     console: str, page: Page, ended: dict[str, str]
 ) -> None:
     page.goto(console)
@@ -193,10 +196,8 @@ def test_the_count_of_failures_leads_to_them(
     expect(page.get_by_text(re.compile(r"page 1 · \d+ in all"))).to_be_visible()
 
 
-def test_a_person_installs_a_template_and_takes_a_later_version(
-    node: Node, console: str, page: Page
-) -> None:
-    """From a card to a job; what was edited meanwhile stays."""
+def test_user_installs_and_upgrades_a_template(node: Node, console: str, page: Page) -> None:
+    """Edits made between the installation and the upgrade are preserved."""
     page.goto(f"{console}/marketplace?market_q=health+check")
     idle(page)
     page.get_by_role("link", name="Check an HTTP endpoint").click()
@@ -212,16 +213,16 @@ def test_a_person_installs_a_template_and_takes_a_later_version(
     values = {"webhook_url": "https://127.0.0.1/echo", "message": "hi"}
     body = {"values": values, "version": "1.0.0", "name": "browser-slack"}
     path = "/api/v1/templates/notification/slack-message/install"
-    made = node.request("POST", path, json=body)
-    page.goto(f"{console}/editor?id={made['id']}")
+    installed = node.request("POST", path, json=body)
+    page.goto(f"{console}/editor?id={installed['id']}")
     idle(page)
     fill(page, "Description", "told to the night shift")
     page.get_by_role("button", name="Save").click()
-    wait_for(lambda: node.request("GET", f"/api/v1/jobs/{made['id']}")["version"] == 2)
-    page.goto(f"{console}/upgrade?id={made['id']}")
+    wait_for(lambda: node.request("GET", f"/api/v1/jobs/{installed['id']}")["version"] == 2)
+    page.goto(f"{console}/upgrade?id={installed['id']}")
     idle(page)
     page.get_by_role("button", name="Upgrade").click()
     expect(page.get_by_role("tab", name="History")).to_be_visible()
-    now = node.request("GET", f"/api/v1/jobs/{made['id']}")
+    now = node.request("GET", f"/api/v1/jobs/{installed['id']}")
     assert now["tags"]["chronos-template-version"] == "1.1.0"
     assert now["description"] == "told to the night shift"

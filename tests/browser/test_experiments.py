@@ -1,4 +1,4 @@
-"""Somebody breaks a target on purpose, sees what comes of it, and ends it."""
+"""Tests for running a chaos experiment from the console."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from tests.kit.cluster import Node, job, wait_for
 pytestmark = pytest.mark.browser
 
 
-def test_an_experiment_is_begun_watched_and_ended(node: Node, console: str, page: Page) -> None:
+def test_experiment_is_started_observed_and_stopped(node: Node, console: str, page: Page) -> None:
     beat = job("beat", f"{node.url}/echo", retry_policy={"max_attempts": 1}, concurrency="allow")
     node.request("POST", "/api/v1/jobs", json=beat)
     outage = {"name": "outage", "fault": "fails", "jobs": ["beat"], "duration": "10m"}

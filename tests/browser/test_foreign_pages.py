@@ -1,4 +1,4 @@
-"""Pages of other origins can neither read nor write through the API or the console."""
+"""Tests that pages of other origins cannot read or write through the API or console."""
 
 import json
 import threading
@@ -73,7 +73,7 @@ def node(site_port, tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def page():
-    """A page in a browser for which every name under .test is this machine."""
+    """A page in a browser that resolves every name under .test to this machine."""
     flags = ["--no-proxy-server", "--host-resolver-rules=MAP *.test 127.0.0.1"]
     with (
         sync_playwright() as playwright,

@@ -1,4 +1,4 @@
-"""Importing past runs and crontabs, through the console and through `chronosctl`."""
+"""Tests for importing past runs and crontabs through the console and `chronosctl`."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ DATA = ROOT / "tests" / "data"
 DUE_SOON = "* * * * * root /usr/local/bin/due-soon --all\n*/1 * * * * www-data /bin/also-due\n"
 
 
-def test_a_file_is_tried_and_then_taken_in_once(
+def test_history_file_is_dry_run_and_then_imported_only_once(
     node: Node, console: str, page: Page, tmp_path: Path
 ) -> None:
     file = tmp_path / "old-runs.csv"
@@ -61,12 +61,12 @@ def test_a_file_is_tried_and_then_taken_in_once(
     wait_for(arrived, what="and still only once")
 
 
-def test_a_crontab_is_imported_and_again_when_both_sides_changed_it(
+def test_crontab_is_reimported_after_both_sides_changed(
     node: Node, console: str, page: Page
 ) -> None:
     def job(name: str) -> str:
-        found = node.request("GET", f"/api/v1/jobs/moved/{name}")
-        return str(found["schedule"])
+        document = node.request("GET", f"/api/v1/jobs/moved/{name}")
+        return str(document["schedule"])
 
     def paste(text: str) -> None:
         page.goto(f"{console}/import_jobs?import_system=cron")
@@ -100,7 +100,7 @@ def test_a_crontab_is_imported_and_again_when_both_sides_changed_it(
 
 
 def chronosctl(node: Node, *arguments: str) -> tuple[int, list[dict[str, Any]], str]:
-    """The exit code, the report of each line, and what else was said."""
+    """Run `chronosctl`, and return its exit code, per-line report and stderr."""
     command = [sys.executable, "-m", "app.cli.main", "--url", node.url, *arguments, "-o", "json"]
     done = subprocess.run(
         command, cwd=ROOT, check=False, capture_output=True, text=True, timeout=240
@@ -109,16 +109,16 @@ def chronosctl(node: Node, *arguments: str) -> tuple[int, list[dict[str, Any]], 
     return done.returncode, json.loads(done.stdout), done.stderr
 
 
-def imported(node: Node, sink: Target, file: Path, namespace: str, *more: str) -> list[str]:
-    """Import a crontab; every line that is no comment is accounted for."""
+def imported(node: Node, sink: Target, file: Path, namespace: str, *extra_args: str) -> list[str]:
+    """Import a crontab, check that every entry is reported, and return the new jobs."""
     template = f"{sink.url}/run?cmd={{command}}"
-    code, report, said = chronosctl(
+    code, report, stderr = chronosctl(
         node,
         *("import", "crontab", str(file), "--url-template", template),
-        *("--namespace", namespace, "--method", "POST", "--enable", *more),
+        *("--namespace", namespace, "--method", "POST", "--enable", *extra_args),
     )
     refused = [line for line in report if line["outcome"] == "refused"]
-    assert code == bool(refused), said
+    assert code == bool(refused), stderr
     assert all(line["reason"] for line in refused)
     lines = file.read_text(encoding="utf-8").splitlines()
     written = {
@@ -130,7 +130,7 @@ def imported(node: Node, sink: Target, file: Path, namespace: str, *more: str) -
     return [line["job"] for line in report if line["outcome"] == "imported"]
 
 
-def test_crontabs_are_imported_and_their_fires_are_seen_at_every_door(
+def test_imported_crontab_runs_appear_in_the_api_sql_and_console(
     node: Node, console: str, page: Page, tmp_path: Path
 ) -> None:
     system = tmp_path / "crontab"
@@ -148,12 +148,12 @@ def test_crontabs_are_imported_and_their_fires_are_seen_at_every_door(
         key = _commands(sink)["/usr/local/bin/due-soon --all"]
 
         def run() -> dict[str, Any]:
-            seen: dict[str, Any] = node.request("GET", f"/api/v1/executions/{key}")
-            return seen
+            document: dict[str, Any] = node.request("GET", f"/api/v1/executions/{key}")
+            return document
 
         wait_for(lambda: run()["status"] == "success", what="the run has ended")
-        seen = run()
-        assert seen["job_name"].startswith("due-soon")
+        finished = run()
+        assert finished["job_name"].startswith("due-soon")
 
         def found() -> list[Any]:
             sql = f"SELECT status, trigger FROM executions WHERE id = '{key}'"
@@ -165,7 +165,7 @@ def test_crontabs_are_imported_and_their_fires_are_seen_at_every_door(
 
         page.goto(f"{console}/executions?namespace=debian")
         idle(page)
-        cell = page.locator("[data-testid=stDataFrame] td", has_text=seen["job_name"]).first
+        cell = page.locator("[data-testid=stDataFrame] td", has_text=finished["job_name"]).first
         expect(cell).to_have_count(1)
         page.goto(f"{console}/execution?id={key}")
         idle(page)
@@ -177,9 +177,9 @@ def test_crontabs_are_imported_and_their_fires_are_seen_at_every_door(
 
 
 def _commands(sink: Target) -> dict[str, str]:
-    """The execution id by the command that came with it."""
+    """Return the run ID of each command that the target received."""
     return {
-        parse_qs(urlsplit(one.path).query)["cmd"][0]: one.key
-        for one in list(sink.arrivals)
-        if "/run?" in one.path
+        parse_qs(urlsplit(arrival.path).query)["cmd"][0]: arrival.key
+        for arrival in list(sink.arrivals)
+        if "/run?" in arrival.path
     }

@@ -1,4 +1,4 @@
-"""What people come for: why a run failed, what an old log tells, workflows, jobs in plain words."""
+"""Browser tests of common tasks: debugging, imports, workflows and natural language."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ edges: [extract -> clean, clean -> check, check -> load, load -> tell]
 
 @pytest.fixture(scope="module")
 def broken(node: Node) -> str:
-    """A job that worked, until somebody gave it another target."""
+    """A job that succeeded until its URL was changed."""
     document = {
         "name": "nightly-load",
         "schedule": "0 2 * * *",
@@ -51,7 +51,7 @@ def broken(node: Node) -> str:
     return str(job)
 
 
-def test_a_person_finds_why_a_run_failed(console: str, page: Page, broken: str) -> None:
+def test_user_finds_why_a_run_failed(console: str, page: Page, broken: str) -> None:
     page.goto(console)
     idle(page)
     expect(page.get_by_text("nightly-load failing")).to_be_visible()
@@ -69,10 +69,10 @@ def test_a_person_finds_why_a_run_failed(console: str, page: Page, broken: str) 
     page.keyboard.press("Home")
     expect(page.get_by_text("Before the first step")).to_be_visible()
     idle(page)
-    other = page.get_by_role("combobox", name="Other execution")
-    other.scroll_into_view_if_needed()
+    comparison = page.get_by_role("combobox", name="Other execution")
+    comparison.scroll_into_view_if_needed()
     idle(page)  # its list closes when the page scrolls
-    other.click()
+    comparison.click()
     page.get_by_role("option", name="success").click()
     first = page.get_by_test_id("stMarkdown").filter(has_text="First difference")
     expect(first).to_contain_text("version")
@@ -89,7 +89,7 @@ def test_a_person_finds_why_a_run_failed(console: str, page: Page, broken: str) 
     assert not barriers(page)
 
 
-def test_an_old_log_shows_its_anomalies(
+def test_imported_log_shows_its_anomalies(
     node: Node, console: str, page: Page, tmp_path: Path
 ) -> None:
     file = tmp_path / "crond.csv"
@@ -116,28 +116,28 @@ def test_an_old_log_shows_its_anomalies(
 def test_a_new_colleague_gets_access_to_one_namespace(node: Node, console: str, page: Page) -> None:
     page.goto(f"{console}/people")
     page.get_by_label("Name", exact=True).fill("bob")
-    place = page.get_by_role("combobox", name="Namespace")
-    place.fill("web")
-    place.press("Enter")
+    namespace_box = page.get_by_role("combobox", name="Namespace")
+    namespace_box.fill("web")
+    namespace_box.press("Enter")
     page.get_by_role("button", name="Give access").click()
     expect(page.get_by_text("logs in with this password")).to_be_visible()
     for namespace, expected in (("web", ["bob"]), ("default", [])):
-        asked = {"permission": "job:update", "namespace": namespace}
-        assert node.request("GET", "/api/v1/auth/who-can", params=asked)["users"] == expected
+        params = {"permission": "job:update", "namespace": namespace}
+        assert node.request("GET", "/api/v1/auth/who-can", params=params)["users"] == expected
 
 
-def test_a_person_finds_out_who_changed_a_job(console: str, page: Page, broken: str) -> None:
+def test_user_finds_who_changed_a_job(console: str, page: Page, broken: str) -> None:
     page.goto(f"{console}/job?id={broken}")
     page.get_by_role("link", name="Changed by ann").click()
     page.wait_for_url(f"**audit_on={broken}**")
     idle(page)
-    choose_row(page, 2)  # after it the job was run
+    choose_row(page, 2)  # the job was run after this edit
     expect(page.get_by_text("ann: update job")).to_be_visible()
     expect(page.get_by_text("status=503").first).to_be_visible()
 
 
 def old_log() -> str:
-    """Forty days of an hourly dump of half a minute; its last runs took ten times so long."""
+    """Return a CSV of 40 days of hourly 30-second runs; the last six take 300 seconds."""
     lines = ["job,started,seconds,exit_code"]
     begun = datetime(2026, 1, 5, tzinfo=UTC)
     for hour in range(40 * 24):
@@ -176,7 +176,7 @@ def test_a_workflow_is_drawn_undone_saved_and_run(node: Node, console: str, page
     assert "# schedule:" in stored["source"]
 
 
-def test_a_load_starts_as_a_file_appears_and_waits_for_a_person(
+def test_workflow_starts_on_a_new_file_and_waits_for_approval(
     node: Node, console: str, page: Page, inbox: Path
 ) -> None:
     steps = {
@@ -209,16 +209,14 @@ def test_a_load_starts_as_a_file_appears_and_waits_for_a_person(
     expect(run.get_by_role("group", name=re.compile("sign, approval, success"))).to_be_visible()
 
 
-def test_a_broken_step_is_given_another_input_and_the_run_goes_on(
-    node: Node, console: str, page: Page
-) -> None:
+def test_failed_workflow_resumes_with_a_new_input(node: Node, console: str, page: Page) -> None:
     page.goto(f"{console}/workflow?new=1")
     text = page.get_by_label("YAML")
     expect(text).to_contain_text("nodes: {}")
     idle(page)  # the editor sends its text once it has opened
     text.fill(FIVE_STEPS.replace("NODE", node.url))
     graph = page.get_by_label("Steps of the workflow")
-    expect(graph.get_by_role("group")).to_have_count(9)  # with the lines between them
+    expect(graph.get_by_role("group")).to_have_count(9)  # five steps and four edges
     idle(page)
     page.get_by_role("button", name="Save").click()
     page.wait_for_url("**id=job_*")
@@ -235,16 +233,18 @@ def test_a_broken_step_is_given_another_input_and_the_run_goes_on(
     expect(run.get_by_role("group", name=re.compile("^check, http, success"))).to_be_visible()
 
 
-def test_every_second_tuesday_in_berlin(node: Node, console: str, page: Page) -> None:
+def test_job_is_created_from_a_natural_language_description(
+    node: Node, console: str, page: Page
+) -> None:
     page.goto(f"{console}/editor")
     idle(page)
-    said = "every second Tuesday at half past six in the morning, Berlin time, call"
-    fill(page, "What should happen, and when?", f"{said} {node.url}/echo")
+    request = "every second Tuesday at half past six in the morning, Berlin time, call"
+    fill(page, "What should happen, and when?", f"{request} {node.url}/echo")
     expect(page.get_by_text("is that the 2nd Tuesday of each month?")).to_be_visible()
 
     page.get_by_role("button", name="the 2nd Tuesday of the month").click()
     idle(page)
-    schedule = page.get_by_label("Schedule", exact=True).first  # beside the one that goes
+    schedule = page.get_by_label("Schedule", exact=True).first  # the old field may remain
     expect(schedule).to_have_value("30 6 * * TUE#2")
     expect(page.get_by_text("All policies allow this")).to_be_visible()
     expect(page.get_by_text(re.compile("second Tuesday.*06:30.*Berlin")).first).to_be_visible()
@@ -257,7 +257,7 @@ def test_every_second_tuesday_in_berlin(node: Node, console: str, page: Page) ->
     assert (job["schedule"], job["timezone"]) == ("30 6 * * TUE#2", "Europe/Berlin")
 
 
-def test_a_failure_leads_to_its_repair_and_a_question_to_its_sql(
+def test_failure_links_to_a_fix_and_a_question_becomes_sql(
     ended: dict[str, str], console: str, page: Page
 ) -> None:
     page.goto(f"{console}/execution?id={ended['execution']}")
@@ -274,7 +274,7 @@ def test_a_failure_leads_to_its_repair_and_a_question_to_its_sql(
     expect(page.get_by_text("Result", exact=True)).to_be_visible()
 
 
-def test_a_webhook_is_seen_as_it_comes_and_its_signature_explained(
+def test_captured_webhook_appears_live_and_its_signature_is_explained(
     node: Node, console: str, page: Page
 ) -> None:
     path = node.request("POST", "/api/v1/bins", json={"name": "pushes"})["capture_path"]

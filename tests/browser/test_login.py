@@ -1,4 +1,4 @@
-"""People log in by an identity provider, whose groups say what they may do."""
+"""Tests for single sign-on, with roles mapped from the identity provider's groups."""
 
 from __future__ import annotations
 
@@ -11,25 +11,25 @@ from tests.browser.test_console import idle
 from tests.kit.provider import node_with_provider
 from tests.kit.served import Served
 
-# The provider's libraries warn each other, in threads of its own.
+# The provider's libraries emit warnings from its background threads.
 pytestmark = [pytest.mark.browser, pytest.mark.filterwarnings("ignore")]
 
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Served]:
-    """In the place of the one that asks nobody who they are."""
+    """A node with an identity provider, replacing the default node without authentication."""
     with node_with_provider(tmp_path_factory.mktemp("sso")) as served:
         yield served
 
 
-def log_in(page: Page, who: str) -> None:
+def log_in(page: Page, user: str) -> None:
     page.get_by_role("link", name="Log in with localhost").click()
-    page.get_by_role("button", name=who, exact=True).click()  # the provider asks
+    page.get_by_role("button", name=user, exact=True).click()  # on the provider's page
 
 
-def test_a_group_of_the_provider_gives_people_their_role(console: str, private_page: Page) -> None:
+def test_provider_group_grants_a_role(console: str, private_page: Page) -> None:
     page = private_page
-    page.route("https://**", lambda route: route.abort())  # the provider's page is styled from afar
+    page.route("https://**", lambda route: route.abort())  # its page uses remote styles
     secrets = f"{console}/secrets"
     page.goto(secrets)
     log_in(page, "ann")

@@ -1,4 +1,4 @@
-"""A region is gone: the page says so by itself, and where its jobs run."""
+"""Tests that the regions page shows a lost region and where its jobs now run."""
 
 from __future__ import annotations
 
@@ -28,14 +28,16 @@ def served(tmp_path: Path) -> Iterator[Served]:
         {"kind": "job", "name": "orders", "schedule": "@daily", "webhook": webhook}
         | {"enabled": True},
     ]
-    told = httpx.post(f"{served.url}/api/v1/apply", json={"documents": documents}, timeout=60)
-    assert told.status_code == 200, told.text
+    response = httpx.post(f"{served.url}/api/v1/apply", json={"documents": documents}, timeout=60)
+    assert response.status_code == 200, response.text
     yield served
     served.stop()
 
 
-def test_a_region_is_gone(served: Served, tmp_path: Path, page: Page) -> None:
-    lose_region(served.door, tuple(Member(name=one.name, country=one.country) for one in MEMBERS))
+def test_lost_region_is_shown_without_a_reload(served: Served, tmp_path: Path, page: Page) -> None:
+    lose_region(
+        served.door, tuple(Member(name=member.name, country=member.country) for member in MEMBERS)
+    )
     with console_of(served, tmp_path) as console:
         page.goto(f"{console.url}/regions")
         idle(page)
@@ -43,7 +45,7 @@ def test_a_region_is_gone(served: Served, tmp_path: Path, page: Page) -> None:
         expect(page.get_by_text("us · 1")).to_be_visible()  # on the map
         expect(taken_over).to_have_count(0)
         lose_region(served.door)
-        expect(taken_over).to_be_visible()  # nobody touched the page
+        expect(taken_over).to_be_visible()  # without any interaction
         assert not barriers(page)
         page.get_by_role("button", name="Its jobs").click()
         page.wait_for_url("**/regions?regions_of=us")

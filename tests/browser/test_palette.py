@@ -1,4 +1,4 @@
-"""Ctrl+K finds a failed run, and the run is repaired with a change: without a mouse, then with."""
+"""Tests for the Ctrl+K command palette, by keyboard and by mouse."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ pytestmark = pytest.mark.browser
 
 @pytest.fixture(scope="module")
 def failed(node: Node) -> str:
-    """An execution that failed for what it sent."""
+    """ID of a run that failed because of its request."""
     document = {
         "name": "nightly-export",
         "schedule": "@yearly",
@@ -26,7 +26,7 @@ def failed(node: Node) -> str:
     return str(run["id"])
 
 
-def test_the_palette_finds_a_run_and_a_change_repairs_it(
+def test_palette_finds_a_failed_run_and_a_modified_replay_succeeds(
     node: Node, console: str, page: Page, failed: str
 ) -> None:
     page.goto(console)
@@ -55,7 +55,7 @@ def test_the_palette_finds_a_run_and_a_change_repairs_it(
     expect(page.get_by_text("Ran again as")).to_be_visible()
 
 
-def test_escape_closes_the_palette_and_what_is_not_there_is_said(console: str, page: Page) -> None:
+def test_palette_reports_no_results_and_closes_on_escape(console: str, page: Page) -> None:
     page.goto(console)
     idle(page)
     page.get_by_role("button", name="Search").click()
@@ -65,9 +65,7 @@ def test_escape_closes_the_palette_and_what_is_not_there_is_said(console: str, p
     expect(page.get_by_role("combobox")).not_to_be_visible()
 
 
-def test_what_was_taken_for_a_filter_can_be_taken_away(
-    console: str, page: Page, failed: str
-) -> None:
+def test_inferred_filter_can_be_removed(console: str, page: Page, failed: str) -> None:
     page.goto(console)
     idle(page)
     page.get_by_role("button", name="Search").click()

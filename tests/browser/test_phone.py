@@ -1,7 +1,7 @@
-"""The page for phones: what a real browser makes of it, and of a message while it is closed.
+"""Tests for the mobile page and its push notifications in a real browser.
 
-No push service is reachable: one of the test's own takes what the node sends, and the browser gets
-it by its developer tools.
+No real push service is reachable, so a local one receives the node's messages, and they are passed
+to the browser through its developer tools.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ NOTIFICATIONS = """async () => (await registration.getNotifications()).map(
 
 @pytest.fixture
 def phone() -> Iterator[BrowserContext]:
-    """A page of the full Chromium, because the headless shell shows no notifications."""
+    """A context of the full Chromium, because the headless shell shows no notifications."""
     with sync_playwright() as playwright, launch_chromium(playwright) as browser:
         context = browser.new_context(
             permissions=["notifications"], viewport={"width": 390, "height": 844}
@@ -52,33 +52,37 @@ def phone() -> Iterator[BrowserContext]:
 
 
 def deliver(page: Page, origin: str, message: Any) -> None:
-    """Give the service worker a message, as a push service does."""
+    """Deliver a message to the service worker, as a push service would."""
     tools = page.context.new_cdp_session(page)
-    known: list[str] = []
+    registration_ids: list[str] = []
 
     def note(event: dict[str, Any]) -> None:
-        known.extend(one["registrationId"] for one in event["registrations"])
+        registration_ids.extend(
+            registration["registrationId"] for registration in event["registrations"]
+        )
 
     tools.on("ServiceWorker.workerRegistrationUpdated", note)
     tools.send("ServiceWorker.enable")
-    while not known:
+    while not registration_ids:
         page.wait_for_timeout(50)
-    given = {"origin": origin, "registrationId": known[0], "data": json.dumps(message)}
-    tools.send("ServiceWorker.deliverPushMessage", given)
+    params = {"origin": origin, "registrationId": registration_ids[0], "data": json.dumps(message)}
+    tools.send("ServiceWorker.deliverPushMessage", params)
 
 
-def test_a_phone_hears_of_an_incident_and_answers(node: Node, phone: BrowserContext) -> None:
+def test_phone_is_notified_of_an_incident_and_acknowledges_it(
+    node: Node, phone: BrowserContext
+) -> None:
     subscription = Subscription()
-    with receiver(201) as (host, got):
+    with receiver(201) as (host, received):
         page = phone.new_page()
-        given = {"endpoint": f"http://{host}/push/1", "keys": subscription.keys}
-        page.add_init_script(SUBSCRIBES % json.dumps(given))
+        subscription_json = {"endpoint": f"http://{host}/push/1", "keys": subscription.keys}
+        page.add_init_script(SUBSCRIBES % json.dumps(subscription_json))
         page.goto(f"{node.url}/phone")
         expect(page.locator("#state")).to_have_text("all is well")
         page.get_by_label("Name of this device").fill("ann")
         page.get_by_role("button", name="Notify me here").click()
         expect(page.get_by_role("status")).to_have_text("A first notification is on its way.")
-        assert subscription.read(got[0][2])["title"] == "Chronos can reach you here"
+        assert subscription.read(received[0][2])["title"] == "Chronos can reach you here"
 
         document = {
             "name": "failing",
@@ -89,13 +93,13 @@ def test_a_phone_hears_of_an_incident_and_answers(node: Node, phone: BrowserCont
         }
         node.request("POST", "/api/v1/jobs", json=document)
         node.request("POST", "/api/v1/jobs/default/failing/trigger")
-        wait_for(lambda: len(got) > 1, what="the node tells the phone")
-        message = subscription.read(got[1][2])
+        wait_for(lambda: len(received) > 1, what="the node tells the phone")
+        message = subscription.read(received[1][2])
 
     (worker,) = phone.service_workers
 
     def arrives() -> bool:
-        """Chromium forgets a notification that is asked for while it appears: it is sent again."""
+        """Resend the message, as Chromium drops a notification queried while it appears."""
         deliver(page, f"{node.url}/", message)
         page.wait_for_timeout(500)
         return bool(worker.evaluate(NOTIFICATIONS))

@@ -1,4 +1,4 @@
-"""What is planted is found, and on noise nothing is claimed."""
+"""Tests that the advisor finds planted patterns and suggests nothing for noise."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from tests.kit.past import DAY_US, HOUR_US, START, make_runs, noise, past_of_dem
 POLICY = RetryPolicy()
 
 
-def test_the_best_hour_of_the_demo_is_found_and_the_bad_one_left() -> None:
+def test_best_demo_hour_is_found_and_worst_hour_is_dropped() -> None:
     advice = advise(
         past_of_demo(facts.BEST_HOUR.name), Timing(text=facts.BEST_HOUR.schedule), POLICY
     )
@@ -33,15 +33,15 @@ def test_the_best_hour_of_the_demo_is_found_and_the_bad_one_left() -> None:
     assert any("05:00 is better" in text for text in advice.insights)
 
 
-def test_the_weekend_of_the_demo_is_told() -> None:
+def test_demo_weekend_pattern_is_reported() -> None:
     job = facts.WEEKEND
     advice = advise(past_of_demo(job.name), Timing(text=job.schedule), POLICY)
-    (told,) = [text for text in advice.insights if "Saturdays and Sundays" in text]
-    assert "0.34 times as long as on working days (624 runs)" in told
+    (insight,) = [text for text in advice.insights if "Saturdays and Sundays" in text]
+    assert "0.34 times as long as on working days (624 runs)" in insight
 
 
 @pytest.mark.parametrize("first", range(0, 40, 10))
-def test_on_noise_nothing_is_claimed(first: int) -> None:
+def test_noise_produces_no_advice(first: int) -> None:
     for seed in range(first, first + 10):
         advice = advise(noise(seed), Timing(text="0 * * * *"), POLICY)
         assert advice.schedule.schedule is None, seed
@@ -51,7 +51,7 @@ def test_on_noise_nothing_is_claimed(first: int) -> None:
 
 
 @pytest.mark.parametrize("job", facts.NOISE, ids=lambda job: job.name)
-def test_in_the_noise_of_the_demo_nothing_is_found(job: facts.DemoJob) -> None:
+def test_demo_noise_jobs_produce_no_advice(job: facts.DemoJob) -> None:
     advice = advise(past_of_demo(job.name), Timing(text=job.schedule), POLICY)
     assert (advice.schedule.schedule, advice.insights) == (None, (NO_HOUR_STANDS_OUT,))
 
@@ -65,28 +65,28 @@ def half_a_year(bad: slice) -> Runs:
     return make_runs(START + days * DAY_US + hours * HOUR_US, took, np.zeros(len(days)))
 
 
-def test_an_hour_that_was_bad_half_a_year_ago_counts_little_and_has_its_dates() -> None:
+def test_old_bad_hour_has_little_weight_and_is_reported_with_dates() -> None:
     past, now = half_a_year(slice(0, 90)), half_a_year(slice(90, 180))
     timing = Timing(text="0 * * * *")
-    was, is_now = (advise(runs, timing, POLICY) for runs in (past, now))
-    assert was.schedule.schedule is None
-    (told,) = was.insights
-    assert told.startswith("14:00 was worse than the other hours until 2")
+    before, is_now = (advise(runs, timing, POLICY) for runs in (past, now))
+    assert before.schedule.schedule is None
+    (insight,) = before.insights
+    assert insight.startswith("14:00 was worse than the other hours until 2")
     assert is_now.slots[-1].hour == 14
-    (told,) = (text for text in is_now.insights if "14:00" in text)
-    assert told.startswith("14:00 is worse than the other hours since 2")
-    scores = {slot.hour: slot.score for slot in was.slots}
+    (insight,) = (text for text in is_now.insights if "14:00" in text)
+    assert insight.startswith("14:00 is worse than the other hours since 2")
+    scores = {slot.hour: slot.score for slot in before.slots}
     assert scores[14] > 0.9 * np.median(list(scores.values()))
 
 
-def test_too_few_runs_are_told_in_words() -> None:
+def test_too_few_runs_are_reported() -> None:
     advice = advise(noise(1, days=2), Timing(text="0 * * * *"), POLICY)
     assert not advice.enough
     assert advice.insights == ("Not enough data: 48 runs, and 60 are needed.",)
 
 
 def moved_job(later_is_slow: bool) -> Runs:
-    """Twice a day at 02:00 and 14:00, known at 05:00 too; 14:00 is slow at first."""
+    """Return daily runs at 02:00, 05:00 and 14:00, of which 14:00 is slow at first."""
     days = np.repeat(np.arange(60), 3)
     hours = np.tile([2, 5, 14], 60)
     random = np.random.default_rng(7)
@@ -95,12 +95,12 @@ def moved_job(later_is_slow: bool) -> Runs:
     return make_runs(START + days * DAY_US + hours * HOUR_US, took, np.zeros(len(days)))
 
 
-def test_a_bad_hour_moves_to_a_free_hour_that_is_known() -> None:
+def test_bad_hour_moves_to_a_free_hour_with_history() -> None:
     advice = advise(moved_job(True), Timing(text="0 2,14 * * *"), POLICY)
     assert advice.schedule.schedule == "0 2,5 * * *"
 
 
-def test_what_does_not_hold_on_later_runs_is_not_suggested() -> None:
+def test_suggestion_that_fails_the_backtest_is_dropped() -> None:
     advice = advise(moved_job(False), Timing(text="0 2,14 * * *"), POLICY)
     assert advice.backtest is not None
     assert not advice.backtest.holds
@@ -113,7 +113,7 @@ def test_what_does_not_hold_on_later_runs_is_not_suggested() -> None:
     [(0, 1), (3, 5)],
     ids=["permanent", "by the last, often not"],
 )
-def test_retries_follow_from_what_cured_failures(cured_at: int, attempts: int) -> None:
+def test_retry_advice_depends_on_which_attempts_succeeded(cured_at: int, attempts: int) -> None:
     size = 2400
     broken = np.arange(size) % 4 == 0
     cured = broken & (np.arange(size) % 8 == 0 if cured_at == 3 else cured_at > 0)
@@ -126,16 +126,18 @@ def test_retries_follow_from_what_cured_failures(cured_at: int, attempts: int) -
         broken & ~cured,
         attempts=tries,
     )
-    found = suggest_retry(runs, POLICY)
-    assert found.policy is not None, found.why
-    assert found.policy.max_attempts == attempts
+    advice = suggest_retry(runs, POLICY)
+    assert advice.policy is not None, advice.why
+    assert advice.policy.max_attempts == attempts
 
 
-def test_a_preview_counts_what_goes_and_keeps_the_rest() -> None:
+def test_preview_counts_removed_fire_times_and_keeps_the_rest() -> None:
     runs = past_of_demo(facts.BEST_HOUR.name)
-    found = what_if(runs, Timing(text="0 * * * *"), Timing(text="0 0-13,15-23 * * *"), "job", START)
-    assert (found.today.fires, found.after.fires) == (720, 690)
-    assert len(found.gone) == 30
-    assert not found.added
-    assert found.after.failing < found.today.failing
-    assert found.after.turnaround_ms < found.today.turnaround_ms
+    preview = what_if(
+        runs, Timing(text="0 * * * *"), Timing(text="0 0-13,15-23 * * *"), "job", START
+    )
+    assert (preview.today.fires, preview.after.fires) == (720, 690)
+    assert len(preview.gone) == 30
+    assert not preview.added
+    assert preview.after.failing < preview.today.failing
+    assert preview.after.turnaround_ms < preview.today.turnaround_ms

@@ -1,4 +1,4 @@
-"""The demo's herd is thinned out, and jobs without a window stay where they are."""
+"""Tests for spreading out jobs that start in the same minute."""
 
 from __future__ import annotations
 
@@ -10,26 +10,26 @@ from tests.kit.demo import planned
 from tests.kit.past import START
 
 
-def test_the_peak_of_the_demo_falls_by_half_or_more() -> None:
-    found = balance([planned(job) for job in facts.JOBS], START)
-    assert found.peak_before >= len(facts.HERD)
-    assert found.peak_after <= found.peak_before / 2
-    assert found.load_after.max() <= found.load_before.max() / 2
-    assert {move.job.name for move in found.moves} <= {job.name for job in facts.HERD}
+def test_demo_peak_is_at_least_halved() -> None:
+    plan = balance([planned(job) for job in facts.JOBS], START)
+    assert plan.peak_before >= len(facts.HERD)
+    assert plan.peak_after <= plan.peak_before / 2
+    assert plan.load_after.max() <= plan.load_before.max() / 2
+    assert {move.job.name for move in plan.moves} <= {job.name for job in facts.HERD}
 
 
 def test_without_windows_nothing_moves() -> None:
-    found = balance([planned(job, "0s") for job in facts.JOBS], START)
-    assert found.moves == ()
-    assert found.peak_after == found.peak_before
+    plan = balance([planned(job, "0s") for job in facts.JOBS], START)
+    assert plan.moves == ()
+    assert plan.peak_after == plan.peak_before
 
 
-def test_what_is_left_of_a_window_ends_where_it_ended() -> None:
+def test_moving_a_job_keeps_the_end_of_its_window() -> None:
     for move in balance([planned(job) for job in facts.JOBS], START).moves:
         assert move.window_us + move.minutes * MINUTE_US == move.job.window_us
 
 
-def test_what_is_balanced_is_left_alone() -> None:
+def test_balanced_jobs_are_not_moved_again() -> None:
     jobs = {job.name: planned(job) for job in facts.JOBS}
     for move in balance(jobs.values(), START).moves:
         jobs[move.job.name] = BalancedJob(
@@ -43,7 +43,7 @@ def test_what_is_balanced_is_left_alone() -> None:
     assert len(balance(jobs.values(), START).moves) <= 1
 
 
-def test_jobs_of_every_minute_are_counted_apart() -> None:
+def test_jobs_that_fire_every_minute_are_counted_separately() -> None:
     often = BalancedJob(id="a", name="a", version=1, timing=Timing(text="@every 5s"), window_us=0)
-    found = balance([often], START)
-    assert (found.steady, found.peak_before) == (12, 0)
+    plan = balance([often], START)
+    assert (plan.steady, plan.peak_before) == (12, 0)

@@ -1,4 +1,4 @@
-"""What runs need, the workers for that, and a pool that is played through."""
+"""Tests for slot demand, worker planning and pool simulation."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ DAY = 24 * HOUR
 
 
 def coming(took_s: list[float], *minutes: int) -> UpcomingRuns:
-    """Runs of one job."""
+    """Return the upcoming runs of one job."""
     return UpcomingRuns(
         due_s=60.0 * np.array(minutes),
         habit=np.zeros(len(minutes), dtype=np.int64),
@@ -24,33 +24,33 @@ def coming(took_s: list[float], *minutes: int) -> UpcomingRuns:
 
 
 def past(runs: list[tuple[int, float, float]]) -> PastRuns:
-    """Runs as (job, due, took), all of which a schedule knew."""
+    """Build scheduled runs from (job, due time, duration) tuples, in seconds."""
     job, due, took = zip(*sorted(runs, key=lambda run: run[1]), strict=True)
-    known = np.ones(len(job), dtype=np.bool_)
-    return PastRuns(job=np.array(job), due_s=np.array(due), took_s=np.array(took), is_known=known)
+    is_known = np.ones(len(job), dtype=np.bool_)
+    return PastRuns(
+        job=np.array(job), due_s=np.array(due), took_s=np.array(took), is_known=is_known
+    )
 
 
-def test_a_run_needs_its_place_for_as_long_as_it_may_take() -> None:
-    found = demand(coming([120.0, 240.0], 1), 6, 60)
-    assert found.mean.tolist() == [0, 1, 1, 0.5, 0.5, 0]
-    assert found.deviation.tolist() == [0, 0, 0, 0.5, 0.5, 0]
-    assert found.most.tolist() == [0, 1, 1, 1, 1, 0]
+def test_run_needs_a_slot_for_its_possible_duration() -> None:
+    needs = demand(coming([120.0, 240.0], 1), 6, 60)
+    assert needs.mean.tolist() == [0, 1, 1, 0.5, 0.5, 0]
+    assert needs.deviation.tolist() == [0, 0, 0, 0.5, 0.5, 0]
+    assert needs.most.tolist() == [0, 1, 1, 1, 1, 0]
 
 
-def test_what_began_before_the_first_minute_still_runs() -> None:
+def test_run_started_before_the_first_minute_is_counted() -> None:
     assert demand(coming([600.0], -8), 3, 60).mean.tolist() == [1, 1, 0]
 
 
-def test_short_runs_share_a_place_within_the_time_that_they_may_wait() -> None:
+def test_short_runs_share_a_slot_within_the_allowed_wait() -> None:
     many = coming([6.0], *[0] * 50)
     assert demand(many, 1, 60).mean.tolist() == [pytest.approx(5)]
     assert demand(many, 5, 300).mean.tolist() == [pytest.approx(1)] * 5
 
 
 @pytest.mark.parametrize(("enough", "workers"), [(0.5, 0), (0.85, 0), (0.95, 1)])
-def test_a_place_that_one_run_in_ten_needs_is_there_if_that_is_asked(
-    enough: float, workers: int
-) -> None:
+def test_rarely_needed_slot_is_planned_only_at_a_high_quantile(enough: float, workers: int) -> None:
     needs = demand(coming([60.0] * 9 + [120.0], 0), 2, 60)
     assert plan_workers(needs, Bounds(enough=enough, startup_min=0)).workers.tolist() == [
         1,
@@ -58,7 +58,7 @@ def test_a_place_that_one_run_in_ten_needs_is_there_if_that_is_asked(
     ]
 
 
-def test_many_runs_differ_together_as_they_did_before() -> None:
+def test_demand_quantiles_follow_past_variation() -> None:
     needs = Demand(
         mean=np.array([100.0]),
         deviation=np.array([1.0]),
@@ -70,49 +70,49 @@ def test_many_runs_differ_together_as_they_did_before() -> None:
     assert needs.quantile(0.1)[0] == pytest.approx(60)
 
 
-def test_workers_are_there_when_they_are_needed_and_within_the_limits() -> None:
+def test_workers_start_in_time_and_stay_within_bounds() -> None:
     needs = demand(coming([120.0], *[5] * 7), 12, 60)
     bounds = Bounds(runs_per_worker=2, least=1, most=3, startup_min=2, cooldown_min=0)
     assert plan_workers(needs, bounds).workers.tolist() == [1] * 3 + [3] * 4 + [1] * 5
 
 
-def test_an_hour_of_the_day_has_habits_of_its_own_once_it_is_known() -> None:
+def test_hour_with_enough_history_gets_its_own_duration_profile() -> None:
     runs = [(0, day * DAY + hour * HOUR, 60.0 * (1 + hour)) for day in range(12) for hour in (2, 9)]
     habits = learn_duration_profiles(past([*runs, (1, 0.0, 30.0)]))
-    at_two, at_nine, at_noon, other, nobody = habits.took_s[
+    at_two, at_nine, at_noon, other_job, nobody = habits.took_s[
         habits.of(np.array([0, 0, 0, 1, 7]), np.array([2, 9, 12, 2, 2]) * HOUR)
     ]
     assert set(at_two) == {180}
     assert set(at_nine) == {600}
     assert set(at_noon) == {180, 600}
-    assert set(other) == {30}
+    assert set(other_job) == {30}
     assert len(set(nobody)) > 1, "what nobody knows takes what runs take on the whole"
 
 
-def test_a_plan_brings_workers_before_their_runs_and_lets_them_go_behind() -> None:
+def test_predictive_plan_starts_workers_early_and_stops_them_afterwards() -> None:
     runs = [(job, hour * HOUR, 600.0) for hour in range(24 * 4) for job in range(5)]
     bounds = dict.fromkeys((Strategy.REACTIVE, Strategy.PREDICTIVE), Bounds())
     days = [*backtest(past(runs), 7, bounds, 60)]
     assert [day.runs for day in days] == [120]
     reactive, predictive = (
-        combine_simulations([(day.runs, day.by[one]) for day in days]) for one in bounds
+        combine_simulations([(day.runs, day.by[strategy]) for day in days]) for strategy in bounds
     )
     assert predictive.worker_hours < 0.8 * reactive.worker_hours
     assert reactive.wait_mean_s >= 60
     assert predictive.late == 0
 
 
-def test_more_than_was_foreseen_is_met_as_soon_as_it_is_open() -> None:
+def test_predictive_plan_reacts_to_unforeseen_demand() -> None:
     runs = [(0, hour * HOUR, 300.0) for hour in range(24 * 4)]
     surprise = [(job, 2 * DAY + 5.5 * HOUR, 900.0) for job in range(1, 9)]
-    whole = past(runs + surprise)
-    whole.is_known[np.isin(whole.job, range(1, 9))] = False
+    history = past(runs + surprise)
+    history.is_known[np.isin(history.job, range(1, 9))] = False
     strategies = (Strategy.SCHEDULED, Strategy.PREDICTIVE)
-    (day,) = backtest(whole, 7, dict.fromkeys(strategies, Bounds()), 60)
+    (day,) = backtest(history, 7, dict.fromkeys(strategies, Bounds()), 60)
     assert day.by[Strategy.SCHEDULED].wait_mean_s > 10 * day.by[Strategy.PREDICTIVE].wait_mean_s
 
 
-def test_without_a_past_nothing_is_judged_and_a_plan_takes_a_minute_a_run() -> None:
+def test_no_history_gives_no_backtest_and_one_minute_per_run() -> None:
     nothing = past([(0, 0.0, 1.0)]).only(slice(0, 0))
     assert [*backtest(nothing, 7, {Strategy.REACTIVE: Bounds()}, 60)] == []
     habits = learn_habits_before(nothing, DAY, 60)

@@ -1,4 +1,4 @@
-"""What would mend a job, from runs that are made for it."""
+"""Tests for the fixes suggested for a failing job, using synthetic runs."""
 
 from __future__ import annotations
 
@@ -17,12 +17,12 @@ HOUR_US = 60 * MINUTE_US
 def case(
     failed: list[bool], *, versions: list[int], took_ms: float = 100.0, **failure: object
 ) -> FailingJob:
-    """Hourly runs; each failure is over after four minutes."""
+    """Return a job with hourly runs whose failures each clear after four minutes."""
     size = len(failed)
-    at = np.arange(size, dtype=np.int64) * HOUR_US
+    times_us = np.arange(size, dtype=np.int64) * HOUR_US
     runs = Runs(
         ids=np.arange(size).astype(str),
-        at_us=at,
+        at_us=times_us,
         duration_ms=np.full(size, took_ms),
         lateness_ms=np.zeros(size),
         failed=np.array(failed),
@@ -37,25 +37,25 @@ def case(
             | usual
             | failure
         )
-        for start in at[runs.failed]
+        for start in times_us[runs.failed]
     ]
     document = {"name": "a", "schedule": "@hourly", "webhook": {"url": "http://h/"}}
     spec, _ = parse_job(document | {"timeout": "30s"})
     return FailingJob(spec=spec, runs=runs, failures=failures[::-1])
 
 
-def test_retries_that_would_have_outlasted_the_failures() -> None:
-    known = case([place % 10 == 0 for place in range(170)], versions=[1] * 170)
-    known.failures[0:3] = [one._replace(good_us=None) for one in known.failures[0:3]]
-    first, *_ = repairs(known)
+def test_suggests_retries_that_would_have_outlasted_the_failures() -> None:
+    job = case([index % 10 == 0 for index in range(170)], versions=[1] * 170)
+    job.failures[0:3] = [failure._replace(good_us=None) for failure in job.failures[0:3]]
+    first, *_ = repairs(job)
     assert "Retries over 5m would have saved 14 of 17" in first.description
     policy = first.change["retry_policy"]
     assert (policy["max_attempts"], policy["initial_interval"]) == (5, "20s")
 
 
-def test_a_version_since_which_it_fails() -> None:
-    known = case([False] * 40 + [True] * 8, versions=[3] * 40 + [5] * 8, good_us=None)
-    first, *_ = repairs(known)
+def test_suggests_rollback_when_failures_began_with_a_version() -> None:
+    job = case([False] * 40 + [True] * 8, versions=[3] * 40 + [5] * 8, good_us=None)
+    first, *_ = repairs(job)
     assert (first.version, first.title) == (3, "Roll back to version 3")
     assert (
         "8 of 8 runs failed after that version was replaced, compared with 0 of 40 before"
@@ -63,16 +63,16 @@ def test_a_version_since_which_it_fails() -> None:
     )
 
 
-def test_a_time_out_that_cuts_off_slow_runs() -> None:
+def test_suggests_a_longer_timeout_when_slow_runs_are_cut_off() -> None:
     late = {"error": "no answer within 30.0 s", "status_code": 0, "good_us": None}
-    failed = [place % 10 == 0 for place in range(60)]
+    failed = [index % 10 == 0 for index in range(60)]
     first, *_ = repairs(case(failed, versions=[1] * 60, took_ms=27_000.0, **late))
     assert first.change == {"timeout": "1m"}
     hanging = repairs(case(failed, versions=[1] * 60, **late))
-    assert [one.category for one in hanging] == ["time"], "more time would not help"
+    assert [repair.category for repair in hanging] == ["time"], "more time would not help"
 
 
-def test_nothing_is_said_of_one_failure_but_what_it_says_itself() -> None:
+def test_single_failure_is_only_explained_by_its_error() -> None:
     (only,) = repairs(case([True, False], versions=[1, 1]))
     assert (only.category, only.change) == ("target", {})
     assert repairs(case([False], versions=[1])) == []
@@ -88,7 +88,7 @@ def test_nothing_is_said_of_one_failure_but_what_it_says_itself() -> None:
         (502, "no answer within 3 s", "target"),
     ],
 )
-def test_errors_tell_their_cause(code: int, error: str, category: str) -> None:
+def test_errors_are_classified_by_cause(code: int, error: str, category: str) -> None:
     cause = cause_of(code, error)
     assert cause is not None
     assert cause.category == category

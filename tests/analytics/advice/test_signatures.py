@@ -1,4 +1,4 @@
-"""The doctor of signatures: published examples pass, and each usual mistake is named."""
+"""Tests for webhook signature diagnosis: published examples and common mistakes."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ PUBLISHED: dict[SenderName, tuple[str, int, dict[str, str], bytes]] = {
         },
         b'{"test": 2432232314}',
     ),
-    # Its library's own example, signed by that library.
+    # The example from Stripe's library, signed by that library.
     "stripe": (
         "whsec_test_secret",
         1_234_567_890,
@@ -70,35 +70,35 @@ PUBLISHED: dict[SenderName, tuple[str, int, dict[str, str], bytes]] = {
 
 
 @pytest.mark.parametrize("sender", PUBLISHED)
-def test_published_examples_are_verified_and_what_is_wrong_is_named(sender: SenderName) -> None:
-    secret, at, headers, body = PUBLISHED[sender]
-    hook, now = Hook(headers, body), at * SECOND
+def test_published_examples_verify_and_mismatches_are_diagnosed(sender: SenderName) -> None:
+    secret, timestamp, headers, body = PUBLISHED[sender]
+    hook, now = Hook(headers, body), timestamp * SECOND
     assert senders_of(hook) == [sender]
     assert SENDERS[sender].is_signed(secret, hook, now)
-    found = diagnose(sender, secret, hook, now)
-    assert (found.is_signed, found.reasons) == (True, ())
+    diagnosis = diagnose(sender, secret, hook, now)
+    assert (diagnosis.is_signed, diagnosis.reasons) == (True, ())
 
-    def causes(one: Hook, key: str = secret, when: int = now) -> list[str]:
-        told = diagnose(sender, key, one, when)
-        assert not told.is_signed
-        assert all(reason.what and reason.remedy for reason in told.reasons)
-        return [reason.cause for reason in told.reasons]
+    def causes(request: Hook, key: str = secret, when: int = now) -> list[str]:
+        result = diagnose(sender, key, request, when)
+        assert not result.is_signed
+        assert all(reason.what and reason.remedy for reason in result.reasons)
+        return [reason.cause for reason in result.reasons]
 
     wrong = "whsec_AAAA" if sender == "standard" else "another"
     assert causes(hook, wrong) == ["secret"]
     assert causes(Hook({}, body))[0] == "header"
     assert causes(Hook(headers, body + b"\n")) == ["body"]
-    if at:
+    if timestamp:
         assert causes(hook, when=now + 301 * SECOND) == ["clock"]
         assert causes(hook, when=now - 301 * SECOND) == ["clock"]
 
 
 @pytest.mark.parametrize("sender", SCHEMES)
-def test_what_is_signed_anew_passes_the_check_of_its_sender(sender: SenderName) -> None:
+def test_generated_signature_passes_the_senders_check(sender: SenderName) -> None:
     secret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"
     now = 1_700_000_000 * SECOND
-    made = SCHEMES[sender].sign(secret, b"\x00\xff", now, "msg_1")
-    hook = Hook({name.lower(): text for name, text in made.items()}, b"\x00\xff")
+    headers = SCHEMES[sender].sign(secret, b"\x00\xff", now, "msg_1")
+    hook = Hook({name.lower(): text for name, text in headers.items()}, b"\x00\xff")
     assert SENDERS[sender].is_signed(secret, hook, now)
     assert diagnose(sender, secret, hook, now).is_signed
 
@@ -121,7 +121,7 @@ SENT = '{"b": 1.0, "a": "grün"}'.encode()
         (b"a\nb", b"a\r\nb", "Unix"),
     ],
 )
-def test_a_body_that_was_written_anew_is_told_from_a_wrong_secret(
+def test_reserialized_body_is_distinguished_from_a_wrong_secret(
     as_signed: bytes, arrived: bytes, said: str
 ) -> None:
     (reason,) = diagnose("github", "s", Hook(signed(as_signed), arrived), 0).reasons
@@ -129,41 +129,41 @@ def test_a_body_that_was_written_anew_is_told_from_a_wrong_secret(
     assert said in reason.what
 
 
-def test_a_secret_in_the_wrong_encoding_is_named() -> None:
-    secret, at, headers, body = PUBLISHED["standard"]
-    message = f"{headers['webhook-id']}.{at}.".encode() + body
-    for key, said in ((secret, "text of the secret"), (secret[6:], "without whsec_")):
-        own = b64encode(hmac.digest(key.encode(), message, "sha256")).decode()
-        hook = Hook(headers | {"webhook-signature": f"v1,{own}"}, body)
-        (reason,) = diagnose("standard", secret, hook, at * SECOND).reasons
+def test_wrongly_encoded_secret_is_diagnosed() -> None:
+    secret, timestamp, headers, body = PUBLISHED["standard"]
+    message = f"{headers['webhook-id']}.{timestamp}.".encode() + body
+    for key, expected in ((secret, "text of the secret"), (secret[6:], "without whsec_")):
+        signature = b64encode(hmac.digest(key.encode(), message, "sha256")).decode()
+        hook = Hook(headers | {"webhook-signature": f"v1,{signature}"}, body)
+        (reason,) = diagnose("standard", secret, hook, timestamp * SECOND).reasons
         assert reason.cause == "secret"
-        assert said in reason.what
+        assert expected in reason.what
     hook = Hook(signed(b"x", b64decode("c2VjcmV0")), b"x")
     (reason,) = diagnose("github", "c2VjcmV0", hook, 0).reasons
     assert "base64" in reason.what
     (reason,) = diagnose("github", "s\n", Hook(signed(b"x"), b"x"), 0).reasons
     assert "line break" in reason.what
-    (reason,) = diagnose("standard", "whsec_!", Hook(headers, body), at * SECOND).reasons[:1]
+    (reason,) = diagnose("standard", "whsec_!", Hook(headers, body), timestamp * SECOND).reasons[:1]
     assert "base64" in reason.what
 
 
-def test_headers_that_are_others_are_named() -> None:
-    secret, at, headers, body = PUBLISHED["slack"]
+def test_wrong_headers_are_diagnosed() -> None:
+    secret, timestamp, headers, body = PUBLISHED["slack"]
     (reason,) = diagnose("github", secret, Hook(headers, body), 0).reasons
     assert "as Slack does" in reason.what
     (reason,) = diagnose("github", "s", Hook({"x-hub-signature": "sha1=00"}, b""), 0).reasons
     assert "SHA-1" in reason.what
-    _, at, headers, body = PUBLISHED["standard"]
-    late = headers | {"webhook-timestamp": f"{at}000"}
+    _, timestamp, headers, body = PUBLISHED["standard"]
+    late = headers | {"webhook-timestamp": f"{timestamp}000"}
     assert any(
-        "milliseconds" in one.what
-        for one in diagnose("standard", "whsec_AAAA", Hook(late, body), at).reasons
+        "milliseconds" in reason.what
+        for reason in diagnose("standard", "whsec_AAAA", Hook(late, body), timestamp).reasons
     )
     key = diagnose(
         "standard",
         "whsec_AAAA",
         Hook(headers | {"webhook-signature": "v1a,AAAA"}, body),
-        at * SECOND,
+        timestamp * SECOND,
     )
     assert "private key" in key.reasons[0].what
     written = b64encode(hmac.digest(b"s", b"x", "sha256")).decode()
@@ -173,31 +173,31 @@ def test_headers_that_are_others_are_named() -> None:
     assert "written in base64" in reason.what
 
 
-def test_the_signature_of_ones_own_program_is_explained() -> None:
-    secret, at, headers, body = PUBLISHED["stripe"]
+def test_user_computed_signature_is_explained() -> None:
+    secret, timestamp, headers, body = PUBLISHED["stripe"]
 
     def said(digest: str) -> str:
-        found = diagnose("stripe", secret, Hook(headers, body), at * SECOND, digest)
-        assert found.is_signed
-        return " ".join(one.what for one in found.reasons)
+        diagnosis = diagnose("stripe", secret, Hook(headers, body), timestamp * SECOND, digest)
+        assert diagnosis.is_signed
+        return " ".join(reason.what for reason in diagnosis.reasons)
 
     right = headers["stripe-signature"].rpartition("=")[2]
     assert said(f"v1={right}") == ""
     assert "writes it as v1=" in said(right)
     compact = json.dumps(json.loads(body), separators=(",", ":")).encode()
-    anew = hmac.digest(secret.encode(), f"{at}.".encode() + compact, "sha256").hex()
+    anew = hmac.digest(secret.encode(), f"{timestamp}.".encode() + compact, "sha256").hex()
     assert "reserialized, without spaces" in said(anew)
     assert "only the body is signed" in said(hmac.digest(secret.encode(), body, "sha256").hex())
-    bare = hmac.digest(secret[6:].encode(), f"{at}.".encode() + body, "sha256").hex()
+    bare = hmac.digest(secret[6:].encode(), f"{timestamp}.".encode() + body, "sha256").hex()
     assert "without whsec_" in said(bare)
     assert "matches neither" in said("00")
 
 
-def test_slack_is_told_what_it_asks_and_its_events_start_jobs() -> None:
-    asked = Hook({}, b'{"type": "url_verification", "challenge": "abc"}')
-    assert challenge_of(asked) == "abc"
+def test_slack_challenge_and_events_are_parsed() -> None:
+    verification = Hook({}, b'{"type": "url_verification", "challenge": "abc"}')
+    assert challenge_of(verification) == "abc"
     hook = Hook({}, b'{"type": "event_callback", "event_id": "Ev1", "event": {"type": "message"}}')
     assert challenge_of(hook) == ""
-    said = hook_event("slack", hook)
-    assert said is not None
-    assert (said["id"], said["type"]) == ("Ev1", "message")
+    event = hook_event("slack", hook)
+    assert event is not None
+    assert (event["id"], event["type"]) == ("Ev1", "message")

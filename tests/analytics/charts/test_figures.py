@@ -1,4 +1,4 @@
-"""Figures that people explore: on whose clock they are, and that Plotly takes them."""
+"""Tests that figures are valid for Plotly and use the requested time zone."""
 
 from __future__ import annotations
 
@@ -13,37 +13,39 @@ from analytics.charts import clock, figures, units
 from analytics.charts.parts import Figure
 
 SUMMER, WINTER = "2026-11-01T05:30:00Z", "2026-11-01T06:30:00Z"
-"""Both are half past one in New York, before and after the clock is set back there."""
+"""Both are 01:30 in New York, before and after daylight saving time ends."""
 WORDS = ["2026-11-01 01:30:00 EDT", "2026-11-01 01:30:00 EST"]
 ZONE = "America/New_York"
 EXPECTED = {"mean": 2.0, "low": 1.0, "high": 3.0}
 
 
-def durations(zone: str, *at: str) -> Figure:
+def durations(zone: str, *times: str) -> Figure:
     runs = [
-        {"scheduled_time": one, "status": "success", "duration_ms": 1, "execution_id": one}
-        for one in at
+        {"scheduled_time": time, "status": "success", "duration_ms": 1, "execution_id": time}
+        for time in times
     ]
     return figures.durations(runs, zone)
 
 
-def failure_rates(zone: str, *at: str) -> Figure:
-    return figures.failure_rates([{"scheduled_time": one, "failure_rate": 0.5} for one in at], zone)
+def failure_rates(zone: str, *times: str) -> Figure:
+    return figures.failure_rates(
+        [{"scheduled_time": time, "failure_rate": 0.5} for time in times], zone
+    )
 
 
 def judged(zone: str, *at: str) -> Figure:
     numbers = {"value": 2.0, "expected": 2.0, "low": 1.0, "high": 3.0, "flagged": False}
-    runs = [{"scheduled_time": one, "execution_id": one, **numbers} for one in at]
+    runs = [{"scheduled_time": time, "execution_id": time, **numbers} for time in at]
     deploys = [{"version": 2, "scheduled_time": at[-1]}]
     return figures.runs_with_expected_range({"unit": "ms", "runs": runs, "deploys": deploys}, zone)
 
 
-def coming(zone: str, *at: str) -> Figure:
-    return figures.duration_forecast([{"at": one, **EXPECTED} for one in at], zone)
+def coming(zone: str, *times: str) -> Figure:
+    return figures.duration_forecast([{"at": time, **EXPECTED} for time in times], zone)
 
 
 def load(zone: str, *at: str) -> Figure:
-    points = [{"at": one, **EXPECTED} for one in at]
+    points = [{"at": time, **EXPECTED} for time in at]
     return figures.load({"unit": "runs", "history": [], "points": points}, zone)
 
 
@@ -52,7 +54,7 @@ Draw = Callable[..., Figure]
 
 
 def marks(figure: Figure) -> list[tuple[str, str]]:
-    """Where what has words stands, and the first line of them."""
+    """Return the x value and first text line of each labelled point."""
     return [
         (x, text.split("<br>")[0])
         for trace in figure["data"]
@@ -61,19 +63,19 @@ def marks(figure: Figure) -> list[tuple[str, str]]:
 
 
 @pytest.mark.parametrize("draw", ALL)
-def test_plotly_takes_every_figure(draw: Draw) -> None:
-    go.Figure(draw(ZONE, SUMMER, WINTER))  # it refuses what it does not know
+def test_plotly_accepts_every_figure(draw: Draw) -> None:
+    go.Figure(draw(ZONE, SUMMER, WINTER))  # raises on unknown properties
 
 
 @pytest.mark.parametrize("draw", ALL)
-def test_a_figure_stands_on_the_clock_of_its_zone(draw: Draw) -> None:
+def test_figure_uses_the_given_time_zone(draw: Draw) -> None:
     days = ["2026-07-01T12:00:00Z", "2026-12-01T12:00:00Z"]
     assert [x[11:16] for x, _ in marks(draw(ZONE, *days))] == ["08:00", "07:00"]
     assert [x[11:16] for x, _ in marks(draw("UTC", *days))] == ["12:00", "12:00"]
 
 
 @pytest.mark.parametrize("draw", ALL)
-def test_the_hour_that_comes_twice_is_drawn_as_two(draw: Draw) -> None:
+def test_repeated_dst_hour_is_drawn_as_two_hours(draw: Draw) -> None:
     figure = draw(ZONE, SUMMER, WINTER)
     (first, summer), (second, winter) = marks(figure)
     assert (first[11:16], second[11:16]) == ("01:30", "02:30")
@@ -81,12 +83,12 @@ def test_the_hour_that_comes_twice_is_drawn_as_two(draw: Draw) -> None:
     assert "EDT" in figure["layout"]["xaxis"]["title"]["text"]
 
 
-def test_each_run_leads_to_its_execution() -> None:
+def test_each_point_carries_its_execution_id() -> None:
     (trace,) = durations("UTC", SUMMER, WINTER)["data"]
     assert trace["customdata"] == [[SUMMER], [WINTER]]
 
 
-def test_a_night_has_a_bar_a_job_from_its_start_to_its_end() -> None:
+def test_batch_timeline_has_one_bar_per_job() -> None:
     def end(job: str, begins: str, p50: str, p90: str, fires: int = 1) -> dict[str, Any]:
         times = {"begins": begins, "p50": p50, "p90": p90}
         return {"job_name": job, "namespace": "ops", "fires": fires, **times}
@@ -107,11 +109,11 @@ def test_a_night_has_a_bar_a_job_from_its_start_to_its_end() -> None:
     ("nanoseconds", "text"),
     [(0, "0 ms"), (999_000, "0.999 ms"), (90e9, "90 s"), (3600e9, "60 min")],
 )
-def test_a_duration_has_the_unit_that_fits(nanoseconds: float, text: str) -> None:
+def test_duration_is_formatted_in_a_suitable_unit(nanoseconds: float, text: str) -> None:
     assert units.duration(nanoseconds) == text
 
 
-def test_durations_are_drawn_in_the_unit_that_fits() -> None:
+def test_durations_are_drawn_in_a_suitable_unit() -> None:
     run = {"scheduled_time": "2026-01-01T00:00:00Z", "execution_id": "e"}
     figure = figures.durations([run | {"status": "success", "duration_ms": 300_000}], "UTC")
     assert figure["layout"]["yaxis"]["title"]["text"] == "min"
@@ -119,59 +121,61 @@ def test_durations_are_drawn_in_the_unit_that_fits() -> None:
     judged = {"value": 9_000.0, "expected": 3_000.0, "low": None, "high": 6_000.0, "flagged": True}
     data = {"unit": "ms", "runs": [judged | run], "deploys": []}
     low, high, expected, _, unusual = figures.runs_with_expected_range(data, "UTC")["data"]
-    assert [one["y"] for one in (low, high, expected, unusual)] == [[None], [6], [3], [9]]
+    assert [trace["y"] for trace in (low, high, expected, unusual)] == [[None], [6], [3], [9]]
     assert figures.runs_with_expected_range(data | {"unit": "%"}, "UTC")["data"][4]["y"] == [9_000]
 
 
-def test_the_examples_in_the_docstrings_are_true() -> None:
+def test_doctests_pass() -> None:
     assert doctest.testmod(clock).failed == 0
     assert doctest.testmod(units).failed == 0
 
 
-def test_the_best_hours_of_a_job_stand_out() -> None:
+def test_best_hours_are_highlighted() -> None:
     numbers = {"success_rate": 1.0, "duration_ms": 900.0, "lateness_ms": None, "runs": 12}
     ranked = [{"hour": hour, "score": 0.9 - hour / 100, **numbers} for hour in (5, 4, 3, 2, 1)]
-    found = {"optimal_time_slots": ranked, "confidence": 0.8}
-    figure = figures.slots(found)
+    advice = {"optimal_time_slots": ranked, "confidence": 0.8}
+    figure = figures.slots(advice)
     go.Figure(figure)
     (bars,) = figure["data"]
     green = [
         x for x, color in zip(bars["x"], bars["marker"]["color"], strict=True) if color == "#1FA971"
     ]
     assert (bars["x"], green) == (["01", "02", "03", "04", "05"], ["03", "04", "05"])
-    unsure = figures.slots({**found, "confidence": 0.0})
+    unsure = figures.slots({**advice, "confidence": 0.0})
     assert len(set(unsure["data"][0]["marker"]["color"])) == 1
 
 
-def test_a_suggestion_is_drawn_beside_what_is() -> None:
+def test_suggested_schedule_is_drawn_beside_the_current_one() -> None:
     sides = {"today": {"by_hour": [30] + [0] * 23}, "suggested": {"by_hour": [0, 30] + [0] * 22}}
     figure = figures.what_if(sides)
     go.Figure(figure)
-    assert [(one["name"], one["y"][:2]) for one in figure["data"]] == [
+    assert [(trace["name"], trace["y"][:2]) for trace in figure["data"]] == [
         ("today", [30, 0]),
         ("suggested", [0, 30]),
     ]
 
 
-def test_crowded_minutes_stand_on_the_clock_of_their_day() -> None:
+def test_crowded_minutes_are_drawn_at_their_time_of_day() -> None:
     crowded = {"per_minute": [0] * 90 + [7] + [0] * 1349, "starts": 7}
     plan = {"day": "2026-12-18T00:00:00Z", "before": crowded, "after": crowded}
     figure = figures.herd(plan)
     go.Figure(figure)
-    assert [(one["x"], one["y"]) for one in figure["data"]] == [(["2026-12-18 01:30"], [7])] * 2
+    assert [(trace["x"], trace["y"]) for trace in figure["data"]] == [
+        (["2026-12-18 01:30"], [7])
+    ] * 2
     assert figure["layout"]["xaxis"]["range"] == ["2026-12-18 00:00", "2026-12-19 00:00"]
 
 
-def reported(**given: Any) -> Figure:
+def reported(**overrides: Any) -> Figure:
     chart = {"shape": "bars", "unit": "count", "labels": ["a"], "series": {"runs": [2.0]}}
     figure = figures.report_chart(
-        {**chart, "tones": ["calm"] * len(given.get("series", "a")), **given}
+        {**chart, "tones": ["calm"] * len(overrides.get("series", "a")), **overrides}
     )
     go.Figure(figure)
     return figure
 
 
-def test_a_chart_of_a_report_has_the_axes_that_its_values_need() -> None:
+def test_report_chart_axes_match_its_values() -> None:
     axes = reported(labels=["2026-11-01", "2026-11-02"], series={"runs": [1, 2]})["layout"]
     assert (axes["xaxis"]["type"], axes["yaxis"]["dtick"]) == ("date", 1)
     assert (
@@ -184,7 +188,7 @@ def test_a_chart_of_a_report_has_the_axes_that_its_values_need() -> None:
     assert (took["data"][0]["y"], took["layout"]["yaxis"]["title"]["text"]) == ([5, None], "min")
 
 
-def test_text_of_others_stays_text() -> None:
+def test_html_in_labels_is_escaped() -> None:
     named = '<a href="http://127.0.0.1:9">load</a>'
     (trace,) = reported(labels=[named], series={named: [1]})["data"]
     assert "<" not in trace["name"] + trace["x"][0]

@@ -1,4 +1,4 @@
-"""On which day a budget is spent, by the fires that are known."""
+"""Tests for forecasting the day on which a budget is exceeded."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from tests.kit.jobs import known, spec
 DAY = 86_400_000_000
 
 
-def test_known_fires_cost_what_runs_did() -> None:
+def test_future_runs_are_priced_at_the_past_average() -> None:
     job = known("a", spec("a"))
     nightly = parse_schedule("0 3 * * *", "UTC")
     coming = forecast_costs(
@@ -20,6 +20,6 @@ def test_known_fires_cost_what_runs_did() -> None:
     assert outlook(19, {0: 4}, coming).exceeded_on is None
 
 
-def test_a_job_that_never_ran_costs_nothing_that_is_known() -> None:
+def test_job_that_never_ran_has_no_forecast_cost() -> None:
     hourly = parse_schedule("@hourly", "UTC")
     assert forecast_costs([known("a", spec("a"))], {}, lambda _: hourly, 0, DAY, "UTC") == {}

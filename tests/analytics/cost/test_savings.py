@@ -1,4 +1,4 @@
-"""What would save something was tested on a part of the past that it was not learned from."""
+"""Tests for savings suggestions, which are validated on held-out history."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ POLICY = RetryPolicy(max_attempts=3)
 COST = CostSums(runs=400, compute=900, retries=600)
 
 
-def test_retries_that_never_help_are_money_lost() -> None:
+def test_retries_that_never_help_are_reported_as_a_saving() -> None:
     size = 400
     failed = np.arange(size) % 4 == 0
     runs = make_runs(
@@ -29,10 +29,10 @@ def test_retries_that_never_help_are_money_lost() -> None:
         failed,
         attempts=np.where(failed, 3, 1),
     )
-    found = fewer_retries("a", runs, POLICY, COST)
-    assert found is not None
-    assert found.amount == 600
-    assert found.words.endswith("1 instead of 3 are enough")
+    saving = fewer_retries("a", runs, POLICY, COST)
+    assert saving is not None
+    assert saving.amount == 600
+    assert saving.words.endswith("1 instead of 3 are enough")
     cured = make_runs(
         START + np.arange(size) * HOUR_US,
         np.full(size, 1_000.0),
@@ -42,25 +42,25 @@ def test_retries_that_never_help_are_money_lost() -> None:
     assert fewer_retries("a", cured, POLICY, COST) is None
 
 
-def test_hours_in_which_a_job_takes_longer_cost_more() -> None:
+def test_dropping_a_slow_hour_is_reported_as_a_saving() -> None:
     job = facts.BEST_HOUR
     timing = Timing(text=job.schedule, timezone="UTC")
-    found = better_slot("a", past_of_demo(job.name), timing, COST, seed=1)
-    assert found is not None
-    assert "14:00 is left out" in found.words
-    assert 0 < found.amount < COST.compute / 4
+    saving = better_slot("a", past_of_demo(job.name), timing, COST, seed=1)
+    assert saving is not None
+    assert "14:00 is left out" in saving.words
+    assert 0 < saving.amount < COST.compute / 4
 
 
-def test_jobs_that_always_fail_are_needless_while_few_were_ever_mended() -> None:
+def test_always_failing_jobs_are_a_saving_unless_most_recover() -> None:
     dead, mended, well = (20, 0, 20, 0), (20, 0, 20, 20), (20, 20, 20, 20)
-    found = [
+    counts = [
         RunOutcomeCounts("a", *dead),
         RunOutcomeCounts("b", *dead),
         RunOutcomeCounts("c", *mended),
     ]
     costs = dict.fromkeys("abcd", CostSums(compute=7))
-    savings = always_failing_savings([*found, RunOutcomeCounts("d", *well)], costs)
-    assert [(one.job_id, one.amount) for one in savings] == [("a", 7), ("b", 7)]
+    savings = always_failing_savings([*counts, RunOutcomeCounts("d", *well)], costs)
+    assert [(saving.job_id, saving.amount) for saving in savings] == [("a", 7), ("b", 7)]
     assert savings[0].tested.startswith(
         "of 3 jobs that always failed in the previous period, 1 succeeded"
     )

@@ -1,4 +1,4 @@
-"""Why a month is dearer: the causes of a job are all of its difference."""
+"""Tests for attributing a change in cost to its causes."""
 
 from __future__ import annotations
 
@@ -13,19 +13,19 @@ from tests.kit.paid_runs import PaidRuns, Run, run
 
 DAY = 86_400_000_000
 SECOND = RateSpec(cpu_hour=3600, cpus=1)
-"""A dollar for each second."""
+"""A price of one dollar per second."""
 
 
 def of(*runs: Run, rate: RateSpec = SECOND) -> Ledger:
     return ledger(PaidRuns(runs), 0, DAY, "UTC", [Rate("all", rate)], {})
 
 
-def test_longer_runs_more_runs_and_retries_are_told_apart() -> None:
+def test_duration_run_count_and_retries_are_separate_causes() -> None:
     before = of(Run("a", 1), Run("a", 2))
     now = of(Run("a", 1, (3_000,)), Run("a", 2, (3_000,)), Run("a", 3, (1_000, 3_000)))
     (reason,) = explain_cost_changes(now, before)
     assert reason.difference == 8 * 10**15
-    causes = {one.kind: (one.amount // 10**15, one.words) for one in reason.causes}
+    causes = {cause.kind: (cause.amount // 10**15, cause.words) for cause in reason.causes}
     assert causes == {
         "duration": (6, "took 3 s per run instead of 1 s"),
         "runs": (1, "ran 3 times instead of 2"),
@@ -33,10 +33,10 @@ def test_longer_runs_more_runs_and_retries_are_told_apart() -> None:
     }
 
 
-def test_a_larger_size_is_no_longer_run() -> None:
+def test_more_cpus_count_as_price_not_duration() -> None:
     now = of(Run("a", 1), rate=RateSpec(cpu_hour=3600, cpus=4))
     (reason,) = explain_cost_changes(now, of(Run("a", 1)))
-    assert [one.kind for one in reason.causes] == ["price"]
+    assert [cause.kind for cause in reason.causes] == ["price"]
 
 
 runs = st.lists(
@@ -53,10 +53,10 @@ runs = st.lists(
 
 @settings(max_examples=20, deadline=None)
 @given(runs, runs)
-def test_causes_are_all_of_the_difference(old: list[Run], new: list[Run]) -> None:
+def test_causes_sum_to_the_difference(old: list[Run], new: list[Run]) -> None:
     rate = RateSpec(cpu_hour=0.1, call=0.3, late_hour=2, machines=1)
     before, now = of(*old, rate=rate), of(*new, rate=rate)
-    found = explain_cost_changes(now, before)
-    assert sum(one.difference for one in found) == now.total - before.total
-    for one in found:
-        assert sum(cause.amount for cause in one.causes) == one.difference
+    reasons = explain_cost_changes(now, before)
+    assert sum(reason.difference for reason in reasons) == now.total - before.total
+    for reason in reasons:
+        assert sum(cause.amount for cause in reason.causes) == reason.difference

@@ -1,4 +1,4 @@
-"""The demo's history holds what its facts say, and the page tells the same."""
+"""Tests that the demo history and its manual page match the declared demo facts."""
 
 from __future__ import annotations
 
@@ -43,30 +43,30 @@ def of(runs: pd.DataFrame, name: str) -> pd.DataFrame:
     return runs[runs["name"] == name]
 
 
-def test_the_same_end_gives_the_same_history_and_no_run_twice() -> None:
-    once, again = synthetic_history(END), synthetic_history(END)
-    assert once == again
+def test_history_is_deterministic_and_has_no_duplicate_runs() -> None:
+    once, twice = synthetic_history(END), synthetic_history(END)
+    assert once == twice
     assert len({(run.name, run.scheduled_us) for run in once}) == len(once)
     assert 40_000 < len(once) < 60_000
     assert all(START <= run.scheduled_us < END for run in once)
 
 
-def test_fewer_days_are_the_last_ones_of_the_same_story() -> None:
-    whole, part = synthetic_history(END), synthetic_history(END, 7)
-    assert part == [run for run in whole if run.scheduled_us >= END - 7 * DAY_US]
+def test_shorter_history_is_a_suffix_of_the_full_one() -> None:
+    full, part = synthetic_history(END), synthetic_history(END, 7)
+    assert part == [run for run in full if run.scheduled_us >= END - 7 * DAY_US]
 
 
 @pytest.mark.parametrize("job", facts.JOBS, ids=lambda job: job.name)
-def test_a_job_ran_when_its_schedule_says(runs: pd.DataFrame, job: facts.DemoJob) -> None:
+def test_runs_match_the_job_schedule(runs: pd.DataFrame, job: facts.DemoJob) -> None:
     schedule = parse_schedule(job.schedule, "UTC", "job_x")
-    fires, at = [], START - 1
-    while (at := schedule.next_after(at) or END) < START + 2 * DAY_US:
-        fires.append(at)
-    mine = sorted(of(runs, job.name)["scheduled"])
-    assert mine[: len(fires)] == fires
+    fires, fire_us = [], START - 1
+    while (fire_us := schedule.next_after(fire_us) or END) < START + 2 * DAY_US:
+        fires.append(fire_us)
+    scheduled = sorted(of(runs, job.name)["scheduled"])
+    assert scheduled[: len(fires)] == fires
 
 
-def test_the_best_hour_is_fast_and_safe_and_the_worst_slow_and_failing(
+def test_best_hour_is_fast_and_reliable_and_worst_is_slow_and_failing(
     runs: pd.DataFrame,
 ) -> None:
     hours = of(runs, facts.BEST_HOUR.name).groupby("hour")
@@ -79,11 +79,11 @@ def test_the_best_hour_is_fast_and_safe_and_the_worst_slow_and_failing(
     assert failed[facts.BAD_HOUR] == pytest.approx(facts.BAD_FAILURE_SHARE, abs=0.12)
 
 
-def test_the_herd_is_slow_and_late_together_and_neither_alone(runs: pd.DataFrame) -> None:
+def test_herd_jobs_are_slow_and_late_only_when_they_start_together(runs: pd.DataFrame) -> None:
     for number, job in enumerate(facts.HERD, 1):
-        mine = of(runs, job.name)
-        at_herd = mine["hour"] == facts.HERD_HOUR
-        together, alone = mine[at_herd], mine[~at_herd]
+        job_runs = of(runs, job.name)
+        at_herd = job_runs["hour"] == facts.HERD_HOUR
+        together, alone = job_runs[at_herd], job_runs[~at_herd]
         ratio = together["length_s"].median() / alone["length_s"].median()
         assert ratio == pytest.approx(facts.HERD_FACTOR, rel=0.15)
         assert together["late_s"].min() >= facts.HERD_LATENESS_STEP_S * number
@@ -91,7 +91,7 @@ def test_the_herd_is_slow_and_late_together_and_neither_alone(runs: pd.DataFrame
     assert len(facts.HERD) == 12
 
 
-def test_the_drift_begins_on_its_day_and_grows_by_a_hundredth_a_day(runs: pd.DataFrame) -> None:
+def test_drift_begins_on_its_day_and_grows_one_percent_daily(runs: pd.DataFrame) -> None:
     daily = of(runs, facts.DRIFT.name).groupby("day")["length_s"].median()
     before = daily[daily.index <= facts.DRIFT_FROM_DAY]
     after = daily[daily.index > facts.DRIFT_FROM_DAY]
@@ -100,48 +100,48 @@ def test_the_drift_begins_on_its_day_and_grows_by_a_hundredth_a_day(runs: pd.Dat
     assert np.expm1(growth) == pytest.approx(facts.DRIFT_A_DAY, abs=0.003)
 
 
-def test_both_fail_in_every_outage_and_hardly_elsewhere(runs: pd.DataFrame) -> None:
+def test_both_jobs_fail_in_every_outage_and_rarely_otherwise(runs: pd.DataFrame) -> None:
     for job, error in (
         (facts.CAUSE, facts.CAUSE_ERROR),
         (facts.DEPENDENT, facts.DEPENDENT_ERROR),
     ):
-        mine = of(runs, job.name)
-        at = mine["day"] * 1440 + mine["minute"]
-        down = np.zeros(len(mine), dtype=bool)
+        job_runs = of(runs, job.name)
+        minutes = job_runs["day"] * 1440 + job_runs["minute"]
+        down = np.zeros(len(job_runs), dtype=bool)
         for day, since, length in facts.OUTAGES:
             first = day * 1440 + since
-            down |= np.asarray((at >= first) & (at < first + length))
+            down |= np.asarray((minutes >= first) & (minutes < first + length))
         assert down.sum() == sum(length // 15 for _, _, length in facts.OUTAGES)
-        assert mine[down]["failed"].all()
-        assert set(mine[down]["error"]) == {error}
-        assert mine[~down]["failed"].mean() < 0.02
+        assert job_runs[down]["failed"].all()
+        assert set(job_runs[down]["error"]) == {error}
+        assert job_runs[~down]["failed"].mean() < 0.02
 
 
 def test_weekends_are_three_times_as_fast(runs: pd.DataFrame) -> None:
-    mine = of(runs, facts.WEEKEND.name)
-    weekend = mine["scheduled"].map(lambda at: to_datetime(at).weekday() >= 5)
-    ratio = mine[weekend]["length_s"].median() / mine[~weekend]["length_s"].median()
+    job_runs = of(runs, facts.WEEKEND.name)
+    weekend = job_runs["scheduled"].map(lambda time_us: to_datetime(time_us).weekday() >= 5)
+    ratio = job_runs[weekend]["length_s"].median() / job_runs[~weekend]["length_s"].median()
     assert ratio == pytest.approx(facts.WEEKEND_FACTOR, rel=0.1)
 
 
-def test_nothing_is_planted_in_the_noise(runs: pd.DataFrame) -> None:
+def test_noise_jobs_have_no_pattern(runs: pd.DataFrame) -> None:
     for job in facts.NOISE:
-        mine = of(runs, job.name)
-        by_hour = mine.groupby("hour")["length_s"].median() / job.duration_s
+        job_runs = of(runs, job.name)
+        by_hour = job_runs.groupby("hour")["length_s"].median() / job.duration_s
         assert by_hour.min() > 0.9
         assert by_hour.max() < 1.1
-        daily = mine.groupby("day")["length_s"].median()
+        daily = job_runs.groupby("day")["length_s"].median()
         assert abs(np.polyfit(daily.index, np.log(daily), 1)[0]) < 0.001
-        assert mine["failed"].mean() < 0.02
-        assert mine["late_s"].max() < 1
+        assert job_runs["failed"].mean() < 0.02
+        assert job_runs["late_s"].max() < 1
 
 
-def test_every_job_says_one_fact_and_the_page_tells_them_all() -> None:
+def test_manual_page_lists_every_demo_job_and_fact() -> None:
     names = Counter(job.name for job in facts.JOBS)
     assert set(names.values()) == {1}
     text = PAGE.read_text(encoding="utf-8")
-    told = set(re.findall(r"`([a-z]+-[a-z]+)`", text))
-    assert {job.name for job in facts.JOBS} <= told
+    documented = set(re.findall(r"`([a-z]+-[a-z]+)`", text))
+    assert {job.name for job in facts.JOBS} <= documented
     for number in (
         facts.SEED,
         f"{facts.DAYS} days",

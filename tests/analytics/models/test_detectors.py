@@ -1,4 +1,4 @@
-"""What is planted is found, and what is not there is not."""
+"""Tests that anomaly detectors find planted anomalies and ignore noise."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ HOUR_US = 3_600_000_000
 
 
 def flagged(name: str, runs: Runs) -> list[int]:
-    return [int(place) for place in np.flatnonzero(detectors.get(name)().judge(runs).flagged)]
+    return [int(index) for index in np.flatnonzero(detectors.get(name)().judge(runs).flagged)]
 
 
 @pytest.mark.parametrize("name", ["duration_spike", "duration_outlier", "duration_seasonal"])
@@ -31,9 +31,9 @@ def test_a_run_five_times_as_long_is_found(name: str) -> None:
     "name",
     ["duration_outlier", "duration_seasonal", "level_shift", "drift", "failure_spike", "cadence"],
 )
-def test_a_job_that_behaves_is_left_alone(name: str) -> None:
-    found = sum(len(flagged(name, noise(seed, 2000))) for seed in range(10))
-    assert found <= 2, "of 20,000 runs"
+def test_normal_job_is_rarely_flagged(name: str) -> None:
+    count = sum(len(flagged(name, noise(seed, 2000))) for seed in range(10))
+    assert count <= 2, "of 20,000 runs"
 
 
 def test_an_outlier_does_not_hide_the_next_one() -> None:
@@ -44,7 +44,7 @@ def test_an_outlier_does_not_hide_the_next_one() -> None:
     assert 300 not in flagged("duration_spike", runs)
 
 
-def test_an_hour_that_is_always_slow_is_usual_for_the_season_and_odd_for_the_rest() -> None:
+def test_always_slow_hour_is_normal_for_the_seasonal_detector() -> None:
     runs = noise(3, 4 * 672)
     hours = (runs.at_us // HOUR_US) % 24
     runs.duration_ms[hours == 2] *= 8
@@ -62,50 +62,50 @@ def test_seven_failures_of_twenty_are_too_many_and_six_are_not() -> None:
     assert flagged("failure_spike", runs) == list(range(56, 70))
 
 
-def test_a_lasting_change_of_level_is_found_within_eight_runs() -> None:
+def test_level_shift_is_found_within_eight_runs() -> None:
     runs = noise(5, 400)
     runs.duration_ms[250:] *= 2.5
-    found = flagged("level_shift", runs)
-    assert found
-    assert 250 < found[0] < 258
+    indexes = flagged("level_shift", runs)
+    assert indexes
+    assert 250 < indexes[0] < 258
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_what_grows_day_by_day_is_a_drift_and_a_jump_is_none(seed: int) -> None:
+def test_gradual_growth_is_a_drift_and_a_jump_is_not(seed: int) -> None:
     runs = noise(200 + seed, 900)
     runs.duration_ms[300:] *= np.exp(np.linspace(0, 0.8, 600))
-    found = flagged("drift", runs)
-    assert found
-    assert found[0] > 400
+    indexes = flagged("drift", runs)
+    assert indexes
+    assert indexes[0] > 400
     jump = noise(100 + seed, 900)
     jump.duration_ms[450:] *= 2
     assert flagged("drift", jump) == []
 
 
 @pytest.mark.parametrize("name", ["level_shift", "pattern_change", "drift", "duration_seasonal"])
-def test_a_weekend_that_comes_again_is_no_change(name: str) -> None:
+def test_recurring_weekend_pattern_is_not_flagged(name: str) -> None:
     runs = noise(14, 24 * 7 * 6, every_us=HOUR_US)
     weekend = hours_of_week(runs.at_us) >= 120
     runs.duration_ms[weekend] /= 3
-    found = [place for place in flagged(name, runs) if place >= 24 * 21]
-    assert found == []
+    indexes = [index for index in flagged(name, runs) if index >= 24 * 21]
+    assert indexes == []
 
 
-def test_where_the_latest_runs_begin_does_not_change_when_a_trend_is_looked_at() -> None:
+def test_evaluation_points_do_not_depend_on_the_window_start() -> None:
     at_us = noise(15, 600).at_us
-    whole = set(at_us[evaluation_points(at_us, 10) - 1])
-    assert {*at_us[137:][evaluation_points(at_us[137:], 10) - 1]} <= whole | {at_us[136]}
+    all_points = set(at_us[evaluation_points(at_us, 10) - 1])
+    assert {*at_us[137:][evaluation_points(at_us[137:], 10) - 1]} <= all_points | {at_us[136]}
 
 
 def test_a_slow_drift_is_a_pattern_change() -> None:
     runs = noise(6, 400)
     runs.duration_ms[300:] *= np.linspace(1, 4, 100)
-    found = flagged("pattern_change", runs)
-    assert found
-    assert found[0] > 300
+    indexes = flagged("pattern_change", runs)
+    assert indexes
+    assert indexes[0] > 300
 
 
-def test_a_missing_stretch_and_a_burst_break_the_cadence_and_only_the_first_night_does() -> None:
+def test_cadence_flags_gaps_and_bursts_but_only_the_first_nightly_pause() -> None:
     runs = noise(7, 2000)
     day = (runs.at_us // HOUR_US) % 24
     keep = (day >= 8) & (day < 20)  # pauses each night
@@ -116,25 +116,25 @@ def test_a_missing_stretch_and_a_burst_break_the_cadence_and_only_the_first_nigh
     assert 900 in flagged("cadence", paused)
 
 
-def test_an_event_is_a_surprise_once_and_noise_is_none() -> None:
+def test_surprise_flags_an_event_once_and_ignores_noise() -> None:
     assert flagged("surprise", noise(9, 2000)) == []
     runs = noise(1, 2000)
     runs.duration_ms[1500:1530] *= 4
-    found = flagged("surprise", runs)
-    assert found[0] == 1500
-    assert max(found) < 1530
+    indexes = flagged("surprise", runs)
+    assert indexes[0] == 1500
+    assert max(indexes) < 1530
 
 
-def test_a_lesser_surprise_is_told_when_the_last_one_is_long_over() -> None:
+def test_smaller_surprise_is_flagged_only_long_after_the_previous_one() -> None:
     runs = noise(1, 2000)
     runs.duration_ms[1000:1030] *= 4
     runs.duration_ms[1100:1130] *= 3
     runs.duration_ms[1600:1630] *= 3
-    found = flagged("surprise", runs)
-    assert {place // 100 for place in found} == {10, 16}
+    indexes = flagged("surprise", runs)
+    assert {index // 100 for index in indexes} == {10, 16}
 
 
-def test_an_odd_combination_is_found_where_each_signal_alone_would_pass() -> None:
+def test_isolation_flags_an_unusual_combination_of_normal_signals() -> None:
     runs = noise(8, 1500)
     runs.duration_ms[1200] *= 3
     runs.lateness_ms[1200] = 400.0

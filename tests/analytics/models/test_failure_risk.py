@@ -1,4 +1,4 @@
-"""Risks: what is planted is found and calibrated, and noise claims nothing."""
+"""Tests that failure risk is calibrated, finds planted patterns and ignores noise."""
 
 from __future__ import annotations
 
@@ -29,74 +29,76 @@ def bad_hour(seed: int = 3, share: float = 0.6) -> Runs:
     """An hourly job that fails at 14:00 more often than not."""
     runs = noise(seed, 2000, every_us=HOUR_US, fails=0.01)
     chance = np.random.default_rng(seed)
-    at = hours_of_week(runs.at_us) % 24 == 14
-    return replace(runs, failed=runs.failed | (at & (chance.random(len(runs)) < share)))
+    in_bad_hour = hours_of_week(runs.at_us) % 24 == 14
+    return replace(runs, failed=runs.failed | (in_bad_hour & (chance.random(len(runs)) < share)))
 
 
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.parametrize("share", [0.02, 0.1, 0.3])
-def test_noise_claims_nothing(seed: int, share: float) -> None:
+def test_model_does_not_beat_the_base_rate_on_noise(seed: int, share: float) -> None:
     for outcome in Outcome:
-        known = features_of_runs(noise(seed, 1000, fails=share), outcome)
-        tested = train_and_validate(known.table, known.happened)
+        features = features_of_runs(noise(seed, 1000, fails=share), outcome)
+        tested = train_and_validate(features.table, features.happened)
         assert tested is None or not tested.beats_base
 
 
-def test_a_bad_hour_is_known_before_and_told_in_words() -> None:
+def test_bad_hour_is_predicted_and_explained() -> None:
     runs = bad_hour()
-    known = features_of_runs(runs, Outcome.FAILS)
-    tested = train_and_validate(known.table, known.happened)
+    features = features_of_runs(runs, Outcome.FAILS)
+    tested = train_and_validate(features.table, features.happened)
     assert tested is not None
     assert tested.beats_base
     assert tested.brier < 0.8 * tested.base_brier
     last_day = int(runs.at_us[-1]) // (24 * HOUR_US) * 24 * HOUR_US
     bad, good = (last_day + hour * HOUR_US + 24 * HOUR_US for hour in (14, 5))
-    rows = [features_of_next_run(runs, known.habits, at) for at in (bad, good)]
-    told = tested.weights.probabilities(np.stack(rows))
-    assert told[0] > 0.35
-    assert told[1] < 0.05
+    rows = [features_of_next_run(runs, features.habits, time_us) for time_us in (bad, good)]
+    probabilities = tested.weights.probabilities(np.stack(rows))
+    assert probabilities[0] > 0.35
+    assert probabilities[1] < 0.05
     first = risk_factors(tested.weights, rows[0], 14)[0]
     assert first.weight > 0
     assert first.text == "it happens more often from 14:00 to 15:00"
 
 
-def test_probabilities_are_what_comes() -> None:
-    known = features_of_runs(bad_hour(5), Outcome.FAILS)
-    tested = train_and_validate(known.table, known.happened)
+def test_probabilities_are_calibrated() -> None:
+    features = features_of_runs(bad_hour(5), Outcome.FAILS)
+    tested = train_and_validate(features.table, features.happened)
     assert tested is not None
     assert sum(tested.counts) == tested.runs
     error = sum(
-        count * abs(said - came)
-        for said, came, count in zip(tested.predicted, tested.observed, tested.counts, strict=True)
+        count * abs(predicted - observed)
+        for predicted, observed, count in zip(
+            tested.predicted, tested.observed, tested.counts, strict=True
+        )
     )
     assert error / tested.runs < 0.03
 
 
-def test_failures_that_follow_each_other_are_foretold_by_the_last() -> None:
+def test_consecutive_failures_are_predicted_from_the_previous_run() -> None:
     runs = noise(9, 2000, fails=0.0)
     failed = np.zeros(2000, dtype=bool)
     for begin in range(60, 2000, 100):
         failed[begin : begin + 12] = True
-    known = features_of_runs(replace(runs, failed=failed), Outcome.FAILS)
-    tested = train_and_validate(known.table, known.happened)
+    features = features_of_runs(replace(runs, failed=failed), Outcome.FAILS)
+    tested = train_and_validate(features.table, features.happened)
     assert tested is not None
     assert tested.beats_base
     assert tested.brier < 0.4 * tested.base_brier
 
 
-def test_columns_never_look_at_the_run_itself_nor_beyond() -> None:
+def test_features_do_not_use_the_current_or_later_runs() -> None:
     runs = bad_hour()
-    known = features_of_runs(runs, Outcome.FAILS)
+    features = features_of_runs(runs, Outcome.FAILS)
     changed = replace(
         runs,
         failed=np.concatenate((runs.failed[:1500], ~runs.failed[1500:])),
         duration_ms=np.concatenate((runs.duration_ms[:1500], 9 * runs.duration_ms[1500:])),
     )
-    other = features_of_runs(changed, Outcome.FAILS)
-    assert np.array_equal(known.table[:1501], other.table[:1501])
+    changed_features = features_of_runs(changed, Outcome.FAILS)
+    assert np.array_equal(features.table[:1501], changed_features.table[:1501])
 
 
-def test_the_next_run_is_known_as_the_past_ones_were() -> None:
+def test_next_run_features_match_training_features() -> None:
     runs = bad_hour()
     cut = 1400
     before = replace(
@@ -114,24 +116,24 @@ def test_the_next_run_is_known_as_the_past_ones_were() -> None:
     assert np.allclose(row, features_of_runs(runs, Outcome.FAILS).table[cut])
 
 
-def test_too_little_is_not_judged() -> None:
+def test_no_model_is_trained_on_too_little_data() -> None:
     for runs in (noise(1, 50, fails=0.5), noise(1, 1000, fails=0.0)):
-        known = features_of_runs(runs, Outcome.FAILS)
-        assert train_and_validate(known.table, known.happened) is None
+        features = features_of_runs(runs, Outcome.FAILS)
+        assert train_and_validate(features.table, features.happened) is None
     none = features_of_runs(noise(1, 300, fails=0.0), Outcome.FAILS)
     assert fit(none.table, none.happened) is None
 
 
-def test_a_model_is_plain_numbers_and_comes_back_as_it_was() -> None:
-    known = features_of_runs(bad_hour(), Outcome.FAILS)
-    tested = train_and_validate(known.table, known.happened)
+def test_model_round_trips_through_json() -> None:
+    features = features_of_runs(bad_hour(), Outcome.FAILS)
+    tested = train_and_validate(features.table, features.happened)
     assert tested is not None
     numbers = json.loads(json.dumps(numbers_of(tested)))
-    again = Weights.of_numbers(numbers).probabilities(known.table)
-    assert np.allclose(again, tested.weights.probabilities(known.table), atol=1e-3)
+    restored = Weights.of_numbers(numbers).probabilities(features.table)
+    assert np.allclose(restored, tested.weights.probabilities(features.table), atol=1e-3)
 
 
-def test_every_column_has_words() -> None:
+def test_every_feature_has_a_description() -> None:
     for column in COLUMNS:
         assert describe_feature(column, 1.0, 30)
         assert describe_feature(column, 0.0, 30)

@@ -1,4 +1,4 @@
-"""What lasts: a new level until it is back or accepted, and an hour at which a job fails."""
+"""Tests for sustained anomalies: level shifts, and hours at which a job fails."""
 
 from __future__ import annotations
 
@@ -20,8 +20,8 @@ HOUR_US = 3_600_000_000
 DAY_US = 24 * HOUR_US
 
 
-def hourly(seed: int, days: int = 60, **how: float) -> Runs:
-    return noise(seed, 24 * days, every_us=HOUR_US, **how)  # type: ignore[arg-type]
+def hourly(seed: int, days: int = 60, **options: float) -> Runs:
+    return noise(seed, 24 * days, every_us=HOUR_US, **options)  # type: ignore[arg-type]
 
 
 def slower(runs: Runs, since: int, until: int | None = None, factor: float = 1.5) -> Runs:
@@ -31,8 +31,8 @@ def slower(runs: Runs, since: int, until: int | None = None, factor: float = 1.5
 
 
 def changes(runs: Runs, known: list[Finding] | None = None) -> list[Finding]:
-    told = watch("job_1", runs, int(runs.at_us[-1]), known=known or ())
-    return [one for one in told if one.detector == "lasting_change"]
+    anomalies = watch("job_1", runs, int(runs.at_us[-1]), known=known or ())
+    return [anomaly for anomaly in anomalies if anomaly.detector == "lasting_change"]
 
 
 def head(runs: Runs, size: int) -> Runs:
@@ -40,7 +40,7 @@ def head(runs: Runs, size: int) -> Runs:
 
 
 @pytest.mark.parametrize("seed", range(5))
-def test_half_as_long_again_is_told_with_its_day_and_stays_open(seed: int) -> None:
+def test_slowdown_by_half_is_reported_with_its_date_and_stays_open(seed: int) -> None:
     runs = slower(hourly(seed), 24 * 30)
     (early,) = changes(head(runs, 24 * 33))
     (late,) = changes(runs)
@@ -51,32 +51,32 @@ def test_half_as_long_again_is_told_with_its_day_and_stays_open(seed: int) -> No
     assert late.first_us <= early.last_us
 
 
-def test_it_ends_when_the_duration_is_back() -> None:
+def test_level_shift_resolves_when_the_duration_recovers() -> None:
     runs = slower(hourly(1), 24 * 30, 24 * 56)
-    (told,) = changes(head(runs, 24 * 50))
-    (over,) = changes(runs, [told])
+    (opened,) = changes(head(runs, 24 * 50))
+    (over,) = changes(runs, [opened])
     assert (over.state, over.by) == (FindingState.RESOLVED, "analyst")
     assert " until " in over.evidence
     assert changes(runs) == [], "what came and went unseen is not told"
 
 
-def test_a_level_that_somebody_accepted_is_the_usual_one() -> None:
+def test_accepted_level_becomes_the_baseline() -> None:
     runs = slower(hourly(2, days=90), 24 * 30)
-    (told,) = changes(head(runs, 24 * 50))
-    accepted = replace(told, state=FindingState.RESOLVED, by="ada")
+    (opened,) = changes(head(runs, 24 * 50))
+    accepted = replace(opened, state=FindingState.RESOLVED, by="ada")
     assert changes(runs, [accepted]) == []
-    (again,) = changes(slower(runs, 24 * 80), [accepted])
-    assert again.first_us > accepted.last_us
-    assert re.match(r"1\.[456] to 2\.[1234] s, since \d+ March\Z", again.evidence)
+    (second,) = changes(slower(runs, 24 * 80), [accepted])
+    assert second.first_us > accepted.last_us
+    assert re.match(r"1\.[456] to 2\.[1234] s, since \d+ March\Z", second.evidence)
 
 
-def test_what_began_before_anybody_looks_ends_by_what_was_usual_then() -> None:
+def test_shift_older_than_the_window_resolves_against_its_original_baseline() -> None:
     runs = slower(hourly(3, days=90), 24 * 30)
-    (told,) = changes(head(runs, 24 * 50))
+    (opened,) = changes(head(runs, 24 * 50))
     later = runs.only(slice(24 * 55, None))
-    assert changes(later, [told]) == []
-    (over,) = changes(slower(later, 0, factor=1 / 1.5), [told])
-    assert (over.id, over.state) == (told.id, FindingState.RESOLVED)
+    assert changes(later, [opened]) == []
+    (over,) = changes(slower(later, 0, factor=1 / 1.5), [opened])
+    assert (over.id, over.state) == (opened.id, FindingState.RESOLVED)
 
 
 def test_the_durations_of_failed_runs_are_left_out() -> None:
@@ -86,26 +86,28 @@ def test_the_durations_of_failed_runs_are_left_out() -> None:
     judged = judge("duration_outlier", runs)
     assert np.isnan(judged.score[[300, 310, 320]]).all()
     assert not judged.flagged.any()
-    assert [one for one in watch("job_1", runs, 0) if one.signal != "failures"] == []
+    assert [anomaly for anomaly in watch("job_1", runs, 0) if anomaly.signal != "failures"] == []
 
 
-def test_a_job_that_fails_at_one_hour_is_a_finding_until_it_does_not() -> None:
+def test_failing_hour_is_an_anomaly_until_it_recovers() -> None:
     runs = hourly(5, fails=0.005)
     at_three = (runs.at_us // HOUR_US) % 24 == 3
     runs.failed[at_three & (runs.at_us >= runs.at_us[24 * 40])] = True
-    (told,) = (one for one in watch("job_1", runs, 0) if one.detector == "failing_hour")
-    assert told.state is FindingState.OPEN
-    assert told.evidence.startswith("03:00 to 04:00: 20 of 20 runs failed since ")
+    (opened,) = (
+        anomaly for anomaly in watch("job_1", runs, 0) if anomaly.detector == "failing_hour"
+    )
+    assert opened.state is FindingState.OPEN
+    assert opened.evidence.startswith("03:00 to 04:00: 20 of 20 runs failed since ")
     cured = runs.failed.copy()
     cured[at_three & (runs.at_us >= runs.at_us[24 * 50])] = False
     (over,) = (
-        one
-        for one in watch("job_1", replace(runs, failed=cured), 0, known=[told])
-        if one.detector == "failing_hour"
+        anomaly
+        for anomaly in watch("job_1", replace(runs, failed=cured), 0, known=[opened])
+        if anomaly.detector == "failing_hour"
     )
     assert over.state is FindingState.RESOLVED
 
 
-def test_failures_at_any_hour_are_no_habit_of_one() -> None:
+def test_evenly_spread_failures_are_not_a_failing_hour() -> None:
     for seed in range(10):
         assert judge("failing_hour", hourly(seed, fails=0.3)).lasting == ()

@@ -1,4 +1,4 @@
-"""The detector that is chosen for a job does not take its rhythm for an anomaly."""
+"""Tests that the detector chosen for a job does not flag its regular pattern."""
 
 from __future__ import annotations
 
@@ -16,30 +16,32 @@ END = 20_783 * DAY_US  # 2026-11-26T00:00:00Z
 HOUR_US = 3_600_000_000
 
 
-def test_two_odd_hours_of_every_day_are_usual() -> None:
+def test_two_unusual_hours_every_day_are_not_anomalies() -> None:
     job = facts.BEST_HOUR.name
     runs = demo_runs(job, END)
     assert best_detector(runs, seed_of(job)) == "duration_seasonal"
-    told = [one for one in watch(job, runs, END) if one.signal == "duration"]
-    assert told == []
+    anomalies = [anomaly for anomaly in watch(job, runs, END) if anomaly.signal == "duration"]
+    assert anomalies == []
 
 
-def test_the_weekends_of_the_demo_are_no_change_that_stays() -> None:
+def test_demo_weekends_are_not_a_sustained_change() -> None:
     job = facts.WEEKEND.name
-    told = [
-        one for one in watch(job, demo_runs(job, END), END) if one.detector in SUSTAINED_DETECTORS
+    anomalies = [
+        anomaly
+        for anomaly in watch(job, demo_runs(job, END), END)
+        if anomaly.detector in SUSTAINED_DETECTORS
     ]
-    assert told == []
+    assert anomalies == []
 
 
-def test_the_drift_of_the_demo_is_told() -> None:
+def test_demo_drift_is_reported() -> None:
     job = facts.DRIFT.name
-    (told,) = watch(job, past_of_demo(job, END), END)
-    assert (told.detector, told.state) == ("lasting_change", "open")
-    assert told.evidence == "2.0 to 3.2 min, since 6 October"
+    (anomaly,) = watch(job, past_of_demo(job, END), END)
+    assert (anomaly.detector, anomaly.state) == ("lasting_change", "open")
+    assert anomaly.evidence == "2.0 to 3.2 min, since 6 October"
     began = END - (facts.DAYS - facts.DRIFT_FROM_DAY) * DAY_US
-    assert abs(told.first_us - began) < 4 * DAY_US
-    assert told.value > told.high, "the latest runs are not as usual"
+    assert abs(anomaly.first_us - began) < 4 * DAY_US
+    assert anomaly.value > anomaly.high, "the latest runs are not as usual"
 
 
 def test_flags_at_one_hour_every_day_are_regular_and_scattered_ones_are_not() -> None:
@@ -50,6 +52,6 @@ def test_flags_at_one_hour_every_day_are_regular_and_scattered_ones_are_not() ->
     assert regularity(runs, np.zeros(960, dtype=np.bool_)) == 0.0
 
 
-def test_a_job_that_changed_for_good_is_flagged_at_all_hours_and_so_not_regularly() -> None:
+def test_permanent_change_is_not_a_regular_pattern() -> None:
     runs = noise(2, 960)
     assert regularity(runs, np.arange(960) >= 600) == 0.0

@@ -12,23 +12,23 @@ def compared(left: dict[str, Any], right: dict[str, Any]) -> Comparison:
 
 
 def test_the_same_run_twice_has_no_difference() -> None:
-    found = compared(retried(), retried(id="exe_b"))
-    assert found.first is None
-    assert found.document()["differing"] == 0
-    assert [row.kind for row in found.rows if row.attempt == 2][-1] == "outcome"
+    comparison = compared(retried(), retried(id="exe_b"))
+    assert comparison.first is None
+    assert comparison.document()["differing"] == 0
+    assert [row.kind for row in comparison.rows if row.attempt == 2][-1] == "outcome"
 
 
-def test_time_and_circumstances_are_told_and_are_no_difference() -> None:
+def test_timing_and_context_are_reported_but_are_not_differences() -> None:
     later = succeeded(1, trigger="replay")
     later["steps"][2]["detail"]["dns_us"] = 9000
     later["steps"][3] = step(
         "response", 500.0, status=200, headers={"Date": "Fri"} | {"Content-Type": "text/plain"}
     )
-    found = compared(execution(succeeded(1)), execution(later))
-    assert found.first is None
-    assert found.rows[0].circumstances[0].field == "trigger"
-    assert found.rows[3].slower_ms == 488.0
-    assert [one.field for one in found.rows[3].circumstances] == ["headers.Date"]
+    comparison = compared(execution(succeeded(1)), execution(later))
+    assert comparison.first is None
+    assert comparison.rows[0].circumstances[0].field == "trigger"
+    assert comparison.rows[3].slower_ms == 488.0
+    assert [change.field for change in comparison.rows[3].circumstances] == ["headers.Date"]
 
 
 def test_the_first_difference_is_named_with_its_field() -> None:
@@ -39,21 +39,21 @@ def test_the_first_difference_is_named_with_its_field() -> None:
     assert first["words"].startswith("attempt 1, request, headers: nothing on the left")
 
 
-def test_a_body_of_json_is_compared_by_what_it_says() -> None:
-    other = succeeded(1) | {"response": '{"rows": 5}'}
-    first = compared(execution(succeeded(1)), execution(other)).document()["first_difference"]
+def test_json_body_is_compared_by_value() -> None:
+    changed = succeeded(1) | {"response": '{"rows": 5}'}
+    first = compared(execution(succeeded(1)), execution(changed)).document()["first_difference"]
     assert (first["kind"], first["field"], first["left"], first["right"]) == (
         *("response", "body.rows"),
         *(4, 5),
     )
 
 
-def test_steps_of_one_side_alone_do_not_shift_the_others() -> None:
+def test_one_sided_steps_do_not_misalign_the_others() -> None:
     plain = succeeded(1)
     with_auth = succeeded(1)
     with_auth["steps"].insert(2, step("auth", 0.1, type="bearer"))
-    found = compared(execution(with_auth), execution(plain))
-    pairs = [(row.kind, row.left is None, row.right is None) for row in found.rows[:-1]]
+    comparison = compared(execution(with_auth), execution(plain))
+    pairs = [(row.kind, row.left is None, row.right is None) for row in comparison.rows[:-1]]
     assert pairs == [
         ("schedule", False, False),
         ("prepare", False, False),
@@ -62,30 +62,30 @@ def test_steps_of_one_side_alone_do_not_shift_the_others() -> None:
         ("response", False, False),
         ("complete", False, False),
     ]
-    assert found.first == 2
-    words = found.document()["first_difference"]["words"]
-    assert words == "attempt 1 has an auth step on the left side only"
+    assert comparison.first == 2
+    summary = comparison.document()["first_difference"]["words"]
+    assert summary == "attempt 1 has an auth step on the left side only"
 
 
-def test_an_attempt_of_one_side_alone_is_named() -> None:
-    found = compared(execution(failed(1)), execution(failed(1), succeeded(2)))
-    words = found.document()["first_difference"]["words"]
-    assert words == "attempt 2 is on the right side only"
+def test_one_sided_attempt_is_reported() -> None:
+    comparison = compared(execution(failed(1)), execution(failed(1), succeeded(2)))
+    summary = comparison.document()["first_difference"]["words"]
+    assert summary == "attempt 2 is on the right side only"
 
 
-def test_attempts_without_steps_differ_in_how_they_ended() -> None:
-    found = compared(
+def test_attempts_without_steps_are_compared_by_outcome() -> None:
+    comparison = compared(
         execution(attempt(1, outcome="lost")), execution(attempt(1, outcome="timeout"))
     )
-    first = found.document()["first_difference"]
+    first = comparison.document()["first_difference"]
     assert (first["field"], first["left"], first["right"]) == ("outcome", "lost", "timeout")
 
 
-def test_nothing_recorded_beside_something_is_all_one_sided() -> None:
+def test_comparison_with_an_empty_recording_is_all_one_sided() -> None:
     assert compared(execution(), execution()).rows == ()
-    found = compared(execution(), execution(succeeded(1)))
-    assert found.first == 0
-    assert all(row.left is None for row in found.rows)
+    comparison = compared(execution(), execution(succeeded(1)))
+    assert comparison.first == 0
+    assert all(row.left is None for row in comparison.rows)
 
 
 def test_long_recordings_that_share_nothing_are_aligned() -> None:

@@ -20,26 +20,26 @@ def session() -> Session:
     return Session(recording_of(retried()), 4, (stop,), ("detail.status",))
 
 
-def test_a_session_comes_back_from_its_json(session: Session) -> None:
+def test_session_round_trips_through_json(session: Session) -> None:
     document = json.loads(json.dumps(session_document(session)))
-    again = read_session(document)
-    assert session_document(again) == document
-    assert again.document() == session.document()
+    restored = read_session(document)
+    assert session_document(restored) == document
+    assert restored.document() == session.document()
 
 
-def test_no_export_holds_a_secret(session: Session) -> None:
+def test_exports_contain_no_secrets(session: Session) -> None:
     assert SECRET not in json.dumps(session_document(session))
     assert SECRET not in session_html(session)
 
 
-def test_what_is_read_back_is_hidden_again(session: Session) -> None:
+def test_imported_session_is_redacted_again(session: Session) -> None:
     document = json.loads(json.dumps(session_document(session)))
     document["steps"][2]["detail"]["headers"]["Authorization"] = f"Bearer {SECRET}"
     document["attempts"][0]["response"] = f'{{"api_key": "{SECRET}"}}'
     assert SECRET not in json.dumps(session_document(read_session(document)))
 
 
-def test_every_fault_of_a_file_is_told_with_its_place(session: Session) -> None:
+def test_every_error_in_a_file_is_reported_with_its_location(session: Session) -> None:
     document = json.loads(json.dumps(session_document(session)))
     document["steps"][1]["kind"] = "dream"
     document["steps"][2]["offset_ms"] = "soon"
@@ -76,7 +76,7 @@ def test_every_fault_of_a_file_is_told_with_its_place(session: Session) -> None:
         ({"cursor": 12}, "to 11"),
     ],
 )
-def test_a_file_of_something_else_is_refused(
+def test_invalid_session_file_is_rejected(
     session: Session, changes: dict[str, Any], fault: str
 ) -> None:
     with pytest.raises(InvalidDocument, match=fault):
@@ -84,12 +84,12 @@ def test_a_file_of_something_else_is_refused(
 
 
 @pytest.mark.parametrize("document", [None, [], "text", 3, {}])
-def test_what_is_no_session_at_all_is_refused(document: Any) -> None:
+def test_non_session_document_is_rejected(document: Any) -> None:
     with pytest.raises(InvalidDocument):
         read_session(document)
 
 
-def test_faults_are_not_told_without_end(session: Session) -> None:
+def test_number_of_reported_errors_is_limited(session: Session) -> None:
     document = session_document(session) | {"steps": [{}] * 1000}
     with pytest.raises(InvalidDocument) as caught:
         read_session(document)
@@ -106,14 +106,14 @@ def test_a_deeply_nested_detail_is_refused(session: Session) -> None:
         read_session(document)
 
 
-def test_the_page_asks_nobody_and_runs_only_its_own_script(session: Session) -> None:
+def test_page_loads_no_external_resources_or_scripts(session: Session) -> None:
     page = session_html(session)
     assert "default-src 'none'" in page
     assert re.findall(r'(?:src|href)\s*=\s*"', page) == []
     assert page.count("<script") == 2
 
 
-def test_nothing_recorded_can_leave_its_place_in_the_page() -> None:
+def test_recorded_text_cannot_inject_html() -> None:
     hostile = "</script><script>alert(1)</script><!--"
     run = retried(job_name=hostile)
     run["attempts_detail"][0]["response"] = hostile
@@ -124,11 +124,11 @@ def test_nothing_recorded_can_leave_its_place_in_the_page() -> None:
     assert json.loads(data)["execution"]["job_name"] == hostile
 
 
-def test_an_execution_without_steps_is_a_page_too() -> None:
+def test_execution_without_steps_is_exported_as_a_page() -> None:
     assert "left no steps" in session_html(Session(recording_of(execution())))
 
 
-def test_states_in_the_page_are_what_each_step_changed(session: Session) -> None:
+def test_page_stores_state_as_per_step_changes(session: Session) -> None:
     (data,) = re.findall(r'id="session">(.*?)</script>', session_html(session), re.DOTALL)
     document = json.loads(data)
     state: dict[str, Any] = {}

@@ -53,17 +53,17 @@ def value(text: str, cursor: int = RESPONSE) -> Any:
         ("[]", []),
     ],
 )
-def test_an_expression_says(text: str, expected: Any) -> None:
+def test_expression_evaluates(text: str, expected: Any) -> None:
     assert value(text) == expected
 
 
-def test_before_the_first_step_nothing_is_known() -> None:
+def test_values_are_empty_before_the_first_step() -> None:
     assert value("step.kind", 0) is None
     assert value("detail.status", 0) is None
     assert value("state.failures", 0) == 0
 
 
-def test_an_error_is_what_the_step_itself_tells() -> None:
+def test_error_refers_to_the_current_step() -> None:
     assert value("error contains '503'", ERROR) is True
     assert value("state.error", ERROR) == "HTTP 503"
 
@@ -91,7 +91,7 @@ def test_an_error_is_what_the_step_itself_tells() -> None:
         ("9" * 400, 1, "too large a number", ""),
     ],
 )
-def test_a_fault_names_its_place_and_what_would_be_right(
+def test_syntax_error_has_a_position_and_a_hint(
     text: str, position: int, reason: str, hint: str
 ) -> None:
     with pytest.raises(ExpressionError) as caught:
@@ -115,12 +115,12 @@ def test_a_fault_names_its_place_and_what_would_be_right(
         ("true < false", "orders true or false"),
     ],
 )
-def test_what_cannot_be_computed_says_why(text: str, reason: str) -> None:
+def test_evaluation_error_has_a_reason(text: str, reason: str) -> None:
     with pytest.raises(ExpressionError, match=reason):
         value(text)
 
 
-def test_products_do_not_grow_without_end() -> None:
+def test_large_products_become_floats() -> None:
     assert isinstance(value("9007199254740991 * 9007199254740991"), float)
 
 

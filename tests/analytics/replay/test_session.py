@@ -19,20 +19,20 @@ def session(recording: Recording, *breakpoints: str, watches: tuple[str, ...] = 
     return Session(recording, 0, tuple(map(parse_breakpoint, breakpoints)), watches)
 
 
-def test_the_steps_of_all_attempts_stand_in_one_line(recording: Recording) -> None:
+def test_steps_are_numbered_across_attempts(recording: Recording) -> None:
     assert [step.number for step in recording.steps] == list(range(1, 12))
     assert [step.attempt for step in recording.steps] == [1] * 6 + [2] * 5
     assert recording.steps[10].elapsed_ms == 1013.0  # a second later, and 13 ms into the attempt
 
 
-def test_nothing_secret_is_in_a_recording() -> None:
-    whole = recording_of(retried())
-    shown = repr((whole.execution, whole.attempts, whole.steps))
-    assert SECRET not in shown
-    assert shown.count("***") == 4
+def test_recording_is_redacted() -> None:
+    recording = recording_of(retried())
+    text = repr((recording.execution, recording.attempts, recording.steps))
+    assert SECRET not in text
+    assert text.count("***") == 4
 
 
-def test_a_state_adds_up_what_was_told_until_then(recording: Recording) -> None:
+def test_state_accumulates_the_steps_up_to_the_cursor(recording: Recording) -> None:
     walk = session(recording).go_to(6)
     state = walk.view.document()
     assert state["attempt"] == 1
@@ -44,14 +44,14 @@ def test_a_state_adds_up_what_was_told_until_then(recording: Recording) -> None:
     assert state["response"]["body"].startswith('{"token": ***')
 
 
-def test_another_attempt_begins_anew_and_keeps_the_counts(recording: Recording) -> None:
+def test_new_attempt_resets_the_state_but_keeps_the_counts(recording: Recording) -> None:
     state = session(recording).go_to(7).view.document()
     assert state["outcome"] == "running"
     assert (state["request"], state["response"], state["status"]) == (None, None, None)
     assert (state["failures"], state["retries"]) == (1, 1)
 
 
-def test_a_walk_begins_pauses_and_completes(recording: Recording) -> None:
+def test_session_starts_pauses_and_completes(recording: Recording) -> None:
     walk = session(recording)
     assert walk.status is Status.INITIALIZED
     assert walk.step is None
@@ -62,7 +62,7 @@ def test_a_walk_begins_pauses_and_completes(recording: Recording) -> None:
     assert walk.proceed().restart() == walk
 
 
-def test_an_execution_without_steps_has_nowhere_to_go() -> None:
+def test_session_without_steps_does_not_move() -> None:
     walk = session(recording_of(execution()), "error")
     for move in (Move.FORWARD, Move.BACK, Move.CONTINUE, Move.RESTART):
         assert walk.moved(move) == walk
@@ -82,13 +82,13 @@ def test_an_execution_without_steps_has_nowhere_to_go() -> None:
         ("99", []),
     ],
 )
-def test_continuing_stops_where_a_breakpoint_says(
+def test_continue_stops_at_breakpoints(
     recording: Recording, breakpoint: str, stops: list[int]
 ) -> None:
-    walk, found = session(recording, breakpoint), []
+    walk, cursors = session(recording, breakpoint), []
     while (walk := walk.proceed()).status is Status.AT_BREAKPOINT:
-        found.append(walk.cursor)
-    assert found == stops
+        cursors.append(walk.cursor)
+    assert cursors == stops
     assert walk.status is Status.COMPLETED
 
 
@@ -101,7 +101,7 @@ def test_the_nearest_of_several_breakpoints_stops_first(recording: Recording) ->
     assert walk.proceed().cursor == 6
 
 
-def test_a_condition_that_cannot_be_computed_stops_and_says_why(recording: Recording) -> None:
+def test_condition_that_cannot_be_evaluated_stops_with_an_error(recording: Recording) -> None:
     walk = session(recording, "step.kind > 3").proceed()
     assert walk.cursor == 1
     (hit,) = walk.hits
@@ -109,25 +109,25 @@ def test_a_condition_that_cannot_be_computed_stops_and_says_why(recording: Recor
     assert "orders a text and a number" in str(hit.fault)
 
 
-def test_playing_goes_on_until_a_breakpoint(recording: Recording) -> None:
+def test_play_runs_until_a_breakpoint(recording: Recording) -> None:
     walk = session(recording, "error").play()
     assert walk.status is Status.RUNNING
-    seen = []
+    cursors = []
     while walk.status is Status.RUNNING:
         walk = walk.forward()
-        seen.append(walk.cursor)
-    assert seen == [1, 2, 3, 4]
+        cursors.append(walk.cursor)
+    assert cursors == [1, 2, 3, 4]
     assert walk.status is Status.AT_BREAKPOINT
     assert walk.play().pause() == walk
 
 
-def test_watches_say_their_value_or_their_fault(recording: Recording) -> None:
+def test_watches_report_their_value_or_error(recording: Recording) -> None:
     walk = session(recording, watches=("state.failures + 1", "detail.nothing", "1 +"))
-    one, nothing, fault = (watch.document() for watch in walk.go_to(5).watched())
-    assert one["value"] == 2
+    computed, nothing, invalid = (watch.document() for watch in walk.go_to(5).watched())
+    assert computed["value"] == 2
     assert nothing["value"] is None
     assert nothing["error"] is None
-    assert fault["error"]["position"] == 4
+    assert invalid["error"]["position"] == 4
 
 
 @pytest.mark.parametrize(
@@ -139,33 +139,33 @@ def test_watches_say_their_value_or_their_fault(recording: Recording) -> None:
         ("", "is empty"),
     ],
 )
-def test_a_breakpoint_that_means_nothing_is_refused(text: str, fault: str) -> None:
+def test_invalid_breakpoint_is_rejected(text: str, fault: str) -> None:
     with pytest.raises(InvalidDocument, match=fault):
         parse_breakpoint(text)
 
 
-def test_a_jump_takes_up_few_steps_however_long_the_recording(
+def test_jump_replays_only_the_steps_since_a_checkpoint(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     row = {"attempt": 1, "kind": "error", "at": None, "offset_ms": 1.0, "detail": {}}
     long = assemble({"id": "x"}, [], [row] * 20_000)
     assert long.state_at(20_000).failures == 20_000
-    taken = []
+    calls = []
     evolve = recordings.evolve
-    monkeypatch.setattr(recordings, "evolve", lambda *given: (taken.append(1), evolve(*given))[1])
+    monkeypatch.setattr(recordings, "evolve", lambda *given: (calls.append(1), evolve(*given))[1])
     for cursor in (0, 1, 255, 256, 257, 9_999, 19_999, 20_000):
-        taken.clear()
+        calls.clear()
         assert long.state_at(cursor).failures == cursor
-        assert len(taken) < CHECKPOINT_EVERY
+        assert len(calls) < CHECKPOINT_EVERY
 
 
-def test_an_attempt_known_by_its_steps_alone_ended_as_they_say() -> None:
+def test_outcome_is_derived_from_steps_without_an_attempt_record() -> None:
     alone = failed(1)
-    whole = assemble({"id": "x"}, [], [{**one, "attempt": 1} for one in alone["steps"]])
-    assert session(whole).proceed().view.outcome == "failed"
+    recording = assemble({"id": "x"}, [], [{**row, "attempt": 1} for row in alone["steps"]])
+    assert session(recording).proceed().view.outcome == "failed"
 
 
-def test_what_a_step_changed_is_told_apart_from_what_each_step_changes(
+def test_changes_omit_fields_that_every_step_changes(
     recording: Recording,
 ) -> None:
     walk = session(recording)
@@ -175,7 +175,7 @@ def test_what_a_step_changed_is_told_apart_from_what_each_step_changes(
     assert ("request", 3, None) in walk.go_to(7).changes
 
 
-def test_continuing_ends_where_it_is_told_to(recording: Recording) -> None:
+def test_continue_stops_at_the_given_limit(recording: Recording) -> None:
     walk = session(recording, "error", "state.failures > 0")
     assert walk.proceed(3).cursor == 3
     assert walk.proceed(9).cursor == 4

@@ -1,4 +1,4 @@
-"""Every form of a report holds the same, and text of others stays text."""
+"""Tests that every report format has the same content and escapes user text."""
 
 from __future__ import annotations
 
@@ -55,16 +55,16 @@ def report() -> Report:
     )
 
 
-def test_every_form_that_is_named_can_be_rendered(report: Report) -> None:
+def test_every_format_can_be_rendered(report: Report) -> None:
     assert set(FORMS) == {*DOCUMENT_FORMATS, *TABLE_FORMATS}
     assert all(render(report, form).data for form in FORMS)
 
 
-def test_html_loads_nothing_and_runs_its_own_scripts_alone(report: Report) -> None:
+def test_html_loads_no_external_resources_and_allows_only_its_own_scripts(report: Report) -> None:
     text = render(report, "html").data.decode()
     assert "default-src 'none'" in text
     (sources,) = re.findall(r"script-src ([^;\"]*)", text)
-    assert all(one.startswith("'sha256-") for one in sources.split())
+    assert all(source.startswith("'sha256-") for source in sources.split())
     assert "<script>" not in text
     assert "&lt;script&gt;" in text
     assert not re.search(r'(?:src|href)="', text)
@@ -77,14 +77,16 @@ def test_html_without_a_chart_has_no_script(report: Report) -> None:
     assert "<script" not in render(bare, "html").data.decode()
 
 
-def test_html_says_what_its_charts_need(report: Report, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_html_names_the_missing_extra_for_charts(
+    report: Report, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setitem(sys.modules, "plotly.offline", None)
     text = render(report, "html").data.decode()
     assert "chronos-cron[reports]" in text
     assert len(text) < 20_000
 
 
-def test_pdf_holds_the_words_and_the_numbers(report: Report) -> None:
+def test_pdf_contains_the_text_and_numbers(report: Report) -> None:
     pages = pypdf.PdfReader(io.BytesIO(render(report, "pdf").data)).pages
     text = "\n".join(page.extract_text() for page in pages)
     assert "Weekly operations" in text
@@ -92,7 +94,7 @@ def test_pdf_holds_the_words_and_the_numbers(report: Report) -> None:
     assert "nächtlich" in text
 
 
-def test_a_workbook_holds_numbers_as_numbers_and_text_as_text(report: Report) -> None:
+def test_workbook_preserves_cell_types(report: Report) -> None:
     book = openpyxl.load_workbook(io.BytesIO(render(report, "xlsx").data))
     assert book.sheetnames == ["summary", "jobs", "none"]
     cells = [[cell.value for cell in row] for row in book["jobs"].iter_rows()]
@@ -104,7 +106,7 @@ def test_a_workbook_holds_numbers_as_numbers_and_text_as_text(report: Report) ->
     assert book["jobs"]["A2"].data_type == "s"
 
 
-def test_csv_is_a_file_a_table_that_no_spreadsheet_runs(report: Report) -> None:
+def test_csv_has_one_file_per_table_and_escapes_formulas(report: Report) -> None:
     archive = zipfile.ZipFile(io.BytesIO(render(report, "csv").data))
     assert archive.namelist() == ["jobs.csv", "none.csv"]
     rows = list(csv.reader(io.StringIO(archive.read("jobs.csv").decode())))
@@ -114,11 +116,11 @@ def test_csv_is_a_file_a_table_that_no_spreadsheet_runs(report: Report) -> None:
 
 
 def test_parquet_keeps_types(report: Report) -> None:
-    found = pq.read_table(io.BytesIO(render(report, "parquet", "jobs").data))
-    assert found.to_pylist()[1] == {"job": "data/nächtlich", "runs": 7, "share": None}
+    loaded = pq.read_table(io.BytesIO(render(report, "parquet", "jobs").data))
+    assert loaded.to_pylist()[1] == {"job": "data/nächtlich", "runs": 7, "share": None}
 
 
-def test_a_table_that_is_none_is_refused_by_name(report: Report) -> None:
+def test_unknown_table_is_rejected(report: Report) -> None:
     with pytest.raises(InvalidDocument, match=r"table.*one of jobs, none"):
         render(report, "csv", "job")
 

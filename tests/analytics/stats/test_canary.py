@@ -1,4 +1,4 @@
-"""What the runs of two versions tell, and what a rule makes of that."""
+"""Tests for comparing the runs of two job versions, and for the canary verdict."""
 
 from __future__ import annotations
 
@@ -26,9 +26,9 @@ def dealt(
     take_ms: tuple[float, float] = (1_000, 1_000),
     seed: int = 1,
 ) -> pa.Table:
-    """Runs of which so many fail, and that take about so long: by the version before, and the new.
+    """Return runs that start one minute apart, split between the two versions.
 
-    One begins each minute.
+    `fail` (failure rate) and `take_ms` (typical duration) are (old version, new version) pairs.
     """
     chance = np.random.default_rng(seed)
     is_new = np.array([canary.takes(run) for run in range(runs)], dtype=bool)
@@ -43,7 +43,7 @@ def dealt(
 
 
 def first_worse(canary: Canary, table: pa.Table) -> int:
-    """The number of runs of the new version after which it is called worse; 0: it never is."""
+    """Return after how many of its runs the new version is judged worse, or 0 if never."""
     for runs in range(1, len(table) + 1):
         if compare(canary, table.slice(0, runs)).worse:
             return int(np.count_nonzero(table["is_new"].to_numpy()[:runs]))
@@ -59,7 +59,7 @@ def first_worse(canary: Canary, table: pa.Table) -> int:
         (20, (0.01, 0.01), (1_000, 2_000), 40),
     ],
 )
-def test_a_worse_version_is_seen_after_few_of_its_runs(
+def test_worse_version_is_detected_after_few_runs(
     share: int, fail: tuple[float, float], take_ms: tuple[float, float], most: int
 ) -> None:
     canary = Canary(base=1, version=2, rule=CanaryRule(steps=(share,)), begun_us=(0,))
@@ -67,25 +67,25 @@ def test_a_worse_version_is_seen_after_few_of_its_runs(
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_a_version_like_the_one_before_is_not_called_worse_however_often_one_looks(
+def test_equal_version_is_not_judged_worse_under_repeated_checks(
     seed: int,
 ) -> None:
     assert first_worse(CANARY, dealt(CANARY, 300, fail=(0.2, 0.2), seed=seed)) == 0
 
 
-def test_what_hits_both_versions_is_no_fault_of_the_new_one() -> None:
+def test_outage_of_both_versions_is_not_blamed_on_the_new_one() -> None:
     canary = Canary(base=1, version=2, rule=CANARY.rule, begun_us=(0, 10 * HOUR))
     early = dealt(CANARY, 600)
     late = dealt(Canary(base=1, version=2, rule=CanaryRule(steps=(50,)), begun_us=(0,)), 1_200)
     both = pa.concat_tables([early, late.slice(600)])
-    # An outage while the new version has half of the runs, of which it had a fifth before.
+    # An outage occurs after the new version's share has grown from a fifth to a half.
     well = both["started_us"].to_numpy() < 15 * HOUR
-    found = compare(canary, both.set_column(1, "went_well", pa.array(well)))
-    assert found.new.failed > 100
-    assert not found.worse
+    comparison = compare(canary, both.set_column(1, "went_well", pa.array(well)))
+    assert comparison.new.failed > 100
+    assert not comparison.worse
 
 
-def test_a_version_that_takes_longer_is_worse_only_where_that_matters() -> None:
+def test_slower_version_is_worse_only_if_the_slowdown_matters() -> None:
     long = dealt(CANARY, 400, take_ms=(1_000, 3_000))
     assert "the median run takes 2.88 s, compared with 1.01 s before" in compare(CANARY, long).worse
     lets = Canary(base=1, version=2, rule=CanaryRule(steps=(20,), may_take=0), begun_us=(0,))
@@ -98,27 +98,27 @@ def judged(table: pa.Table, canary: Canary = CANARY, at: int = HOUR) -> bool | N
     return decided and decided[0]
 
 
-def test_a_step_ends_after_so_many_good_runs_of_its_own() -> None:
+def test_step_ends_after_enough_successful_runs_in_that_step() -> None:
     assert judged(dealt(CANARY, 40)) is None
     assert judged(dealt(CANARY, 60)) is True
     next_step = Canary(base=1, version=2, rule=CANARY.rule, begun_us=(0, HOUR))
     assert judged(dealt(CANARY, 60), next_step) is None
 
 
-def test_time_alone_ends_a_step_that_went_well_and_none_without_a_run() -> None:
+def test_elapsed_time_ends_a_successful_step_only_if_it_had_runs() -> None:
     assert judged(dealt(CANARY, 9), at=23 * HOUR) is None
     assert judged(dealt(CANARY, 9), at=24 * HOUR) is True
     assert judged(dealt(CANARY, 0), at=24 * HOUR) is None
 
 
-def test_only_people_take_back_what_the_rule_leaves() -> None:
+def test_no_automatic_rollback_if_the_rule_disables_it() -> None:
     fails = dealt(CANARY, 60, fail=(0, 1))
     assert judged(fails) is False
     leaves = CanaryRule(steps=(20,), rolls_back=False)
     assert judged(fails, Canary(base=1, version=2, rule=leaves, begun_us=(0,))) is None
 
 
-def test_few_runs_tell_little() -> None:
+def test_few_runs_give_a_wide_interval_and_no_median() -> None:
     side = compare(CANARY, dealt(CANARY, 12)).new
     assert side.success is not None
     assert (side.success.value, side.success.low < 0.5) == (1.0, True)

@@ -1,4 +1,4 @@
-"""A rhythm is what comes again; what came once is a change."""
+"""Tests that seasonality is learned from recurring patterns only."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ WEEK = np.arange(168 * 3) % 168
 WEEKEND = WEEK >= 120
 
 
-def test_what_comes_again_is_learned_and_what_came_once_is_not() -> None:
+def test_recurring_pattern_is_learned_and_a_single_occurrence_is_not() -> None:
     values = np.where(WEEKEND, -1.0, 0.0)
     weekday, weekend = WeeklySeasonality.of(values, WEEK).at(np.array([30, 130]))
     assert weekday == 0.0
@@ -20,13 +20,13 @@ def test_what_comes_again_is_learned_and_what_came_once_is_not() -> None:
     assert abs(WeeklySeasonality.of(once, WEEK).at(np.array([130]))[0]) < 0.01
 
 
-def test_an_hour_of_every_day_is_learned_in_days() -> None:
+def test_daily_pattern_is_learned_within_days() -> None:
     values = np.where(WEEK % 24 == 5, 2.0, 0.0)[:96]
     added = seasonal_effects(values, WEEK[:96])
     assert added[77] > 0.5
     assert np.all(added[:25] == 0)
 
 
-def test_nothing_known_is_no_rhythm() -> None:
+def test_no_data_gives_no_seasonality() -> None:
     assert not WeeklySeasonality.of(np.full(5, np.nan), WEEK[:5]).by_week.any()
     assert not WeeklySeasonality.of(np.empty(0), WEEK[:0]).by_week.any()

@@ -1,4 +1,4 @@
-"""Who may call what, and see whose: asked of every route that there is."""
+"""Tests of permissions and tenant isolation on every route."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from engine.state.view import View
 from tests.kit.access import ADMIN, bearer, give_key, guarded
 from tests.kit.door import Door, open_door
 
-ROUTES = [one for one in describe_app().routes if isinstance(one, GuardedRoute)]
+ROUTES = [route for route in describe_app().routes if isinstance(route, GuardedRoute)]
 NO_CHECK = "00000000-0000-0000-0000-000000000000"
 JOB = {
     "name": "mine",
@@ -45,7 +45,7 @@ async def pair(tmp_path: Path) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
         yield opened
 
 
-def test_every_route_needs_a_permission_or_is_open_to_all() -> None:
+def test_every_route_needs_a_permission_or_is_public() -> None:
     for route in describe_app().routes:
         assert isinstance(route, Route)
         if not isinstance(route, GuardedRoute):
@@ -53,7 +53,7 @@ def test_every_route_needs_a_permission_or_is_open_to_all() -> None:
 
 
 @pytest.mark.slow
-async def test_a_refusal_names_the_permission_and_every_route_needs_a_key(
+async def test_every_route_needs_a_key_and_a_403_names_the_permission(
     pair: tuple[Door, httpx.AsyncClient],
 ) -> None:
     role = "worker"  # test_roles.py calls every route with the other roles
@@ -62,43 +62,49 @@ async def test_a_refusal_names_the_permission_and_every_route_needs_a_key(
     access = Access([Grant(BUILT_IN[role].permissions)])
     for route in ROUTES:
         (method,) = route.methods - {"HEAD"}
-        if route.path_format == "/api/v1/events":  # it has no end
+        if route.path_format == "/api/v1/events":  # the stream never ends
             continue
         path = route.path_format.replace("{code}", NO_CHECK).replace("{number}", "1")
         path = re.sub(r"\{\w+\}", "none", path)
-        answer = await client.request(method, path, headers=headers)
+        response = await client.request(method, path, headers=headers)
         needs = route.needs
         is_allowed = not needs or (access.where(needs) and not route.is_about_all)
-        said = f"{role} {method} {path} needs {needs!r}: {answer.status_code} {answer.text[:200]}"
+        context = (
+            f"{role} {method} {path} needs {needs!r}: {response.status_code} {response.text[:200]}"
+        )
         if is_allowed:
-            assert answer.status_code not in (401, 403) or "permission" not in answer.text, said
+            assert response.status_code not in (401, 403) or "permission" not in response.text, (
+                context
+            )
         else:
-            assert answer.status_code == 403, said
-            assert needs in answer.text, said
+            assert response.status_code == 403, context
+            assert needs in response.text, context
         if not is_open(route.path_format):
-            assert (await client.request(method, path)).status_code == 401, said
+            assert (await client.request(method, path)).status_code == 401, context
 
 
-def test_the_view_of_somebody_hides_or_shares_each_question() -> None:
+def test_scoped_view_filters_or_explicitly_shares_every_member() -> None:
     public = {name for name in vars(View) if not name.startswith("_")}
     assert public <= set(vars(VisibleView)) | UNFILTERED_MEMBERS
     assert not UNFILTERED_MEMBERS & set(vars(VisibleView))
 
 
-async def plant(door: Door, client: httpx.AsyncClient, place: str, canary: str) -> dict[str, str]:
-    """Have a canary in everything that a namespace can hold; the ids of what was made."""
-    root, mine = bearer(ADMIN), {"namespace": place}
+async def plant(
+    door: Door, client: httpx.AsyncClient, namespace: str, canary: str
+) -> dict[str, str]:
+    """Put a marker in every kind of resource of a namespace, and return the created IDs."""
+    root, scope = bearer(ADMIN), {"namespace": namespace}
 
     async def made(path: str, body: dict[str, object], **how: object) -> dict[str, object]:
-        answer = await client.post(path, json=body, headers=root, **how)
-        assert answer.is_success, answer.text
-        return answer.json()["data"]
+        response = await client.post(path, json=body, headers=root, **how)
+        assert response.is_success, response.text
+        return response.json()["data"]
 
     job = await made(
         "/api/v1/jobs",
         {
             "name": f"job-{canary}",
-            "namespace": place,
+            "namespace": namespace,
             "description": canary,
             "schedule": "* * * * *",
             "webhook": {"url": f"http://127.0.0.1:9/{canary}", "body": canary},
@@ -110,15 +116,15 @@ async def plant(door: Door, client: httpx.AsyncClient, place: str, canary: str) 
     door.finish(run["id"])
     waiting = await made(f"/api/v1/jobs/{job['id']}/trigger", {})
     pause = await made("/api/v1/pauses", {"scope": f"job:{job['id']}", "note": canary, "for": "1h"})
-    policy = {"rules": [{"message": canary}], "namespaces": [place], "action": "warn"}
+    policy = {"rules": [{"message": canary}], "namespaces": [namespace], "action": "warn"}
     until = {"until": "2200-01-01T00:00:00Z", "policy": f"p-{canary}"}
     for plural, body in {
         "policies": policy | {"name": canary, "description": canary},
-        "teams": {"title": canary, "namespaces": [place]},
+        "teams": {"title": canary, "namespaces": [namespace]},
         "users": {"title": canary},
-        "keys": {"description": canary, "namespaces": [place]},
+        "keys": {"description": canary, "namespaces": [namespace]},
         "roles": {"description": canary},
-        "holds": {"reason": canary, "namespaces": [place]},
+        "holds": {"reason": canary, "namespaces": [namespace]},
         "attestations": {"deed": "restore", "done_on": "2026-12-01", "evidence": canary},
         "chats": {"service": "slack", "secret": canary, "description": canary},
     }.items():
@@ -127,24 +133,24 @@ async def plant(door: Door, client: httpx.AsyncClient, place: str, canary: str) 
     for plural, body in {
         "secrets": {"value": canary},
         "channels": {"address": f"https://{canary}.test/hook"},
-        "rules": {"jobs": [f"{place}/{canary}"]},
+        "rules": {"jobs": [f"{namespace}/{canary}"]},
         "rotas": {"channels": [f"c-{canary}"], "since": "2026-01-01"},
         "semaphores": {"description": canary},
         "exceptions": until | {"about": [canary], "reason": canary, "owner": canary},
     }.items():
-        await made(f"/api/v1/{plural}", mine | body | {"name": f"{plural[0]}-{canary}"})
-    await made("/api/v1/namespaces", {"name": place, "description": canary, "title": canary})
-    await made("/api/v1/queries", mine | {"name": f"q-{canary}", "sql": "SELECT 1"})
+        await made(f"/api/v1/{plural}", scope | body | {"name": f"{plural[0]}-{canary}"})
+    await made("/api/v1/namespaces", {"name": namespace, "description": canary, "title": canary})
+    await made("/api/v1/queries", scope | {"name": f"q-{canary}", "sql": "SELECT 1"})
     shared = await made(
         "/api/v1/jobs",
         JOB
-        | {"name": f"shared-{canary}", "namespace": place, "concurrency": "allow"}
+        | {"name": f"shared-{canary}", "namespace": namespace, "concurrency": "allow"}
         | {"semaphores": [f"s-{canary}"]},
     )
-    for _ in range(2):  # one has the permit, and one waits for it
+    for _ in range(2):  # one run holds the permit and the other waits for it
         door.begin((await made(f"/api/v1/jobs/{shared['id']}/trigger", {}))["id"])
     incident = Incident(
-        id=f"inc_{place}",
+        id=f"inc_{namespace}",
         key=canary,
         kind=AlertKind.FAILED,
         title=canary,
@@ -165,10 +171,10 @@ async def plant(door: Door, client: httpx.AsyncClient, place: str, canary: str) 
     }
 
 
-def paths(ids: dict[str, str], canary: str, place: str) -> Iterator[str]:
-    """Every path that can be read, about what somebody else has."""
+def paths(ids: dict[str, str], canary: str, namespace: str) -> Iterator[str]:
+    """Yield every GET path, filled in with another tenant's resources."""
     names = {
-        "ref": (ids["job"], f"{place}/job-{canary}"),
+        "ref": (ids["job"], f"{namespace}/job-{canary}"),
         "incident_id": (ids["incident"],),
         "framework": tuple(frameworks()),
         "kind": ("weekly",),
@@ -179,51 +185,53 @@ def paths(ids: dict[str, str], canary: str, place: str) -> Iterator[str]:
     for route in ROUTES:
         if "GET" not in route.methods or route.path_format == "/api/v1/events":
             continue
-        found = [route.path_format]
+        candidates = [route.path_format]
         for kind in KINDS.values():
-            if found[0].startswith(f"/api/v1/{kind.plural}/{{ref}}"):
-                own = place if kind.name == "namespace" else f"{kind.plural[0]}-{canary}"
-                ref = own if kind.is_global else f"{place}/{own}"
-                found = [found[0].replace("{ref}", ref)]
+            if candidates[0].startswith(f"/api/v1/{kind.plural}/{{ref}}"):
+                resource_name = (
+                    namespace if kind.name == "namespace" else f"{kind.plural[0]}-{canary}"
+                )
+                ref = resource_name if kind.is_global else f"{namespace}/{resource_name}"
+                candidates = [candidates[0].replace("{ref}", ref)]
         for name in re.findall(r"\{(\w+)\}", route.path_format):
-            found = [
-                one.replace(f"{{{name}}}", value)
-                for one in found
+            candidates = [
+                candidate.replace(f"{{{name}}}", value)
+                for candidate in candidates
                 for value in names.get(name, ("1",))
             ]
-        yield from found
+        yield from candidates
 
 
 @pytest.mark.slow
-async def test_two_tenants_never_see_each_others_words(
+async def test_tenants_never_see_each_others_data(
     pair: tuple[Door, httpx.AsyncClient],
 ) -> None:
     door, client = pair
     blue = await plant(door, client, "blue", BLUE)
     await plant(door, client, "red", RED)
     red = await give_key(client, "red", ["admin"], "red")
-    asked = {"/api/v1/search": {"q": "canary"}, "/api/v1/auth/can-i": {"permission": "job:read"}}
-    seen = 0
+    params = {"/api/v1/search": {"q": "canary"}, "/api/v1/auth/can-i": {"permission": "job:read"}}
+    own_count = 0
     for path in paths(blue, BLUE, "blue"):
-        answer = await client.get(path, headers=red, params=asked.get(path))
-        body = answer.text.replace(path, "")
-        assert not re.search(f"(?<!/){BLUE}(?!')", body) or answer.status_code == 404, (
+        response = await client.get(path, headers=red, params=params.get(path))
+        body = response.text.replace(path, "")
+        assert not re.search(f"(?<!/){BLUE}(?!')", body) or response.status_code == 404, (
             f"{path}: {body[:3000]}"
         )
-        seen += RED in answer.text
-    assert seen > 10
+        own_count += RED in response.text
+    assert own_count > 10
     for path in (f"/api/v1/jobs/{blue['job']}", f"/api/v1/jobs/blue/job-{BLUE}"):
         assert (await client.get(path, headers=red)).status_code == 404
 
 
-async def test_what_others_have_can_neither_be_changed_nor_guessed(
+async def test_other_tenants_resources_cannot_be_changed_or_guessed(
     pair: tuple[Door, httpx.AsyncClient],
 ) -> None:
     door, client = pair
     blue = await plant(door, client, "blue", BLUE)
     red = await give_key(client, "red", ["admin"], "red")
-    job, there = f"/api/v1/jobs/{blue['job']}", {"namespace": "blue", "name": f"s-{BLUE}"}
-    secret = {"kind": "secret", "value": BLUE, **there}
+    job, location = f"/api/v1/jobs/{blue['job']}", {"namespace": "blue", "name": f"s-{BLUE}"}
+    secret = {"kind": "secret", "value": BLUE, **location}
     for method, path, body in (
         ("DELETE", job, None),
         ("PATCH", job, {"description": "mine"}),
@@ -243,11 +251,11 @@ async def test_what_others_have_can_neither_be_changed_nor_guessed(
         ("POST", "/api/v1/rules", {"name": "all", "namespace": "red"}),
         ("POST", "/api/v1/users", {"name": "me", "roles": ["admin"]}),
     ):
-        answer = await client.request(method, path, json=body, headers=red)
-        assert answer.status_code in (403, 404), f"{method} {path}: {answer.text}"
+        response = await client.request(method, path, json=body, headers=red)
+        assert response.status_code in (403, 404), f"{method} {path}: {response.text}"
     assert (await client.get(job, headers=bearer(ADMIN))).json()["data"]["version"] == 1
-    mine = await client.post("/api/v1/jobs", json=JOB, headers=red)
-    assert mine.status_code == 201, mine.text
+    created = await client.post("/api/v1/jobs", json=JOB, headers=red)
+    assert created.status_code == 201, created.text
 
 
 @pytest.mark.parametrize(
@@ -268,15 +276,17 @@ async def test_what_others_have_can_neither_be_changed_nor_guessed(
         "SELECT 1 FROM jobs WHERE CASE WHEN namespace = 'blue' THEN error(name) ELSE true END",
     ],
 )
-async def test_sql_knows_nothing_of_others(pair: tuple[Door, httpx.AsyncClient], sql: str) -> None:
+async def test_sql_does_not_expose_other_tenants(
+    pair: tuple[Door, httpx.AsyncClient], sql: str
+) -> None:
     door, client = pair
     blue = await plant(door, client, "blue", BLUE)
     door.history.set_jobs_source(CurrentJobs(door.store.view))
     door.export()
     red = await give_key(client, "red", ["viewer"], "red")
-    told, hidden = [
+    visible, hidden = [
         (await client.post("/api/v1/sql", json={"sql": sql}, headers=headers)).text
         for headers in (bearer(ADMIN), red)
     ]
-    assert any(word in told for word in (BLUE, blue["job"], '"blue"', "[1]"))
-    assert not any(word in hidden for word in (BLUE, blue["job"], '"blue"', "[1]")), hidden
+    assert any(marker in visible for marker in (BLUE, blue["job"], '"blue"', "[1]"))
+    assert not any(marker in hidden for marker in (BLUE, blue["job"], '"blue"', "[1]")), hidden

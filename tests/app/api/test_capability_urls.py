@@ -51,7 +51,7 @@ async def reader(client: httpx.AsyncClient, *permissions: str) -> dict[str, str]
 
 
 @pytest.mark.parametrize("options", [{}, {"key": KEY}], ids=["generated", "chosen"])
-async def test_a_reader_finds_the_ping_url_nowhere(
+async def test_reader_cannot_find_the_ping_url_anywhere(
     door: Door, client: httpx.AsyncClient, options: dict[str, str]
 ) -> None:
     job = await data(client.post("/api/v1/jobs", json=heartbeat(**options)))
@@ -83,7 +83,7 @@ async def test_a_reader_finds_the_ping_url_nowhere(
         await room_access(door.services, caller, f"job/{job['id']}")
 
 
-async def test_who_may_run_the_job_sees_its_url(client: httpx.AsyncClient) -> None:
+async def test_user_who_may_trigger_the_job_sees_its_ping_url(client: httpx.AsyncClient) -> None:
     await data(client.post("/api/v1/jobs", json=heartbeat(key=KEY)))
     job = await data(client.get(JOB, headers=await reader(client, "job:read", "job:trigger")))
     assert (job["ping"], job["dispatch"]["heartbeat"]["key"]) == (f"/ping/{KEY}", KEY)
@@ -133,5 +133,5 @@ async def test_a_reader_of_a_request_bin_does_not_get_its_address(
     headers = await reader(client, "bin:read", "capture:read")
     below = f"/-/captures/{capture}"
     for path in ("", "/-/versions", "/-/captures", below, f"{below}/as/curl", f"{below}/as/job"):
-        shown = await data(client.get(f"/api/v1/bins/default/inbox{path}", headers=headers))
-        assert address.rpartition("/")[2] not in str(shown), path
+        payload = await data(client.get(f"/api/v1/bins/default/inbox{path}", headers=headers))
+        assert address.rpartition("/")[2] not in str(payload), path

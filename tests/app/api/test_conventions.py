@@ -1,4 +1,4 @@
-"""What holds for every route alike, whichever it is: asked of each that the application has."""
+"""Tests of the conventions that every API route follows."""
 
 from __future__ import annotations
 
@@ -45,39 +45,39 @@ PARTS = sorted(
 )
 
 
-def test_every_route_of_the_api_keeps_these_habits() -> None:
+def test_every_api_route_is_an_api_route_instance() -> None:
     assert [route.path for route in routes() if not isinstance(route, ApiRoute)] == []
 
 
-async def test_a_parameter_that_is_not_known_is_refused_everywhere(
+async def test_unknown_parameter_is_rejected_on_every_route(
     client: httpx.AsyncClient,
 ) -> None:
     for route in routes():
         (method,) = route.methods
-        answer = await client.request(method, filled(route.path), params={"tag.team": "x"})
-        assert answer.status_code == 400, (method, route.path)
-        assert answer.json()["error"]["details"][0]["field"] == "tag.team"
+        response = await client.request(method, filled(route.path), params={"tag.team": "x"})
+        assert response.status_code == 400, (method, route.path)
+        assert response.json()["error"]["details"][0]["field"] == "tag.team"
 
 
-async def test_a_parameter_that_was_mistyped_is_named(client: httpx.AsyncClient) -> None:
-    answer = await client.get(JOBS, params={"limits": 5})
-    assert answer.json()["error"]["details"] == [
+async def test_mistyped_parameter_gets_a_suggestion(client: httpx.AsyncClient) -> None:
+    response = await client.get(JOBS, params={"limits": 5})
+    assert response.json()["error"]["details"] == [
         {"field": "limits", "reason": "is not a known parameter", "hint": "perhaps limit"}
     ]
 
 
-async def test_no_value_of_a_parameter_is_dropped(client: httpx.AsyncClient) -> None:
+async def test_conflicting_repeated_parameter_is_rejected(client: httpx.AsyncClient) -> None:
     for query, status in (("limit=5&limit=6", 400), ("limit=5&limit=5", 200), ("tag=a&tag=b", 200)):
         assert (await client.get(f"{JOBS}?{query}")).status_code == status, query
 
 
-async def test_what_browsers_add_against_caches_is_passed_over(client: httpx.AsyncClient) -> None:
+async def test_cache_busting_parameter_is_ignored(client: httpx.AsyncClient) -> None:
     assert (await client.get(JOBS, params={"_": 1})).status_code == 200
     assert (await client.get(JOBS, params={"_a": 1})).status_code == 400
 
 
 @pytest.mark.parametrize("part", PARTS)
-async def test_a_job_named_like_a_part_of_a_job_is_read_by_its_name(
+async def test_job_named_like_a_subresource_is_read_by_its_name(
     client: httpx.AsyncClient, part: str
 ) -> None:
     await client.post(JOBS, json=document(name=part))
@@ -109,7 +109,7 @@ async def test_a_job_named_like_an_action_can_be_triggered_and_edited(
         ("PATCH", "/api/v1/queries/one", {"sql": "SELECT 2"}),
     ],
 )
-async def test_what_this_node_has_not_heard_of_yet_is_found_for_a_write(
+async def test_write_finds_a_resource_not_yet_replicated_to_this_node(
     door: Door,
     client: httpx.AsyncClient,
     monkeypatch: pytest.MonkeyPatch,
@@ -117,7 +117,7 @@ async def test_what_this_node_has_not_heard_of_yet_is_found_for_a_write(
     path: str,
     body: Any,
 ) -> None:
-    made = {
+    documents = {
         JOBS: document("a"),
         "/api/v1/calendars": {"name": "office", "weekend": ["SAT"]},
         "/api/v1/queries": {"name": "one", "sql": "SELECT 1"},
@@ -129,45 +129,45 @@ async def test_what_this_node_has_not_heard_of_yet_is_found_for_a_write(
         commands.append(command)
         return Accepted(value=[])
 
-    async def behind(command: Command, **asked: Any) -> Result:
-        """What was acknowledged elsewhere is applied here with what is proposed here."""
+    async def behind(command: Command, **options: Any) -> Result:
+        """Apply the commands acknowledged elsewhere, then propose this one."""
         while commands:
             door.store.apply(commands.pop(0))
-        return await propose(command, **asked)
+        return await propose(command, **options)
 
     monkeypatch.setattr(door.store, "propose", elsewhere)
-    for where, what in made.items():
-        with contextlib.suppress(Exception):  # this node cannot show it
-            await client.post(where, json=what)
+    for url, payload in documents.items():
+        with contextlib.suppress(Exception):  # this node cannot read the resource back yet
+            await client.post(url, json=payload)
     monkeypatch.setattr(door.store, "propose", behind)
-    answer = await client.request(method, path, json=body)
-    assert answer.status_code < 300, answer.text
+    response = await client.request(method, path, json=body)
+    assert response.status_code < 300, response.text
 
 
-async def test_head_is_answered_as_get_without_a_body(client: httpx.AsyncClient) -> None:
+async def test_head_responds_like_get_without_a_body(client: httpx.AsyncClient) -> None:
     for path in ("/health", "/metrics", JOBS, f"{JOBS}/nobody", "/api/v1/events"):
         head = await client.head(path)
         assert head.content == b"", path
         if path != "/api/v1/events":
-            whole = await client.get(path)
-            assert head.status_code == whole.status_code, path
-            assert head.headers["content-type"] == whole.headers["content-type"]
+            get = await client.get(path)
+            assert head.status_code == get.status_code, path
+            assert head.headers["content-type"] == get.headers["content-type"]
     assert (await client.head(f"{JOBS}/batch/x/y/z")).status_code == 404
 
 
-async def test_the_document_is_served_as_it_is_printed(client: httpx.AsyncClient) -> None:
-    answer = await client.get("/openapi.json")
-    assert answer.headers["content-type"] == "application/json"
-    assert answer.json() == json.loads((ROOT / "docs/reference/openapi.json").read_text("utf-8"))
+async def test_served_openapi_document_matches_the_published_one(client: httpx.AsyncClient) -> None:
+    response = await client.get("/openapi.json")
+    assert response.headers["content-type"] == "application/json"
+    assert response.json() == json.loads((ROOT / "docs/reference/openapi.json").read_text("utf-8"))
 
 
-async def test_options_names_what_a_path_takes(client: httpx.AsyncClient) -> None:
-    answer = await client.options(JOBS)
-    assert (answer.status_code, answer.headers["allow"]) == (204, "GET, HEAD, OPTIONS, POST")
+async def test_options_lists_the_allowed_methods(client: httpx.AsyncClient) -> None:
+    response = await client.options(JOBS)
+    assert (response.status_code, response.headers["allow"]) == (204, "GET, HEAD, OPTIONS, POST")
     assert (await client.options("/api/v1/nothing")).status_code == 404
 
 
-async def test_a_body_that_would_be_dropped_is_refused(client: httpx.AsyncClient) -> None:
+async def test_body_that_would_be_ignored_is_rejected(client: httpx.AsyncClient) -> None:
     await client.post(JOBS, json=document(name="a"))
     path = f"{JOBS}/default/a/trigger"
     refused = await client.post(path, json={"body": "other"})
@@ -176,7 +176,7 @@ async def test_a_body_that_would_be_dropped_is_refused(client: httpx.AsyncClient
     assert (await client.post(path, json={})).status_code == 202
 
 
-async def test_a_body_is_read_as_what_it_is(client: httpx.AsyncClient, door: Door) -> None:
+async def test_body_format_is_detected(client: httpx.AsyncClient, door: Door) -> None:
     async def send(name: str, kind: str, text: str = "") -> int:
         text = text or yaml.safe_dump(document(name=name))
         return (await client.post(JOBS, content=text, headers={"Content-Type": kind})).status_code
@@ -192,8 +192,8 @@ async def test_a_body_is_read_as_what_it_is(client: httpx.AsyncClient, door: Doo
     assert [job.name for job in door.store.view.jobs()] == ["a", "d", "e", "f"]
 
 
-async def test_pages_of_listed_origins_may_call_and_no_others(tmp_path: Path) -> None:
-    listed, other = "https://ops.example.org", "https://evil.example"
+async def test_cors_allows_only_listed_origins(tmp_path: Path) -> None:
+    listed, unlisted = "https://ops.example.org", "https://evil.example"
     settings = {
         "cluster": {"data_dir": str(tmp_path)},
         "server": {"http": {"cors_origins": [listed]}},
@@ -203,26 +203,28 @@ async def test_pages_of_listed_origins_may_call_and_no_others(tmp_path: Path) ->
         def page(origin: str, **more: str) -> dict[str, str]:
             return {"Origin": origin, "Sec-Fetch-Site": "cross-site", **more}
 
-        wanted = {
+        preflight_headers = {
             "Access-Control-Request-Method": "PATCH",
             "Access-Control-Request-Headers": "authorization,idempotency-key",
         }
-        asked = await client.options(f"{JOBS}/default/a", headers=page(listed, **wanted))
-        assert asked.status_code == 200
-        assert asked.headers["access-control-allow-origin"] == listed
-        assert "PATCH" in asked.headers["access-control-allow-methods"]
+        preflight = await client.options(
+            f"{JOBS}/default/a", headers=page(listed, **preflight_headers)
+        )
+        assert preflight.status_code == 200
+        assert preflight.headers["access-control-allow-origin"] == listed
+        assert "PATCH" in preflight.headers["access-control-allow-methods"]
         read = await client.get(JOBS, headers=page(listed))
         assert (read.status_code, read.headers["access-control-allow-origin"]) == (200, listed)
         for refused in (
-            await client.options(JOBS, headers=page(other, **wanted)),
-            await client.get(JOBS, headers=page(other)),
+            await client.options(JOBS, headers=page(unlisted, **preflight_headers)),
+            await client.get(JOBS, headers=page(unlisted)),
         ):
             assert refused.status_code == 403
             assert "access-control-allow-origin" not in refused.headers
 
 
 @pytest.mark.parametrize("origin", ["https://a.example/", "a.example", "*"])
-def test_an_origin_that_would_not_do_is_refused_at_the_start(origin: str) -> None:
+def test_invalid_cors_origin_is_rejected_at_startup(origin: str) -> None:
     with pytest.raises(InvalidDocument) as raised:
         load_config(None, {"server": {"http": {"cors_origins": [origin]}}})
     assert raised.value.problems[0].field.startswith("server.http.cors_origins")
@@ -233,12 +235,12 @@ TEXT = '{"name": "a", "description": "Köln", "schedule": "@daily", "webhook": {
 
 @pytest.mark.parametrize("kind", ["application/json", "application/yaml"])
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "cp1252"])
-async def test_a_file_is_read_as_it_was_saved(
+async def test_body_is_decoded_in_its_own_encoding(
     client: httpx.AsyncClient, kind: str, encoding: str
 ) -> None:
     headers = {"Content-Type": f"{kind}; charset=windows-1252"}
-    answer = await client.post(JOBS, content=TEXT.encode(encoding), headers=headers)
-    assert answer.json()["data"]["description"] == "Köln"
+    response = await client.post(JOBS, content=TEXT.encode(encoding), headers=headers)
+    assert response.json()["data"]["description"] == "Köln"
 
 
 @pytest.mark.parametrize(
@@ -251,9 +253,9 @@ async def test_a_file_is_read_as_it_was_saved(
         (b"[" * 1000 + b"]" * 1000, "nested"),
     ],
 )
-async def test_a_body_that_is_no_json_says_why(
+async def test_invalid_json_error_gives_the_reason(
     client: httpx.AsyncClient, body: bytes, word: str
 ) -> None:
-    answer = await client.post(JOBS, content=body, headers={"Content-Type": "application/json"})
-    assert answer.json()["error"]["code"] == "INVALID_JSON"
-    assert word in answer.text
+    response = await client.post(JOBS, content=body, headers={"Content-Type": "application/json"})
+    assert response.json()["error"]["code"] == "INVALID_JSON"
+    assert word in response.text

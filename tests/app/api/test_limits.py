@@ -1,4 +1,4 @@
-"""Token buckets whose shares lie on several nodes."""
+"""Tests for rate limits whose token buckets are shared between nodes."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ class Time:
 
 
 class Near(TokenBorrower):
-    """Asks the other nodes of this process."""
+    """Token borrower that calls other nodes in the same process."""
 
     def __init__(self, nodes: list[Limits], own: int):
         self.nodes, self.own = nodes, own
@@ -50,7 +50,7 @@ def cluster(size: int, rate: str, time: Time) -> list[Limits]:
 
 
 async def let_in(nodes: list[Limits], weights: list[int], time: Time, seed: int = 1) -> int:
-    """How many of forty requests a second get through in 45 seconds."""
+    """Send 40 requests per second for 45 seconds, and return how many were admitted."""
     draw, passed = random.Random(seed), 0
     for _ in range(45 * 40):
         time.us += SECOND_US // 40
@@ -62,22 +62,22 @@ async def let_in(nodes: list[Limits], weights: list[int], time: Time, seed: int 
 
 @settings(max_examples=10, deadline=None, derandomize=True)
 @given(st.lists(st.integers(0, 5), min_size=1, max_size=5).filter(any))
-async def test_a_caller_gets_the_same_whichever_nodes_it_asks(weights: list[int]) -> None:
+async def test_limit_is_the_same_whichever_nodes_are_called(weights: list[int]) -> None:
     time = Time()
     nodes = cluster(len(weights), "600/m", time)
     assert await let_in(nodes, weights, time) == pytest.approx(600 + 45 * 10, rel=0.05)
 
 
-async def test_a_whole_burst_gets_through_one_node() -> None:
+async def test_full_burst_is_admitted_through_one_node() -> None:
     time = Time()
     nodes = cluster(3, "600/m", time)
-    answers = [(await nodes[0].take(nodes[0].address, "a"))[1] for _ in range(700)]
-    assert 570 <= sum(answers) <= 600
+    admitted = [(await nodes[0].take(nodes[0].address, "a"))[1] for _ in range(700)]
+    assert 570 <= sum(admitted) <= 600
     assert sum([(await nodes[1].take(nodes[1].address, "a"))[1] for _ in range(100)]) <= 30
     assert (await nodes[1].take(nodes[1].address, "b"))[1], "another has a bucket of its own"
 
 
-def test_what_is_left_is_said_and_comes_back() -> None:
+def test_remaining_tokens_are_reported_and_refill() -> None:
     time = Time()
     limit = Limit("caller", Rate(60, 60), clock_us=time)
     bucket = limit.bucket("a")
@@ -90,7 +90,7 @@ def test_what_is_left_is_said_and_comes_back() -> None:
     assert limit.left(limit.bucket("a")) == (60, 0)
 
 
-def test_whoever_asked_longest_ago_is_forgotten_first() -> None:
+def test_least_recently_used_bucket_is_evicted_first() -> None:
     limit = Limit("address", Rate(60, 3600), clock_us=Time(), kept_max=3)
     for name in ("a", "b", "c", "a", "d"):
         limit.bucket(name).here -= 1
@@ -100,6 +100,6 @@ def test_whoever_asked_longest_ago_is_forgotten_first() -> None:
 
 
 @pytest.mark.parametrize("text", ["600", "0/m", "1/d", "many", "-1/s", "1.5/s", ""])
-def test_what_is_no_rate_is_refused(text: str) -> None:
+def test_invalid_rate_is_rejected(text: str) -> None:
     with pytest.raises(ValueError, match="write 600/m"):
         parse_rate(text)

@@ -1,4 +1,4 @@
-"""In which order a request is judged: asked of every route that there is."""
+"""Tests of the order in which every route checks a request."""
 
 from __future__ import annotations
 
@@ -34,22 +34,22 @@ async def pair(tmp_path: Path) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
 
 
 def routes(door: Door) -> list[Route]:
-    found = [one for one in door.app.routes if isinstance(one, Route)]
+    all_routes = [route for route in door.app.routes if isinstance(route, Route)]
     return [
-        one
-        for one in found
-        if one.path_format not in UNLIMITED and not one.path_format.startswith(PEER_PATH_PREFIX)
+        route
+        for route in all_routes
+        if route.path_format not in UNLIMITED and not route.path_format.startswith(PEER_PATH_PREFIX)
     ]
 
 
-async def test_each_request_passes_the_same_gates_in_the_same_order(
+async def test_every_request_passes_the_same_checks_in_the_same_order(
     pair: tuple[Door, httpx.AsyncClient],
 ) -> None:
     door, client = pair
     nobody = await give_key(client, "nobody", [])
     elsewhere = await give_key(client, "elsewhere", ["developer"], "red")
-    made = await client.post("/api/v1/policies", json=POLICY, headers=bearer(ADMIN))
-    assert made.status_code == 201, made.text
+    created = await client.post("/api/v1/policies", json=POLICY, headers=bearer(ADMIN))
+    assert created.status_code == 201, created.text
     limits = door.app.state.limits
     addresses = (f"10.0.{high}.{low}" for high in range(250) for low in range(250))
     transport = httpx.ASGITransport(door.app)
@@ -61,59 +61,61 @@ async def test_each_request_passes_the_same_gates_in_the_same_order(
         method = min((route.methods or {"GET"}) - {"HEAD"})
         path = re.sub(r"\{\w+\}", "1", route.path_format.replace("{code}", NO_CHECK))
         transport.client = address, 1
-        answer = await caller.request(method, path, headers=headers)
-        return answer.status_code, answer.text
+        response = await caller.request(method, path, headers=headers)
+        return response.status_code, response.text
 
     for route in routes(door):
-        said = f"{route.methods} {route.path_format}"
+        context = f"{route.methods} {route.path_format}"
         wrong = bearer("a key that nobody has")
-        # 1. the address, before it is asked who calls
+        # 1. The address rate limit, before authentication.
         spent = next(addresses)
         limits.address.bucket(spent).here = 0
         status, text = await ask(route, spent, wrong)
-        assert (status, "this address asked" in text) == (429, True), said
-        # 2. who calls
+        assert (status, "this address asked" in text) == (429, True), context
+        # 2. Authentication.
         is_guarded = isinstance(route, GuardedRoute) and not is_open(route.path_format)
         if is_guarded:
-            assert (await ask(route, next(addresses), wrong))[0] == 401, said
-        # 3. the caller, before it is looked at what it may do
+            assert (await ask(route, next(addresses), wrong))[0] == 401, context
+        # 3. The caller rate limit, before authorization.
         limits.caller.bucket("key:nobody").here = 0
         status, text = await ask(route, next(addresses), nobody)
-        assert (status, "this caller asked" in text) == (429, True), said
-        # 4. what it may do, before anything of the request is read
+        assert (status, "this caller asked" in text) == (429, True), context
+        # 4. Authorization, before the request is parsed.
         limits.caller.bucket("key:nobody").here = 9
         if is_guarded and route.needs:
             status, text = await ask(route, next(addresses), nobody)
-            assert (status, route.needs in text) == (403, True), said
+            assert (status, route.needs in text) == (403, True), context
 
     async def create(url: str, headers: dict[str, str]) -> tuple[int, str]:
         body = {"name": "a", "schedule": "@daily", "webhook": {"url": url}}
-        answer = await client.post("/api/v1/jobs", json=body, headers=headers)
-        return answer.status_code, (answer.json()["error"] or {}).get("code", "")
+        response = await client.post("/api/v1/jobs", json=body, headers=headers)
+        return response.status_code, (response.json()["error"] or {}).get("code", "")
 
-    # 5. the policies, which judge only what the caller may do in this namespace
+    # 5. Policies, which apply only once the caller is authorized for the namespace.
     assert await create("http://127.0.0.1:9/", elsewhere) == (403, "FORBIDDEN")
     assert await create("http://127.0.0.1:9/", bearer(ADMIN)) == (403, "POLICY_VIOLATION")
-    # 6. only what passed them all is decided on, and stands in the audit with who did it
+    # 6. Only a request that passed every check is committed, and audited with its actor.
     assert committed == []
     assert await create("https://127.0.0.1:9/", bearer(ADMIN)) == (201, "")
-    assert [(one.actor, one.kind) for one in committed] == [("root", "CreateJobs")]
+    assert [(entry.actor, entry.kind) for entry in committed] == [("root", "CreateJobs")]
 
 
-def test_nothing_else_is_without_limits() -> None:
+def test_static_files_are_rate_limited() -> None:
     assert not UNLIMITED & FILES.keys()
 
 
-async def test_an_answer_says_what_is_left(pair: tuple[Door, httpx.AsyncClient]) -> None:
+async def test_response_reports_the_remaining_rate_limit(
+    pair: tuple[Door, httpx.AsyncClient],
+) -> None:
     door, client = pair
     before = door.clock.now_us() // 1_000_000
-    answer = await client.get("/api/v1/jobs", headers=bearer(ADMIN))
+    response = await client.get("/api/v1/jobs", headers=bearer(ADMIN))
     after = door.clock.now_us() // 1_000_000
-    assert answer.headers["RateLimit-Policy"] == '"address";q=5000;w=3600, "caller";q=5000;w=3600'
-    assert answer.headers["RateLimit"] == '"address";r=4999;t=1, "caller";r=4999;t=1'
-    assert answer.headers["X-RateLimit-Limit"] == "5000"
-    assert answer.headers["X-RateLimit-Remaining"] == "4999"
-    assert before + 1 <= int(answer.headers["X-RateLimit-Reset"]) <= after + 1
+    assert response.headers["RateLimit-Policy"] == '"address";q=5000;w=3600, "caller";q=5000;w=3600'
+    assert response.headers["RateLimit"] == '"address";r=4999;t=1, "caller";r=4999;t=1'
+    assert response.headers["X-RateLimit-Limit"] == "5000"
+    assert response.headers["X-RateLimit-Remaining"] == "4999"
+    assert before + 1 <= int(response.headers["X-RateLimit-Reset"]) <= after + 1
     door.app.state.limits.caller.bucket("root").here = 0
     refused = await client.get("/api/v1/jobs", headers=bearer(ADMIN))
     assert refused.status_code == 429
@@ -134,11 +136,11 @@ async def test_an_answer_says_what_is_left(pair: tuple[Door, httpx.AsyncClient])
         ("x:" * 40, "y" * 4000, True),
     ],
 )
-def test_whose_bucket_an_address_is(one: str, other: str, is_same: bool) -> None:
+def test_addresses_are_grouped_into_buckets(one: str, other: str, is_same: bool) -> None:
     keys = [address_bucket_key({"client": (host, 1)}) for host in (one, other)]
     assert (keys[0] == keys[1]) is is_same
 
 
-async def test_without_authentication_nobody_is_bounded(tmp_path: Path) -> None:
+async def test_no_rate_limit_without_authentication(tmp_path: Path) -> None:
     async with open_door(tmp_path) as (_, client):
         assert "RateLimit" not in (await client.get("/api/v1/jobs")).headers

@@ -1,4 +1,4 @@
-"""Calls other than those of jobs obey the namespace's hosts and quota, and the node's settings."""
+"""Tests that non-job outbound calls obey host rules, quotas and node settings."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ from tests.kit.push import Subscription
 
 LOOPBACK = ["127.0.0.0/8", "::1"]
 DENIED = "is denied to the namespace alpha, by "
-REMOTE = "0.0.0.0"  # leads to this machine, but is not exempt from proxies
+REMOTE = "0.0.0.0"  # reaches this machine, but is not exempt from proxies
 
 
 class Recorder(HTTPServer):
@@ -132,11 +132,11 @@ async def test_channels_and_connections_obey_the_hosts_of_their_namespace(door, 
 @pytest.mark.slow
 async def test_apprise_is_checked_at_each_redirect_and_address(client, server):
     await create(client, "namespaces", name="alpha", allowed_hosts=[server.address])
-    with recording() as other:
-        server.status, server.location = 307, f"http://localhost:{other.server_port}/"
+    with recording() as redirect_target:
+        server.status, server.location = 307, f"http://localhost:{redirect_target.server_port}/"
         response = await press_test(client, "channels", "c", address=f"json://{server.address}/in")
     assert "is not among the hosts that the namespace alpha may call" in response.text
-    assert (server.requests, other.connections) == (["POST /in"], 0)
+    assert (server.requests, redirect_target.connections) == (["POST /in"], 0)
 
 
 async def test_only_infrastructure_ignores_a_connections_namespace(door, client, server, tmp_path):
@@ -157,28 +157,28 @@ async def test_only_infrastructure_ignores_a_connections_namespace(door, client,
     assert DENIED in (await client.post("/api/v1/jobs", json=job)).text
     assert server.connections == 0
 
-    place = await LocationResolver("n", egress, []).find(
+    location = await LocationResolver("n", egress, []).find(
         Placed(place="bucket", connection="alpha/c")
     )
-    assert place.endpoint == url
+    assert location.endpoint == url
     (cluster,) = door.store.view.resources("cluster")
     async with await door.services.dialer.calls(cluster) as calls:
-        with pytest.raises(ChronosError):  # the server is no cluster
+        with pytest.raises(ChronosError):  # the server is not a cluster
             await calls.ask("GET", "/")
     assert server.requests == ["GET /"]
 
 
 async def test_the_shared_client_checks_the_addresses_of_each_redirect(server):
     route = Route(reach=EgressPolicy("alpha", allowed=(server.address,)))
-    with recording() as other:
-        server.status, server.location = 307, f"http://localhost:{other.server_port}/"
+    with recording() as redirect_target:
+        server.status, server.location = 307, f"http://localhost:{redirect_target.server_port}/"
         async with http_client(route, Connection(""), follow_redirects=True) as http:
             with pytest.raises(httpx.ConnectError, match="is not among the hosts"):
                 await http.get(f"http://{server.address}/")
-    assert (server.requests, other.connections) == (["GET /"], 0)
+    assert (server.requests, redirect_target.connections) == (["GET /"], 0)
 
 
-async def test_calls_share_the_proxy_and_the_authorities_of_the_node(tmp_path, server):
+async def test_calls_use_the_proxy_and_ca_file_of_the_node(tmp_path, server):
     authority = Authority(tmp_path / "tls")
     http = {"proxy": f"http://{server.address}", "ca_file": str(authority.file)}
     config = load_config(None, {"dispatcher": {"http": http}})
@@ -220,7 +220,9 @@ def test_a_host_can_be_exempted_from_the_proxy():
     assert route.proxy_for("smtp", "identity.test") == ""
 
 
-async def test_tests_count_against_the_quota(door, client, server, monkeypatch):
+async def test_channel_and_connection_tests_count_against_the_quota(
+    door, client, server, monkeypatch
+):
     now_us = door.clock.now_us()
     monkeypatch.setattr(type(door.clock), "now_us", lambda _: now_us)
     await create(client, "namespaces", name="alpha", quotas={"max_executions_per_minute": 3})

@@ -1,4 +1,4 @@
-"""How errors that are not the node's own reach the client and the log."""
+"""Tests for how errors with an external cause reach the client and the log."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def test_the_message_of_a_503_is_its_real_cause():
     assert error["message"] == "this node cannot accept writes: no space left on device"
 
 
-async def test_a_client_that_disconnects_mid_body_raises_nothing_for_the_server_to_log():
+async def test_client_disconnect_mid_body_raises_no_exception():
     app = FastAPI()
     install_handlers(app)
 

@@ -1,4 +1,4 @@
-"""Streams, shared drafts and waiting requests end with the access that opened them."""
+"""Tests that streams, shared drafts and waiting requests end when access is revoked."""
 
 from __future__ import annotations
 
@@ -127,7 +127,7 @@ async def test_an_event_stream_ends_at_logout(node: Node, monkeypatch: pytest.Mo
         assert "log in again" in await last_comment(lines)
 
 
-async def test_a_change_of_another_user_closes_nothing(node: Node) -> None:
+async def test_change_to_another_user_does_not_close_the_stream(node: Node) -> None:
     key = await give_key(node.client, "ci", ["viewer"], "default")
     await node.log_in()
     async with node.events(key) as lines:
@@ -156,7 +156,7 @@ async def test_a_shared_draft_closes_with_its_key(node: Node) -> None:
     ("change", "code"),
     [({"enabled": False}, "UNAUTHENTICATED"), ({"roles": ["viewer"]}, "ACCESS_CHANGED")],
 )
-async def test_a_waiting_request_ends_with_a_loss_but_not_with_a_gain(
+async def test_waiting_request_ends_on_losing_but_not_on_gaining_permissions(
     node: Node, change: Any, code: str
 ) -> None:
     await node.call("POST", "jobs", JOB)
@@ -171,7 +171,7 @@ async def test_a_waiting_request_ends_with_a_loss_but_not_with_a_gain(
     assert (await waiting).json()["error"]["code"] == code
 
 
-async def test_a_new_streaming_route_is_cut_off_visibly(node: Node) -> None:
+async def test_new_streaming_route_is_aborted_with_a_visible_error(node: Node) -> None:
     async def rows() -> AsyncIterator[bytes]:
         yield b"first row\n"
         await asyncio.Event().wait()

@@ -55,7 +55,7 @@ USERS = [
     for namespace in ("default", "")
 ]
 OUTSIDER = User("operator", "hidden")
-"""Must not find what a path names in the namespace `default`."""
+"""User who must not be able to access resources in the namespace `default`."""
 
 
 def case_of(route: GuardedRoute) -> Case:
@@ -114,7 +114,7 @@ class Api:
         session = self._sessions.pop(user) if route.name == "log_out" else self._sessions[user]
         (method,) = route.methods - {"HEAD"}
         return await self._client.request(
-            "HEAD" if route.name == "follow_events" else method,  # the stream has no end
+            "HEAD" if route.name == "follow_events" else method,  # the stream never ends
             f"/api/v1/{url}",
             headers=bearer(session),
             **{"content" if isinstance(body, bytes) else "json": body},
@@ -122,7 +122,7 @@ class Api:
 
     async def mismatches(self, route: GuardedRoute) -> list[str]:
         """Call a route as every user, and describe the responses that are not as expected."""
-        case, found = case_of(route), []
+        case, unexpected = case_of(route), []
 
         async def fill() -> tuple[str, object]:
             if isinstance(case.body, bytes):
@@ -132,7 +132,7 @@ class Api:
         async def expect(user: User, request: tuple[str, object], *statuses: int) -> int:
             response = await self.send(user, route, *request)
             if response.status_code not in statuses:
-                found.append(
+                unexpected.append(
                     f"{route.name} as {user.name}: {response.status_code} {response.text[:300]}"
                 )
             return response.status_code
@@ -149,7 +149,7 @@ class Api:
         permitted = [user for user in USERS if user.may(route, case)]
         for user in permitted[:1] if case.is_expensive else permitted:
             await expect(user, await fill(), status)
-        return found
+        return unexpected
 
 
 @pytest.mark.slow

@@ -1,4 +1,4 @@
-"""What is counted of runs: once in the cluster, by job up to a limit, and from zero on."""
+"""Tests for run metrics: counted once per cluster, labelled by job, starting at zero."""
 
 from __future__ import annotations
 
@@ -16,16 +16,16 @@ JOB = {"schedule": "@hourly", "webhook": {"url": "http://127.0.0.1:9/run"}, "ena
 
 
 async def series(client: httpx.AsyncClient, name: str) -> dict[str, float]:
-    """The samples whose names begin so, as they are written."""
+    """Return the metric samples that start with `name`, keyed by name and labels."""
     lines = (await client.get("/metrics")).text.splitlines()
     pairs = (line.rpartition(" ") for line in lines if line.startswith(name))
     return {left: float(right) for left, _, right in pairs}
 
 
 async def run(door: Door, client: httpx.AsyncClient, name: str, *outcomes: AttemptOutcome) -> str:
-    """Make a job of that name and let it run once for each outcome; its id."""
-    made = await client.post("/api/v1/jobs", json=JOB | {"name": name, "retry_policy": NO_RETRY})
-    identity: str = made.json()["data"]["id"]
+    """Create a job, run it once for each outcome, and return its ID."""
+    created = await client.post("/api/v1/jobs", json=JOB | {"name": name, "retry_policy": NO_RETRY})
+    identity: str = created.json()["data"]["id"]
     for outcome in outcomes:
         execution = (await client.post(f"/api/v1/jobs/{identity}/trigger")).json()["data"]["id"]
         door.begin(execution)
@@ -51,16 +51,16 @@ async def test_runs_are_counted_by_job_and_status(door: Door, client: httpx.Asyn
     assert len(await series(client, "chronos_job_last_success_timestamp_seconds")) == 1
 
 
-async def test_a_node_that_leads_knows_of_successes_before(tmp_path: Path) -> None:
+async def test_new_leader_reports_earlier_successes(tmp_path: Path) -> None:
     async with open_door(tmp_path) as (door, client):
         job = await run(door, client, "nightly", AttemptOutcome.SUCCESS)
         assert door.history.wait_for(door.store.index, 120)
-        door.run_metrics._runs.clear()  # as in a process that has just begun
-        shown = await series(client, "chronos_job_last_success_timestamp_seconds")
-        assert [job in name for name in shown] == [True]
+        door.run_metrics._runs.clear()  # as in a newly started process
+        samples = await series(client, "chronos_job_last_success_timestamp_seconds")
+        assert [job in name for name in samples] == [True]
 
 
-async def test_a_counter_is_there_before_the_first_failure(
+async def test_counter_exists_before_the_first_failure(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     job = await run(door, client, "quiet")
@@ -71,7 +71,7 @@ async def test_a_counter_is_there_before_the_first_failure(
     assert retries[f"chronos_execution_retries_total{{{labels}}}"] == 0
 
 
-async def test_beyond_the_limit_jobs_are_counted_together(tmp_path: Path) -> None:
+async def test_jobs_beyond_the_label_limit_are_aggregated(tmp_path: Path) -> None:
     prometheus = {"prometheus": {"jobs_max": 2}}
     flags = {"cluster": {"data_dir": str(tmp_path)}, "metrics": prometheus}
     async with open_door(tmp_path, load_config(None, flags)) as (door, client):
@@ -86,11 +86,13 @@ async def test_beyond_the_limit_jobs_are_counted_together(tmp_path: Path) -> Non
         assert not any(ids[0] in name for name in ended)
 
 
-async def test_what_another_node_decides_is_its_to_count(
+async def test_runs_decided_by_another_leader_are_not_counted(
     door: Door, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    own = door.replica.view.epoch
-    monkeypatch.setattr(door.run_metrics, "_epoch", lambda: own * (door.replica.view.epoch == own))
+    own_epoch = door.replica.view.epoch
+    monkeypatch.setattr(
+        door.run_metrics, "_epoch", lambda: own_epoch * (door.replica.view.epoch == own_epoch)
+    )
     job = await run(door, client, "a", AttemptOutcome.SUCCESS)
     door.store.apply(ClaimLeadership(node="chronos-2", nonce="m"))
     execution = (await client.post(f"/api/v1/jobs/{job}/trigger")).json()["data"]["id"]

@@ -96,7 +96,9 @@ async def test_a_run_fails_rather_than_reach_an_old_node(
     assert "upgrade all nodes" in (await client.get(f"/api/v1/executions/{execution_id}")).text
 
 
-async def test_steps_and_manual_runs_do_too(door: Door, client: httpx.AsyncClient) -> None:
+async def test_steps_and_manual_runs_fail_rather_than_reach_an_old_node(
+    door: Door, client: httpx.AsyncClient
+) -> None:
     leader = Leader(door)
     execution_id = await start_workflow(client)
     add_old_node(door)
@@ -109,7 +111,7 @@ async def test_steps_and_manual_runs_do_too(door: Door, client: httpx.AsyncClien
 
 
 @pytest.mark.parametrize("version", ["0.1.0", "0.1.2"])
-async def test_a_worker_passes_a_value_on_or_gets_nothing(
+async def test_worker_gets_the_literal_value_or_no_order_if_outdated(
     door: Door, client: httpx.AsyncClient, version: str
 ) -> None:
     await made(client, "secrets", TOKEN | {"value": "canary-1"})
@@ -125,8 +127,8 @@ async def test_a_worker_passes_a_value_on_or_gets_nothing(
     orders = (await claim(client))["orders"]
     if version == "0.1.0":
         assert not orders
-        shown = await client.get(f"/api/v1/executions/{execution_id}")
-        assert "upgrade the worker w1" in shown.json()["data"]["error"]
+        response = await client.get(f"/api/v1/executions/{execution_id}")
+        assert "upgrade the worker w1" in response.json()["data"]["error"]
     else:
         ran = await run(msgspec.convert(orders[0], Order), ALL, lambda _: None)
         assert ran.output == f"8 {REFERENCE} {REFERENCE}"
@@ -206,7 +208,7 @@ async def test_scripts_keep_their_own_syntax(client: httpx.AsyncClient) -> None:
         await made(client, "jobs", document | {"name": f"j{index}"})
 
 
-async def test_a_stored_job_opens_and_only_its_new_text_is_checked(
+async def test_stored_job_loads_and_only_changed_text_is_validated(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     await made(client, "vaults", VAULT)

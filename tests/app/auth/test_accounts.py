@@ -1,4 +1,4 @@
-"""People who log in by a password."""
+"""Tests for local accounts and password login."""
 
 from __future__ import annotations
 
@@ -34,9 +34,9 @@ async def account(client: httpx.AsyncClient, name: str = "ann", **fields: Any) -
     body = {"name": name, "roles": ["viewer"]} | fields
     assert (await client.post("/api/v1/users", json=body, headers=ROOT)).status_code == 201
     path = f"/api/v1/users/{name}/-/password"
-    answer = await client.put(path, json={"password": WORDS}, headers=ROOT)
-    assert answer.status_code == 200, answer.text
-    assert answer.json()["data"]["token"] is None
+    response = await client.put(path, json={"password": WORDS}, headers=ROOT)
+    assert response.status_code == 200, response.text
+    assert response.json()["data"]["token"] is None
 
 
 async def log_in(client: httpx.AsyncClient, password: str = WORDS, user: str = "ann") -> Any:
@@ -47,11 +47,11 @@ async def session(client: httpx.AsyncClient, password: str = WORDS) -> dict[str,
     return bearer((await log_in(client, password)).json()["data"]["token"])
 
 
-async def works(client: httpx.AsyncClient, who: dict[str, str]) -> bool:
-    return (await client.get("/api/v1/jobs", headers=who)).status_code == 200
+async def works(client: httpx.AsyncClient, headers: dict[str, str]) -> bool:
+    return (await client.get("/api/v1/jobs", headers=headers)).status_code == 200
 
 
-async def test_a_session_lasts_until_a_logout_or_another_password(pair: Pair) -> None:
+async def test_session_ends_on_logout_or_password_change(pair: Pair) -> None:
     _, client = pair
     await account(client)
     first, second = await session(client), await session(client)
@@ -66,34 +66,34 @@ async def test_a_session_lasts_until_a_logout_or_another_password(pair: Pair) ->
     wrong = {"password": OTHERS, "old_password": OTHERS}
     assert (await client.put(path, json=wrong, headers=third)).status_code == 400
     right = {"password": OTHERS, "old_password": WORDS}
-    answer = await client.put(path, json=right, headers=third)
+    response = await client.put(path, json=right, headers=third)
     assert not await works(client, third)
-    assert await works(client, bearer(answer.json()["data"]["token"]))
+    assert await works(client, bearer(response.json()["data"]["token"]))
     assert (await log_in(client)).status_code == 401
 
 
-async def test_a_password_is_shown_nowhere_and_kept_by_edits(pair: Pair) -> None:
+async def test_password_is_never_shown_and_survives_edits(pair: Pair) -> None:
     door, client = pair
     await account(client)
     assert "$argon2" not in str(door.store.view.resource("user//ann"))
-    answer = await client.put("/api/v1/users/ann", json={"name": "ann"}, headers=ROOT)
-    shown = answer.json()["data"]
-    assert shown["has_password"] is True
-    assert "password" not in shown
+    response = await client.put("/api/v1/users/ann", json={"name": "ann"}, headers=ROOT)
+    user = response.json()["data"]
+    assert user["has_password"] is True
+    assert "password" not in user
     assert (await log_in(client)).status_code == 200
     refused = await client.post("/api/v1/users", json={"name": "b", "password": "x"}, headers=ROOT)
     assert refused.status_code == 400
 
 
-async def test_unknown_people_and_wrong_passwords_look_alike(pair: Pair) -> None:
+async def test_unknown_user_and_wrong_password_get_the_same_response(pair: Pair) -> None:
     _, client = pair
     await account(client)
-    answers = [await log_in(client, OTHERS), await log_in(client, WORDS, "nobody")]
-    assert {one.status_code for one in answers} == {401}
-    assert answers[0].text == answers[1].text
+    responses = [await log_in(client, OTHERS), await log_in(client, WORDS, "nobody")]
+    assert {response.status_code for response in responses} == {401}
+    assert responses[0].text == responses[1].text
 
 
-async def test_after_some_failures_each_attempt_waits(pair: Pair) -> None:
+async def test_login_is_throttled_after_repeated_failures(pair: Pair) -> None:
     _, client = pair
     await account(client)
     for _ in range(FREE_FAILURES):
@@ -104,8 +104,6 @@ async def test_after_some_failures_each_attempt_waits(pair: Pair) -> None:
 
 
 class Hands:
-    """A clock that is turned by hand."""
-
     def __init__(self) -> None:
         self.us = 10**12
 
@@ -113,31 +111,31 @@ class Hands:
         return self.us
 
 
-def test_pauses_grow_and_end_and_hold_for_one_name_and_address() -> None:
-    hands = Hands()
-    attempts = LoginThrottle(hands)
+def test_login_delay_grows_expires_and_applies_per_name_and_address() -> None:
+    clock = Hands()
+    attempts = LoginThrottle(clock)
     waits = []
     for _ in range(FREE_FAILURES + 12):
         while wait := attempts.begin("ann", "a"):
             waits.append(wait)
-            hands.us += wait * 1_000_000
+            clock.us += wait * 1_000_000
     assert waits == sorted(waits)
     assert waits[:3] == [1, 2, 4]
     assert waits[-1] == 300
     assert attempts.begin("ann", "a")
     assert not attempts.begin("ann", "b")
     assert not attempts.begin("bob", "a")
-    hands.us += 1_000_000_000
+    clock.us += 1_000_000_000
     assert not attempts.begin("ann", "a")
     attempts.succeeded("ann", "a")
     assert [attempts.begin("ann", "a") for _ in range(FREE_FAILURES)] == [0] * FREE_FAILURES
 
 
-async def test_a_password_is_the_same_however_it_is_composed() -> None:
+async def test_password_is_unicode_normalized() -> None:
     passwords = Passwords()
-    kept = await passwords.hashed("Zo\u0308e is here")
-    assert await passwords.fits("Zöe is here", kept)
-    assert not await passwords.fits("Zoe is here", kept)
+    hashed = await passwords.hashed("Zo\u0308e is here")
+    assert await passwords.fits("Zöe is here", hashed)
+    assert not await passwords.fits("Zoe is here", hashed)
     assert not await passwords.fits("nobody's", "")
 
 
@@ -162,24 +160,24 @@ def first_administrator(door: Door, file: Path) -> FirstAdministrator:
     )
 
 
-async def test_a_cluster_where_nobody_can_log_in_makes_an_administrator(tmp_path: Path) -> None:
+async def test_cluster_without_accounts_creates_an_administrator(tmp_path: Path) -> None:
     async with open_without_keys(tmp_path) as (door, client):
         assert (await client.get("/api/v1/jobs")).status_code == 401
         file = tmp_path / "admin-password"
         first = first_administrator(door, file)
         await first.run()
         assert file.stat().st_mode & 0o777 == 0o600
-        answer = await log_in(client, file.read_text().strip(), "admin")
-        admin = bearer(answer.json()["data"]["token"])
-        asked = {"permission": "admin:roles"}
-        answer = await client.get("/api/v1/auth/can-i", params=asked, headers=admin)
-        assert answer.json()["data"]["allowed"]
+        response = await log_in(client, file.read_text().strip(), "admin")
+        admin = bearer(response.json()["data"]["token"])
+        params = {"permission": "admin:roles"}
+        response = await client.get("/api/v1/auth/can-i", params=params, headers=admin)
+        assert response.json()["data"]["allowed"]
         before = door.store.index
         await first.run()
         assert door.store.index == before
 
 
-async def test_of_two_nodes_that_led_at_the_first_start_one_has_the_password(
+async def test_concurrent_first_leaders_write_one_administrator_password(
     tmp_path: Path,
 ) -> None:
     files = [tmp_path / "one", tmp_path / "two"]
@@ -190,7 +188,7 @@ async def test_of_two_nodes_that_led_at_the_first_start_one_has_the_password(
         assert (await log_in(client, file.read_text().strip(), "admin")).status_code == 200
 
 
-async def test_nobody_gives_others_or_takes_what_they_lack(pair: Pair) -> None:
+async def test_user_cannot_grant_or_acquire_permissions_they_lack(pair: Pair) -> None:
     _, client = pair
     desk = {"name": "desk", "permissions": ["admin:users", "team:*", "job:read"]}
     assert (await client.post("/api/v1/roles", json=desk, headers=ROOT)).status_code == 201
@@ -206,9 +204,9 @@ async def test_nobody_gives_others_or_takes_what_they_lack(pair: Pair) -> None:
         ("POST", "keys", {"name": "k", "owner": "boss"}),
         ("POST", "teams", team),
     ):
-        answer = await client.request(method, f"/api/v1/{path}", json=body, headers=ann)
-        assert answer.status_code == 403, f"{method} {path}: {answer.text}"
-        assert "boss can grant it" in answer.text
+        response = await client.request(method, f"/api/v1/{path}", json=body, headers=ann)
+        assert response.status_code == 403, f"{method} {path}: {response.text}"
+        assert "boss can grant it" in response.text
     small = {"name": "bob", "roles": ["desk"]}
     assert (await client.post("/api/v1/users", json=small, headers=ann)).status_code == 201
     path = "/api/v1/users/bob/-/password"

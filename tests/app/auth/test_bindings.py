@@ -216,7 +216,7 @@ async def test_groups_are_written_when_they_change_and_never_by_an_older_token(a
     assert api.is_operator_now("bob"), "a session from before the upgrade"
 
 
-async def test_bindings_hold_and_users_get_in_while_nothing_can_be_written(
+async def test_bindings_hold_and_users_log_in_while_writes_are_unavailable(
     api: Api, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     store, proposals = api.door.store, []

@@ -1,4 +1,4 @@
-"""Tokens of an issuer: what is checked, and how seldom it is asked."""
+"""Tests for validating an issuer's tokens and caching its signing keys."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from tests.kit.provider import Signer
 
 CLOCK = SimpleNamespace(at=10**12, monotonic_us=lambda: CLOCK.at)
 ASKED_ONCE = 2
-"""What it says of itself, and its keys."""
+"""One request for the discovery document and one for the keys."""
 
 
 @pytest.fixture(scope="module")
@@ -37,14 +37,14 @@ def issuer(signer: Signer) -> Issuer:
 
 
 async def read(issuer: Issuer, token: str) -> str:
-    """Who a token is of, or why it is not good."""
+    """Return a token's subject, or the reason why the token was rejected."""
     try:
         return (await issuer.claims(token, ["chronos"], 60))["sub"]
     except Untrusted as error:
         return str(error)
 
 
-async def test_only_what_the_issuer_signed_for_us_and_for_now_is_believed(
+async def test_token_needs_a_valid_signature_issuer_audience_and_time(
     signer: Signer, issuer: Issuer
 ) -> None:
     now = int(time.time())
@@ -63,7 +63,7 @@ async def test_only_what_the_issuer_signed_for_us_and_for_now_is_believed(
     assert await read(issuer, forged) == f"is not signed by {signer.url}"
 
 
-async def test_only_algorithms_of_key_pairs_are_accepted(signer: Signer, issuer: Issuer) -> None:
+async def test_only_asymmetric_algorithms_are_accepted(signer: Signer, issuer: Issuer) -> None:
     claims = jwt.decode(signer.token(), options={"verify_signature": False})
     for algorithm, key in (("HS256", "a-secret-that-nobody-else-should-know"), ("none", None)):
         token = jwt.encode(claims, key, algorithm, headers={"kid": signer.name})
@@ -71,7 +71,7 @@ async def test_only_algorithms_of_key_pairs_are_accepted(signer: Signer, issuer:
     assert signer.asked == ASKED_ONCE
 
 
-async def test_a_new_key_is_asked_for_and_bad_tokens_do_not_make_us_ask(
+async def test_new_key_is_fetched_and_bad_tokens_do_not_cause_repeated_fetches(
     signer: Signer, issuer: Issuer
 ) -> None:
     old = signer.token()
@@ -88,7 +88,7 @@ async def test_a_new_key_is_asked_for_and_bad_tokens_do_not_make_us_ask(
     assert await read(issuer, signer.token()) == "ann"
 
 
-async def test_a_key_without_a_name_is_found_and_can_be_replaced(
+async def test_key_without_an_id_is_found_and_can_be_rotated(
     signer: Signer, issuer: Issuer
 ) -> None:
     signer.names_keys = False
@@ -97,15 +97,15 @@ async def test_a_key_without_a_name_is_found_and_can_be_replaced(
     assert await read(issuer, signer.token()) == "ann"
 
 
-async def test_keys_outlast_an_outage_for_a_day(signer: Signer, issuer: Issuer) -> None:
+async def test_cached_keys_survive_an_outage_for_a_day(signer: Signer, issuer: Issuer) -> None:
     token = signer.token()
     assert await read(issuer, token) == "ann"
     signer.is_up = False
     CLOCK.at += REFRESH_US
-    asked = signer.asked
+    requests_before = signer.asked
     for _ in range(5):
         assert await read(issuer, token) == "ann"
-    assert signer.asked == asked + 1
+    assert signer.asked == requests_before + 1
     CLOCK.at += CACHE_TTL_US
     with pytest.raises(IssuerUnavailable, match="does not answer"):
         await issuer.claims(token, ["chronos"], 60)

@@ -1,4 +1,4 @@
-"""Keys of programs: shown once, bounded, rotated, and good for nothing once they are over."""
+"""Tests for API keys: creation, scope, rotation and expiry."""
 
 from __future__ import annotations
 
@@ -25,15 +25,15 @@ async def pair(tmp_path: Path) -> AsyncIterator[Pair]:
 
 
 async def made(client: httpx.AsyncClient, who: dict[str, str] = ROOT, **fields: Any) -> str:
-    answer = await client.post("/api/v1/keys", json={"name": "ci"} | fields, headers=who)
-    assert answer.status_code == 201, answer.text
-    return str(answer.json()["data"]["secret"])
+    response = await client.post("/api/v1/keys", json={"name": "ci"} | fields, headers=who)
+    assert response.status_code == 201, response.text
+    return str(response.json()["data"]["secret"])
 
 
 async def session(door: Door, client: httpx.AsyncClient, name: str, **fields: Any) -> Any:
     body = {"name": name} | fields
-    answer = await client.post("/api/v1/users", json=body, headers=ROOT)
-    assert answer.status_code == 201, answer.text
+    response = await client.post("/api/v1/users", json=body, headers=ROOT)
+    assert response.status_code == 201, response.text
     path, password = (
         f"/api/v1/users/{name}/-/password",
         {"password": "correct horse battery staple"},
@@ -47,47 +47,47 @@ async def status(client: httpx.AsyncClient, text: str) -> int:
     return (await client.get("/api/v1/jobs", headers=bearer(text))).status_code
 
 
-async def test_a_key_is_shown_once_and_kept_as_a_hash(pair: Pair) -> None:
+async def test_key_is_shown_once_and_stored_as_a_hash(pair: Pair) -> None:
     door, client = pair
     text = await made(client, roles=["viewer"])
     assert text.startswith("chr_")
     assert len(text) > 40
-    shown = (await client.get("/api/v1/keys", headers=ROOT)).text
+    listing = (await client.get("/api/v1/keys", headers=ROOT)).text
     digest = hashlib.sha256(text.encode()).hexdigest()
-    assert text not in shown
-    assert digest not in shown
+    assert text not in listing
+    assert digest not in listing
     assert digest in str(door.store.view.resource("key//ci"))
     by_hand = {"name": "b", "hashes": {digest: ""}}
     assert (await client.post("/api/v1/keys", json=by_hand, headers=ROOT)).status_code == 400
     assert await status(client, text) == 200
 
 
-async def test_a_repeated_request_does_not_show_another_text(pair: Pair) -> None:
+async def test_repeated_request_does_not_return_another_secret(pair: Pair) -> None:
     _, client = pair
     headers = ROOT | {"Idempotency-Key": "once"}
     first = await client.post("/api/v1/keys", json={"name": "ci"}, headers=headers)
-    again = await client.post("/api/v1/keys", json={"name": "ci"}, headers=headers)
-    assert (first.status_code, again.status_code) == (201, 409)
-    assert "rotate" in again.text
+    repeated = await client.post("/api/v1/keys", json={"name": "ci"}, headers=headers)
+    assert (first.status_code, repeated.status_code) == (201, 409)
+    assert "rotate" in repeated.text
 
 
-async def test_both_texts_work_until_the_overlap_is_over(
+async def test_old_and_new_secrets_work_during_the_overlap(
     pair: Pair, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     door, client = pair
     old = await made(client, roles=["viewer"])
     path = "/api/v1/keys/ci/-/rotate"
     new = (await client.post(path, params={"overlap": "1h"}, headers=ROOT)).json()["data"]["secret"]
-    assert [await status(client, one) for one in (old, new)] == [200, 200]
+    assert [await status(client, secret) for secret in (old, new)] == [200, 200]
     now = door.clock.now_us
     monkeypatch.setattr(door.clock, "now_us", lambda: now() + 3_601_000_000)
-    assert [await status(client, one) for one in (old, new)] == [401, 200]
+    assert [await status(client, secret) for secret in (old, new)] == [401, 200]
     last = (await client.post(path, params={"overlap": "0s"}, headers=ROOT)).json()["data"]
-    assert [await status(client, one) for one in (new, last["secret"])] == [401, 200]
+    assert [await status(client, secret) for secret in (new, last["secret"])] == [401, 200]
     assert (await client.post(path, params={"overlap": "1y"}, headers=ROOT)).status_code == 400
 
 
-async def test_a_key_ends_by_its_time_a_switch_or_its_deletion(
+async def test_key_stops_working_when_expired_disabled_or_deleted(
     pair: Pair, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     door, client = pair
@@ -110,22 +110,22 @@ async def test_a_key_ends_by_its_time_a_switch_or_its_deletion(
     assert await status(client, text) == 401
 
 
-async def test_people_have_keys_of_their_own_that_permit_what_they_may(pair: Pair) -> None:
+async def test_personal_key_has_the_permissions_of_its_owner(pair: Pair) -> None:
     door, client = pair
     ann = await session(door, client, "ann", roles=["viewer"])
     bob = await session(door, client, "bob", roles=["viewer"])
     text = await made(client, ann)
     assert await status(client, text) == 200
-    shown = (await client.get("/api/v1/keys", headers=ann)).json()["data"]["keys"]
-    assert [(one["name"], one["owner"]) for one in shown] == [("ci", "ann")]
-    assert shown[0]["last_used_at"]
+    keys = (await client.get("/api/v1/keys", headers=ann)).json()["data"]["keys"]
+    assert [(key["name"], key["owner"]) for key in keys] == [("ci", "ann")]
+    assert keys[0]["last_used_at"]
     assert (await client.get("/api/v1/keys", headers=bob)).json()["data"]["total"] == 0
     for method in ("GET", "DELETE"):
-        answer = await client.request(method, "/api/v1/keys/ci", headers=bob)
-        assert answer.status_code == 404
-    for taken in ({"owner": ""}, {"owner": "bob"}):
-        answer = await client.patch("/api/v1/keys/ci", json=taken, headers=ann)
-        assert answer.status_code == 403, answer.text
+        response = await client.request(method, "/api/v1/keys/ci", headers=bob)
+        assert response.status_code == 404
+    for change in ({"owner": ""}, {"owner": "bob"}):
+        response = await client.patch("/api/v1/keys/ci", json=change, headers=ann)
+        assert response.status_code == 403, response.text
     another = await client.post("/api/v1/keys", json={"name": "x"}, headers=bearer(text))
     assert another.status_code == 403, another.text
     await client.patch("/api/v1/users/ann", json={"roles": []}, headers=ROOT)
@@ -135,7 +135,7 @@ async def test_people_have_keys_of_their_own_that_permit_what_they_may(pair: Pai
     assert door.store.view.resource("key//ci") is None
 
 
-async def test_the_last_use_is_one_entry_for_all_keys_and_no_version(pair: Pair) -> None:
+async def test_last_use_of_all_keys_is_one_log_entry_and_no_new_version(pair: Pair) -> None:
     door, client = pair
     texts = [await made(client, name=name, roles=["viewer"]) for name in ("a", "b")]
     for text in texts:

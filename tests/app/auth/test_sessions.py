@@ -1,4 +1,4 @@
-"""People who logged in are callers until their session ends."""
+"""Tests for the sessions of logged-in users."""
 
 from __future__ import annotations
 
@@ -18,23 +18,23 @@ async def pair(tmp_path: Path) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
         yield opened
 
 
-async def test_a_session_has_the_roles_of_its_person_and_groups(
+async def test_session_has_the_roles_of_its_user_and_groups(
     pair: tuple[Door, httpx.AsyncClient],
 ) -> None:
     door, client = pair
     team = {"name": "web", "namespaces": ["web"], "groups": {"web-people": "developer"}}
-    made = await client.post("/api/v1/teams", json=team, headers=bearer(ADMIN))
-    assert made.status_code == 201, made.text
+    created = await client.post("/api/v1/teams", json=team, headers=bearer(ADMIN))
+    assert created.status_code == 201, created.text
     sessions = door.services.callers.sessions
     ann = bearer(await sessions.begin("ann", ["web-people"]))
-    shown = (await client.get("/api/v1/auth/whoami", headers=ann)).json()["data"]
-    assert shown["name"] == "ann"
-    assert shown["permissions"]["job:create"] == {"namespaces": ["web"]}
+    caller = (await client.get("/api/v1/auth/whoami", headers=ann)).json()["data"]
+    assert caller["name"] == "ann"
+    assert caller["permissions"]["job:create"] == {"namespaces": ["web"]}
     stranger = bearer(await sessions.begin("bob"))
     assert (await client.get("/api/v1/jobs", headers=stranger)).status_code == 403
 
 
-async def test_a_locked_person_has_no_session(pair: tuple[Door, httpx.AsyncClient]) -> None:
+async def test_disabling_a_user_ends_their_session(pair: tuple[Door, httpx.AsyncClient]) -> None:
     door, client = pair
     root = bearer(ADMIN)
     await client.post("/api/v1/users", json={"name": "ann", "roles": ["viewer"]}, headers=root)

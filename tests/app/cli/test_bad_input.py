@@ -1,4 +1,4 @@
-"""What people write wrong on the command line and in files is named, with what would be right."""
+"""Tests that bad arguments and files produce errors that say how to fix them."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from tests.kit.served import Served
 
 @pytest.fixture(scope="module")
 def served(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Served]:
-    """One for all of them, as bad input leaves nothing behind."""
+    """One server for all tests, since bad input leaves no state behind."""
     with server(tmp_path_factory.mktemp("bad") / "node") as served:
         yield served
 
@@ -49,7 +49,7 @@ YAML: list[tuple[str, str, str]] = [
 
 
 @pytest.mark.parametrize(("text", "where", "word"), YAML, ids=lambda value: repr(value)[:40])
-def test_a_bad_file_is_refused_with_place_and_remedy(
+def test_bad_file_is_rejected_with_its_location_and_a_hint(
     run: Run, tmp_path: Path, text: str, where: str, word: str
 ) -> None:
     path = tmp_path / "jobs.yaml"
@@ -86,7 +86,7 @@ CRONTAB: list[tuple[str, str]] = [
 
 
 @pytest.mark.parametrize(("line", "word"), CRONTAB)
-def test_a_bad_line_of_a_crontab_is_named_and_the_others_are_imported(
+def test_bad_crontab_line_is_reported_and_the_others_are_imported(
     run: Run, tmp_path: Path, line: str, word: str
 ) -> None:
     path = tmp_path / "crontab"
@@ -122,7 +122,7 @@ SQL: list[tuple[str, str]] = [
 
 
 @pytest.mark.parametrize(("sql", "word"), SQL, ids=lambda value: value[:40])
-def test_bad_sql_is_refused_with_what_would_be_right(run: Run, sql: str, word: str) -> None:
+def test_bad_sql_is_rejected_with_a_hint(run: Run, sql: str, word: str) -> None:
     result = run("sql", sql)
     assert result.exit_code == 1, result.output
     assert "sql" in result.stderr
@@ -154,7 +154,7 @@ USAGE: list[tuple[list[str], int, str]] = [
 
 
 @pytest.mark.parametrize(("arguments", "code", "word"), USAGE, ids=lambda value: str(value)[:50])
-def test_wrong_usage_is_told_with_the_right_exit_code(
+def test_usage_error_is_reported_with_the_right_exit_code(
     run: Run, arguments: list[str], code: int, word: str
 ) -> None:
     result = run(*arguments, stdin="0 1 * * * x\n")
@@ -163,20 +163,20 @@ def test_wrong_usage_is_told_with_the_right_exit_code(
     assert "Traceback" not in result.output
 
 
-def test_an_empty_calendar_is_no_calendar(run: Run, tmp_path: Path) -> None:
+def test_empty_calendar_file_is_rejected(run: Run, tmp_path: Path) -> None:
     (tmp_path / "a.yaml").write_text("name: a\n")
     (tmp_path / "a.ics").write_text("\n")
-    given = ["calendars", "apply", "-f", str(tmp_path / "a.yaml")]
-    assert "a.ics: is empty" in run(*given, "--ics", str(tmp_path / "a.ics")).stderr
-    given[-1] = str(tmp_path / "a.ics")
-    assert "holds no calendar" in run(*given).stderr
+    args = ["calendars", "apply", "-f", str(tmp_path / "a.yaml")]
+    assert "a.ics: is empty" in run(*args, "--ics", str(tmp_path / "a.ics")).stderr
+    args[-1] = str(tmp_path / "a.ics")
+    assert "holds no calendar" in run(*args).stderr
 
 
 def test_a_calendar_file_without_an_event_is_refused(run: Run, tmp_path: Path) -> None:
     (tmp_path / "a.yaml").write_text("name: a\n")
     (tmp_path / "a.ics").write_text("BEGIN:VCALENDAR\nVERSION:2.0\nEND:VCALENDAR\n")
-    given = ["calendars", "apply", "-f", str(tmp_path / "a.yaml")]
-    assert "a.ics: has no event" in run(*given, "--ics", str(tmp_path / "a.ics")).stderr
+    args = ["calendars", "apply", "-f", str(tmp_path / "a.yaml")]
+    assert "a.ics: has no event" in run(*args, "--ics", str(tmp_path / "a.ics")).stderr
 
 
 def test_a_file_without_a_query_is_refused(run: Run, tmp_path: Path) -> None:

@@ -1,4 +1,4 @@
-"""The whole program against a real server: the door of `tests/kit`, behind uvicorn on loopback."""
+"""End-to-end tests of `chronosctl` against a test node served by uvicorn on loopback."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def written(tmp_path: Path, text: str) -> str:
     return str(path)
 
 
-def test_a_file_of_two_jobs_is_created_at_once(run: Run, tmp_path: Path) -> None:
+def test_create_reads_several_jobs_from_one_file(run: Run, tmp_path: Path) -> None:
     result = run("job", "create", "-f", written(tmp_path, TWO))
     assert result.exit_code == 0, result.output
     assert "default/nightly created" in result.stdout
@@ -58,11 +58,11 @@ def test_a_file_of_two_jobs_is_created_at_once(run: Run, tmp_path: Path) -> None
     assert run("job", "create", "-f", "-", stdin=TWO).exit_code == 1
 
 
-def test_apply_creates_updates_and_leaves_alone(run: Run, tmp_path: Path) -> None:
+def test_apply_creates_updates_and_skips_unchanged_jobs(run: Run, tmp_path: Path) -> None:
     first = run("job", "apply", "-f", written(tmp_path, TWO))
     assert first.stdout.split() == ["default/nightly", "created", "ops/beat", "created"]
-    again = run("job", "apply", "-f", written(tmp_path, f"kind: job\n{TWO}"))
-    assert again.stdout.split() == ["default/nightly", "unchanged", "ops/beat", "unchanged"]
+    second = run("job", "apply", "-f", written(tmp_path, f"kind: job\n{TWO}"))
+    assert second.stdout.split() == ["default/nightly", "unchanged", "ops/beat", "unchanged"]
     assert run("job", "diff", "-f", written(tmp_path, TWO)).exit_code == 0
     changed = TWO.replace("@every 90s", "@every 30s")
     difference = run("job", "diff", "-f", written(tmp_path, changed))
@@ -76,7 +76,7 @@ def test_apply_creates_updates_and_leaves_alone(run: Run, tmp_path: Path) -> Non
     assert "version 3" in run("job", "rollback", "ops/beat", "1").stdout
 
 
-def test_fields_of_a_job_are_set_and_the_rest_stays(run: Run, tmp_path: Path) -> None:
+def test_job_set_changes_only_the_given_fields(run: Run, tmp_path: Path) -> None:
     run("job", "create", "-f", written(tmp_path, TWO))
     tried = run("job", "set", "ops/beat", "timeout=2m", "tags.team=data", "--dry-run")
     assert "+timeout: 2m" in tried.stdout
@@ -90,13 +90,15 @@ def test_fields_of_a_job_are_set_and_the_rest_stays(run: Run, tmp_path: Path) ->
     assert (refused.exit_code, "timeuot" in refused.stderr) == (1, True)
 
 
-def test_many_jobs_take_few_requests(run: Run, tmp_path: Path, monkeypatch: Any) -> None:
+def test_apply_batches_many_jobs_into_few_requests(
+    run: Run, tmp_path: Path, monkeypatch: Any
+) -> None:
     sent: list[int] = []
     apply_jobs = Client.apply_jobs
 
-    def counted(client: Client, documents: list[Any], **how: Any) -> Any:
+    def counted(client: Client, documents: list[Any], **options: Any) -> Any:
         sent.append(len(documents))
-        return apply_jobs(client, documents, **how)
+        return apply_jobs(client, documents, **options)
 
     monkeypatch.setattr(Client, "apply_jobs", counted)
     text = "".join(f"---\n{TWO.split('---')[0]}".replace("nightly", f"n{n}") for n in range(501))
@@ -106,7 +108,7 @@ def test_many_jobs_take_few_requests(run: Run, tmp_path: Path, monkeypatch: Any)
     assert sent == [500, 1] * 2
 
 
-def test_what_get_prints_can_be_applied(run: Run, tmp_path: Path) -> None:
+def test_output_of_get_can_be_applied(run: Run, tmp_path: Path) -> None:
     run("job", "create", "-f", written(tmp_path, TWO))
     text = run("job", "get", "default/nightly").stdout
     assert yaml.safe_load(text)["name"] == "nightly"
@@ -114,7 +116,7 @@ def test_what_get_prints_can_be_applied(run: Run, tmp_path: Path) -> None:
     assert result.stdout.split() == ["default/nightly", "unchanged"], result.output
 
 
-def test_what_is_confirmed_is_asked_of_the_leader_too(
+def test_confirmed_read_goes_through_the_leader(
     run: Run, served_door: Door, tmp_path: Path
 ) -> None:
     run("job", "create", "-f", written(tmp_path, TWO))
@@ -128,7 +130,7 @@ def test_what_is_confirmed_is_asked_of_the_leader_too(
     assert "NO_LEADER" in alone.output
 
 
-def test_a_job_is_switched_triggered_and_deleted(
+def test_job_is_enabled_disabled_triggered_and_deleted(
     run: Run, served_door: Door, tmp_path: Path
 ) -> None:
     run("job", "create", "-f", written(tmp_path, TWO))
@@ -140,8 +142,8 @@ def test_a_job_is_switched_triggered_and_deleted(
     served_door.finish(execution["id"], AttemptOutcome.SUCCESS)
     listed = printed(run("execution", "list", "--job", "ops/beat", "-o", "json"))
     assert [row["id"] for row in listed] in ([execution["id"]], [])
-    shown = run("execution", "get", execution["id"])
-    assert "attempt 1: success" in shown.stdout
+    details = run("execution", "get", execution["id"])
+    assert "attempt 1: success" in details.stdout
     assert "runs again" in run("execution", "replay", execution["id"]).stdout
     (waiting,) = served_door.store.view.open_executions()
     assert "cancelled" in run("execution", "cancel", waiting.id).stdout
@@ -151,13 +153,13 @@ def test_a_job_is_switched_triggered_and_deleted(
     assert run("job", "get", "ops/beat").exit_code == 1
 
 
-def test_rows_are_written_to_a_file_of_the_form_that_its_name_says(
+def test_sql_output_format_follows_the_file_extension(
     run: Run, served_door: Door, tmp_path: Path
 ) -> None:
     for name, read in (("a.parquet", "read_parquet"), ("a.csv", "read_csv")):
         file = tmp_path / name
-        asked = ("sql", "SELECT $n AS answer", "--param", "n=42", "--file", str(file))
-        assert run(*asked).exit_code == 0
+        args = ("sql", "SELECT $n AS answer", "--param", "n=42", "--file", str(file))
+        assert run(*args).exit_code == 0
         assert duckdb.sql(f"SELECT answer FROM {read}('{file}')").fetchall() == [(42,)]
     two = "SELECT unnest([1, 2]) AS n"
     cut = run("sql", two, "--limit", "1", "--file", str(tmp_path / "cut.csv"))
@@ -168,13 +170,13 @@ def test_rows_are_written_to_a_file_of_the_form_that_its_name_says(
     assert ".parquet" in refused.stderr
 
 
-def test_a_batch_that_nobody_has_seen_is_not_foretold(run: Run, tmp_path: Path) -> None:
+def test_batch_forecast_reports_missing_history(run: Run, tmp_path: Path) -> None:
     run("job", "create", "-f", written(tmp_path, TWO))
     assert "not enough data" in run("batch").stdout
     assert "tag" in run("batch", "--tag", "team").stderr
 
 
-def test_schedules_sql_cluster_and_demo_are_a_word_away(run: Run, served_door: Door) -> None:
+def test_explain_sql_cluster_and_demo_commands_work(run: Run, served_door: Door) -> None:
     assert "02:25" in run("job", "explain", "25 2 * * 1-5").stdout
     window = ("job", "explain", "@daily", "--window", "1h", "--window-start")
     assert run(*window, "fixed").exit_code == 0
@@ -187,7 +189,7 @@ def test_schedules_sql_cluster_and_demo_are_a_word_away(run: Run, served_door: D
     assert "jobs deleted" in run("demo", "clear").stdout
 
 
-def test_the_status_of_a_cluster_tells_what_is_alarming(
+def test_cluster_status_shows_alarms(
     run: Run, served_door: Door, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     alarms = {
@@ -205,16 +207,16 @@ def test_the_status_of_a_cluster_tells_what_is_alarming(
     ahead = {"node_id": "chronos-2", "clock_offset_us": 90_000_000, "clock_agrees": False}
     tasks = ["backup-writer", "budgets", "history-export", "notifier", "subscription-delivery"]
     ahead["failing_tasks"] = [{"name": name} for name in tasks]
-    whole = served_door.status() | alarms
-    whole["nodes"] = [*whole["nodes"], ahead | {"version": "0.1.0"}]
-    monkeypatch.setattr(served_door, "status", lambda *_: whole)
-    told = run("cluster", "status").stdout
-    assert "the disk of chronos-1 is slow" in told
-    assert "job cannot be scheduled (other jobs are unaffected): job_1: ZeroDivisionError" in told
-    assert "the clock jumped by +90 s while this node was leader, at 2026-11-27T15:00:00Z" in told
-    assert "+90.000 s  0.1.0" in told
-    assert f"failing: {', '.join(tasks)}" in told
-    assert "10 of 10 slots in use, 3 queued, longest wait 4.5 s" in told
+    status = served_door.status() | alarms
+    status["nodes"] = [*status["nodes"], ahead | {"version": "0.1.0"}]
+    monkeypatch.setattr(served_door, "status", lambda *_: status)
+    output = run("cluster", "status").stdout
+    assert "the disk of chronos-1 is slow" in output
+    assert "job cannot be scheduled (other jobs are unaffected): job_1: ZeroDivisionError" in output
+    assert "the clock jumped by +90 s while this node was leader, at 2026-11-27T15:00:00Z" in output
+    assert "+90.000 s  0.1.0" in output
+    assert f"failing: {', '.join(tasks)}" in output
+    assert "10 of 10 slots in use, 3 queued, longest wait 4.5 s" in output
 
 
 @pytest.mark.parametrize("word", ["join", "leave"])
@@ -225,26 +227,26 @@ def test_membership_is_refused_with_the_safe_procedure(run: Run, word: str) -> N
 
 
 def test_a_crontab_is_reported_and_imported_line_by_line(run: Run) -> None:
-    given = (
+    args = (
         *("import", "crontab", str(DATA / "crontab-debian"), "--system"),
         *("--url-template", "http://127.0.0.1:9/run?cmd={command}"),
     )
-    dry = run(*given, "--dry-run")
+    dry = run(*args, "--dry-run")
     assert dry.exit_code == 0
     assert "@reboot" in dry.stdout
     assert "nothing was created" in dry.output
     assert printed(run("job", "list", "-o", "json")) == []
-    assert run(*given).exit_code == 0
+    assert run(*args).exit_code == 0
     jobs = printed(run("job", "list", "-o", "json"))
     assert len(jobs) == 18
     assert not any(job["enabled"] for job in jobs)
-    again = run(*given, "-o", "json")
-    lines = json.loads(again.stdout)
+    repeated = run(*args, "-o", "json")
+    lines = json.loads(repeated.stdout)
     assert {line["outcome"] for line in lines} == {"noted", "known"}
     assert len(printed(run("job", "list", "-o", "json"))) == 18
 
 
-def test_a_folder_of_crontabs_becomes_jobs_that_run_its_lines(run: Run, tmp_path: Path) -> None:
+def test_crontab_directory_is_imported_as_command_jobs(run: Run, tmp_path: Path) -> None:
     lines = {
         "one": "*/5 * * * * root /srv/a.sh\n",
         "two": "*/5 * * * * root /srv/a.sh\n0 1 * * * root /srv/b.sh\n",
@@ -253,8 +255,8 @@ def test_a_folder_of_crontabs_becomes_jobs_that_run_its_lines(run: Run, tmp_path
     }
     for name, text in lines.items():
         (tmp_path / name).write_text(text)
-    given = ("import", "crontab", str(tmp_path), "--host", "db1", "--timezone", "UTC")
-    report = printed(run(*given, "-o", "json"))
+    args = ("import", "crontab", str(tmp_path), "--host", "db1", "--timezone", "UTC")
+    report = printed(run(*args, "-o", "json"))
     assert [Path(line["file"]).name for line in report] == ["one", "two", "two"]
     jobs = printed(run("job", "list", "-o", "json"))
     assert [job["name"] for job in jobs] == ["a.sh-1", "a.sh-1-2", "b.sh-2"]
@@ -265,29 +267,27 @@ def test_a_folder_of_crontabs_becomes_jobs_that_run_its_lines(run: Run, tmp_path
         "root",
     )
     assert (jobs[0]["timeout"], jobs[0]["concurrency"]) == ("24h", "allow")
-    again = run(*given)
-    assert "3 known" in again.output
-    assert f"{tmp_path}/two:" in again.stdout
-    here = run("import", "crontab", "-", "--here", "--dry-run", stdin="0 1 * * * date\n")
-    assert "use the time zone of this machine" in here.output
+    repeated = run(*args)
+    assert "3 known" in repeated.output
+    assert f"{tmp_path}/two:" in repeated.stdout
+    local = run("import", "crontab", "-", "--here", "--dry-run", stdin="0 1 * * * date\n")
+    assert "use the time zone of this machine" in local.output
     assert run("import", "crontab", "-", "--here", "--host", "a", stdin="").exit_code == 2
     assert run("import", "crontab", "-", "--user", "a", "--direct", stdin="").exit_code == 2
 
 
-def test_units_of_systemd_are_imported_from_a_folder_and_jobs_go_out_again(
-    run: Run, tmp_path: Path
-) -> None:
+def test_systemd_timers_are_imported_and_exported_as_a_crontab(run: Run, tmp_path: Path) -> None:
     (tmp_path / "a.timer").write_text("[Timer]\nOnCalendar=Mon..Fri 6:00\n")
     (tmp_path / "b.timer").write_text("[Timer]\nOnBootSec=5min\n")
-    given = ("import", "systemd", str(tmp_path))
-    dry = run(*given, "--dry-run")
+    args = ("import", "systemd", str(tmp_path))
+    dry = run(*args, "--dry-run")
     assert dry.exit_code == 1
     assert "equal    a.timer  Mon..Fri 6:00  -> default/a" in dry.stdout
     assert "refused  b.timer" in dry.stdout
     assert "say where its commands run" in dry.output
-    assert run(*given).exit_code == 1
-    assert "1 equal, 1 refused" in run(*given, "--host", "db1").output
-    assert "1 known" in run(*given, "--host", "db1").output
+    assert run(*args).exit_code == 1
+    assert "1 equal, 1 refused" in run(*args, "--host", "db1").output
+    assert "1 known" in run(*args, "--host", "db1").output
     crontab = run("job", "export", "crontab").stdout
     assert "0 6 * * 1-5 root systemctl start --wait a.service" in crontab
     assert run("job", "export", "quartz").exit_code == 1
@@ -321,9 +321,9 @@ retry_policy: {max_attempts: 1}
     followed = run("execution", "output", execution, "--follow")
     assert (followed.stdout, followed.exit_code) == ("dumping\n", 1)
     assert served_door.history.wait_for(served_door.store.index, 60)
-    shown = run("execution", "get", execution).stdout
-    assert "failed (exit status 3)" in shown
-    assert "output:\nno space left\n" in shown
+    output = run("execution", "get", execution).stdout
+    assert "failed (exit status 3)" in output
+    assert "output:\nno space left\n" in output
 
 
 def test_a_dry_run_of_a_crontab_needs_no_key(tmp_path: Path) -> None:
@@ -331,11 +331,11 @@ def test_a_dry_run_of_a_crontab_needs_no_key(tmp_path: Path) -> None:
         "cluster": {"data_dir": str(tmp_path)},
         "auth": {"type": "api_key", "keys": [{"name": "bob", "key": "k" * 32}]},
     }
-    given = ("import", "crontab", "-", "--direct")
+    args = ("import", "crontab", "-", "--direct")
     line = "30 2 * * * curl -fsS https://example.org/run\n"
     with server(tmp_path / "node", load_config(None, flags)) as served:
-        dry = CliRunner().invoke(app, ["--url", served.url, *given, "--dry-run"], input=line)
-        wet = CliRunner().invoke(app, ["--url", served.url, *given], input=line)
+        dry = CliRunner().invoke(app, ["--url", served.url, *args, "--dry-run"], input=line)
+        wet = CliRunner().invoke(app, ["--url", served.url, *args], input=line)
     assert dry.exit_code == 0, dry.output
     assert "not looked up" in dry.output
     assert "1 imported (dry run" in dry.output
@@ -357,7 +357,7 @@ BAD_FILES = [
 
 
 @pytest.mark.parametrize(("text", "word"), BAD_FILES, ids=lambda value: value[:20])
-def test_a_bad_file_is_named_and_nothing_is_written(
+def test_bad_file_is_reported_and_nothing_is_written(
     run: Run, tmp_path: Path, text: str, word: str
 ) -> None:
     result = run("job", "apply", "-f", written(tmp_path, text))
@@ -382,7 +382,7 @@ def test_a_bad_file_is_named_and_nothing_is_written(
         (("job", "list", "-o", "xml"), 2, "xml"),
     ],
 )
-def test_mistakes_end_with_their_code_and_a_word(
+def test_mistakes_give_an_exit_code_and_a_message(
     run: Run, given: tuple[str, ...], code: int, word: str
 ) -> None:
     result = run(*given)
@@ -390,9 +390,9 @@ def test_mistakes_end_with_their_code_and_a_word(
     assert word in result.output
 
 
-def test_nobody_at_the_url_is_exit_code_3() -> None:
-    with socket.create_server(("127.0.0.1", 0)) as taken:
-        port = taken.getsockname()[1]
+def test_unreachable_server_gives_exit_code_3() -> None:
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        port = listener.getsockname()[1]
     for url in (f"http://127.0.0.1:{port}", "nonsense", "http://"):
         result = CliRunner().invoke(app, ["--url", url, "job", "list"])
         assert result.exit_code == 3, (url, result.output)
@@ -422,7 +422,9 @@ def test_events_are_listed_oldest_first_and_followed_until_interrupted(
     ]
 
 
-def test_a_window_and_a_year_are_told_as_rows(run: Run, served_door: Door, tmp_path: Path) -> None:
+def test_timeline_and_calendar_are_printed_as_rows(
+    run: Run, served_door: Door, tmp_path: Path
+) -> None:
     run("job", "create", "-f", written(tmp_path, TWO))
     run("job", "trigger", "ops/beat")
     identity = served_door.store.view.open_executions()[0].id
@@ -436,25 +438,25 @@ def test_a_window_and_a_year_are_told_as_rows(run: Run, served_door: Door, tmp_p
     assert run("timeline", "--by", "colour").exit_code == 1
 
 
-def test_a_time_is_written_as_people_write_it(run: Run, tmp_path: Path) -> None:
+def test_why_accepts_informal_times(run: Run, tmp_path: Path) -> None:
     assert run("job", "create", "-f", written(tmp_path, TWO)).exit_code == 0
-    for at in ("02:00", "yesterday 02:00", "2026-12-18 02:00", "2 h ago"):
-        told = printed(run("why", "default/nightly", at, "-o", "json"))
-        assert told["verdict"] == "not_created"
+    for time_text in ("02:00", "yesterday 02:00", "2026-12-18 02:00", "2 h ago"):
+        explanation = printed(run("why", "default/nightly", time_text, "-o", "json"))
+        assert explanation["verdict"] == "not_created"
     refused = run("why", "default/nightly", "at noon")
     assert refused.exit_code == 2
     assert "yesterday 02:00" in " ".join(refused.output.replace("\u2502", " ").split())
 
 
-def test_groups_are_listed_to_choose_from(run: Run, tmp_path: Path) -> None:
+def test_job_groups_lists_tags_and_namespaces(run: Run, tmp_path: Path) -> None:
     tagged = TWO.replace("enabled: true", "tags: {team: data}")
     assert run("job", "create", "-f", written(tmp_path, tagged)).exit_code == 0
-    found = printed(run("job", "groups", "-o", "json"))
-    assert found["tags"] == [{"name": "team:data", "jobs": 1}]
-    assert [one["name"] for one in found["namespaces"]] == ["default", "ops"]
+    groups = printed(run("job", "groups", "-o", "json"))
+    assert groups["tags"] == [{"name": "team:data", "jobs": 1}]
+    assert [group["name"] for group in groups["namespaces"]] == ["default", "ops"]
 
 
-def test_many_jobs_are_changed_and_taken_back(run: Run, tmp_path: Path) -> None:
+def test_bulk_change_is_applied_and_undone(run: Run, tmp_path: Path) -> None:
     assert run("job", "create", "-f", written(tmp_path, TWO)).exit_code == 0
     change = ("bulk", "change", "-q", "nightly", "--set", "timezone=Asia/Tokyo")
     assert "would change: 1 jobs" in run(*change, "--dry-run").stdout
@@ -468,11 +470,11 @@ def test_many_jobs_are_changed_and_taken_back(run: Run, tmp_path: Path) -> None:
     assert printed(run("job", "get", "default/nightly", "-o", "json"))["tags"] == {}
     assert run("bulk", "do", "delete").exit_code == 2
     for pair in (("tags=null", "tags.a=b"), ("tags.a=b", "tags=null"), ("timezone",)):
-        refused = run(*change[:4], *(word for one in pair for word in ("--set", one)))
+        refused = run(*change[:4], *(arg for assignment in pair for arg in ("--set", assignment)))
         assert (refused.exit_code, "--set" in refused.stderr) == (2, True)
 
 
-def test_a_new_version_is_tried_compared_and_taken_back(run: Run, tmp_path: Path) -> None:
+def test_canary_is_started_compared_and_rolled_back(run: Run, tmp_path: Path) -> None:
     run("job", "create", "-f", written(tmp_path, TWO))
     new = written(tmp_path, "timeout: 9s")
     begun = run("canary", "start", "default/nightly", "-f", new, "--steps", "20,50")

@@ -1,4 +1,7 @@
-"""`chronos cluster` closes the Raft ports to other local users when its nodes run commands."""
+"""Tests that `chronos cluster` sets a Raft secret when its nodes run commands.
+
+The secret closes the Raft ports to other local users.
+"""
 
 from app.cli.cluster import node_environment
 from app.config.load import load_config

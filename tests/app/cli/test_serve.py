@@ -19,30 +19,30 @@ ROOT = Path(__file__).parents[3]
 OPENAPI = ROOT / "docs" / "reference" / "openapi.json"
 
 
-def chronos(*given: str) -> subprocess.CompletedProcess[str]:
-    command = [sys.executable, "-m", "app.cli.serve", *given]
+def chronos(*args: str) -> subprocess.CompletedProcess[str]:
+    command = [sys.executable, "-m", "app.cli.serve", *args]
     return subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
 
 
-def forked_chronos(*given: str) -> tuple[int, str]:
-    """The exit status and the output of `chronos`, without importing the node again."""
+def forked_chronos(*args: str) -> tuple[int, str]:
+    """Run `chronos` in a fork to avoid imports, and return its exit status and output."""
     with tempfile.NamedTemporaryFile() as log:
-        status = Node.forks.start("app.cli.serve", given, log).wait(PATIENCE_S)
+        status = Node.forks.start("app.cli.serve", args, log).wait(PATIENCE_S)
         return status, log.read().decode()
 
 
-def test_flags_alone_mean_serve() -> None:
+def test_flags_without_a_command_default_to_serve() -> None:
     assert arguments(["--data-dir", "d"]) == ["serve", "--data-dir", "d"]
     assert arguments(["serve", "--raft", "a:1"]) == ["serve", "--raft", "a:1"]
     assert arguments(["--help"]) == ["--help"]
 
 
 def test_the_checked_in_api_document_is_current() -> None:
-    kept = OPENAPI.read_text(encoding="utf-8")
-    assert kept == openapi_text(), "run: chronos openapi --output docs/reference/openapi.json"
+    checked_in = OPENAPI.read_text(encoding="utf-8")
+    assert checked_in == openapi_text(), "run: chronos openapi --output docs/reference/openapi.json"
 
 
-def test_every_operation_says_what_it_does_and_every_reference_leads_somewhere() -> None:
+def test_every_operation_has_a_description_and_every_ref_resolves() -> None:
     document = json.loads(OPENAPI.read_text(encoding="utf-8"))
     assert document["openapi"].startswith("3.1")
     for path, operations in document["paths"].items():
@@ -52,8 +52,8 @@ def test_every_operation_says_what_it_does_and_every_reference_leads_somewhere()
 
     def references(value: Any) -> set[str]:
         if isinstance(value, dict):
-            own = {value["$ref"].rpartition("/")[2]} if "$ref" in value else set()
-            return own.union(*map(references, value.values()))
+            direct = {value["$ref"].rpartition("/")[2]} if "$ref" in value else set()
+            return direct.union(*map(references, value.values()))
         return set().union(*map(references, value)) if isinstance(value, list) else set()
 
     assert references(document) <= names
@@ -61,20 +61,20 @@ def test_every_operation_says_what_it_does_and_every_reference_leads_somewhere()
 
 @pytest.mark.slow
 @pytest.mark.parametrize("taken", ["--http", "--raft"])
-def test_a_node_whose_port_is_taken_says_which_and_ends(tmp_path: Path, taken: str) -> None:
+def test_node_exits_and_names_the_port_that_is_in_use(tmp_path: Path, taken: str) -> None:
     http, raft = free_ports(2)
-    with socket.create_server(("127.0.0.1", 0)) as other:
-        address = f"127.0.0.1:{other.getsockname()[1]}"
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        address = f"127.0.0.1:{listener.getsockname()[1]}"
         flags = {"--http": f"127.0.0.1:{http}", "--raft": f"127.0.0.1:{raft}", taken: address}
-        given = [word for flag in flags.items() for word in flag]
-        status, output = forked_chronos("serve", "--data-dir", str(tmp_path / "data"), *given)
+        args = [arg for flag in flags.items() for arg in flag]
+        status, output = forked_chronos("serve", "--data-dir", str(tmp_path / "data"), *args)
     assert status == 1
     assert len(output.splitlines()) == 1
     assert address in output
     assert taken in output
 
 
-def test_a_node_that_cannot_keep_its_data_says_so_and_ends(tmp_path: Path) -> None:
+def test_node_exits_when_its_data_directory_is_unusable(tmp_path: Path) -> None:
     (tmp_path / "data").write_text("a file")
     http, raft = (f"127.0.0.1:{port}" for port in free_ports(2))
     done = chronos("--data-dir", str(tmp_path / "data"), "--http", http, "--raft", raft)
@@ -83,18 +83,18 @@ def test_a_node_that_cannot_keep_its_data_says_so_and_ends(tmp_path: Path) -> No
 
 
 @pytest.mark.slow
-def test_a_file_that_cannot_be_written_is_named_in_one_line(tmp_path: Path) -> None:
+def test_unwritable_file_is_reported_in_one_line(tmp_path: Path) -> None:
     (tmp_path / "taken").write_text("a file")
     within = str(tmp_path / "taken" / "new")
     settings = tmp_path / "chronos.yaml"
     settings.write_text(f"logging: {{output: {within}}}")
-    for given in (
+    for args in (
         ("serve", "--config", str(settings)),
         ("openapi", "--output", within),
         ("restore", within, "--data-dir", str(tmp_path / "data")),
     ):
-        status, output = forked_chronos(*given)
-        assert status == 1, given
+        status, output = forked_chronos(*args)
+        assert status == 1, args
         assert len(output.splitlines()) == 1, output
         assert str(tmp_path / "taken") in output
         assert "Errno" not in output
@@ -111,7 +111,7 @@ def test_a_checked_configuration_is_printed_without_its_secrets(tmp_path: Path) 
     assert "0123456789abcdef" not in done.stdout
 
 
-def test_what_is_printed_can_be_read_again(tmp_path: Path) -> None:
+def test_printed_configuration_can_be_loaded_again(tmp_path: Path) -> None:
     path = tmp_path / "chronos.yaml"
     config = load_config()
     path.write_text(
@@ -132,7 +132,7 @@ def test_what_is_printed_can_be_read_again(tmp_path: Path) -> None:
         (("dance",), "dance"),
     ],
 )
-def test_wrong_settings_end_with_2_and_a_name(given: tuple[str, ...], word: str) -> None:
+def test_invalid_setting_exits_with_2_and_is_named(given: tuple[str, ...], word: str) -> None:
     status, output = forked_chronos(*given)
     assert status == 2
     assert word in output

@@ -1,4 +1,4 @@
-"""Every call of the client is one that the API knows: its path, its method, its parameters."""
+"""Tests that every client call uses a path, method and parameters that the API has."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ BY_TYPE: dict[str, Any] = {
     "list": [{"x": 1}],
 }
 LEFT_OUT = ("close", "follow_events", "sql_bytes")
-"""The stream does not end, and the rows are asked for as `sql` asks."""
+"""Skipped calls: the event stream never ends, and `sql_bytes` sends the same request as `sql`."""
 CALLS = [
     name
     for name, call in inspect.getmembers(Client, inspect.isfunction)
@@ -51,32 +51,38 @@ def some(parameter: inspect.Parameter) -> Any:
 
 
 def is_free(parameter: inspect.Parameter) -> bool:
-    """Whether the caller names the parameters of the request."""
+    """Return whether the parameter is `**kwargs`, whose names the caller chooses."""
     return parameter.kind is parameter.VAR_KEYWORD
 
 
 @pytest.mark.parametrize("name", CALLS)
-def test_a_call_names_what_the_api_knows(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    seen: list[httpx.Request] = []
+def test_client_call_matches_an_api_route(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    requests: list[httpx.Request] = []
 
     def answer(request: httpx.Request) -> httpx.Response:
-        seen.append(request)
+        requests.append(request)
         return httpx.Response(200, json={"data": {}})
 
     client = Client("http://127.0.0.1:9")
-    there = httpx.Client(base_url=client.url, transport=httpx.MockTransport(answer))
-    monkeypatch.setattr(client, "_http", there)
+    mock_http = httpx.Client(base_url=client.url, transport=httpx.MockTransport(answer))
+    monkeypatch.setattr(client, "_http", mock_http)
     call = getattr(client, name)
-    wanted = inspect.signature(call).parameters.values()
-    # The answers are empty: only what is asked is looked at.
+    parameters = inspect.signature(call).parameters.values()
+    # The responses are empty, because only the requests are checked.
     with contextlib.suppress(KeyError, TypeError, ValueError, AttributeError):
-        answered = call(**{one.name: some(one) for one in wanted if not is_free(one)})
-        if inspect.isgenerator(answered):
-            list(answered)
-    assert seen
-    for request in seen:
+        result = call(
+            **{
+                parameter.name: some(parameter)
+                for parameter in parameters
+                if not is_free(parameter)
+            }
+        )
+        if inspect.isgenerator(result):
+            list(result)
+    assert requests
+    for request in requests:
         scope = {"type": "http", "method": request.method, "path": request.url.path, "headers": []}
-        routes = [one for one in describe_app().routes if one.matches(scope)[0] is Match.FULL]
+        routes = [route for route in describe_app().routes if route.matches(scope)[0] is Match.FULL]
         assert routes, (request.method, request.url.path)
         if isinstance(routes[0], ApiRoute):
             assert set(request.url.params) <= routes[0].parameters | {"consistency"}, request.url

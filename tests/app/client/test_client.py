@@ -1,4 +1,4 @@
-"""The client against a real server that answers what it is told."""
+"""Tests of the client against a real server with scripted responses."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from app.client.errors import ApiError, Unreachable
 
 
 class Script:
-    """What the server answers next (None breaks the connection), and what it was asked."""
+    """Responses to send next (None drops the connection) and the requests received."""
 
     def __init__(self) -> None:
         self.answers: list[tuple[int, Any] | None] = []
@@ -35,11 +35,11 @@ def client(script: Script) -> Iterator[Client]:
         def answer(self) -> None:
             body = self.rfile.read(int(self.headers.get("Content-Length") or 0))
             script.asked.append((self.command, self.path, dict(self.headers), body))
-            answer = script.answers.pop(0)
-            if answer is None:
+            response = script.answers.pop(0)
+            if response is None:
                 self.close_connection = True
                 return
-            status, data = answer
+            status, data = response
             text = data if isinstance(data, bytes) else json.dumps(data).encode()
             self.send_response(status)
             self.send_header("Content-Length", str(len(text)))
@@ -64,7 +64,7 @@ def well(data: Any) -> tuple[int, Any]:
     return 200, {"success": True, "data": data, "error": None}
 
 
-def test_an_answer_is_the_data_of_the_envelope(client: Client, script: Script) -> None:
+def test_result_is_the_data_of_the_envelope(client: Client, script: Script) -> None:
     script.answers = [well({"jobs": [], "total": 0})]
     assert client.jobs(q="a b", namespace=None) == {"jobs": [], "total": 0}
     method, path, headers, _ = script.asked[0]
@@ -72,7 +72,7 @@ def test_an_answer_is_the_data_of_the_envelope(client: Client, script: Script) -
     assert headers["Authorization"] == "Bearer key-1"
 
 
-def test_a_refusal_carries_code_status_and_every_field(client: Client, script: Script) -> None:
+def test_api_error_carries_code_status_and_details(client: Client, script: Script) -> None:
     details = [{"field": "name", "reason": "is taken", "hint": "another"}]
     error = {"code": "CONFLICT", "message": "name is taken", "details": details}
     script.answers = [(409, {"success": False, "data": None, "error": error})]
@@ -84,45 +84,45 @@ def test_a_refusal_carries_code_status_and_every_field(client: Client, script: S
 
 @pytest.mark.parametrize("status", [200, 502])
 @pytest.mark.parametrize("answer", [b"<html>a proxy</html>", b"[]", b'{"error": null}'])
-def test_what_is_not_an_answer_of_chronos_is_named_so(
+def test_response_that_is_not_from_chronos_is_reported(
     client: Client, script: Script, answer: bytes, status: int
 ) -> None:
-    for ask in (
+    for call in (
         client.health,
         lambda: client.trigger_job("a"),
         lambda: next(client.follow_events()),
     ):
         script.answers = [(status, answer)]
         with pytest.raises(Unreachable, match=f"the HTTP {status} response is not from Chronos"):
-            ask()
+            call()
 
 
-def test_a_read_is_tried_again_when_the_connection_breaks(client: Client, script: Script) -> None:
+def test_read_is_retried_when_the_connection_breaks(client: Client, script: Script) -> None:
     script.answers = [None, well({"status": "healthy"})]
     assert client.health() == {"status": "healthy"}
 
 
-def test_a_write_without_a_key_is_sent_once(client: Client, script: Script) -> None:
+def test_write_without_an_idempotency_key_is_sent_once(client: Client, script: Script) -> None:
     script.answers = [None]
     with pytest.raises(Unreachable):
         client.trigger_job("default/a")
     assert len(script.asked) == 1
 
 
-def test_a_write_with_a_key_is_repeated_under_the_same_key(client: Client, script: Script) -> None:
+def test_write_is_retried_with_the_same_idempotency_key(client: Client, script: Script) -> None:
     script.answers = [None, well({"id": "exe_a"})]
     client.trigger_job("default/a", wait="30s", idempotency_key="k")
-    assert [asked[2]["Idempotency-Key"] for asked in script.asked] == ["k", "k"]
+    assert [request[2]["Idempotency-Key"] for request in script.asked] == ["k", "k"]
     assert script.asked[0][1] == "/api/v1/jobs/default/a/trigger?wait=30s"
 
 
-def test_a_reference_stays_one_path_whatever_is_in_it(client: Client, script: Script) -> None:
+def test_reference_is_escaped_in_the_path(client: Client, script: Script) -> None:
     script.answers = [well({})]
     client.job("a b?limit=1#x")
     assert script.asked[0][1] == "/api/v1/jobs/a%20b%3Flimit%3D1%23x"
 
 
-def test_an_edit_names_the_version_it_began_from(client: Client, script: Script) -> None:
+def test_update_sends_if_match(client: Client, script: Script) -> None:
     script.answers = [well({})]
     client.update_job("job_a", {"name": "a"}, if_match='"2"', comment="why", idempotency_key="k")
     method, path, headers, body = script.asked[0]
@@ -131,20 +131,20 @@ def test_an_edit_names_the_version_it_began_from(client: Client, script: Script)
     assert json.loads(body) == {"name": "a"}
 
 
-def test_a_query_can_be_had_as_bytes(client: Client, script: Script) -> None:
+def test_query_result_can_be_fetched_as_bytes(client: Client, script: Script) -> None:
     script.answers = [(200, b"a,b\n1,2\n")]
     assert client.sql_bytes("SELECT 1", 10, "csv") == (b"a,b\n1,2\n", False)
     assert script.asked[0][2]["Accept"] == "text/csv"
 
 
-def test_an_address_alone_is_a_url(client: Client, script: Script) -> None:
+def test_address_without_a_scheme_is_accepted(client: Client, script: Script) -> None:
     script.answers = [well({"status": "healthy"})]
-    other = Client(client.url.removeprefix("http://"))
-    assert other.health() == {"status": "healthy"}
-    other.close()
+    schemeless = Client(client.url.removeprefix("http://"))
+    assert schemeless.health() == {"status": "healthy"}
+    schemeless.close()
 
 
-def test_nobody_listening_is_unreachable_with_the_url() -> None:
+def test_refused_connection_raises_unreachable_with_the_url() -> None:
     client = Client("http://127.0.0.1:9", timeout_s=1)
     with pytest.raises(Unreachable) as raised:
         client.health()
@@ -152,5 +152,5 @@ def test_nobody_listening_is_unreachable_with_the_url() -> None:
     assert raised.value.url == "http://127.0.0.1:9"
 
 
-def test_the_examples_in_the_docstrings_are_true() -> None:
+def test_doctests_pass() -> None:
     assert doctest.testmod(client_module).failed == 0

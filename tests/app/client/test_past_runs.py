@@ -1,4 +1,4 @@
-"""Columns are guessed, values of many shapes are read, and what cannot be read is told."""
+"""Tests for importing past runs: column detection, value parsing and errors."""
 
 from __future__ import annotations
 
@@ -74,17 +74,17 @@ def test_columns_are_guessed_by_their_names(columns: list[str], expected: dict[s
     assert make_plan(columns, {}).columns == expected
 
 
-def test_what_is_left_out_and_what_is_assumed_is_told() -> None:
-    made = make_plan(["job", "job_id", "start", "duration", "status", "colour"], {})
-    assert made.unused == ("job_id", "colour")
-    assert any("seconds" in note for note in made.notes)
-    assert any("job_id" in note for note in made.notes)
+def test_unused_columns_and_assumptions_are_reported() -> None:
+    result = make_plan(["job", "job_id", "start", "duration", "status", "colour"], {})
+    assert result.unused == ("job_id", "colour")
+    assert any("seconds" in note for note in result.notes)
+    assert any("job_id" in note for note in result.notes)
 
 
-def test_a_person_knows_better_than_the_guess() -> None:
-    said = {"when": "completed_at", "status": "-", "verdict": "status"}
-    made = make_plan(["job", "when", "status", "verdict"], said)
-    assert made.columns == {"job_name": "job", "completed_at": "when", "status": "verdict"}
+def test_explicit_mapping_overrides_the_guess() -> None:
+    mapping = {"when": "completed_at", "status": "-", "verdict": "status"}
+    result = make_plan(["job", "when", "status", "verdict"], mapping)
+    assert result.columns == {"job_name": "job", "completed_at": "when", "status": "verdict"}
 
 
 @pytest.mark.parametrize(
@@ -98,7 +98,7 @@ def test_a_person_knows_better_than_the_guess() -> None:
         (["job", "end"], {}, "status"),
     ],
 )
-def test_a_plan_that_cannot_work_is_refused_before_a_row_is_read(
+def test_invalid_plan_is_rejected_before_a_row_is_read(
     columns: list[str], said: dict[str, str], field: str
 ) -> None:
     with pytest.raises(InvalidDocument) as caught:
@@ -121,15 +121,15 @@ def test_a_plan_that_cannot_work_is_refused_before_a_row_is_read(
         1769850000000000,
         Decimal("1769850000"),
         datetime(2026, 1, 31, 9, tzinfo=UTC),
-        datetime(2026, 1, 31, 9),  # noqa: DTZ001  # a file's times may be without zone
+        datetime(2026, 1, 31, 9),  # noqa: DTZ001  # times in a file may have no zone
         pd.Timestamp("2026-01-31T09:00:00Z"),
     ],
 )
-def test_a_time_is_read_in_many_shapes(value: Any) -> None:
+def test_time_is_parsed_from_many_formats(value: Any) -> None:
     assert document({"start": value})["started_at"] == START
 
 
-def test_a_date_is_its_midnight_in_the_zone() -> None:
+def test_date_means_midnight_in_the_zone() -> None:
     read = document({"start": date(2026, 1, 31)}, zone=ZoneInfo("Europe/Berlin"))
     assert read["started_at"] == "2026-01-30T23:00:00+00:00"
 
@@ -138,11 +138,11 @@ def test_a_date_is_its_midnight_in_the_zone() -> None:
     "value",
     ["yesterday", "31.13.2026", "20261331", 5, -1, "1e40", True, "2026-02-30", [1], 10**20],
 )
-def test_what_is_no_time_is_told_by_its_column(value: Any) -> None:
+def test_invalid_time_is_reported_with_its_column(value: Any) -> None:
     assert faults({"start": value}) == ["start"]
 
 
-def test_an_hour_that_the_zone_left_out_is_refused() -> None:
+def test_time_in_a_dst_gap_is_rejected() -> None:
     with pytest.raises(InvalidDocument, match="did not exist in Europe/Berlin"):
         document({"end": "2026-03-29 02:30:00"}, zone=ZoneInfo("Europe/Berlin"))
 
@@ -161,9 +161,9 @@ def test_an_hour_that_the_zone_left_out_is_refused() -> None:
         ("duration_us", 7, 0.000007),
     ],
 )
-def test_a_duration_makes_the_missing_time(field: str, value: Any, seconds: float) -> None:
-    how = plan(job_name="job", started_at="start", status="state", **{field: "took"})
-    read = document({"took": value}, how)
+def test_missing_time_is_derived_from_the_duration(field: str, value: Any, seconds: float) -> None:
+    forward = plan(job_name="job", started_at="start", status="state", **{field: "took"})
+    read = document({"took": value}, forward)
     assert datetime.fromisoformat(read["completed_at"]) - datetime.fromisoformat(
         read["started_at"]
     ) == timedelta(seconds=seconds)
@@ -172,9 +172,9 @@ def test_a_duration_makes_the_missing_time(field: str, value: Any, seconds: floa
 
 
 @pytest.mark.parametrize("value", ["-1", "long", -3.0, "1 fortnight", "1e30"])
-def test_what_is_no_duration_is_told(value: Any) -> None:
-    how = plan(job_name="job", started_at="start", status="state", duration="took")
-    assert faults({"took": value}, how) == ["took"]
+def test_invalid_duration_is_reported(value: Any) -> None:
+    mapping = plan(job_name="job", started_at="start", status="state", duration="took")
+    assert faults({"took": value}, mapping) == ["took"]
 
 
 @pytest.mark.parametrize(
@@ -188,12 +188,12 @@ def test_what_is_no_duration_is_told(value: Any) -> None:
         (True, "success"),
     ],
 )
-def test_other_peoples_words_for_an_end(word: Any, status: str) -> None:
+def test_status_words_of_other_systems_are_mapped(word: Any, status: str) -> None:
     assert document({"state": word})["status"] == status
 
 
 @pytest.mark.parametrize("word", ["running", "queued", "", "7"])
-def test_a_word_for_something_else_is_refused(word: str) -> None:
+def test_unknown_or_unfinished_status_is_rejected(word: str) -> None:
     assert faults({"state": word}) in (["state"], ["status"])
 
 
@@ -206,25 +206,25 @@ def test_a_word_for_something_else_is_refused(word: str) -> None:
         ("status_code", 500, "failed"),
     ],
 )
-def test_an_exit_code_says_how_it_ended(field: str, value: Any, status: str) -> None:
-    how = plan(job_name="job", completed_at="end", **{field: "code"})
-    assert document({"code": value}, how)["status"] == status
+def test_status_is_derived_from_the_exit_code(field: str, value: Any, status: str) -> None:
+    mapping = plan(job_name="job", completed_at="end", **{field: "code"})
+    assert document({"code": value}, mapping)["status"] == status
 
 
-def test_every_fault_of_a_row_is_told_at_once() -> None:
+def test_all_errors_in_a_row_are_reported_together() -> None:
     assert faults({"start": "x", "end": "y", "state": "z"}) == ["start", "end", "state"]
 
 
-def test_a_zone_that_is_none_is_refused() -> None:
+def test_unknown_time_zone_is_rejected() -> None:
     assert zone_of("Asia/Kolkata").key == "Asia/Kolkata"
     for name in ("Mars/Base", "../etc", ""):
         with pytest.raises(InvalidDocument, match="zone"):
             zone_of(name)
 
 
-def test_a_persons_word_means_itself_alone_in_every_script() -> None:
-    words = own_words(["成功=success", "✓=success", "erfolgreich=success"])
-    assert [status_of(word, words) for word in ("成功", "失败", "✓", "✗", "Erfolgreich")] == [
+def test_custom_status_words_match_exactly_in_any_script() -> None:
+    custom = own_words(["成功=success", "✓=success", "erfolgreich=success"])
+    assert [status_of(text, custom) for text in ("成功", "失败", "✓", "✗", "Erfolgreich")] == [
         *("success", None, "success", None, "success")
     ]
     assert status_of("ｆａｉｌｅｄ", {}) == "failed"
@@ -234,23 +234,23 @@ def test_a_persons_word_means_itself_alone_in_every_script() -> None:
     ("written", "read"),
     [("8001.0", "8001"), (8001.0, "8001"), ("2.35E+11", None), ("NULL", None), ("v2.0", "v2.0")],
 )
-def test_a_runs_own_name_survives_spreadsheets(written: Any, read: str | None) -> None:
+def test_run_id_survives_spreadsheet_formatting(written: Any, read: str | None) -> None:
     assert document({"id": written}, plan(**FULL.columns, run_id="id")).get("run_id") == read
 
 
-def test_names_are_equal_however_they_were_typed() -> None:
+def test_job_names_are_unicode_normalized() -> None:
     assert document({"job": "Ko\u0308ln\u00a0Bonn"})["job_name"] == "Köln Bonn"
 
 
 @pytest.mark.parametrize("nothing", ["NULL", "\\N", "(null)", "None", "nan"])
-def test_what_a_database_writes_for_nothing_is_no_text(nothing: str) -> None:
-    how = plan(**FULL.columns, error="e", namespace="n", exit_code="rc")
-    found = document({"e": nothing, "n": nothing, "state": nothing, "rc": "3"}, how)
-    assert found["status"] == "failed"
-    assert not {"error", "namespace"} & set(found)
+def test_database_null_markers_are_read_as_empty(nothing: str) -> None:
+    mapping = plan(**FULL.columns, error="e", namespace="n", exit_code="rc")
+    run = document({"e": nothing, "n": nothing, "state": nothing, "rc": "3"}, mapping)
+    assert run["status"] == "failed"
+    assert not {"error", "namespace"} & set(run)
 
 
-def test_it_is_said_how_times_without_a_zone_are_read() -> None:
+def test_note_states_the_zone_assumed_for_naive_times() -> None:
     reading = Reading(zone=ZoneInfo("Europe/Berlin"))
     assert "Europe/Berlin" in zone_note([{"end": "18.12.2026 03:00"}], FULL, reading)
     assert zone_note([{"end": "2026-12-18T03:00:00Z"}, {"end": 1793714706}], FULL, reading) == ""

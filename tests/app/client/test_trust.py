@@ -1,4 +1,4 @@
-"""How a client reaches its node: whom it trusts, and which proxy it asks."""
+"""Tests for the client's certificate verification and proxy selection."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from app.client.transport import Transport
 ANSWER = b'{"success": true, "data": {"by": "%s"}, "error": null}'
 
 
-def test_a_sealed_address_is_verified_and_a_plain_one_trusts_nobody() -> None:
+def test_https_loads_ca_certificates_and_http_does_not() -> None:
     sealed, plain = (
         reaching(f"{scheme}://chronos.example")["verify"] for scheme in ("https", "http")
     )
@@ -27,7 +27,7 @@ def test_a_sealed_address_is_verified_and_a_plain_one_trusts_nobody() -> None:
 
 
 def serve(name: bytes) -> str:
-    """A server for one request, which says who answered."""
+    """Start a server that responds to one request with `name`, and return its URL."""
     server = socket.create_server(("127.0.0.1", 0))
 
     def answer() -> None:
@@ -41,14 +41,12 @@ def serve(name: bytes) -> str:
 
 
 @pytest.mark.parametrize("name", ["HTTP_PROXY", "http_proxy", "ALL_PROXY"])
-def test_a_proxy_is_asked_for_other_machines_only(
-    monkeypatch: pytest.MonkeyPatch, name: str
-) -> None:
+def test_proxy_is_used_only_for_remote_hosts(monkeypatch: pytest.MonkeyPatch, name: str) -> None:
     for variable in ("HTTP_PROXY", "http_proxy", "ALL_PROXY", "all_proxy", "NO_PROXY", "no_proxy"):
         monkeypatch.delenv(variable, raising=False)
     monkeypatch.setenv(name, serve(b"proxy"))
-    here, elsewhere = Transport(serve(b"node")), Transport("http://chronos.example")
-    assert here._get("/") == {"by": "node"}
+    local, elsewhere = Transport(serve(b"node")), Transport("http://chronos.example")
+    assert local._get("/") == {"by": "node"}
     assert elsewhere._get("/") == {"by": "proxy"}
-    here.close()
+    local.close()
     elsewhere.close()

@@ -45,7 +45,7 @@ def problems_of(tmp_path: Path, text: str) -> dict[str, Problem]:
     return {problem.field: problem for problem in caught.value.problems}
 
 
-def test_the_documented_file_is_read_whole(tmp_path: Path) -> None:
+def test_documented_file_is_loaded(tmp_path: Path) -> None:
     config = load(tmp_path, CONTRACT)
     assert config.cluster.raft.peers == ("chronos-2:7000", "chronos-3:7000")
     assert config.cluster.raft.heartbeat_timeout_us == 500_000
@@ -53,18 +53,18 @@ def test_the_documented_file_is_read_whole(tmp_path: Path) -> None:
     assert config.auth.keys[0].name == "ops"
 
 
-def test_a_word_of_a_few_is_known_in_any_letter_case(tmp_path: Path) -> None:
+def test_enum_values_are_case_insensitive(tmp_path: Path) -> None:
     config = load(tmp_path, "logging: {level: INFO}\nscheduler: {missed_run_policy: Execute One}")
     assert config.logging.level == "info"
     assert config.scheduler.missed_run_policy == "execute_one"
 
 
-def test_a_key_without_a_value_says_nothing(tmp_path: Path) -> None:
+def test_key_without_a_value_keeps_the_default(tmp_path: Path) -> None:
     text = "cluster:\n  # node_id: a\nlogging: {level: }\nauth:\n  keys:\n    # - name: ops"
     assert load(tmp_path, text).model_dump() == load_config().model_dump()
 
 
-def test_an_identity_provider_is_named_whole_and_reached_securely(tmp_path: Path) -> None:
+def test_oidc_settings_must_be_complete_and_use_https(tmp_path: Path) -> None:
     begun = "auth:\n  oidc:\n    "
     config = load(tmp_path, begun + "{issuer: 'https://a.test', client_id: c, roles: {admin: [a]}}")
     assert config.auth.oidc.roles == {"admin": ("a",)}
@@ -81,19 +81,19 @@ def test_an_identity_provider_is_named_whole_and_reached_securely(tmp_path: Path
     assert "auth.oidc" in problems_of(tmp_path, open_to_all)
 
 
-def test_a_section_that_stands_twice_in_other_letters_is_refused(tmp_path: Path) -> None:
+def test_section_repeated_in_another_case_is_rejected(tmp_path: Path) -> None:
     with pytest.raises(InvalidDocument, match="'logging' appears twice"):
         load(tmp_path, "Logging: {level: debug}\nlogging: {level: error}")
 
 
-def test_without_anything_a_node_stays_on_loopback() -> None:
+def test_default_configuration_listens_on_loopback() -> None:
     config = load_config()
     assert is_loopback(config.server.http.address)
     assert is_loopback(config.cluster.raft.address)
     assert config.auth.type == "none"
 
 
-def test_flags_beat_the_environment_and_it_beats_the_file(
+def test_flags_override_the_environment_which_overrides_the_file(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("CHRONOS_CLUSTER__NODE_ID", "from-environment")
@@ -137,7 +137,7 @@ def test_sections_are_frozen() -> None:
         ),
     ],
 )
-def test_a_wrong_setting_is_named_with_what_would_be_right(
+def test_invalid_setting_is_reported_with_a_hint(
     tmp_path: Path, text: str, field: str, hint: str
 ) -> None:
     problem = problems_of(tmp_path, text)[field]
@@ -146,21 +146,19 @@ def test_a_wrong_setting_is_named_with_what_would_be_right(
 
 
 @pytest.mark.parametrize("text", ["- a", "a: b: c", "\t", "{", "cluster: [", "text", "\x00"])
-def test_what_is_no_yaml_mapping_is_said(tmp_path: Path, text: str) -> None:
+def test_file_that_is_not_a_yaml_mapping_is_rejected(tmp_path: Path, text: str) -> None:
     (problem,) = problems_of(tmp_path, text).values()
     assert "chronos.yaml" in problem.field
     assert problem.hint
 
 
-def test_every_fault_is_told_at_once(tmp_path: Path) -> None:
-    found = problems_of(tmp_path, "cluster: {node: 1}\nserver: 3\nauth: {type: x}")
-    assert set(found) == {"cluster.node", "server", "auth.type"}
+def test_all_errors_are_reported_together(tmp_path: Path) -> None:
+    problems = problems_of(tmp_path, "cluster: {node: 1}\nserver: 3\nauth: {type: x}")
+    assert set(problems) == {"cluster.node", "server", "auth.type"}
 
 
 @pytest.mark.parametrize("section", ["server: {http", "cluster: {raft"])
-def test_a_node_beyond_loopback_asks_for_logins_and_never_for_nothing(
-    tmp_path: Path, section: str
-) -> None:
+def test_node_beyond_loopback_requires_authentication(tmp_path: Path, section: str) -> None:
     text = f"{section}: {{address: 0.0.0.0:8080, SECRET}}}}"
     text = text.replace("SECRET", "secret: sixteen-characters" if "raft" in section else "")
     assert load(tmp_path, text).auth.type == "api_key"
@@ -188,7 +186,7 @@ def test_secrets_do_not_show_in_messages(tmp_path: Path) -> None:
     assert "another sixteen" not in repr(load(tmp_path, CONTRACT))
 
 
-def test_a_client_finds_its_node_and_key(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_client_reads_its_url_and_key_from_the_environment(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("CHRONOS_URL", raising=False)
     monkeypatch.delenv("CHRONOS_API_KEY", raising=False)
     assert client_environment() == ("http://127.0.0.1:8080", None)
@@ -210,11 +208,11 @@ def test_a_client_finds_its_node_and_key(monkeypatch: pytest.MonkeyPatch) -> Non
         ("[::]:1", False),
     ],
 )
-def test_loopback_is_known_by_address(address: str, expected: bool) -> None:
+def test_loopback_addresses_are_recognized(address: str, expected: bool) -> None:
     assert is_loopback(address) is expected
 
 
-def test_a_setting_may_name_a_variable_of_the_environment(
+def test_setting_can_reference_an_environment_variable(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("CHRONOS_OPS_KEY", "a key of the environment")
@@ -235,17 +233,17 @@ auth:
 
 
 @pytest.mark.parametrize("value", ["$CHRONOS_OPS_KEY", "$(CHRONOS_OPS_KEY)"])
-def test_the_name_of_a_variable_is_never_taken_for_a_key(
+def test_unexpanded_variable_is_not_accepted_as_a_key(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, value: str
 ) -> None:
     text = f'auth: {{type: api_key, keys: [{{name: ops, key: "{value}"}}]}}'
     assert "${CHRONOS_OPS_KEY}" in problems_of(tmp_path, text)["auth.keys.0.key"].hint
-    for unexpanded in (value, "${CHRONOS_OPS_KEY}"):  # as from an env file that nobody expands
+    for unexpanded in (value, "${CHRONOS_OPS_KEY}"):  # as from an env file that is not expanded
         monkeypatch.setenv("CHRONOS_CLUSTER__RAFT__SECRET", unexpanded)
         assert set(problems_of(tmp_path, "")) == {"CHRONOS_CLUSTER__RAFT__SECRET"}
 
 
-def test_secrets_come_from_files_as_they_are_mounted(
+def test_secrets_are_read_from_mounted_files(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     (tmp_path / "raft").write_bytes(b"\xef\xbb\xbfsixteen characters or more\r\n")
@@ -280,15 +278,15 @@ def test_a_client_reads_its_key_from_a_file(
     assert client_environment()[1] == "k"
 
 
-def test_how_long_runs_are_kept_is_a_number_of_days(tmp_path: Path) -> None:
+def test_retention_is_configured_in_days(tmp_path: Path) -> None:
     text = """
 history:
   retention:
     keep: 90d
     rules: [{job: shop/beat, keep: 168h}, {namespace: audit, keep: forever}]
 """
-    kept = retention(load(tmp_path, text))
-    assert describe_retention(kept) == [
+    policy = retention(load(tmp_path, text))
+    assert describe_retention(policy) == [
         "job shop/beat for 7 days",
         "namespace audit for ever",
         "all others for 90 days",
@@ -301,7 +299,7 @@ history:
     }
 
 
-def test_settings_in_another_encoding_are_refused_with_what_can_be_done(tmp_path: Path) -> None:
+def test_file_in_another_encoding_is_rejected_with_a_hint(tmp_path: Path) -> None:
     path = tmp_path / "chronos.yaml"
     path.write_bytes("cluster: {node_id: köln}".encode("cp1252"))
     with pytest.raises(InvalidDocument, match=r"'cluster: {node_id: köln}' \(save it as UTF-8\)"):
@@ -312,7 +310,7 @@ def test_settings_in_another_encoding_are_refused_with_what_can_be_done(tmp_path
 
 
 @pytest.mark.parametrize("text", ["/a, /b", '["/a", "/b"]'])
-def test_a_list_in_the_environment_has_commas_or_is_json(monkeypatch, text):
+def test_list_in_the_environment_is_comma_separated_or_json(monkeypatch, text):
     monkeypatch.setenv("CHRONOS_SCHEDULER__WATCHED_FOLDERS", text)
     monkeypatch.setenv("CHRONOS_AUTH__OIDC__AUDIENCES", text)
     config = load_config()

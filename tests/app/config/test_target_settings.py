@@ -1,4 +1,4 @@
-"""What an operator may say of targets: proxies and authorities."""
+"""Tests for the proxy and certificate authority settings for calls to targets."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def load(**http: Any) -> Any:
         ({"ca_file": __file__}, "ca_file", "contains no certificate"),
     ],
 )
-def test_a_setting_that_cannot_work_is_refused_at_start(
+def test_invalid_setting_is_rejected_at_startup(
     http: dict[str, str], key: str, reason: str
 ) -> None:
     with pytest.raises(InvalidDocument) as caught:
@@ -39,12 +39,15 @@ def test_a_setting_that_cannot_work_is_refused_at_start(
 def test_a_proxy_with_a_password_is_used_and_not_shown() -> None:
     config = load(proxy="http://ops:s3cret@proxy.example:3128", no_proxy="10.0.0.0/8")
     assert http_settings(config).proxy == "http://ops:s3cret@proxy.example:3128"
-    told = displayable_settings(config.model_dump(mode="json"))["dispatcher"]["http"]
-    assert (told["proxy"], told["no_proxy"]) == ("http://***@proxy.example:3128", "10.0.0.0/8")
+    displayed = displayable_settings(config.model_dump(mode="json"))["dispatcher"]["http"]
+    assert (displayed["proxy"], displayed["no_proxy"]) == (
+        "http://***@proxy.example:3128",
+        "10.0.0.0/8",
+    )
     assert "s3cret" not in repr(config)
 
 
-def test_no_sandbox_is_given_a_key_of_the_node(tmp_path: Path) -> None:
+def test_key_files_of_the_node_are_hidden_from_sandboxes(tmp_path: Path) -> None:
     targets, backend, client = (tmp_path / name for name in ("targets", "backend", "client"))
     for file in (targets, backend, client):
         file.write_text("k")

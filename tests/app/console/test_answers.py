@@ -1,4 +1,4 @@
-"""Answers of SQL as charts: what is drawn unasked, and that text of targets stays text."""
+"""Tests for charts of SQL results: the default chart, and escaping of target text."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ import pandas as pd
 from pages.sql import query_result
 
 
-def test_the_examples_in_the_docstrings_are_true() -> None:
+def test_doctests_pass() -> None:
     assert doctest.testmod(query_result).failed == 0
 
 
-def test_text_of_a_target_is_no_markup_of_a_chart() -> None:
+def test_text_from_a_target_is_escaped_in_charts() -> None:
     table = pd.DataFrame({"error": ["<a href='https://evil.example'>Log in</a>"], "runs": [1]})
     figure = query_result._build_figure(table, "bar", x="error", y="runs", color=None, facet=None)
     assert list(figure.data[0].x) == ["&lt;a href='https://evil.example'&gt;Log in&lt;/a&gt;"]

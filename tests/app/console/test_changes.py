@@ -1,4 +1,4 @@
-"""The console hears from its node that something happened, and says what it may not see."""
+"""Tests for the console's change stream, login and session cookie."""
 
 from __future__ import annotations
 
@@ -27,39 +27,39 @@ WORDS = "four plain words here"
 
 @pytest.fixture
 def guarded(tmp_path: Path) -> Iterator[Served]:
-    """A node that asks for a key."""
+    """A node that requires an API key."""
     keys = [{"name": "ci", "key": "k" * 32}]
-    given = {"cluster": {"data_dir": str(tmp_path)}, "auth": {"type": "api_key", "keys": keys}}
-    served = Served(tmp_path, load_config(None, given))
+    flags = {"cluster": {"data_dir": str(tmp_path)}, "auth": {"type": "api_key", "keys": keys}}
+    served = Served(tmp_path, load_config(None, flags))
     yield served
     shared_client.clear()
     served.stop()
 
 
-async def test_an_event_of_the_node_is_a_change_and_others_are_not(
+async def test_node_event_is_forwarded_as_a_change(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     served = Served(tmp_path)
     monkeypatch.setenv("CHRONOS_URL", served.url)
     stream = change_frames("kind=node")
     assert (await anext(stream)).startswith(b"retry:")
-    told = asyncio.create_task(anext(stream))
+    next_frame = asyncio.create_task(anext(stream))
     await asyncio.to_thread(wait_for, lambda: served.door.live.followers, what="it follows")
     registered = RegisterNode(
         node="chronos-2", raft_address="127.0.0.1:2", http_address="127.0.0.1:1", version="1"
     )
     served.door.store.apply(registered)
-    assert await told == b"data: changed\n\n"
+    assert await next_frame == b"data: changed\n\n"
     await stream.aclose()
     served.stop()
 
 
-async def test_a_node_that_is_gone_ends_the_stream(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_stream_ends_when_the_node_is_unreachable(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("CHRONOS_URL", "http://127.0.0.1:9")
     assert [part async for part in change_frames("")][1:] == [b"data: changed\n\n"]
 
 
-def test_a_person_logs_in_and_out_of_a_console_without_a_key(
+def test_user_logs_in_and_out_of_a_console_without_a_key(
     guarded: Served, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("CHRONOS_URL", guarded.url)
@@ -69,36 +69,36 @@ def test_a_person_logs_in_and_out_of_a_console_without_a_key(
     root.set_password("ann", WORDS)
     page = AppTest.from_file(str(SCRIPT), default_timeout=60).run()
     assert not page.sidebar.markdown
-    for password, shown in (("wrong", "the name or the password is wrong"), (WORDS, "")):
+    for password, expected in (("wrong", "the name or the password is wrong"), (WORDS, "")):
         page.text_input[0].set_value("ann")
         page.text_input[1].set_value(password)
         page.button[0].click().run()
-        assert shown in "".join(one.value for one in page.error)
-    assert any("single node" in one.value for one in page.sidebar.markdown)
-    (out,) = (one for one in page.button if one.label == "Log out")
+        assert expected in "".join(error.value for error in page.error)
+    assert any("single node" in element.value for element in page.sidebar.markdown)
+    (out,) = (button for button in page.button if button.label == "Log out")
     out.click().run()
-    assert [one.label for one in page.text_input] == ["Name", "Password"]
+    assert [field.label for field in page.text_input] == ["Name", "Password"]
     root.close()
 
 
-def test_a_console_with_a_wrong_key_says_how_to_give_it_another(
+def test_console_with_a_wrong_key_explains_how_to_set_another(
     guarded: Served, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("CHRONOS_URL", guarded.url)
     monkeypatch.setenv("CHRONOS_API_KEY", "w" * 32)
     page = AppTest.from_file(str(SCRIPT), default_timeout=60).run()
-    assert any("Authorization has no valid API key" in one.value for one in page.markdown)
-    assert any("CHRONOS_API_KEY" in one.value for one in page.caption)
+    assert any("Authorization has no valid API key" in element.value for element in page.markdown)
+    assert any("CHRONOS_API_KEY" in caption.value for caption in page.caption)
 
 
-async def test_the_browser_keeps_a_session_that_only_the_console_can_set() -> None:
+async def test_session_cookie_can_be_set_only_by_the_console() -> None:
     app = Starlette(routes=[Route(PATH, session, methods=["POST", "DELETE"])])
-    how = {"transport": httpx.ASGITransport(app=app), "base_url": "http://console"}
-    async with httpx.AsyncClient(**how, headers={HEADER: "1"}) as browser:
-        kept = await browser.post(PATH, content="chs_k1.abc==")
-        assert kept.status_code == 204
-        assert "HttpOnly" in kept.headers["set-cookie"]
-        assert "SameSite=lax" in kept.headers["set-cookie"]
+    options = {"transport": httpx.ASGITransport(app=app), "base_url": "http://console"}
+    async with httpx.AsyncClient(**options, headers={HEADER: "1"}) as browser:
+        response = await browser.post(PATH, content="chs_k1.abc==")
+        assert response.status_code == 204
+        assert "HttpOnly" in response.headers["set-cookie"]
+        assert "SameSite=lax" in response.headers["set-cookie"]
         assert (await browser.post(PATH, content="chs_a; Path=/x")).status_code == 400
         assert (await browser.delete(PATH)).status_code == 204
         assert not browser.cookies

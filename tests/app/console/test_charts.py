@@ -1,4 +1,4 @@
-"""Charts: on whose clock they are, whatever the browser's is."""
+"""Tests that charts use the chosen time zone rather than the browser's."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from pages.overview import charts
 from pages.overview.gantt import gantt
 
 SUMMER, WINTER = "2026-11-01T05:30:00Z", "2026-11-01T06:30:00Z"
-"""Both are half past one in New York, before and after the clock is set back there."""
+"""Both are 01:30 in New York, before and after daylight saving time ends."""
 WORDS = ["2026-11-01 01:30:00 EDT", "2026-11-01 01:30:00 EST"]
 ZONE = "America/New_York"
 
@@ -24,11 +24,11 @@ def timeline(zone: str) -> Spec:
         {
             "job_name": "a",
             "status": "success",
-            "started_at": at,
+            "started_at": time,
             "completed_at": None,
             "execution_id": "exe_a",
         }
-        for at in (SUMMER, WINTER)
+        for time in (SUMMER, WINTER)
     ]
     return charts.timeline(bars, "2026-11-01T07:30:00Z", zone)
 
@@ -39,9 +39,9 @@ def board(zone: str) -> Spec:
         {
             "kind": "run",
             "runs": 1,
-            "from": at,
-            "to": at,
-            "fire": at,
+            "from": time,
+            "to": time,
+            "fire": time,
             "status": "success",
             "execution_id": "exe_a",
             "job_id": "job_a",
@@ -49,7 +49,7 @@ def board(zone: str) -> Spec:
             "lateness_ms": 0.0,
             "counts": counts,
         }
-        for at in (SUMMER, WINTER)
+        for time in (SUMMER, WINTER)
     ]
     lane = {"label": "a", "marks": marks, "cell_s": 0.0, "planned_more": False}
     window = {"since": "2026-11-01T05:00:00Z", "until": "2026-11-01T08:00:00Z"}
@@ -61,43 +61,49 @@ Draw = Callable[[str], Spec]
 
 
 def everything(spec: object) -> list[Any]:
-    """All that stands anywhere in a specification."""
+    """Return every dictionary and scalar nested in a chart specification."""
     if isinstance(spec, dict):
-        return [spec, *(found for value in spec.values() for found in everything(value))]
+        return [spec, *(node for value in spec.values() for node in everything(value))]
     if isinstance(spec, list):
-        return [found for value in spec for found in everything(value)]
+        return [node for value in spec for node in everything(value)]
     return [spec]
 
 
-def moments(spec: Spec, place: str, words: str) -> list[tuple[float, str]]:
-    """Where the rows of data stand, and what their tooltips say, from left to right."""
-    rows = (one for one in everything(spec) if isinstance(one, dict) and {place, words} <= {*one})
-    return sorted({(row[place], row[words]) for row in rows})
+def moments(spec: Spec, x_field: str, text_field: str) -> list[tuple[float, str]]:
+    """Return the position and tooltip text of each data row, from left to right."""
+    rows = (
+        node
+        for node in everything(spec)
+        if isinstance(node, dict) and {x_field, text_field} <= {*node}
+    )
+    return sorted({(row[x_field], row[text_field]) for row in rows})
 
 
 @pytest.mark.parametrize("draw", ALL)
 @pytest.mark.parametrize("zone", ["UTC", ZONE])
-def test_no_chart_leaves_a_time_to_the_browser(draw: Draw, zone: str) -> None:
+def test_no_chart_lets_the_browser_interpret_times(draw: Draw, zone: str) -> None:
     spec = draw(zone)
-    found = everything(spec)
-    assert not {"temporal", "utc", SUMMER, WINTER} & {one for one in found if isinstance(one, str)}
+    nodes = everything(spec)
+    assert not {"temporal", "utc", SUMMER, WINTER} & {
+        node for node in nodes if isinstance(node, str)
+    }
 
 
 @pytest.mark.parametrize("draw", ALL)
-def test_every_axis_shows_round_times_of_the_zone(draw: Draw) -> None:
-    for zone, shown in (("UTC", "06:00"), (ZONE, "01:00")):
+def test_every_axis_shows_round_times_in_the_zone(draw: Draw) -> None:
+    for zone, expected in (("UTC", "06:00"), (ZONE, "01:00")):
         (expression,) = {
-            one["labelExpr"]
-            for one in everything(draw(zone))
-            if isinstance(one, dict)
-            and "datum.value]" in one.get("labelExpr", "")
-            and "floor" not in one["labelExpr"]
+            node["labelExpr"]
+            for node in everything(draw(zone))
+            if isinstance(node, dict)
+            and "datum.value]" in node.get("labelExpr", "")
+            and "floor" not in node["labelExpr"]
         }
-        assert shown in json.loads(expression.removesuffix("[datum.value]")).values()
+        assert expected in json.loads(expression.removesuffix("[datum.value]")).values()
 
 
 @pytest.mark.parametrize("draw", ALL)
-def test_the_hour_that_comes_twice_is_drawn_and_told_as_two(draw: Draw) -> None:
+def test_repeated_dst_hour_is_drawn_and_labelled_as_two_hours(draw: Draw) -> None:
     (first, summer), (second, winter) = moments(draw(ZONE), "begin", "from")
     assert second - first == 3_600_000
     assert [summer, winter] == WORDS

@@ -1,4 +1,4 @@
-"""The chosen row of a table and the address say the same."""
+"""Tests that a table's selected row and the URL stay in sync."""
 
 from __future__ import annotations
 
@@ -13,8 +13,8 @@ def _script() -> None:
 
     arguments = url_row_selection("row", ["a", "b"], "table", "detail")
 
-    def choose(places: list[int]) -> None:  # as a click does, which AppTest cannot
-        st.session_state["table"] = {"selection": {"rows": places}}
+    def choose(indexes: list[int]) -> None:  # simulates a click, which AppTest cannot do
+        st.session_state["table"] = {"selection": {"rows": indexes}}
         arguments["on_select"]()
 
     chosen = st.dataframe({"name": ["a", "b"]}, **arguments)
@@ -24,34 +24,34 @@ def _script() -> None:
 
 
 def opened(**params: str) -> AppTest:
-    at = AppTest.from_function(_script, default_timeout=30)
+    app = AppTest.from_function(_script, default_timeout=30)
     for name, value in params.items():
-        at.query_params[name] = value
-    return at.run(timeout=30)
+        app.query_params[name] = value
+    return app.run(timeout=30)
 
 
-def click(at: AppTest, label: str) -> AppTest:
-    (button,) = (button for button in at.button if button.label == label)
+def click(app: AppTest, label: str) -> AppTest:
+    (button,) = (button for button in app.button if button.label == label)
     return button.click().run(timeout=30)
 
 
 @pytest.mark.parametrize(("linked", "ticked"), [("a", "[0]"), ("b", "[1]"), ("gone", "[]")])
-def test_a_linked_row_is_ticked(linked: str, ticked: str) -> None:
+def test_row_in_the_url_is_selected(linked: str, ticked: str) -> None:
     assert opened(row=linked).text[0].value == ticked
 
 
-def test_a_choice_is_written_and_what_belonged_to_another_is_forgotten() -> None:
-    at = click(opened(row="a", detail="x", other="kept"), "second")
-    assert dict(at.query_params) == {"row": "b", "other": "kept"}
-    assert at.text[0].value == "[1]"
+def test_selection_updates_the_url_and_clears_dependent_parameters() -> None:
+    app = click(opened(row="a", detail="x", other="kept"), "second")
+    assert dict(app.query_params) == {"row": "b", "other": "kept"}
+    assert app.text[0].value == "[1]"
 
 
-def test_a_row_that_is_ticked_no_more_leaves_the_address() -> None:
-    at = click(opened(row="a", detail="x"), "none")
-    assert dict(at.query_params) == {}
+def test_deselected_row_is_removed_from_the_url() -> None:
+    app = click(opened(row="a", detail="x"), "none")
+    assert dict(app.query_params) == {}
 
 
-def test_the_tick_follows_the_address_back() -> None:
-    at = click(opened(row="a"), "second")
-    at.query_params["row"] = "a"
-    assert at.run(timeout=30).text[0].value == "[0]"
+def test_selection_follows_back_navigation() -> None:
+    app = click(opened(row="a"), "second")
+    app.query_params["row"] = "a"
+    assert app.run(timeout=30).text[0].value == "[0]"

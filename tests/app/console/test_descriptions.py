@@ -1,4 +1,4 @@
-"""What charts are to whoever cannot see them: a sentence with their main numbers."""
+"""Tests for the text alternatives of charts, which state their main numbers."""
 
 from __future__ import annotations
 
@@ -14,27 +14,29 @@ def run(at: str, milliseconds: float, status: str = "success") -> dict[str, Any]
     return {"scheduled_time": at, "duration_ms": milliseconds, "status": status}
 
 
-def test_a_window_is_told_with_its_lanes_and_failures() -> None:
+def test_board_description_has_lanes_and_failures() -> None:
     lanes = [{"runs": 1200, "failed": 3}, {"runs": 4, "failed": 0}]
-    told = descriptions.board({"lanes": lanes}, "Wed 25 Nov 2026, 14:00 – 15:00")
-    assert told.startswith("1,204 runs, 3 failed, in 2 lanes, Wed 25 Nov 2026, 14:00 – 15:00")
+    description = descriptions.board({"lanes": lanes}, "Wed 25 Nov 2026, 14:00 – 15:00")
+    assert description.startswith(
+        "1,204 runs, 3 failed, in 2 lanes, Wed 25 Nov 2026, 14:00 – 15:00"
+    )
 
 
-def test_throughput_tells_totals_and_its_highest_bar() -> None:
+def test_throughput_description_has_totals_and_the_highest_bar() -> None:
     series = [{"success": 3, "failed": 1, "other": 0}, {"success": 2, "failed": 0, "other": 0}]
     assert descriptions.throughput(series, "1h") == (
         "Runs that ended in the last 1h: 5 success, 1 failed, 0 other; at most 4 in one bar"
     )
 
 
-def test_durations_tell_their_range_and_the_latest_on_the_chosen_clock() -> None:
+def test_duration_description_has_the_range_and_the_latest_run_in_the_zone() -> None:
     assert descriptions.durations([run(SECOND, 1500), run(FIRST, 90_000, "failed")], ZONE) == (
         "Durations of 2 runs, 1 success, 1 failed: from 1.5 s to 90 s, "
         "the latest 1.5 s at 2026-11-25 10:30:00 EST"
     )
 
 
-def test_a_failure_rate_tells_where_it_stands_and_how_high_it_was() -> None:
+def test_failure_rate_description_has_the_latest_and_highest_rate() -> None:
     points = [
         {"scheduled_time": FIRST, "failure_rate": 0.4},
         {"scheduled_time": SECOND, "failure_rate": 0.05},
@@ -45,13 +47,19 @@ def test_a_failure_rate_tells_where_it_stands_and_how_high_it_was() -> None:
     )
 
 
-def test_judged_runs_tell_the_verdict_and_the_last_that_left_the_band() -> None:
+def test_anomaly_description_has_the_verdict_and_the_last_flagged_run() -> None:
     usual = {"scheduled_time": SECOND, "flagged": False, "value": 1.0, "low": None, "high": None}
-    left = {"scheduled_time": FIRST, "flagged": True, "value": 4000.0, "low": 500.0, "high": 2000.0}
+    flagged = {
+        "scheduled_time": FIRST,
+        "flagged": True,
+        "value": 4000.0,
+        "low": 500.0,
+        "high": 2000.0,
+    }
     data = {
         "job_name": "nightly",
         "unit": "ms",
-        "runs": [left, usual],
+        "runs": [flagged, usual],
         "verdict": {"words": "1 of 2 runs left the band"},
     }
     assert descriptions.anomaly_chart(data, "Duration outlier", ZONE) == (
@@ -61,12 +69,12 @@ def test_judged_runs_tell_the_verdict_and_the_last_that_left_the_band() -> None:
     calm = descriptions.anomaly_chart({**data, "runs": [usual]}, "Duration outlier", ZONE)
     assert calm.endswith("left the band")
     share = descriptions.anomaly_chart(
-        {**data, "unit": "%", "runs": [{**left, "low": None}]}, "x", ZONE
+        {**data, "unit": "%", "runs": [{**flagged, "low": None}]}, "x", ZONE
     )
     assert share.endswith("EST, 4000 %")
 
 
-def test_a_load_tells_the_peaks_of_what_was_and_of_what_comes() -> None:
+def test_load_description_has_past_and_forecast_peaks() -> None:
     measure = {
         "unit": "runs an hour",
         "history": [{"at": FIRST, "value": 3.0}],
@@ -78,7 +86,7 @@ def test_a_load_tells_the_peaks_of_what_was_and_of_what_comes() -> None:
     )
 
 
-def test_coming_runs_tell_what_is_expected_and_the_interval_of_the_next() -> None:
+def test_forecast_description_has_the_range_and_the_next_interval() -> None:
     runs = [
         {"at": FIRST, "mean": 2000.0, "low": 1000.0, "high": 3000.0},
         {"at": SECOND, "mean": 4000.0, "low": 1000.0, "high": 5000.0},
@@ -89,21 +97,21 @@ def test_coming_runs_tell_what_is_expected_and_the_interval_of_the_next() -> Non
     )
 
 
-def test_a_calibration_tells_where_it_is_most_wrong() -> None:
+def test_calibration_description_has_the_largest_gap() -> None:
     numbers = {
         "reliability_predicted": [0.1, 0.4],
         "reliability_observed": [0.1, 0.0],
         "reliability_runs": [190.0, 2.0],
     }
-    told = descriptions.reliability(numbers)
-    assert told == (
+    description = descriptions.reliability(numbers)
+    assert description == (
         "Calibration on 192 runs in 2 groups: the largest gap is 40.0% predicted and 0.0% observed"
     )
     none: dict[str, list[float]] = {name: [] for name in numbers}
     assert descriptions.reliability(none) == "Calibration on 0 runs"
 
 
-def test_a_chart_of_a_report_tells_each_series() -> None:
+def test_report_chart_description_covers_each_series() -> None:
     chart = {
         "title": "Runs by day",
         "unit": "count",
@@ -118,7 +126,7 @@ def test_a_chart_of_a_report_tells_each_series() -> None:
     assert descriptions.report_chart(empty).endswith("nothing")
 
 
-def test_an_answer_tells_its_least_and_its_most() -> None:
+def test_query_chart_description_has_the_minimum_and_maximum() -> None:
     rows = [("a", 2.0), ("b", 3.0), ("c", 7.5)]
     assert descriptions.query_chart(rows, "job", "runs", "bar") == (
         "runs by job, as bar, 3 rows: from 2 (a) to 7.5 (c)"
@@ -126,7 +134,7 @@ def test_an_answer_tells_its_least_and_its_most() -> None:
     assert descriptions.query_chart([], "job", "runs", "bar").endswith("no numbers")
 
 
-def test_advice_tells_its_best_and_its_worst() -> None:
+def test_advice_descriptions_have_the_best_and_worst_values() -> None:
     ranked = [{"hour": 5, "score": 0.9}, {"hour": 14, "score": 0.4}]
     assert descriptions.slots({"optimal_time_slots": ranked, "timezone": "Asia/Tokyo"}) == (
         "Score of 2 hours of the day in Asia/Tokyo: best 05:00 with 0.90, worst 14:00 with 0.40"

@@ -1,4 +1,4 @@
-"""Whether what answers at an address is a node."""
+"""Tests for the console's embedded node and for detecting a running node."""
 
 from __future__ import annotations
 
@@ -22,22 +22,22 @@ NODE = b'{"success": true, "data": {"status": "healthy", "node_id": "chronos-1"}
 
 @pytest.fixture
 def server() -> Iterator[tuple[str, list[bytes]]]:
-    """A server's address, and what it says."""
-    said = [NODE]
+    """A server's address, and a list holding its response body."""
+    body = [NODE]
 
     class Handler(BaseHTTPRequestHandler):
         def do_GET(self) -> None:
             self.send_response(200)
-            self.send_header("Content-Length", str(len(said[0])))
+            self.send_header("Content-Length", str(len(body[0])))
             self.end_headers()
-            self.wfile.write(said[0])
+            self.wfile.write(body[0])
 
         def log_message(self, *_: object) -> None:
             pass
 
     server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
     threading.Thread(target=server.serve_forever, daemon=True).start()
-    yield f"127.0.0.1:{server.server_address[1]}", said
+    yield f"127.0.0.1:{server.server_address[1]}", body
     server.shutdown()
     server.server_close()
 
@@ -47,19 +47,19 @@ def test_a_healthy_node_is_used(server: tuple[str, list[bytes]]) -> None:
 
 
 @pytest.mark.parametrize("other", [b"ok", b"[]", b"{}", b'{"data": {"status": "healthy"}}'])
-def test_another_server_is_not_taken_for_a_node(
+def test_other_server_is_not_mistaken_for_a_node(
     server: tuple[str, list[bytes]], other: bytes
 ) -> None:
-    address, said = server
-    said[0] = other
+    address, body = server
+    body[0] = other
     assert not is_healthy_node(address)
 
 
-def test_nobody_is_not_a_node() -> None:
+def test_closed_port_is_not_a_node() -> None:
     assert not is_healthy_node("127.0.0.1:9")
 
 
-def test_a_folder_where_no_data_can_be_kept_is_named(
+def test_unusable_data_directory_is_reported(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setenv("CHRONOS_SERVER__HTTP__ADDRESS", f"127.0.0.1:{free_ports(1)[0]}")
@@ -68,11 +68,11 @@ def test_a_folder_where_no_data_can_be_kept_is_named(
     assert f"no node: {tmp_path / 'data'}" in capsys.readouterr().err
 
 
-def test_a_second_console_shows_the_node_of_the_first_and_keeps_it_running(
+def test_second_console_uses_the_first_node_and_takes_over_when_it_stops(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     http, raft = free_ports(2)
-    monkeypatch.setenv("CHRONOS_URL", "")  # as it was, afterwards
+    monkeypatch.setenv("CHRONOS_URL", "")  # restored afterwards
     monkeypatch.setenv("CHRONOS_SERVER__HTTP__ADDRESS", f"127.0.0.1:{http}")
     monkeypatch.setenv("CHRONOS_CLUSTER__RAFT__ADDRESS", f"127.0.0.1:{raft}")
     first, second = EmbeddedNode(tmp_path), EmbeddedNode(tmp_path)

@@ -1,4 +1,4 @@
-"""Values as people read them."""
+"""Tests for formatting values for display."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ from app.console.widgets import format as formats
 from pages.overview import charts
 
 
-def test_the_examples_in_the_docstrings_are_true() -> None:
+def test_doctests_pass() -> None:
     assert doctest.testmod(formats).failed == 0
 
 
-def test_a_running_execution_reaches_to_now() -> None:
+def test_running_execution_extends_to_now() -> None:
     bar = {
         "job_name": "a",
         "status": "running",
@@ -24,7 +24,7 @@ def test_a_running_execution_reaches_to_now() -> None:
     assert (drawn["end"] - drawn["begin"], drawn["to"]) == (60_000, "now")
 
 
-def test_a_young_history_fills_its_sparkline() -> None:
+def test_short_history_fills_its_sparkline() -> None:
     none = {"success": 0, "failed": 0, "other": 0}
     series = [none] * 40 + [{**none, "success": 1}] + [none] * 19
     assert len(charts.trim_leading_empty_buckets(series)) == 20
@@ -32,11 +32,11 @@ def test_a_young_history_fills_its_sparkline() -> None:
     assert charts.trim_leading_empty_buckets([]) == []
 
 
-def test_two_fires_of_a_repeated_hour_are_two_rows() -> None:
+def test_fire_times_in_a_repeated_hour_are_separate_rows() -> None:
     fires = [{"utc": "2026-10-25T00:30:00Z"}, {"utc": "2026-10-25T01:30:00Z"}]
     columns = formats.fire_times(fires, "Europe/Berlin", "UTC")
     assert columns["in Europe/Berlin"] == ["2026-10-25 02:30:00"] * 2
     assert columns["yours, UTC"] == ["2026-10-25 00:30:00", "2026-10-25 01:30:00"]
     assert "will not run" not in columns
-    held = [fires[0] | {"held": ""}, fires[1] | {"held": "policy a: b"}]
-    assert formats.fire_times(held, "UTC", "UTC")["will not run"] == ["", "policy a: b"]
+    with_holds = [fires[0] | {"held": ""}, fires[1] | {"held": "policy a: b"}]
+    assert formats.fire_times(with_holds, "UTC", "UTC")["will not run"] == ["", "policy a: b"]

@@ -1,4 +1,4 @@
-"""The heat maps: which cells there are, what they say, and which day a click means."""
+"""Tests for the heat maps: cells, tooltips and click handling."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ YEAR = {
 }
 
 
-def test_a_day_says_what_was_in_it() -> None:
+def test_day_tooltip_summarizes_its_runs() -> None:
     (series,) = year_map(YEAR, "runs")["series"]
     assert [cell["name"] for cell in series["data"]] == [
         "Tue 24 Nov: 1,234 runs, 0 failed, p95 1.5 s",
@@ -32,20 +32,20 @@ def test_a_day_says_what_was_in_it() -> None:
     ]
 
 
-def test_an_hour_of_the_week_stands_at_its_place() -> None:
+def test_week_map_positions_cells_by_hour_and_weekday() -> None:
     (series,) = week_map(YEAR, "failed")["series"]
     assert series["data"][0]["value"] == [9, 1, 1]
     assert series["data"][0]["name"].startswith("Tue 09:00: 5 runs")
 
 
 @pytest.mark.parametrize("measure", MEASURES.values())
-def test_a_measure_that_nothing_has_is_an_empty_map(measure: str) -> None:
+def test_measure_without_data_gives_an_empty_map(measure: str) -> None:
     nothing = {"year": 2026, "days": [], "hours": []}
     assert year_map(nothing, measure)["series"][0]["data"] == []
     assert week_map(nothing, measure)["visualMap"]["max"] == 1
 
 
-def test_a_click_means_the_day_that_is_drawn_there() -> None:
+def test_click_selects_the_day_drawn_there() -> None:
     click = {"selected": [{"data_indices": [0]}]}
     assert picked_day(YEAR, "runs", click) == "2026-11-24"
     assert picked_day(YEAR, "failed", click) == "2026-11-25"
@@ -53,7 +53,8 @@ def test_a_click_means_the_day_that_is_drawn_there() -> None:
     assert picked_day(YEAR, "runs", {"selected": []}) is None
 
 
-def test_the_strongest_colour_has_a_number() -> None:
-    assert format_peak_value(YEAR["days"], "runs") == "1,234"  # type: ignore[arg-type]  # a list, here
+def test_peak_value_is_formatted() -> None:
+    # a list in this case
+    assert format_peak_value(YEAR["days"], "runs") == "1,234"  # type: ignore[arg-type]
     assert format_peak_value(YEAR["days"], "duration_p95_ms") == "1.5 s"  # type: ignore[arg-type]  # as above
     assert format_peak_value([], "failed") == "0"

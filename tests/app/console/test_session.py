@@ -1,4 +1,4 @@
-"""On whose clock times are shown."""
+"""Tests for the time zone in which the console shows times."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ def _script() -> None:
 
     from app.console.session import Console
 
-    console = Console(None, {})  # type: ignore[arg-type]  # nothing is asked of a node
+    console = Console(None, {})  # type: ignore[arg-type]  # no node is called
     console.zone = "Europe/Berlin"
     console.choose_zone()
     st.text(f"{console.zone} {console.zone_of({'timezone': 'Asia/Tokyo'})}")
@@ -30,13 +30,13 @@ def _script() -> None:
         ("nonsense", "Europe/Berlin Europe/Berlin"),
     ],
 )
-def test_a_viewer_chooses_a_clock_and_the_address_keeps_it(chosen: str | None, shown: str) -> None:
-    at = AppTest.from_function(_script, default_timeout=30)
+def test_time_zone_is_chosen_by_a_url_parameter(chosen: str | None, shown: str) -> None:
+    app = AppTest.from_function(_script, default_timeout=30)
     if chosen:
-        at.query_params["zone"] = chosen
-    at.run(timeout=30)
-    assert not at.exception
-    assert at.text[0].value == shown
+        app.query_params["zone"] = chosen
+    app.run(timeout=30)
+    assert not app.exception
+    assert app.text[0].value == shown
 
 
 @pytest.mark.parametrize(
@@ -54,8 +54,8 @@ def test_a_viewer_chooses_a_clock_and_the_address_keeps_it(chosen: str | None, s
         ),
     ],
 )
-def test_each_row_stands_in_its_own_jobs_zone_and_names_it(chosen: str, shown: list[str]) -> None:
-    at = AppTest.from_function(_script, default_timeout=30)
-    at.query_params["zone"] = chosen
-    at.run(timeout=120)
-    assert [text.value for text in at.text[1:]] == shown
+def test_each_row_can_use_and_name_its_jobs_time_zone(chosen: str, shown: list[str]) -> None:
+    app = AppTest.from_function(_script, default_timeout=30)
+    app.query_params["zone"] = chosen
+    app.run(timeout=120)
+    assert [text.value for text in app.text[1:]] == shown

@@ -1,4 +1,4 @@
-"""Time on a chart: where moments stand, and what axis and tooltips say of them."""
+"""Tests for chart time axes: positions, tick labels and tooltips."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ from pages.overview.time_axis import TimeAxis, axis_around, ticks
 SINCE = datetime(2026, 11, 25, 12, tzinfo=UTC)
 HOUR_MS = 3_600_000
 AUTUMN = datetime(2026, 10, 24, 22, tzinfo=UTC)
-"""Midnight in Berlin; five hours later, at 3:00, it is 2:00 again."""
+"""Midnight in Berlin on the day when clocks go back from 03:00 to 02:00."""
 
 
 def labels(since: datetime, length: timedelta, zone: str) -> list[str]:
     return [label for _, label in ticks(TimeAxis(since, since + length, zone))]
 
 
-def test_the_axis_shows_round_times_of_the_zone() -> None:
+def test_axis_shows_round_times_in_the_zone() -> None:
     assert labels(SINCE, timedelta(hours=1), "Asia/Kathmandu")[:2] == ["17:50", "18:00"]
     assert labels(SINCE, timedelta(seconds=30), "UTC")[:2] == ["12:00:00", "12:00:05"]
     assert labels(SINCE, timedelta(days=1), "Europe/Berlin")[:5] == [
@@ -31,15 +31,15 @@ def test_the_axis_shows_round_times_of_the_zone() -> None:
     ]
 
 
-def test_the_axis_follows_the_clock_when_it_is_set_back() -> None:
-    shown = ticks(TimeAxis(AUTUMN, AUTUMN + timedelta(hours=6), "Europe/Berlin"))
-    assert [label for _, label in shown] == [
+def test_axis_repeats_the_hour_when_dst_ends() -> None:
+    axis_ticks = ticks(TimeAxis(AUTUMN, AUTUMN + timedelta(hours=6), "Europe/Berlin"))
+    assert [label for _, label in axis_ticks] == [
         *("25 Oct", "01:00", "02:00", "02:00", "03:00", "04:00", "05:00"),
     ]
-    assert [x // HOUR_MS for x, _ in shown] == list(range(7))
+    assert [x // HOUR_MS for x, _ in axis_ticks] == list(range(7))
 
 
-def test_what_came_in_the_hour_that_is_repeated_stands_later_and_says_so() -> None:
+def test_points_in_the_repeated_hour_have_distinct_positions_and_labels() -> None:
     axis = TimeAxis(AUTUMN, AUTUMN + timedelta(hours=6), "Europe/Berlin")
     assert [axis.point(f"2026-10-25T0{hour}:30:00Z") for hour in (0, 1)] == [
         {"x": 2.5 * HOUR_MS, "when": "2026-10-25 02:30:00 CEST"},
@@ -47,7 +47,7 @@ def test_what_came_in_the_hour_that_is_repeated_stands_later_and_says_so() -> No
     ]
 
 
-def test_days_on_the_axis_begin_at_midnight_there() -> None:
+def test_day_ticks_are_at_local_midnight() -> None:
     since = datetime(2026, 3, 27, 23, tzinfo=UTC)
     axis = TimeAxis(since, since + timedelta(days=4), "Europe/Berlin")
     midnights = [(since + timedelta(milliseconds=x)).hour for x, label in ticks(axis) if label]
@@ -55,19 +55,19 @@ def test_days_on_the_axis_begin_at_midnight_there() -> None:
     assert {23, 22} >= set(midnights) - set(range(22))
 
 
-def test_a_long_stretch_has_few_labels() -> None:
+def test_long_range_has_few_labels() -> None:
     for days in (1, 7, 30, 90, 366, 2_000, 9_000):
         assert 3 <= len(labels(SINCE, timedelta(days=days), "America/New_York")) <= 13
 
 
-def test_days_of_a_week_have_their_names_and_days_of_several_years_say_which() -> None:
+def test_short_ranges_show_weekdays_and_long_ranges_show_years() -> None:
     assert labels(SINCE, timedelta(days=8), "UTC")[0] == "Thu 26 Nov"
     assert labels(SINCE, timedelta(days=500), "UTC")[0].endswith(" 2026")
     assert labels(SINCE, timedelta(days=90), "UTC")[0] == "6 Dec"
 
 
 @pytest.mark.parametrize("zone", ["UTC", "America/New_York", "Asia/Kathmandu"])
-def test_a_moment_stands_in_the_same_place_on_every_clock(zone: str) -> None:
+def test_position_does_not_depend_on_the_time_zone(zone: str) -> None:
     times = ["2026-11-25T12:00:00Z", "2026-11-25T13:00:00+00:00"]
     axis = axis_around(times, zone)
     first, last = (axis.point(text)["x"] for text in times)
@@ -76,17 +76,17 @@ def test_a_moment_stands_in_the_same_place_on_every_clock(zone: str) -> None:
     assert axis.at(first) == SINCE
 
 
-def test_a_single_moment_stands_in_the_middle() -> None:
+def test_single_point_is_centered() -> None:
     axis = axis_around(["2026-11-25T12:00:00Z"], "UTC")
     assert axis.x("2026-11-25T12:00:00Z") == axis.span_ms / 2
 
 
-def test_vega_gets_numbers_and_words_and_nothing_that_it_could_read_as_a_time() -> None:
+def test_vega_gets_a_numeric_axis_with_precomputed_labels() -> None:
     channel = TimeAxis(SINCE, SINCE + timedelta(hours=10), "America/New_York").channel()
     assert (channel["type"], channel["scale"]["domain"]) == ("quantitative", [0, 10 * HOUR_MS])
-    shown, _, place = channel["axis"]["labelExpr"].rpartition("[")
-    assert place == "datum.value]"
-    words = json.loads(shown)
-    assert [words[str(x)] for x in channel["axis"]["values"]] == [
+    labels_json, _, lookup = channel["axis"]["labelExpr"].rpartition("[")
+    assert lookup == "datum.value]"
+    by_value = json.loads(labels_json)
+    assert [by_value[str(x)] for x in channel["axis"]["values"]] == [
         f"{7 + n:02}:00" for n in range(11)
     ]

@@ -1,4 +1,4 @@
-"""Bills of clouds, as these export them and people save them."""
+"""Tests for reading cloud bills, both as exported and as saved again by users."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ DiscountedUsage,2026-11-02T00:00:00Z,2026-11-03T00:00:00Z,USD,0,0.25,0,AWS Lambd
 
 
 def parquet(text: str) -> bytes:
-    """As AWS' newer exports are: names in small letters, and times without a zone."""
+    """Convert CSV to AWS's newer Parquet export: lower-case names, times without a zone."""
     table = pa.csv.read_csv(io.BytesIO(text.encode()))
     names = {
         "lineItem/": "line_item_",
@@ -48,7 +48,7 @@ def parquet(text: str) -> bytes:
     }
     columns = table.column_names
     for old, new in names.items():
-        columns = [one.replace(old, new) for one in columns]
+        columns = [column.replace(old, new) for column in columns]
     out = io.BytesIO()
     pa.parquet.write_table(table.rename_columns(columns), out)
     return out.getvalue()
@@ -64,7 +64,7 @@ def parquet(text: str) -> bytes:
         ("cur.snappy.parquet", parquet(CUR), "product_service_name"),
     ],
 )
-def test_the_use_of_a_service_is_summed(name: str, data: bytes, service: str) -> None:
+def test_usage_charges_of_a_service_are_summed(name: str, data: bytes, service: str) -> None:
     charge = read_bill(io.BytesIO(data), name, [f"{service}=aws *"])
     assert charge.billed == Decimal("1.75")
     days = (datetime(2026, 11, 1, tzinfo=UTC), datetime(2026, 11, 3, tzinfo=UTC))
@@ -82,14 +82,14 @@ def test_the_use_of_a_service_is_summed(name: str, data: bytes, service: str) ->
         (FOCUS.replace("1.25", "much"), "", "line 2 has no number in EffectiveCost"),
     ],
 )
-def test_what_is_no_bill_is_refused_with_the_reason(text: str, where: str, words: str) -> None:
+def test_invalid_bill_is_rejected_with_the_reason(text: str, where: str, words: str) -> None:
     with pytest.raises(InvalidDocument) as refused:
         read_bill(io.BytesIO(text.encode()), "bill.csv", [where] if where else [])
     (problem,) = refused.value.problems
     assert words in f"{problem.field} {problem.reason}"
 
 
-def test_half_a_file_is_refused() -> None:
-    whole = gzip.compress(CUR.encode())
+def test_truncated_file_is_rejected() -> None:
+    compressed = gzip.compress(CUR.encode())
     with pytest.raises(InvalidDocument, match="damaged"):
-        read_bill(io.BytesIO(whole[: len(whole) // 2]), "cur.csv.gz")
+        read_bill(io.BytesIO(compressed[: len(compressed) // 2]), "cur.csv.gz")

@@ -50,12 +50,12 @@ VALUES = st.recursive(
         ("a: !!python/object:os.system {}", "is not YAML"),
     ],
 )
-def test_traps_and_faults_are_refused_with_their_line(text: str, word: str) -> None:
+def test_pitfalls_and_syntax_errors_are_rejected_with_their_line(text: str, word: str) -> None:
     with pytest.raises(InvalidDocument, match=word):
         parse(text, "x")
 
 
-def test_what_people_write_is_what_is_read() -> None:
+def test_ambiguous_scalars_are_read_as_users_intend() -> None:
     text = "at: 12:30\ncode: 0123\non: yes\nday: 2026-12-24\nminute: 05\nmany: 1_000\n1: one\n"
     text += "in: NO\ncall: +4989\nmost: .inf"
     (read,) = parse(text, "x")
@@ -92,19 +92,19 @@ def test_json_is_read_as_json() -> None:
 
 @settings(derandomize=True, max_examples=80, deadline=None)
 @given(VALUES)
-def test_json_means_the_same_to_it_as_to_everybody(value: Any) -> None:
+def test_json_is_parsed_like_the_standard_library_does(value: Any) -> None:
     assert parse(json.dumps([value]), "x") == [json.loads(json.dumps([value]))]
 
 
 @settings(derandomize=True, max_examples=80, deadline=None)
 @given(VALUES)
-def test_what_it_writes_it_reads(value: Any) -> None:
+def test_written_yaml_round_trips(value: Any) -> None:
     assert parse(write_yaml({"a": value}), "x") == [{"a": value}]
 
 
 @settings(derandomize=True, max_examples=200, deadline=None)
 @given(st.text(st.sampled_from("ab:- \n\t{}[]\"'&*!|>#%@,?0é"), max_size=40))
-def test_no_text_does_more_than_be_refused(text: str) -> None:
+def test_arbitrary_text_is_parsed_or_rejected_without_crashing(text: str) -> None:
     try:
         read = parse(text, "x")
     except InvalidDocument:
@@ -113,7 +113,7 @@ def test_no_text_does_more_than_be_refused(text: str) -> None:
     yaml.safe_dump(read)
 
 
-def test_quotes_that_belong_to_a_text_are_left() -> None:
+def test_typographic_quotes_in_free_text_are_preserved() -> None:
     text = 'description: “Ruhe” im „Werk“\ntitle: “Ruhe”\nbody: "“Ruhe”"\nsaid: er sagte “ja”'
     (read,) = parse(text, "x")
     assert list(read.values()) == ["“Ruhe” im „Werk“", "“Ruhe”", "“Ruhe”", "er sagte “ja”"]

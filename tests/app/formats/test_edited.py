@@ -1,4 +1,4 @@
-"""Fields set in YAML, with all else as it was written."""
+"""Tests for setting a field in YAML text while preserving the rest."""
 
 from __future__ import annotations
 
@@ -44,26 +44,26 @@ VALUES = st.recursive(
         ("more", 1, "  lines\n", "  lines\nmore: 1\n"),
     ],
 )
-def test_all_else_stays_as_it_was_written(name: str, value: Any, old: str, new: str) -> None:
+def test_other_text_is_preserved(name: str, value: Any, old: str, new: str) -> None:
     assert with_field(TEXT, name, value) == TEXT.replace(old, new)
 
 
 @settings(max_examples=150, deadline=None)
 @given(st.dictionaries(KEYS, VALUES, max_size=4), KEYS, VALUES, st.booleans())
-def test_the_text_says_what_was_set(
+def test_edited_text_parses_to_the_new_value(
     document: dict[str, Any], name: str, value: Any, is_commented: bool
 ) -> None:
     text = write_yaml(document)
     if is_commented:
         text = f"# first\n{text}\n# last\n"
     read = read_object(text)
-    wanted = read | {name: value}
+    expected = read | {name: value}
     if value is None:
-        del wanted[name]
-    assert read_object(with_field(text, name, value)) == read_object(write_yaml(wanted))
+        del expected[name]
+    assert read_object(with_field(text, name, value)) == read_object(write_yaml(expected))
 
 
-def test_what_is_no_object_is_refused() -> None:
+def test_non_object_is_rejected() -> None:
     for text in ("- a", "a: 1\n---\nb: 2", "a: ["):
         with pytest.raises(InvalidDocument):
             with_field(text, "a", 1)

@@ -1,4 +1,4 @@
-"""Rows are found in files as programs, people and spreadsheets write them."""
+"""Tests for reading rows from files written by programs, users and spreadsheets."""
 
 from __future__ import annotations
 
@@ -26,16 +26,16 @@ def sheet(data: str | bytes, form: str = "csv", encoding: str = "") -> Sheet:
 
 
 def documents(read: Sheet, **said: str) -> list[Any]:
-    """What the import would take, or the first fault of a row."""
+    """Return each row's import document, or its first error."""
     plan = make_plan(read.columns, said, job="x", sample=read.sample())
     reading = settled((line.values for line in read.lines()), plan, Reading())
-    found: list[Any] = []
+    results: list[Any] = []
     for line in read.lines():
         try:
-            found.append(line.fault or to_document(line.values, plan, reading))
+            results.append(line.fault or to_document(line.values, plan, reading))
         except InvalidDocument as error:
-            found.append(error.problems[0])
-    return found
+            results.append(error.problems[0])
+    return results
 
 
 @pytest.mark.parametrize(
@@ -55,29 +55,29 @@ def documents(read: Sheet, **said: str) -> list[Any]:
     ],
 )
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
-def test_the_same_row_however_it_is_saved(text: str, encoding: str) -> None:
+def test_same_row_is_read_from_every_csv_dialect(text: str, encoding: str) -> None:
     (line,) = sheet(text.encode(encoding)).lines()
     assert list(line.values.values()) == ROW.split(",")
 
 
-def test_rows_that_are_no_rows_are_named_by_their_line() -> None:
+def test_malformed_rows_are_reported_with_their_line() -> None:
     text = f'{HEADING}\n{ROW},more\n{ROW}\nKöln,1,2,ok\n"a,b,c\nd'
     lines = list(sheet(text.encode("cp1252")).lines())
-    faults = [(line.number, line.fault.reason) for line in lines if line.fault]
-    assert [number for number, _ in faults] == [2, 4, 5]
-    assert "has 5 cells" in faults[0][1]
-    assert "'Köln'" in faults[1][1]
-    assert "spans 2 lines" in faults[2][1]
+    errors = [(line.number, line.fault.reason) for line in lines if line.fault]
+    assert [number for number, _ in errors] == [2, 4, 5]
+    assert "has 5 cells" in errors[0][1]
+    assert "'Köln'" in errors[1][1]
+    assert "spans 2 lines" in errors[2][1]
     assert list(sheet(text.encode("cp1252"), encoding="cp1252").lines())[2].values["job"] == "Köln"
 
 
-def test_a_row_that_holds_names_of_columns_is_no_heading() -> None:
+def test_data_row_containing_column_names_is_not_the_header() -> None:
     read = sheet("von,bis,wie,art\n1793714706,1793714707,ok,x\n1793714708,1793714709,job,state\n")
     assert read.columns == ["von", "bis", "wie", "art"]
     assert len(list(read.lines())) == 2
 
 
-def test_a_line_without_end_is_refused() -> None:
+def test_overlong_line_is_rejected() -> None:
     with pytest.raises(InvalidDocument, match="a line is longer than"):
         sheet(b"x" * (5 << 20))
 
@@ -96,10 +96,10 @@ DONE = RUN | {"status": "completed", "updatedAt": "2026-11-03T02:04:00Z", "steps
         json.dumps(DONE, indent=1),
     ],
 )
-def test_the_same_run_in_json_of_any_shape(text: str) -> None:
-    (found,) = documents(sheet(text, "json"))
-    assert (found["job_name"], found["status"]) == ("CI", "failed")
-    assert found["completed_at"] == "2026-11-03T02:04:00+00:00"
+def test_same_run_is_read_from_every_json_layout(text: str) -> None:
+    (run,) = documents(sheet(text, "json"))
+    assert (run["job_name"], run["status"]) == ("CI", "failed")
+    assert run["completed_at"] == "2026-11-03T02:04:00+00:00"
 
 
 EXPORTS: list[tuple[str, Any, dict[str, Any]]] = [
@@ -170,13 +170,13 @@ EXPORTS: list[tuple[str, Any, dict[str, Any]]] = [
 
 
 @pytest.mark.parametrize(
-    ("export", "expected"), [one[1:] for one in EXPORTS], ids=[one[0] for one in EXPORTS]
+    ("export", "expected"), [case[1:] for case in EXPORTS], ids=[case[0] for case in EXPORTS]
 )
-def test_exports_of_other_schedulers_say_how_a_run_ended(
+def test_status_is_read_from_other_schedulers_exports(
     export: Any, expected: dict[str, Any]
 ) -> None:
-    (found,) = documents(sheet(json.dumps(export), "json"))
-    assert found | expected == found
+    (run,) = documents(sheet(json.dumps(export), "json"))
+    assert run | expected == run
 
 
 @pytest.mark.parametrize(
@@ -193,11 +193,11 @@ def test_exports_of_other_schedulers_say_how_a_run_ended(
         ("job,end,success\na,1793714706,1\na,1793714707,0\n", ["success", "failed"]),
     ],
 )
-def test_how_a_run_ended_not_that_it_did(text: str, statuses: list[str]) -> None:
-    assert [found["status"] for found in documents(sheet(text))] == statuses
+def test_outcome_column_takes_precedence_over_completion(text: str, statuses: list[str]) -> None:
+    assert [run["status"] for run in documents(sheet(text))] == statuses
 
 
-def test_a_comment_above_lines_of_json_spoils_no_other() -> None:
+def test_comment_in_json_lines_does_not_affect_other_lines() -> None:
     first, second = documents(sheet(f"// exported runs\n{json.dumps(DONE)}\n", "jsonl"))
     assert "is not JSON" in first.reason
     assert second["status"] == "failed"
@@ -211,20 +211,20 @@ def test_a_comment_above_lines_of_json_spoils_no_other() -> None:
         ("runs", "json", "is not an object"),
     ],
 )
-def test_a_file_without_a_row_says_why(text: str, form: str, why: str) -> None:
+def test_file_without_rows_is_rejected_with_the_reason(text: str, form: str, why: str) -> None:
     with pytest.raises(InvalidDocument, match=why):
         sheet(text, form)
 
 
-def test_one_date_of_a_file_proves_the_order_of_all() -> None:
+def test_one_unambiguous_date_sets_the_order_for_the_file() -> None:
     text = "job,end,status\na,03/04/2026,ok\na,13/04/2026,ok\n"
-    assert [found["completed_at"][:10] for found in documents(sheet(text))] == [
+    assert [run["completed_at"][:10] for run in documents(sheet(text))] == [
         "2026-04-03",
         "2026-04-13",
     ]
 
 
-def test_a_file_that_a_spreadsheet_has_half_turned_round_proves_no_order() -> None:
+def test_mixed_date_orders_leave_ambiguous_dates_unresolved() -> None:
     text = "job,end,status\na,13/04/2026,ok\na,03/04/2026,ok\na,04/14/2026,ok\n"
     first, second, third = documents(sheet(text))
     assert (first["completed_at"][:10], third["completed_at"][:10]) == ("2026-04-13", "2026-04-14")
@@ -234,18 +234,19 @@ def test_a_file_that_a_spreadsheet_has_half_turned_round_proves_no_order() -> No
 @pytest.mark.parametrize(
     "page", ["<!DOCTYPE html>\n<p>Log in", "<html><table>", "<?xml version='1'?>"]
 )
-def test_a_page_that_was_saved_for_a_table_is_named(page: str) -> None:
+def test_web_page_is_rejected_as_such(page: str) -> None:
     with pytest.raises(InvalidDocument, match="web page"):
         sheet(page)
 
 
-def test_text_of_parquet_is_text_also_where_it_does_not_say_so() -> None:
+def test_binary_parquet_columns_are_read_as_text() -> None:
     table = pa.table({"job": [b"a"], "end": [b"2026-11-03T02:00:00Z"], "status": [b"FAILED"]})
     file = io.BytesIO()
     pq.write_table(table, file)
-    (found,) = documents(sheet(file.getvalue(), "csv"))  # its bytes tell, not its name
-    assert found["job_name"] == "a"
-    assert found["status"] == "failed"
+    # the content decides the format, not the name
+    (run,) = documents(sheet(file.getvalue(), "csv"))
+    assert run["job_name"] == "a"
+    assert run["status"] == "failed"
 
 
 @settings(derandomize=True, max_examples=150, deadline=None)
@@ -253,7 +254,7 @@ def test_text_of_parquet_is_text_also_where_it_does_not_say_so() -> None:
     st.text(st.sampled_from('job,end;status\n\r\t"|=é 1'), max_size=60),
     st.sampled_from(["csv", "json"]),
 )
-def test_no_text_does_more_than_be_refused(text: str, form: str) -> None:
+def test_arbitrary_text_is_parsed_or_rejected_without_crashing(text: str, form: str) -> None:
     try:
         for line in sheet(text, form).lines():
             assert line.number >= 1

@@ -1,4 +1,4 @@
-"""Times and numbers are read as people mean them, or refused with what they may mean."""
+"""Tests for parsing times and numbers in many formats and rejecting ambiguous ones."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ HERE = Spelling()
         *("1793714706,0", "1.793714706E9"),
     ],
 )
-def test_one_moment_in_the_usual_spellings(text: str) -> None:
+def test_time_is_parsed_from_common_formats(text: str) -> None:
     assert moment(text, HERE) == AT
 
 
@@ -45,13 +45,13 @@ def test_one_moment_in_the_usual_spellings(text: str) -> None:
         ("5", "is not a plausible Unix timestamp"),
     ],
 )
-def test_what_may_mean_two_times_is_refused_with_both(text: str, word: str) -> None:
+def test_ambiguous_or_invalid_time_is_rejected_with_a_hint(text: str, word: str) -> None:
     with pytest.raises(Unreadable, match=word) as caught:
         moment(text, HERE)
     assert caught.value.hint
 
 
-def test_a_person_says_which_comes_first_and_then_it_holds() -> None:
+def test_explicit_date_order_is_enforced() -> None:
     assert moment("03/04/2026", Spelling(dates="dmy")).month == 4
     assert moment("03/04/26 1:00 PM", Spelling(dates="mdy")).month == 3
     with pytest.raises(Unreadable, match="month"):
@@ -67,7 +67,7 @@ STYLES = ["%Y-%m-%d %H:%M:%S", "%d.%m.%Y %H:%M:%S", "%d %b %Y %I:%M:%S %p", "%Y%
 
 @settings(derandomize=True, max_examples=100)
 @given(st.datetimes(datetime(1990, 1, 1), datetime(2099, 1, 1)), st.sampled_from(STYLES))  # noqa: DTZ001
-def test_what_a_style_writes_is_read_back(at: datetime, style: str) -> None:
+def test_formatted_time_round_trips(at: datetime, style: str) -> None:
     at = at.replace(microsecond=0)
     assert moment(at.strftime(style), HERE) == at.replace(tzinfo=UTC)
 
@@ -82,11 +82,11 @@ def test_what_a_style_writes_is_read_back(at: datetime, style: str) -> None:
         ("1,234,567", 1234567),
     ],
 )
-def test_a_number_has_the_value_that_its_signs_prove(text: str, number: float) -> None:
+def test_decimal_separator_is_inferred(text: str, number: float) -> None:
     assert float(number_of(text, HERE) or 0) == number
 
 
-def test_a_number_that_has_two_values_is_refused_until_somebody_says() -> None:
+def test_ambiguous_number_needs_an_explicit_decimal_separator() -> None:
     with pytest.raises(Unreadable, match=r"may be 1\.234 or 1234"):
         number_of("1,234", HERE)
     with pytest.raises(Unreadable, match="may be"):
@@ -102,14 +102,14 @@ def test_a_number_that_has_two_values_is_refused_until_somebody_says() -> None:
         *(("1 min 30 sec", 90), ("2 hours and 5 minutes", 7500), ("1,5", 1.5), ("350 ms", 0.35)),
     ],
 )
-def test_durations_of_other_systems(text: str, seconds: float) -> None:
+def test_durations_of_other_systems_are_parsed(text: str, seconds: float) -> None:
     assert length(text, 1_000_000, HERE) == timedelta(seconds=seconds)
 
 
 @settings(derandomize=True, max_examples=300, deadline=None)
 @given(st.text(st.sampled_from("0123456789-/.,: TZNovEPDHMSeE+'"), max_size=24))
-def test_no_text_does_more_than_be_refused(text: str) -> None:
-    readers: list[Any] = [moment, number_of, lambda one, how: length(one, 1_000_000, how)]
+def test_arbitrary_text_is_parsed_or_rejected_without_crashing(text: str) -> None:
+    readers: list[Any] = [moment, number_of, lambda value, how: length(value, 1_000_000, how)]
     for read in readers:
         try:
             read(text, HERE)

@@ -1,4 +1,4 @@
-"""Values in YAML set and taken out anywhere, with all else as it was written."""
+"""Tests for setting and removing nested YAML values while preserving the rest."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ VALUES = st.recursive(
         (("more", 0), 1, "none:\n", "none:\nmore: [1]\n"),
     ],
 )
-def test_a_value_stands_at_its_place(place: YamlPath, value: Any, old: str, new: str) -> None:
+def test_value_is_set_at_its_path(place: YamlPath, value: Any, old: str, new: str) -> None:
     assert with_values(TEXT, {place: value}) == TEXT.replace(old, new)
 
 
@@ -68,36 +68,36 @@ def test_a_value_stands_at_its_place(place: YamlPath, value: Any, old: str, new:
         (("edges", 0), "edges:\n  - a -> b  # why\n", "edges: []\n"),
     ],
 )
-def test_a_value_is_taken_out(place: YamlPath, old: str, new: str) -> None:
+def test_value_is_removed(place: YamlPath, old: str, new: str) -> None:
     assert without_values(TEXT, [place]) == TEXT.replace(old, new)
 
 
 def _places(value: Any, way: YamlPath = ()) -> Iterator[tuple[YamlPath, Any]]:
     inner = value.items() if isinstance(value, dict) else enumerate(value)
-    for key, one in inner:
-        yield (*way, key), one
-        if isinstance(one, dict | list):
-            yield from _places(one, (*way, key))
+    for key, child in inner:
+        yield (*way, key), child
+        if isinstance(child, dict | list):
+            yield from _places(child, (*way, key))
 
 
 @settings(max_examples=150, deadline=None)
 @given(st.data(), st.dictionaries(KEYS, VALUES, min_size=1, max_size=4), VALUES)
-def test_every_place_can_be_edited(data: st.DataObject, document: Any, value: Any) -> None:
+def test_every_path_can_be_edited(data: st.DataObject, document: Any, value: Any) -> None:
     text = write_yaml(document, flow=data.draw(st.sampled_from([False, None])), width=30)
     text = f"# first\n{text}# last\n"
-    place, old = data.draw(st.sampled_from(list(_places(document))))
+    path, old = data.draw(st.sampled_from(list(_places(document))))
     if isinstance(old, dict | list):
-        place = (*place, len(old) if isinstance(old, list) else "new")
-    edited = with_values(text, {place: value})  # which compares what it says
+        path = (*path, len(old) if isinstance(old, list) else "new")
+    edited = with_values(text, {path: value})  # also verifies the parsed result
     assert edited.startswith("# first\n")
     assert edited.endswith("# last\n")
-    assume(len(place) > 1 or len(document) > 1)
-    back = without_values(edited, [place])
+    assume(len(path) > 1 or len(document) > 1)
+    back = without_values(edited, [path])
     assert "# last\n" in back
     assert read_object(back) != read_object(edited)
 
 
-def test_what_an_alias_says_is_not_edited_through_it() -> None:
+def test_value_cannot_be_edited_through_an_alias() -> None:
     text = "a: &one {x: 1}\nb: *one\n"
     with pytest.raises(InvalidDocument, match="alias"):
         with_values(text, {("b", "y"): 2})

@@ -33,19 +33,19 @@ def zipped(name: str) -> bytes:
 
 
 @pytest.mark.parametrize("encoding", MARKED + UNMARKED)
-def test_what_the_bytes_tell_is_read_without_a_word(encoding: str) -> None:
+def test_unicode_encoding_is_detected(encoding: str) -> None:
     text = "job: Büro Köln 🚀\r\nx: 1\n"
     assert decode(text.encode(encoding), "x") == text
 
 
 @settings(derandomize=True, max_examples=60)
 @given(st.text(st.characters(codec="utf-8", exclude_characters="\x00")), st.sampled_from(MARKED))
-def test_every_marked_text_comes_back(text: str, encoding: str) -> None:
-    text = "a" + text  # a mark in the text itself is a character of it
+def test_text_with_a_bom_round_trips(text: str, encoding: str) -> None:
+    text = "a" + text  # a BOM inside the text is an ordinary character
     assert decode(text.encode(encoding), "x") == text
 
 
-def test_a_code_page_is_named_by_a_person_and_never_guessed() -> None:
+def test_code_page_must_be_given_and_is_never_guessed() -> None:
     data = "a\nSELECT 'Köln'".encode("cp1252")
     with pytest.raises(NotUnicode, match=r"x:2: is not UTF-8; .* 'Köln'.*name its encoding"):
         decode(data, "x")
@@ -66,16 +66,16 @@ def test_a_code_page_is_named_by_a_person_and_never_guessed() -> None:
         (b"a: b\nc\x00d", "x:2: contains a zero byte"),
     ],
 )
-def test_what_is_no_text_is_called_by_its_name(data: bytes, word: str) -> None:
+def test_binary_file_is_rejected_with_its_type(data: bytes, word: str) -> None:
     with pytest.raises(InvalidDocument, match=word):
         decode(data, "x")
 
 
-def test_lines_end_as_on_unix_windows_and_old_macs() -> None:
+def test_lines_are_split_on_lf_crlf_and_cr() -> None:
     assert lines("a\rb\r\nc\nd\u2028e\x0cf") == ["a", "b", "c", "d\u2028e\x0cf"]
 
 
-def test_a_line_that_is_no_text_spoils_no_other() -> None:
+def test_undecodable_line_does_not_affect_others() -> None:
     file = io.BytesIO("gut\rKöln\r\nende".encode("cp1252"))
     read = list(stream_lines(file, encoding_of(b"gut"), 100))
     assert [is_text(line) for line in read] == [True, False, True]
@@ -85,7 +85,7 @@ def test_a_line_that_is_no_text_spoils_no_other() -> None:
         list(stream_lines(io.BytesIO(b"a\n" + b"b" * 6), "utf-8", 5))
 
 
-def test_a_file_that_is_missing_or_too_long_is_said(tmp_path: Path) -> None:
+def test_missing_or_oversized_file_is_reported(tmp_path: Path) -> None:
     path = tmp_path / "x"
     with pytest.raises(InvalidDocument, match="No such file"):
         read_bytes(path)
@@ -96,31 +96,31 @@ def test_a_file_that_is_missing_or_too_long_is_said(tmp_path: Path) -> None:
         read_bytes(path, 2048)
 
 
-def test_a_calendar_may_name_its_encoding() -> None:
+def test_calendar_can_declare_its_encoding() -> None:
     assert declared_charset(b"X:1\r\nSUMMARY;CHARSET=WINDOWS-1252:a") == "WINDOWS-1252"
     assert declared_charset(b"SUMMARY:;CHARSET=x") == ""
 
 
-def test_one_wrong_byte_in_unicode_is_not_taken_for_a_code_page() -> None:
+def test_invalid_byte_in_utf_8_is_not_mistaken_for_a_code_page() -> None:
     with pytest.raises(
         InvalidDocument, match="x:2: contains the byte 0xEB, which is invalid in UTF-8"
-    ) as found:
+    ) as caught:
         decode("Köln\nZo".encode() + b"\xeb", "x")
-    assert not isinstance(found.value, NotUnicode), "no encoding would mend it"
+    assert not isinstance(caught.value, NotUnicode), "no encoding would mend it"
 
 
-def test_nothing_of_a_secret_is_quoted() -> None:
+def test_error_does_not_quote_a_secret() -> None:
     with pytest.raises(NotUnicode) as caught:
         decode(b"geheim\xf6", "x", is_secret=True)
     assert "geheim" not in str(caught.value)
 
 
-def test_text_of_a_code_page_is_not_taken_for_unicode_with_a_wrong_byte() -> None:
+def test_code_page_text_is_not_mistaken_for_damaged_utf_8() -> None:
     with pytest.raises(NotUnicode, match="is not UTF-8"):
         decode("惫寂骸鼻惫寂骸鼻 猫 狗".encode("gbk"), "x")
 
 
-def test_the_byte_that_is_wrong_is_named_and_a_letter_that_was_lost_before_is_text() -> None:
+def test_invalid_byte_is_named_and_a_replacement_character_is_accepted() -> None:
     data = "Köln \ufffd\nKöln Zo".encode() + b"\xeb\n"
     first, second = stream_lines(io.BytesIO(data), "utf-8", 100)
     assert is_text(first)
@@ -129,7 +129,7 @@ def test_the_byte_that_is_wrong_is_named_and_a_letter_that_was_lost_before_is_te
     )
 
 
-def test_half_a_character_of_utf_16_spoils_its_line_alone() -> None:
+def test_lone_utf_16_surrogate_affects_only_its_line() -> None:
     data = "a\n".encode("utf-16-le") + b"\x00\xd8\n\x00" + "b".encode("utf-16-le")
     read = list(stream_lines(io.BytesIO(data), "utf-16-le", 100))
     assert [is_text(line) for line in read] == [True, False, True]

@@ -1,4 +1,4 @@
-"""What is sent and stopped when an entry is applied; a whole node is simulated elsewhere."""
+"""Tests for which attempts are dispatched or cancelled when a log entry is applied."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from tests.kit.jobs import SECOND, new_job, spec
 
 
 class Hands:
-    """Notes what it is told."""
+    """Dispatcher that records the calls it receives."""
 
     def __init__(self) -> None:
         self.sent: list[str] = []
@@ -44,7 +44,7 @@ class Hands:
 
 
 class Led:
-    """A node's replica and hands, under the leadership of its first entry."""
+    """A replica and a fake dispatcher whose first log entry claims leadership."""
 
     def __init__(self) -> None:
         self.hands = Hands()
@@ -62,35 +62,37 @@ class Led:
         return self.heard[-1]
 
 
-def test_what_is_replaced_in_the_entry_that_began_it_is_not_sent() -> None:
+def test_run_replaced_in_the_entry_that_started_it_is_not_sent() -> None:
     led = Led()
     led.do(CreateJobs(jobs=(new_job(next_us=10 * SECOND, concurrency="replace"),)))
-    fires = tuple(Fire("job_backup", 1, at * SECOND, (at + 10) * SECOND) for at in (10, 20, 30))
+    fires = tuple(
+        Fire("job_backup", 1, seconds * SECOND, (seconds + 10) * SECOND) for seconds in (10, 20, 30)
+    )
     begun = led.do(StartExecutions(epoch=1, fires=fires)).result.value
     assert len(begun) == 3
     assert led.hands.sent == begun[2:], "two were replaced by what came after them"
 
 
-def test_what_waits_under_an_older_leadership_is_dropped_when_another_is_claimed() -> None:
+def test_queued_attempts_are_dropped_when_leadership_changes() -> None:
     led = Led()
     led.hands.told.clear()
     led.do(ClaimLeadership(node="n2", nonce="2"))
     assert led.hands.told == ["forget"]
 
 
-def test_each_version_of_a_canary_sends_its_own_fires() -> None:
+def test_each_canary_version_sends_its_own_runs() -> None:
     led = Led()
     led.do(CreateJobs(jobs=(new_job(next_us=10 * SECOND, concurrency="allow"),)))
     new = spec(concurrency="allow", webhook={"url": "http://127.0.0.1:9/new"})
     half = CanaryRule(steps=(50,))
     led.do(UpdateJob(id="job_backup", spec=new, enabled=True, next_us=None, canary=half))
-    for at in (10, 20, 30, 40):
-        fire = Fire("job_backup", 1, at * SECOND, (at + 10) * SECOND)
+    for seconds in (10, 20, 30, 40):
+        fire = Fire("job_backup", 1, seconds * SECOND, (seconds + 10) * SECOND)
         led.do(StartExecutions(epoch=1, fires=(fire,)))
     assert [url.rpartition("/")[2] for url in led.hands.urls] == ["new", "run", "new", "run"]
 
 
-def test_a_step_is_sent_as_it_was_when_its_run_began() -> None:
+def test_step_uses_the_definition_from_when_its_run_started() -> None:
     led = Led()
 
     def workflow(place: str) -> JobSpec:

@@ -1,4 +1,4 @@
-"""The alarm for history writes that keep failing."""
+"""Tests for the alarm about history writes that keep failing."""
 
 import asyncio
 from types import SimpleNamespace

@@ -1,4 +1,4 @@
-"""An unexpected error for one resource does not affect the others in a background loop.
+"""Tests that an error for one resource does not affect others in a background loop.
 
 In each test the first item fails, and the second must still be processed.
 """
@@ -91,7 +91,7 @@ def test_failing_alert_rules_and_incidents_do_not_suppress_notifications(injecto
     }
 
 
-async def test_a_failing_trigger_does_not_keep_an_event_from_others(node, injector):
+async def test_failing_trigger_does_not_block_an_event_for_others(node, injector):
     _, client = node
     for name in NAMES:
         await made(client, "triggers", TRIGGER | {"name": name})

@@ -1,4 +1,4 @@
-"""The keys of secrets: sealed text, the file, and how nodes hand keys on."""
+"""Tests for the keyring: encryption, the key file and sharing keys between nodes."""
 
 from __future__ import annotations
 
@@ -17,46 +17,46 @@ async def made(path: Path, **how: object) -> Keyring:
     return ring
 
 
-async def test_a_secret_is_read_by_who_has_the_key_and_as_what_it_is(tmp_path: Path) -> None:
+async def test_decryption_needs_the_key_and_the_same_purpose(tmp_path: Path) -> None:
     path = tmp_path / "secrets.key"
     sealed = (await made(path)).seal("s3cret", "secret/default/a.value")
     assert "s3cret" not in sealed
     assert stat.S_IMODE(path.stat().st_mode) == 0o600
-    again = Keyring(path)
-    assert again.open(sealed, "secret/default/a.value") == "s3cret"
+    reopened = Keyring(path)
+    assert reopened.open(sealed, "secret/default/a.value") == "s3cret"
     with pytest.raises(KeyringError, match="was encrypted for another purpose"):
-        again.open(sealed, "secret/default/b.value")
+        reopened.open(sealed, "secret/default/b.value")
     stranger = await made(tmp_path / "other.key")
     assert stranger.lacks([sealed])
     with pytest.raises(KeyringError, match="not on this node"):
         stranger.open(sealed, "secret/default/a.value")
 
 
-async def test_keys_travel_between_nodes_that_share_a_secret(tmp_path: Path) -> None:
-    one = await made(tmp_path / "1.key", secrets=("new", "old"))
-    sealed = one.seal("s3cret", "a")
-    other = Keyring(tmp_path / "2.key", secrets=("newer", "new"))
-    assert other.export_keys() == b""
-    other.learn(one.export_keys())
-    assert other.open(sealed, "a") == "s3cret"
+async def test_keys_are_exchanged_between_nodes_that_share_a_secret(tmp_path: Path) -> None:
+    sender = await made(tmp_path / "1.key", secrets=("new", "old"))
+    sealed = sender.seal("s3cret", "a")
+    receiver = Keyring(tmp_path / "2.key", secrets=("newer", "new"))
+    assert receiver.export_keys() == b""
+    receiver.learn(sender.export_keys())
+    assert receiver.open(sealed, "a") == "s3cret"
     with pytest.raises(KeyringError, match="does not share the secret"):
-        Keyring(tmp_path / "3.key", secrets=("else",)).learn(one.export_keys())
+        Keyring(tmp_path / "3.key", secrets=("else",)).learn(sender.export_keys())
 
 
-async def test_no_secret_is_sealed_by_a_key_that_a_minority_has(tmp_path: Path) -> None:
+async def test_key_is_not_used_until_a_majority_has_it(tmp_path: Path) -> None:
     alone = Keyring(tmp_path / "secrets.key", others=2)
     with pytest.raises(NotReady, match="a majority"):
         await alone.ready()
 
 
-def test_a_file_that_is_no_keyring_is_named(tmp_path: Path) -> None:
+def test_corrupt_key_file_is_named_in_the_error(tmp_path: Path) -> None:
     path = tmp_path / "secrets.key"
     path.write_text("[1]")
     with pytest.raises(CorruptData, match=r"secrets\.key"):
         Keyring(path)
 
 
-async def test_a_key_that_is_restored_late_joins_the_one_made_meanwhile(tmp_path):
+async def test_key_restored_late_is_merged_with_the_one_created_meanwhile(tmp_path):
     original = await made(tmp_path / "backup.key")
     before = original.seal("old", "a")
     path = tmp_path / "secrets.key"

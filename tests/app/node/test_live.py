@@ -1,4 +1,4 @@
-"""The ring of events: bounded, in the order of the log, and honest about what it lost."""
+"""Tests that the live event buffer is bounded, ordered and reports gaps."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def told(hub: LiveHub, index: int) -> bool:
     return hub.newest.entry == index
 
 
-def test_every_fact_of_a_story_has_words_of_a_known_kind() -> None:
+def test_every_event_is_described_with_a_known_kind() -> None:
     entries = [
         *story(),
         committed(90, "ClaimLeadership", LeadershipClaimed(node="n2", epoch=90)),
@@ -53,7 +53,7 @@ def test_every_fact_of_a_story_has_words_of_a_known_kind() -> None:
         committed(92, "EnableJob", JobSwitched(job=make_job(), next_us=None)),
         committed(93, "DisableJob", JobSwitched(job=make_job(enabled=False), next_us=None)),
     ]
-    documents = [one.document for entry in entries for one in describe(entry, find_job)]
+    documents = [event.document for entry in entries for event in describe(entry, find_job)]
     kinds = {document["kind"] for document in documents}
     assert kinds <= set(KINDS)
     assert {"claimed", "ended", "skipped", "job_created", "leader", "node"} <= kinds
@@ -61,7 +61,7 @@ def test_every_fact_of_a_story_has_words_of_a_known_kind() -> None:
     assert len({document["id"] for document in documents}) == len(documents)
 
 
-def test_an_execution_of_a_job_that_is_gone_is_told_by_its_id() -> None:
+def test_run_of_a_deleted_job_is_described_by_job_id() -> None:
     (begun,) = (
         entry for entry in story()[:4] if any(isinstance(e, AttemptBegun) for e in entry.events)
     )
@@ -70,29 +70,29 @@ def test_an_execution_of_a_job_that_is_gone_is_told_by_its_id() -> None:
     assert document["job_name"] == ""
 
 
-def test_the_ring_keeps_the_newest_and_says_what_is_gone(hub: LiveHub) -> None:
+def test_buffer_keeps_the_newest_events_and_reports_the_gap(hub: LiveHub) -> None:
     for index in range(1, 10):
         hub.take(created(index))
     wait_for(lambda: told(hub, 9))
     happenings, missed = hub.after(EventPosition(2, 0))
-    assert [one.place.entry for one in happenings] == [5, 6, 7, 8, 9]
+    assert [event.place.entry for event in happenings] == [5, 6, 7, 8, 9]
     assert missed
     assert hub.after(EventPosition(4, 0)) == (happenings, False)
     happenings, missed = hub.after(EventPosition(8, 0))
-    assert [str(one.place) for one in happenings] == ["9-0"]
+    assert [str(event.place) for event in happenings] == ["9-0"]
     assert not missed
 
 
-def test_an_entry_larger_than_the_ring_is_a_gap(hub: LiveHub) -> None:
+def test_entry_larger_than_the_buffer_causes_a_gap(hub: LiveHub) -> None:
     hub.take(created(1))
     hub.take(created(2, 8))
     wait_for(lambda: told(hub, 2))
     happenings, missed = hub.after(EventPosition(1, 0))
-    assert [str(one.place) for one in happenings] == [f"2-{number}" for number in range(3, 8)]
+    assert [str(event.place) for event in happenings] == [f"2-{number}" for number in range(3, 8)]
     assert missed
 
 
-def test_what_a_snapshot_stands_for_is_a_gap_once(hub: LiveHub) -> None:
+def test_snapshot_restore_is_reported_as_a_gap_once(hub: LiveHub) -> None:
     hub.restored(40)
     assert hub.after(EventPosition(12, 0)) == ([], True)
     assert hub.newest == hub.horizon
@@ -100,19 +100,19 @@ def test_what_a_snapshot_stands_for_is_a_gap_once(hub: LiveHub) -> None:
     hub.take(created(41))
     wait_for(lambda: told(hub, 41))
     happenings, missed = hub.after(hub.horizon)
-    assert [one.place.entry for one in happenings] == [41]
+    assert [event.place.entry for event in happenings] == [41]
     assert not missed
     assert not hub.after(EventPosition(41, 0))[1]
 
 
-def test_entries_that_changed_nothing_are_no_events(hub: LiveHub) -> None:
+def test_entries_without_changes_produce_no_events(hub: LiveHub) -> None:
     hub.take(committed(1, "Barrier"))
     hub.take(created(2))
     wait_for(lambda: told(hub, 2))
-    assert [one.place.entry for one in hub.after(EventPosition(0, 0))[0]] == [2]
+    assert [event.place.entry for event in hub.after(EventPosition(0, 0))[0]] == [2]
 
 
-async def test_a_follower_wakes_when_something_happens_and_only_then(hub: LiveHub) -> None:
+async def test_follower_wakes_only_on_an_event(hub: LiveHub) -> None:
     with hub.follower() as follower:
         assert hub.followers == 1
         assert not await follower.wait(0.01)
@@ -123,7 +123,7 @@ async def test_a_follower_wakes_when_something_happens_and_only_then(hub: LiveHu
     assert hub.followers == 0
 
 
-async def test_a_stopped_hub_wakes_who_waits() -> None:
+async def test_stopping_the_hub_wakes_waiting_followers() -> None:
     hub = LiveHub(find_job)
     hub.start()
     with hub.follower() as follower:
@@ -133,10 +133,10 @@ async def test_a_stopped_hub_wakes_who_waits() -> None:
 
 
 @pytest.mark.parametrize("text", ["", "7", "a-b", "7-0-1"])
-def test_what_is_no_place_is_refused(text: str) -> None:
+def test_invalid_event_position_is_rejected(text: str) -> None:
     with pytest.raises(ValueError, match=r"."):
         EventPosition.parse(text)
 
 
-def test_the_examples_in_the_docstrings_are_true() -> None:
+def test_doctests_pass() -> None:
     assert doctest.testmod(event_stream).failed == 0

@@ -1,4 +1,4 @@
-"""What jobs may read of the node that sends."""
+"""Tests for secrets read from the dispatching node's environment and files."""
 
 from __future__ import annotations
 
@@ -10,7 +10,9 @@ from app.node.local_secrets import LocalSecrets
 from engine.core.errors import ChronosError
 
 
-def test_only_what_is_listed_is_read(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_only_allowlisted_variables_and_directories_are_read(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv("SLACK", "s3cret")
     monkeypatch.setenv("OTHER", "x")
     allowed = tmp_path / "allowed"
@@ -21,7 +23,7 @@ def test_only_what_is_listed_is_read(tmp_path: Path, monkeypatch: pytest.MonkeyP
     local = LocalSecrets(["SLACK", "GONE"], [allowed])
     assert local.open("env:SLACK") == "s3cret"
     assert local.open(f"file:{allowed}/token") == "t0ken"
-    for name, said in {
+    for name, message in {
         "env:OTHER": "does not list OTHER",
         "env:GONE": "is not set",
         f"file:{tmp_path}/key": "does not list a directory",
@@ -29,7 +31,7 @@ def test_only_what_is_listed_is_read(tmp_path: Path, monkeypatch: pytest.MonkeyP
         f"file:{allowed}/link": "does not list a directory",
         f"file:{allowed}/none": "cannot be read",
     }.items():
-        with pytest.raises(ChronosError, match=said):
+        with pytest.raises(ChronosError, match=message):
             local.open(name)
 
 

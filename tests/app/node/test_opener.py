@@ -1,4 +1,4 @@
-"""What jobs name, as the node that sends opens it."""
+"""Tests for resolving a job's secrets and connections on the dispatching node."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from engine.dispatch.http.outbound import HttpSettings
 from tests.kit.door import open_door
 
 
-async def test_secrets_are_opened_wherever_they_are_kept(
+async def test_secrets_are_resolved_from_every_source(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("SLACK", "of-this-machine")

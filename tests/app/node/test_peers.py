@@ -1,4 +1,4 @@
-"""Former members stay in the address book, but count neither as peers nor for the log level."""
+"""Tests that former members count neither as peers nor for the log format level."""
 
 from __future__ import annotations
 

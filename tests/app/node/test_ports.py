@@ -1,4 +1,4 @@
-"""Which ports a node takes where nobody chose any."""
+"""Tests for choosing ports when none are configured."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from app.node.ports import free_ports, listen_error
 from tests.kit.cluster import free_ports as unused
 
 
-def test_the_usual_port_is_taken_while_it_is_free_and_passed_over_else() -> None:
+def test_default_port_is_used_only_if_free() -> None:
     (port,) = unused(1)
     usual = f"127.0.0.1:{port}"
     assert free_ports(usual) == [usual]
@@ -18,9 +18,9 @@ def test_the_usual_port_is_taken_while_it_is_free_and_passed_over_else() -> None
         assert chosen != usual
 
 
-def test_the_ports_of_a_cluster_are_neighbours() -> None:
+def test_cluster_ports_are_consecutive() -> None:
     (port,) = unused(1)
     with socket.create_server(("127.0.0.1", port + 1)):
-        found = [int(one.rpartition(":")[2]) for one in free_ports(f"127.0.0.1:{port}", 3)]
-    assert found == list(range(found[0], found[0] + 3))
-    assert found[0] > port + 1
+        ports = [int(address.rpartition(":")[2]) for address in free_ports(f"127.0.0.1:{port}", 3)]
+    assert ports == list(range(ports[0], ports[0] + 3))
+    assert ports[0] > port + 1

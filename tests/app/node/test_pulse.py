@@ -1,4 +1,4 @@
-"""A thread that stands still ends the node; one that was only slow does not."""
+"""Tests that a hung thread stops the node and a slow thread does not."""
 
 from __future__ import annotations
 
@@ -9,15 +9,16 @@ import sys
 from app.node.hang_detector import EXIT_CODE, STALLED_CHECKS_MAX, LoopBeat, ThreadWatchdog
 
 
-def test_only_a_row_of_looks_without_a_beat_is_a_hang() -> None:
+def test_only_consecutive_checks_without_a_heartbeat_are_a_hang() -> None:
     hangs: list[str] = []
     beats = {"slow": 0, "dead": 0}
     pulse = ThreadWatchdog(
-        {name: lambda n=name: beats[n] for name in beats},  # type: ignore[misc]  # a default binds
+        # the default binds `name`
+        {name: lambda n=name: beats[n] for name in beats},  # type: ignore[misc]
         on_hang=lambda: hangs.append("hang"),
     )
-    for look in range(STALLED_CHECKS_MAX):
-        beats["slow"] += look % 3 == 0
+    for check in range(STALLED_CHECKS_MAX):
+        beats["slow"] += check % 3 == 0
         pulse.look()
         assert not hangs
     beats["slow"] += 1
@@ -25,7 +26,7 @@ def test_only_a_row_of_looks_without_a_beat_is_a_hang() -> None:
     assert hangs == ["hang"]
 
 
-async def test_a_loop_beats_only_while_it_moves() -> None:
+async def test_event_loop_heartbeat_advances_only_while_it_runs() -> None:
     beat = LoopBeat(asyncio.get_running_loop())
     first = beat()
     assert beat() == first, "nothing ran between the looks"
@@ -33,7 +34,7 @@ async def test_a_loop_beats_only_while_it_moves() -> None:
     assert beat() > first
 
 
-def test_the_process_ends_and_says_where_each_thread_stands() -> None:
+def test_process_exits_with_a_stack_dump_of_every_thread() -> None:
     program = (
         "import threading, time; from app.node.hang_detector import end_process\n"
         "def stuck_here(): time.sleep(60)\n"

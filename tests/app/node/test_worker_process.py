@@ -1,4 +1,4 @@
-"""A process beside the node answers, refuses or breaks, and never outlives who asked."""
+"""Tests that a worker process responds, reports errors and never outlives its parent."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ class Wish(msgspec.Struct):
 
 
 def echo(folder: Path, wish: Wish) -> Iterator[Said]:
-    """What the process does in these tests."""
+    """Handle a request in the worker process: echo each text, or fail or hang on demand."""
     for text in wish.texts:
         if text == "refuse":
             raise InvalidDocument([Problem("texts", "was refused", "ask for another")])
@@ -47,22 +47,22 @@ def echo(folder: Path, wish: Wish) -> Iterator[Said]:
 
 
 async def answers(worker: WorkerProcess[Said], *texts: str) -> list[list[Said]]:
-    return [some async for some in worker.ask(Wish(list(texts)))]
+    return [batch async for batch in worker.ask(Wish(list(texts)))]
 
 
-async def test_one_process_answers_again_and_again_also_after_a_refusal(tmp_path: Path) -> None:
+async def test_process_is_reused_even_after_a_rejected_request(tmp_path: Path) -> None:
     async with WorkerProcess(f"{THIS}:echo", Said, tmp_path) as worker:
-        [[one, two]] = await answers(worker, "one", "two")
+        [[first, two]] = await answers(worker, "one", "two")
         with pytest.raises(InvalidDocument, match="texts: was refused"):
             await answers(worker, "one", "refuse")
         large = await answers(worker, LARGE, LARGE)
         assert await answers(worker) == []
-    assert [one.text, two.text] == ["one", "two"]
-    assert [[said.text for said in some] for some in large] == [[LARGE], [LARGE]]
-    assert {said.pid for some in large for said in some} == {one.pid}
+    assert [first.text, two.text] == ["one", "two"]
+    assert [[response.text for response in batch] for batch in large] == [[LARGE], [LARGE]]
+    assert {response.pid for batch in large for response in batch} == {first.pid}
 
 
-async def test_a_process_that_breaks_leaves_its_last_words(tmp_path: Path) -> None:
+async def test_crashed_process_reports_its_last_error(tmp_path: Path) -> None:
     async with WorkerProcess(f"{THIS}:echo", Said, tmp_path) as worker:
         with pytest.raises(WorkerFailed, match="its last words"):
             await answers(worker, "one", "break")
@@ -71,7 +71,7 @@ async def test_a_process_that_breaks_leaves_its_last_words(tmp_path: Path) -> No
 
 
 @pytest.mark.parametrize("iterations", range(1, 9))
-def test_a_loop_that_ends_at_any_point_leaves_no_process(tmp_path: Path, iterations: int) -> None:
+def test_event_loop_ending_at_any_point_leaves_no_process(tmp_path: Path, iterations: int) -> None:
     """`asyncio.run` cancels the task while the process starts or exits, then closes the loop."""
 
     async def start_and_stop() -> None:
@@ -89,7 +89,7 @@ def test_a_loop_that_ends_at_any_point_leaves_no_process(tmp_path: Path, iterati
     assert set(psutil.Process().children()) <= before
 
 
-def test_a_busy_process_ends_with_a_node_that_is_killed(tmp_path: Path) -> None:
+def test_busy_process_exits_when_its_node_is_killed(tmp_path: Path) -> None:
     node = subprocess.Popen(program(THIS, str(tmp_path)))
     wait_for((tmp_path / "pid").exists, what="it is busy")
     wait_for(lambda: (tmp_path / "pid").read_text(encoding="utf-8"), what="its id is written")
@@ -101,7 +101,7 @@ def test_a_busy_process_ends_with_a_node_that_is_killed(tmp_path: Path) -> None:
 
 
 def _is_running(pid: int) -> bool:
-    """Whether it is there, and not only as an entry that nobody has collected."""
+    """Return whether the process exists and is not a zombie."""
     try:
         return ") Z " not in Path(f"/proc/{pid}/stat").read_text(encoding="utf-8")
     except OSError:

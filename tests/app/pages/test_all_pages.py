@@ -1,4 +1,4 @@
-"""Every page draws what it is given, and says in words what its charts and tables show."""
+"""Tests that every page renders and gives its charts and tables alternative text."""
 
 from __future__ import annotations
 
@@ -92,9 +92,9 @@ ALL = [
 def test_a_page_renders_without_errors_and_describes_its_charts_and_tables(
     pages: Any, name: str, params: dict[str, str]
 ) -> None:
-    at = pages.open(name, **params)
-    assert not at.exception
-    assert not at.error
+    app = pages.open(name, **params)
+    assert not app.exception
+    assert not app.error
     kinds = (
         "vega_lite_chart",
         "echarts_chart",
@@ -103,11 +103,11 @@ def test_a_page_renders_without_errors_and_describes_its_charts_and_tables(
         "arrow_table",
         "table",
     )
-    drawn = [element for kind in kinds for element in at.get(kind)]
+    drawn = [element for kind in kinds for element in app.get(kind)]
     assert [element for element in drawn if not element.proto.alt.strip()] == []
 
 
-def test_no_page_draws_a_chart_or_a_table_without_words() -> None:
+def test_every_chart_and_table_call_passes_alt_text() -> None:
     silent = [
         f"{file.name}:{call.lineno}"
         for folder in ("pages", "app/console")

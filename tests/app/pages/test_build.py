@@ -1,4 +1,4 @@
-"""The pages that build jobs and queries, drawn against a client that only remembers."""
+"""Tests of the job editor and SQL pages against a fake client."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ TABLE = {"name": "executions", "description": "One row a run.", "columns": [COLU
 
 
 class FakeClient:
-    """Answers as a node would, and keeps what it was asked to write."""
+    """Client that responds like a node and records the jobs and queries sent to it."""
 
     def __init__(self, refusal: ApiError | None = None):
         self.refusal = refusal
@@ -38,8 +38,8 @@ class FakeClient:
 
     def preview_schedule(self, timing: dict[str, Any], job: str) -> dict[str, Any]:
         if timing["schedule"] == "never":
-            fault = {"field": "schedule", "reason": "is no schedule", "hint": "try @daily"}
-            raise ApiError("VALIDATION_ERROR", "Not valid", [fault], 400)
+            detail = {"field": "schedule", "reason": "is no schedule", "hint": "try @daily"}
+            raise ApiError("VALIDATION_ERROR", "Not valid", [detail], 400)
         return PREVIEW
 
     def plan_job(self, _document: dict[str, Any], _job: str) -> dict[str, Any]:
@@ -75,7 +75,8 @@ class FakeClient:
 
 
 def draw(page: str, client: FakeClient) -> AppTest:
-    def script(page, client):  # type: ignore[no-untyped-def]  # runs from its source, without this module's names
+    # runs from its source, without this module's names
+    def script(page, client):  # type: ignore[no-untyped-def]
         import importlib
 
         from app.console.session import Console
@@ -86,19 +87,19 @@ def draw(page: str, client: FakeClient) -> AppTest:
 
 
 def field(app: AppTest, label: str) -> Any:
-    return next(one for one in app.text_input if one.label == label)
+    return next(widget for widget in app.text_input if widget.label == label)
 
 
 def press(app: AppTest, label: str) -> AppTest:
-    return next(one for one in app.button if one.label == label).click().run()
+    return next(button for button in app.button if button.label == label).click().run()
 
 
 def told(app: AppTest) -> str:
     texts = [*app.caption, *app.markdown, *app.error]
-    return "\n".join(str(one.value) for one in texts)
+    return "\n".join(str(element.value) for element in texts)
 
 
-def test_a_new_job_shows_what_its_schedule_will_do() -> None:
+def test_new_job_shows_a_schedule_preview() -> None:
     app = draw("pages.jobs.editor", FakeClient())
     assert not app.exception
     assert "every five minutes" in told(app)
@@ -114,7 +115,7 @@ def test_a_bad_schedule_is_explained_before_it_is_saved() -> None:
     assert client.created == []
 
 
-def test_a_refused_job_keeps_what_was_typed_and_shows_reason_and_hint() -> None:
+def test_rejected_job_keeps_the_input_and_shows_reason_and_hint() -> None:
     client = FakeClient(ApiError("VALIDATION_ERROR", "Not valid", [FAULT], 400))
     app = draw("pages.jobs.editor", client)
     field(app, "Name").set_value("nightly")
@@ -129,7 +130,7 @@ def test_a_refused_job_keeps_what_was_typed_and_shows_reason_and_hint() -> None:
     assert plain("start with https://") in told(app)  # drawn as text, not as Markdown
 
 
-def test_a_query_shows_its_rows_and_stays_until_the_next() -> None:
+def test_query_result_is_kept_until_the_next_query() -> None:
     client = FakeClient()
     app = draw("pages.sql.sql", client)
     press(app, "Run")
@@ -140,7 +141,7 @@ def test_a_query_shows_its_rows_and_stays_until_the_next() -> None:
     assert len(app.dataframe) == 1
 
 
-def test_a_refused_query_says_why_and_shows_no_rows() -> None:
+def test_rejected_query_shows_the_reason_and_no_rows() -> None:
     app = draw("pages.sql.sql", FakeClient(ApiError("SQL_REFUSED", "Only reading", [], 400)))
     press(app, "Run")
     assert not app.exception
@@ -148,7 +149,7 @@ def test_a_refused_query_says_why_and_shows_no_rows() -> None:
     assert len(app.dataframe) == 0
 
 
-def test_two_faults_of_one_field_are_both_shown() -> None:
+def test_two_errors_in_one_field_are_both_shown() -> None:
     second = {**FAULT, "reason": "names no host"}
     client = FakeClient(ApiError("VALIDATION_ERROR", "Not valid", [FAULT, second], 400))
     app = draw("pages.jobs.editor", client)
@@ -157,10 +158,10 @@ def test_two_faults_of_one_field_are_both_shown() -> None:
     assert "names no host" in told(app)
 
 
-def test_a_job_that_writes_a_report_is_saved_with_its_order() -> None:
+def test_report_job_is_saved_with_its_report_options() -> None:
     client = FakeClient(ApiError("VALIDATION_ERROR", "Not valid", [], 400))
     app = draw("pages.jobs.editor", client)
-    act = next(one for one in app.button_group if one.label == "Each fire")
+    act = next(group for group in app.button_group if group.label == "Each fire")
     act.set_value("Write a report").run()
     assert not app.exception
     field(app, "Name").set_value("weekly")

@@ -1,4 +1,4 @@
-"""A person writes times as the console shows them, and tags as everywhere."""
+"""Tests that time and tag inputs accept the formats that the console displays."""
 
 from __future__ import annotations
 
@@ -20,27 +20,27 @@ from tests.kit.fixtures.responses.moments import AT
         (AT, AT),
     ],
 )
-def test_why_takes_a_moment_in_every_form_that_is_shown(
+def test_why_tab_accepts_every_displayed_time_format(
     pages: Any, recorder: Any, written: str, asked: str
 ) -> None:
     pages.open("operate.job", id="job_a", job_tab="Why", **({"why_at": written} if written else {}))
     assert recorder.called("job_why") == [(("job_a", asked), {})]
 
 
-def test_why_offers_the_latest_fire_times_and_says_what_is_no_time(
+def test_why_tab_offers_recent_fire_times_and_rejects_invalid_times(
     pages: Any, recorder: Any
 ) -> None:
-    at = pages.open("operate.job", id="job_a", job_tab="Why", why_at="at noon")
-    assert "is not a time" in texts(at)
+    app = pages.open("operate.job", id="job_a", job_tab="Why", why_at="at noon")
+    assert "is not a time" in texts(app)
     assert recorder.called("job_why") == []
-    assert at.selectbox(key="why_at").options[-1] == "2026-11-25 14:30:00"
+    assert app.selectbox(key="why_at").options[-1] == "2026-11-25 14:30:00"
 
 
-def test_a_pause_names_its_tag_from_the_list(pages: Any, recorder: Any) -> None:
-    at = pages.open("operate.pauses")
-    at.selectbox(key="pause_kind").set_value("tag").run()
-    at.selectbox(key="pause_tag").set_value("team:data").run()
-    press(at, "Pause")
+def test_pause_tag_is_chosen_from_a_list(pages: Any, recorder: Any) -> None:
+    app = pages.open("operate.pauses")
+    app.selectbox(key="pause_kind").set_value("tag").run()
+    app.selectbox(key="pause_tag").set_value("team:data").run()
+    press(app, "Pause")
     ((document,), _) = recorder.called("pause_jobs")[0]
     assert document["scope"] == "tag:team:data"
-    assert at.dataframe[0].value["what"].tolist() == ["tag team:data"]
+    assert app.dataframe[0].value["what"].tolist() == ["tag team:data"]

@@ -1,4 +1,4 @@
-"""The request guard in front of the REST API."""
+"""Tests for the request guard in front of the REST API."""
 
 import os
 from contextlib import asynccontextmanager
@@ -104,7 +104,8 @@ async def test_form_content_types_are_for_programs_and_listed_origins(tmp_path):
 
         assert await status(Origin="http://127.0.0.1") == 415
         assert await status() == 201
-        assert await status(Origin="https://ops.test") == 409  # understood, and it exists
+        # the body was parsed, and the job already exists
+        assert await status(Origin="https://ops.test") == 409
 
 
 async def test_responses_cannot_be_framed(tmp_path):
@@ -165,11 +166,11 @@ async def test_an_ssh_connection_restricts_other_users(tmp_path, call_as):
 
 
 @pytest.mark.parametrize("peer", ["runs commands", "runs none", "is down"])
-async def test_other_members_of_the_cluster_count(tmp_path, call_as, peer):
+async def test_commands_on_other_cluster_members_restrict_other_users(tmp_path, call_as, peer):
     (tmp_path / "peer").mkdir()
     settings = {"dispatcher": COMMANDS} if peer == "runs commands" else {}
-    other = Served(tmp_path / "peer", load_config(None, settings))
-    address = other.url.removeprefix("http://")
+    peer_node = Served(tmp_path / "peer", load_config(None, settings))
+    address = peer_node.url.removeprefix("http://")
     if peer == "is down":
         address = f"127.0.0.1:{free_ports(1)[0]}"
     try:
@@ -181,7 +182,7 @@ async def test_other_members_of_the_cluster_count(tmp_path, call_as, peer):
             call_as(OTHER_UID)
             assert await is_refused(client) == (peer != "runs none")
     finally:
-        other.stop()
+        peer_node.stop()
 
 
 def test_an_unknown_trusted_user_is_a_configuration_error():
@@ -189,7 +190,7 @@ def test_an_unknown_trusted_user_is_a_configuration_error():
         load_config(None, {"auth": {"trusted_users": ["no-such-user"]}})
 
 
-async def test_a_refused_proxy_is_given_a_setup_that_works(tmp_path):
+async def test_rejected_proxy_request_gets_working_setup_instructions(tmp_path):
     async with api(tmp_path) as client:
         assert "X-Forwarded-Host" in (await client.get(JOBS, headers={"Host": "cron.test"})).text
         proxied = {"origin": "https://cron.test", "x_forwarded_host": "cron.test"}

@@ -1,4 +1,4 @@
-"""The request guard in front of the console, whose policy depends on its node."""
+"""Tests for the console's request guard, whose policy depends on its node."""
 
 import os
 
@@ -49,7 +49,7 @@ def options(monkeypatch):
 
 @pytest.fixture
 def refused_for(urls, options, monkeypatch):
-    """The field that a console of the named node refuses a request for, or None."""
+    """A function that returns the field for which a request is rejected, or None."""
 
     async def check(node, uid=0, path="/", **headers):
         monkeypatch.setenv("CHRONOS_URL", urls[node])

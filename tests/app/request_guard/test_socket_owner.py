@@ -1,4 +1,4 @@
-"""Identifying the user at the other end of a real connection."""
+"""Tests for identifying the user at the other end of a real connection."""
 
 import os
 import select

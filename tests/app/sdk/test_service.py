@@ -1,4 +1,4 @@
-"""What a service makes of the requests of Chronos, whatever framework takes them."""
+"""Tests for how an SDK service handles Chronos's requests in any web framework."""
 
 from __future__ import annotations
 
@@ -36,14 +36,14 @@ PUBLIC = f"whpk_{b64encode(OWNER.public_key().public_bytes_raw()).decode()}"
 
 
 def signed(run: str = "exe_1", key: str = SECRET, body: bytes = b"", age_s: int = 0) -> Any:
-    """The headers of a request, by the product's own signature."""
+    """Return request headers signed by Chronos's own signing code."""
     now_us = int(time.time() - age_s) * SECOND_US
     return dict(line.split(": ", 1) for line in webhook_lines((key,), run, now_us, body))
 
 
-def done(service: Service, path: str = "/chronos/pay", **how: Any) -> Answer:
-    """The answer to a request, once its run is over."""
-    met = service.receive(path, signed(**how), how.get("body", b""))
+def done(service: Service, path: str = "/chronos/pay", **options: Any) -> Answer:
+    """Send a request to the service, wait for its run to end, and return the response."""
+    met = service.receive(path, signed(**options), options.get("body", b""))
     if isinstance(met, Run):
         work = service.begin(path, met)
         assert work is not None
@@ -59,7 +59,7 @@ def store(request: pytest.FixtureRequest, tmp_path: Path) -> Store:
     return MemoryStore() if request.param == "memory" else FileStore(tmp_path / "runs")
 
 
-def test_a_run_has_its_effect_once_and_is_repeated_after_a_failure(store: Store) -> None:
+def test_run_takes_effect_once_and_is_retried_after_a_failure(store: Store) -> None:
     service, paid, is_broken = Service("bank", key=SECRET, store=store), [], [True]
 
     @service.job(schedule="@daily", body='{"sum": 3}')
@@ -79,7 +79,7 @@ def test_a_run_has_its_effect_once_and_is_repeated_after_a_failure(store: Store)
     assert len(paid) == 2
 
 
-def test_a_run_under_way_is_not_begun_again(store: Store) -> None:
+def test_run_in_progress_is_not_started_again(store: Store) -> None:
     service = Service("bank", key=SECRET, store=store)
     service.job(schedule="@daily", name="pay")(lambda: None)
     assert isinstance(service.receive("/chronos/pay", signed(), b""), Run)
@@ -98,7 +98,7 @@ def test_a_run_under_way_is_not_begun_again(store: Store) -> None:
         ({}, {"webhook-id": ""}, "no signature"),
     ],
 )
-def test_who_has_not_the_key_is_refused(
+def test_request_without_a_valid_signature_is_rejected(
     how: dict[str, Any], more: dict[str, str], why: str
 ) -> None:
     service = Service("bank", key=[SECRET, PUBLIC])
@@ -109,7 +109,7 @@ def test_who_has_not_the_key_is_refused(
     assert why in refused.body
 
 
-def test_a_public_key_is_enough_to_check() -> None:
+def test_public_key_is_enough_to_verify_requests() -> None:
     service = Service("bank", key=PUBLIC)
 
     @service.job(schedule="@daily")
@@ -119,14 +119,14 @@ def test_a_public_key_is_enough_to_check() -> None:
     assert done(service, key=PRIVATE)[:2] == (200, "well")
 
 
-def test_a_function_that_another_replica_may_have_is_asked_for_later() -> None:
-    answer = done(Service("bank", key=SECRET), "/chronos/gone")
-    assert (answer.status, answer.body) == (503, "bank has no function gone")
+def test_unknown_function_gets_503_since_another_replica_may_have_it() -> None:
+    response = done(Service("bank", key=SECRET), "/chronos/gone")
+    assert (response.status, response.body) == (503, "bank has no function gone")
 
 
-def test_a_service_needs_a_key_and_one_function_a_job() -> None:
-    for key, why in (("", "a signing key must be whsec_"), ([], "needs the key")):
-        with pytest.raises(ValueError, match=why):
+def test_service_needs_a_key_and_one_function_per_job() -> None:
+    for key, message in (("", "a signing key must be whsec_"), ([], "needs the key")):
+        with pytest.raises(ValueError, match=message):
             Service("bank", key=key)
     service = Service("bank", key=SECRET)
     service.job(schedule="@daily", name="pay")(lambda: None)
@@ -144,24 +144,26 @@ def test_a_guarded_route_is_called_once_and_by_chronos_only() -> None:
 
     service = Service("bank", key=SECRET, guards=["/own/"])
     guarded = ChronosMiddleware(application, service)
-    heard: list[Any] = []
+    responses: list[Any] = []
 
     def ask(headers: dict[str, str]) -> bytes:
-        environ = {f"HTTP_{name.upper().replace('-', '_')}": one for name, one in headers.items()}
+        environ = {
+            f"HTTP_{name.upper().replace('-', '_')}": value for name, value in headers.items()
+        }
         environ |= {"PATH_INFO": "/own/route", "CONTENT_LENGTH": "1"}
-        answer = guarded(
-            environ | {"wsgi.input": io.BytesIO(b"!")}, lambda *said: heard.append(said)
+        chunks = guarded(
+            environ | {"wsgi.input": io.BytesIO(b"!")}, lambda *said: responses.append(said)
         )
-        return b"".join(answer)
+        return b"".join(chunks)
 
     assert b"no signature" in ask({})
     assert [ask(signed(body=b"!")) for _ in range(2)] == [b"<p>made"] * 2
     assert called == ["exe_1!"]
-    assert [line for line, _ in heard] == ["401 Unauthorized", "201 Created", "201 Created"]
-    assert dict(heard[2][1])["Content-Type"] == "text/html"
+    assert [line for line, _ in responses] == ["401 Unauthorized", "201 Created", "201 Created"]
+    assert dict(responses[2][1])["Content-Type"] == "text/html"
 
 
-def test_who_is_asked_for_a_run_of_another_process_reports_its_end(tmp_path: Path) -> None:
+def test_replica_reports_the_result_of_a_run_in_another_process(tmp_path: Path) -> None:
     reported: list[tuple[str, Any]] = []
 
     def answer(request: httpx.Request) -> httpx.Response:
@@ -173,27 +175,27 @@ def test_who_is_asked_for_a_run_of_another_process_reports_its_end(tmp_path: Pat
 
     http = httpx.Client(transport=httpx.MockTransport(answer))
     store = FileStore(tmp_path / "runs")
-    one, other = (
+    running, replica = (
         Service("bank", key=SECRET, store=store, client=Client("http://node", http=http))
         for _ in range(2)
     )
-    for service in (one, other):
+    for service in (running, replica):
         service.job(schedule="@daily", name="pay")(lambda: "paid")
-    first = one.receive("/chronos/pay", signed(), b"")
-    told = {"X-Chronos-Callback": "http://gone/api/v1/executions/exe_1", "X-Chronos-Token": "t"}
-    again = other.receive("/chronos/pay", signed() | told, b"")
-    assert isinstance(again, Answer)
-    assert again.status == 202
+    first = running.receive("/chronos/pay", signed(), b"")
+    callback = {"X-Chronos-Callback": "http://gone/api/v1/executions/exe_1", "X-Chronos-Token": "t"}
+    repeated = replica.receive("/chronos/pay", signed() | callback, b"")
+    assert isinstance(repeated, Answer)
+    assert repeated.status == 202
     assert isinstance(first, Run)
-    work = one.begin("/chronos/pay", first)
+    work = running.begin("/chronos/pay", first)
     assert work is not None
     work.result(60)
     wait_for(lambda: reported)
-    said = {"status": "success", "output": "paid"}
-    assert reported == [("/api/v1/executions/exe_1/complete", said)]
+    result = {"status": "success", "output": "paid"}
+    assert reported == [("/api/v1/executions/exe_1/complete", result)]
 
 
-def test_a_view_of_django_is_called_once_and_needs_no_token(
+def test_django_view_is_called_once_and_needs_no_csrf_token(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     def view(request: Any) -> HttpResponse:
@@ -213,8 +215,8 @@ def test_a_view_of_django_is_called_once_and_needs_no_token(
         caller = Caller(enforce_csrf_checks=True)
 
         def ask(headers: dict[str, str]) -> tuple[int, bytes]:
-            answer = caller.post("/own/route", "!", "text/plain", headers=headers)
-            return answer.status_code, answer.content
+            response = caller.post("/own/route", "!", "text/plain", headers=headers)
+            return response.status_code, response.content
 
         assert ask({})[0] == 401
         assert [ask(signed(body=b"!")) for _ in range(2)] == [(201, b"made")] * 2

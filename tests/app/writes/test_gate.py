@@ -1,4 +1,4 @@
-"""What the gate answers where others write in the same moment."""
+"""Tests for the write service's responses under concurrent writes."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ JOB = {"name": "a", "schedule": "@yearly", "webhook": {"url": "http://127.0.0.1:
 
 
 class Busy(LogStore):
-    """Somebody deletes each job as soon as it is edited or switched."""
+    """Store that deletes each job right after it is edited, enabled or disabled."""
 
     async def propose(self, command: Command, *, actor: str, request_id: str = "") -> Result:
         result = await super().propose(command, actor=actor, request_id=request_id)
@@ -28,7 +28,7 @@ class Busy(LogStore):
 
 
 class Behind(LogStore):
-    """What was written elsewhere is heard of with what is proposed here."""
+    """Store that applies another node's write only when the next command is proposed."""
 
     elsewhere: Command | None = None
 
@@ -55,27 +55,27 @@ def gate(own: LogStore) -> Gate:
     )
 
 
-async def test_an_edit_that_took_effect_is_answered_as_done_though_the_job_is_gone() -> None:
-    door = gate(store(Busy))
-    (job,) = await door.jobs.create([JOB], actor="a", request_id="1")
-    edited = await door.jobs.update(
+async def test_applied_edit_succeeds_even_if_the_job_is_then_deleted() -> None:
+    writes = gate(store(Busy))
+    (job,) = await writes.jobs.create([JOB], actor="a", request_id="1")
+    edited = await writes.jobs.update(
         job.id, JOB | {"description": "again"}, actor="a", request_id="2"
     )
     assert (edited.version, edited.spec.description) == (2, "again")
 
 
-async def test_a_switch_that_took_effect_is_answered_as_done_though_the_job_is_gone() -> None:
-    door = gate(store(Busy))
-    (job,) = await door.jobs.create([JOB], actor="a", request_id="1")
-    switched = await door.jobs.set_enabled(job.id, True, actor="a", request_id="2")
+async def test_applied_enable_succeeds_even_if_the_job_is_then_deleted() -> None:
+    writes = gate(store(Busy))
+    (job,) = await writes.jobs.create([JOB], actor="a", request_id="1")
+    switched = await writes.jobs.set_enabled(job.id, True, actor="a", request_id="2")
     assert switched.enabled
 
 
-async def test_a_pause_that_this_node_has_not_heard_of_yet_is_ended() -> None:
-    own = Behind(Replica(watermark=lambda: 1 << 60, on_gap=lambda *_: None), SystemClock())
+async def test_pause_not_yet_replicated_to_this_node_can_be_ended() -> None:
+    lagging = Behind(Replica(watermark=lambda: 1 << 60, on_gap=lambda *_: None), SystemClock())
     scope = Scope(kind=ScopeKind.ALL)
     pause = Pause(id="pau_1", scope=scope, from_us=0, until_us=None, note="", by="alice")
-    own.elsewhere = PauseJobs(pause=pause)
-    assert (await gate(own).pauses.resume("pau_1", actor="a", request_id="1")).id == "pau_1"
-    (ended,) = own.view.pauses()
+    lagging.elsewhere = PauseJobs(pause=pause)
+    assert (await gate(lagging).pauses.resume("pau_1", actor="a", request_id="1")).id == "pau_1"
+    (ended,) = lagging.view.pauses()
     assert ended.until_us is not None
