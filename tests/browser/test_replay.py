@@ -1,4 +1,4 @@
-"""Stepping through a run in a real browser: on its page, and in a file without a network."""
+"""Browser tests of the replay debugger, in the console and as an offline HTML export."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ STATUSES = re.compile("initialized|running|paused|at breakpoint|completed")
 
 @pytest.fixture(scope="module")
 def failing(node: Node) -> str:
-    """An execution that failed twice: thirteen steps in two attempts."""
+    """ID of a run that failed twice, with 13 steps in two attempts."""
     document = {
         "name": "browser-replay",
         "schedule": "@yearly",
@@ -33,52 +33,50 @@ def failing(node: Node) -> str:
 
 @pytest.fixture(scope="module")
 def file(node: Node, failing: str, tmp_path_factory: pytest.TempPathFactory) -> str:
-    """The address of its export on disk."""
+    """URL of the run's exported HTML file."""
     url = f"{node.url}/api/v1/executions/{failing}/replay.html"
-    answer = httpx.get(url, params={"breakpoint": "error", "watch": "state.failures"})
+    response = httpx.get(url, params={"breakpoint": "error", "watch": "state.failures"})
     path: Path = tmp_path_factory.mktemp("export") / "replay.html"
-    path.write_bytes(answer.content)
+    path.write_bytes(response.content)
     return path.as_uri()
 
 
-def test_a_file_is_stepped_through_by_keyboard_without_a_network(
-    private_page: Page, file: str
-) -> None:
+def test_export_is_navigable_by_keyboard_offline(private_page: Page, file: str) -> None:
     page = private_page
-    asked: list[str] = []
+    requested_urls: list[str] = []
     complaints: list[str] = []
-    page.on("request", lambda request: asked.append(request.url))
+    page.on("request", lambda request: requested_urls.append(request.url))
     page.on("console", lambda message: complaints.append(message.text))
     page.on("pageerror", lambda error: complaints.append(str(error)))
     page.context.set_offline(True)
     page.goto(file)
-    where = page.locator("#where")
+    position = page.locator("#where")
     total = page.locator("#strip button").count()
     assert total > 8
-    expect(where).to_have_text(f"step 0 of {total} · initialized")
+    expect(position).to_have_text(f"step 0 of {total} · initialized")
     page.keyboard.press("ArrowRight")
-    expect(where).to_have_text(f"step 1 of {total} · paused")
+    expect(position).to_have_text(f"step 1 of {total} · paused")
     page.keyboard.press("ArrowLeft")
-    expect(where).to_have_text(f"step 0 of {total} · initialized")
+    expect(position).to_have_text(f"step 0 of {total} · initialized")
     page.keyboard.press("c")
-    expect(where).to_have_text(re.compile("at breakpoint"))
+    expect(position).to_have_text(re.compile("at breakpoint"))
     expect(page.locator("#step-title")).to_have_text(re.compile("^response"))
     expect(page.locator("#breakpoints")).to_contain_text("stops here")
     expect(page.locator("#request")).to_contain_text("token=***")
     page.keyboard.press("n")
     expect(page.locator("#watches")).to_have_text("state.failures1")
     page.locator("#strip button").nth(total - 1).click()
-    expect(where).to_have_text(f"step {total} of {total} · completed")
+    expect(position).to_have_text(f"step {total} of {total} · completed")
     page.keyboard.press("r")
     page.keyboard.press("g")
     page.keyboard.type("2")
     page.keyboard.press("Enter")
-    expect(where).to_have_text(f"step 2 of {total} · paused")
-    assert asked == [file]
+    expect(position).to_have_text(f"step 2 of {total} · paused")
+    assert requested_urls == [file]
     assert complaints == []
 
 
-def test_a_file_plays_by_itself_until_it_is_stopped(page: Page, file: str) -> None:
+def test_export_plays_until_paused(page: Page, file: str) -> None:
     page.goto(file)
     page.keyboard.press(" ")
     expect(page.locator("#where")).to_have_text(re.compile("step [1-9].*running"))
@@ -86,7 +84,7 @@ def test_a_file_plays_by_itself_until_it_is_stopped(page: Page, file: str) -> No
     expect(page.locator("#where")).to_have_text(re.compile("paused"))
 
 
-def test_a_file_has_no_serious_barrier(page: Page, file: str) -> None:
+def test_export_has_no_serious_accessibility_violation(page: Page, file: str) -> None:
     page.goto(file)
     page.keyboard.press("c")
     for theme in THEMES:
@@ -94,14 +92,14 @@ def test_a_file_has_no_serious_barrier(page: Page, file: str) -> None:
         assert not barriers_now(page)
 
 
-def test_the_page_is_walked_by_keyboard_and_compares(
+def test_page_is_navigable_by_keyboard_and_compares_runs(
     node: Node, console: str, page: Page, failing: str
 ) -> None:
-    again = node.request("POST", f"/api/v1/executions/{failing}/replay")["replay_execution_id"]
+    replay_id = node.request("POST", f"/api/v1/executions/{failing}/replay")["replay_execution_id"]
     page.goto(f"{console}/execution?id={failing}")
     idle(page)
     page.get_by_role("button", name="Replay", exact=True).click()
-    page.wait_for_url("**step=*")  # the one that failed
+    page.wait_for_url("**step=*")  # the failed step
     idle(page)
     page.keyboard.press("Home")
     expect(page.get_by_text("Before the first step")).to_be_visible()
@@ -118,19 +116,17 @@ def test_the_page_is_walked_by_keyboard_and_compares(
     page.reload()
     expect(page.get_by_text("at breakpoint")).to_be_visible()
     idle(page)
-    page.goto(f"{console}/replay?id={failing}&other={again}")
+    page.goto(f"{console}/replay?id={failing}&other={replay_id}")
     expect(page.get_by_text("Both did the same")).to_be_visible()
 
 
-def test_the_page_plays_by_itself_and_stops_at_a_breakpoint(
-    console: str, page: Page, failing: str
-) -> None:
+def test_playback_stops_at_a_breakpoint(console: str, page: Page, failing: str) -> None:
     page.goto(f"{console}/replay?id={failing}&replay_speed=1×")
     idle(page)
     status = page.locator(".stMarkdownBadge", has_text=STATUSES)
     page.keyboard.press("p")
     expect(status).to_have_text("running")
-    idle(page)  # a key that is pressed while the page is drawn anew may meet no button
+    idle(page)  # a key press during a rerender may be lost
     page.keyboard.press("p")
     expect(status).to_have_text("paused")
     page.wait_for_url("**step=*")

@@ -1,4 +1,4 @@
-"""Reports are read, taken away and ordered for every Monday; costs are explained."""
+"""Browser tests of downloading and scheduling reports, and of cost explanations."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from tests.kit.cluster import Node, job, wait_for
 pytestmark = pytest.mark.browser
 
 
-def test_a_report_is_downloaded_and_then_written_by_a_job(
+def test_a_report_is_downloaded_and_then_scheduled(
     node: Node, console: str, chromium: Browser, page: Page, tmp_path: Path
 ) -> None:
     hour_ago = SystemClock().now_us() - 3600 * SECOND_US
@@ -38,11 +38,11 @@ def test_a_report_is_downloaded_and_then_written_by_a_job(
     )
     page.goto(f"{console}/reports")
     idle(page)
-    with page.expect_download() as taken:
+    with page.expect_download() as download:
         page.get_by_role("button", name="HTML").click()
-    assert taken.value.suggested_filename == "chronos-weekly.html"
+    assert download.value.suggested_filename == "chronos-weekly.html"
     report = tmp_path / "weekly.html"
-    taken.value.save_as(report)
+    download.value.save_as(report)
     with opened(chromium) as reader:
         reader.context.set_offline(True)
         reader.goto(report.as_uri())
@@ -51,11 +51,13 @@ def test_a_report_is_downloaded_and_then_written_by_a_job(
         drawn = reader.get_by_role("figure", name="Runs by day")
         expect(drawn.get_by_text("succeeded")).to_be_visible()
         buttons = drawn.locator(".modebar-btn")
-        assert "Share" not in " ".join(one.get_attribute("aria-label") for one in buttons.all())
-    with page.expect_download() as taken:
+        assert "Share" not in " ".join(
+            button.get_attribute("aria-label") for button in buttons.all()
+        )
+    with page.expect_download() as download:
         page.get_by_role("button", name="PDF").click()
-    assert taken.value.suggested_filename == "chronos-weekly.pdf"
-    assert Path(taken.value.path()).read_bytes().startswith(b"%PDF")
+    assert download.value.suggested_filename == "chronos-weekly.pdf"
+    assert Path(download.value.path()).read_bytes().startswith(b"%PDF")
 
     page.get_by_role("button", name="Have it written on schedule").click()
     idle(page)
@@ -75,7 +77,7 @@ def test_a_report_is_downloaded_and_then_written_by_a_job(
 
 
 def runs(job_id: str, month: datetime, count: int) -> list[dict[str, Any]]:
-    """So many runs within the first second of a month."""
+    """Return `count` runs that start in the first second of a month."""
     return [
         {
             "job_id": job_id,
@@ -88,14 +90,16 @@ def runs(job_id: str, month: datetime, count: int) -> list[dict[str, Any]]:
     ]
 
 
-def test_why_is_this_month_dearer(node: Node, console: str, page: Page) -> None:
-    this = to_datetime(SystemClock().now_us()).replace(
+def test_costs_page_explains_an_increase_over_last_month(
+    node: Node, console: str, page: Page
+) -> None:
+    this_month = to_datetime(SystemClock().now_us()).replace(
         day=1, hour=0, minute=0, second=0, microsecond=0
     )
-    last = (this - timedelta(days=1)).replace(day=1)
+    last = (this_month - timedelta(days=1)).replace(day=1)
     orders = job("orders", f"{node.url}/echo", namespace="shop", schedule="@yearly")
     identity = node.request("POST", "/api/v1/jobs", json=orders)["id"]
-    past = runs(identity, last, 20) + runs(identity, this, 60)
+    past = runs(identity, last, 20) + runs(identity, this_month, 60)
     node.request("POST", "/api/v1/history/import", json={"label": "old", "executions": past})
     path = "/api/v1/cost/summary"
     wait_for(lambda: node.request("GET", path)["unpriced_executions"] >= 60, what="they are there")

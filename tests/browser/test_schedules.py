@@ -1,4 +1,4 @@
-"""A herd is moved away from 02:00 on the page, and taken back."""
+"""Browser test of spreading out jobs that all start at 02:00."""
 
 from __future__ import annotations
 
@@ -16,7 +16,9 @@ def schedules(node: Node) -> set[str]:
     return {node.request("GET", f"/api/v1/jobs/herds/{name}")["schedule"] for name in JOBS}
 
 
-def test_a_herd_is_moved_away_from_two_and_taken_back(node: Node, console: str, page: Page) -> None:
+def test_jobs_in_a_crowded_minute_are_spread_and_the_change_is_undone(
+    node: Node, console: str, page: Page
+) -> None:
     for name in JOBS:
         document = {
             "name": name,

@@ -1,4 +1,4 @@
-"""What people do about time: close days, hold a job back, ask why, and run what was left out."""
+"""Browser tests of calendars, pauses and backfills."""
 
 from __future__ import annotations
 
@@ -26,9 +26,7 @@ def each_second(node: Node) -> str:
     return str(node.request("POST", "/api/v1/jobs", json=document)["id"])
 
 
-def test_a_person_closes_the_holidays_and_a_job_keeps_to_them(
-    node: Node, console: str, page: Page
-) -> None:
+def test_a_job_avoids_the_holidays_of_a_new_calendar(node: Node, console: str, page: Page) -> None:
     page.goto(f"{console}/calendars")
     idle(page)
     fill(page, "Name", "munich")
@@ -50,7 +48,7 @@ def test_a_person_closes_the_holidays_and_a_job_keeps_to_them(
     fill(page, "Schedule", "0 9 25 12 *")
     fill(page, "URL", f"{node.url}/echo")
     page.get_by_text("More about time").click()
-    idle(page)  # what draws the page anew closes an open list
+    idle(page)  # a rerender closes an open dropdown
     page.get_by_role("combobox", name="Calendar").click()
     page.get_by_role("option", name="munich").click()
     idle(page)
@@ -64,7 +62,7 @@ def test_a_person_closes_the_holidays_and_a_job_keeps_to_them(
     assert not any(fire["utc"][5:10] in ("12-25", "12-26") for fire in coming)
 
 
-def test_a_person_pauses_a_job_and_is_told_why_it_did_not_run(
+def test_a_paused_job_shows_why_it_did_not_run(
     node: Node, console: str, page: Page, each_second: str
 ) -> None:
     page.goto(f"{console}/job?id={each_second}")
@@ -84,8 +82,8 @@ def test_a_person_pauses_a_job_and_is_told_why_it_did_not_run(
     )
     page.goto(f"{console}/job?id={each_second}&job_tab=Why")
     idle(page)
-    told = page.get_by_text("paused by anonymous").first
-    expect(told).to_contain_text("the disk is full")
+    explanation = page.get_by_text("paused by anonymous").first
+    expect(explanation).to_contain_text("the disk is full")
     assert not barriers(page)
     page.goto(f"{console}/pauses")
     idle(page)
@@ -96,10 +94,10 @@ def test_a_person_pauses_a_job_and_is_told_why_it_did_not_run(
     assert node.request("GET", f"/api/v1/jobs/{each_second}")["paused"] is None
 
 
-def test_a_person_runs_past_fire_times(
+def test_a_backfill_runs_past_fire_times(
     node: Node, console: str, page: Page, each_second: str
 ) -> None:
-    since = datetime.now(UTC) - timedelta(minutes=10)  # noqa: TID251  # a test has a clock
+    since = datetime.now(UTC) - timedelta(minutes=10)  # noqa: TID251  # needs real time
     until = since + timedelta(seconds=30)
     page.goto(f"{console}/catch_up")
     idle(page)
@@ -116,9 +114,9 @@ def test_a_person_runs_past_fire_times(
     idle(page)
     done = wait_for(
         lambda: [
-            one
-            for one in node.request("GET", "/api/v1/backfills")["backfills"]
-            if one["state"] == "done"
+            backfill
+            for backfill in node.request("GET", "/api/v1/backfills")["backfills"]
+            if backfill["state"] == "done"
         ],
         what="the backfill is done",
     )

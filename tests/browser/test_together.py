@@ -1,4 +1,4 @@
-"""Two people with a browser each write one text, and see each other."""
+"""Browser tests of collaborative editing by two users."""
 
 from __future__ import annotations
 
@@ -21,68 +21,68 @@ FLOW = {
 
 @pytest.fixture
 def two(chromium: Browser) -> Iterator[tuple[Page, Page]]:
-    with opened(chromium) as one, opened(chromium) as other:
-        yield one, other
+    with opened(chromium) as first, opened(chromium) as second:
+        yield first, second
 
 
 def line(page: Page, text: str) -> None:
-    """Write a line at the end of the text."""
+    """Append a line to the text in the editor."""
     page.locator(".cm-content").click()
     page.keyboard.press("Control+End")
     page.keyboard.type(f"{text}\n")
 
 
-def test_what_two_write_is_one_text(two: tuple[Page, Page], node: Node, console: str) -> None:
+def test_concurrent_edits_are_merged(two: tuple[Page, Page], node: Node, console: str) -> None:
     document = {"name": "nightly", "schedule": "@daily", "webhook": {"url": f"{node.url}/echo"}}
     job = node.request("POST", "/api/v1/jobs", json=document | {"enabled": False})
-    one, other = two
+    first, second = two
     for page in two:
         page.goto(f"{console}/job_text?id={job['id']}")
         expect(page.locator(".cm-content")).to_contain_text("schedule: '@daily'")
-        expect(page.locator(".people li")).to_have_count(0 if page is one else 1)
-    expect(one.locator(".people li")).to_have_text("AN")
-    line(one, "# by one")
-    expect(other.locator(".cm-content")).to_contain_text("# by one")
+        expect(page.locator(".people li")).to_have_count(0 if page is first else 1)
+    expect(first.locator(".people li")).to_have_text("AN")
+    line(first, "# by one")
+    expect(second.locator(".cm-content")).to_contain_text("# by one")
     for page in two:
         expect(page.get_by_text("Not saved yet")).to_be_visible()
-    # While no node hears them, both go on; what they typed meets when it is back.
+    # Both users keep typing while the node is down. Their edits merge when it returns.
     node.kill()
-    expect(other.get_by_text("what you type is kept in this browser")).to_be_visible()
-    line(one, "# alone")
-    line(other, "# alone, too")
+    expect(second.get_by_text("what you type is kept in this browser")).to_be_visible()
+    line(first, "# alone")
+    line(second, "# alone, too")
     node.start()
     wait_for(node.healthy)
     for page in two:
         expect(page.locator(".cm-content")).to_contain_text("# alone, too")
         expect(page.locator(".cm-line", has_text="alone")).to_have_count(2)
-    one.locator(".cm-line", has_text="@daily").dblclick()
-    one.keyboard.press("Home")
-    one.keyboard.press("Shift+End")
-    one.keyboard.type("schedule: '@hourly'")
-    expect(one.get_by_text("Not saved yet")).to_be_visible()
-    one.keyboard.press("Control+Enter")
-    expect(one.get_by_text("Saved as version 2")).to_be_visible()
-    expect(other.get_by_text("Not saved yet")).to_have_count(0)
+    first.locator(".cm-line", has_text="@daily").dblclick()
+    first.keyboard.press("Home")
+    first.keyboard.press("Shift+End")
+    first.keyboard.type("schedule: '@hourly'")
+    expect(first.get_by_text("Not saved yet")).to_be_visible()
+    first.keyboard.press("Control+Enter")
+    expect(first.get_by_text("Saved as version 2")).to_be_visible()
+    expect(second.get_by_text("Not saved yet")).to_have_count(0)
     assert node.request("GET", f"/api/v1/jobs/{job['id']}")["schedule"] == "@hourly"
 
 
-def test_the_canvas_of_one_and_the_text_of_another(
+def test_canvas_and_text_edits_by_two_users_are_merged(
     two: tuple[Page, Page], node: Node, console: str
 ) -> None:
     flow = node.request("POST", "/api/v1/workflows", json=FLOW)
-    one, other = two
+    first, second = two
     for page in two:
         page.goto(f"{console}/workflow?id={flow['id']}")
         expect(page.locator(".cm-content")).to_contain_text("load:")
-    line(one, "# of the night")
-    other.get_by_role("button", name="Add step").click()
+    line(first, "# of the night")
+    second.get_by_role("button", name="Add step").click()
     for page in two:
         expect(page.locator(".cm-content")).to_contain_text("http: ")
         expect(page.locator(".cm-content")).to_contain_text("# of the night")
         expect(page.locator(".react-flow__node")).to_have_count(2)
 
 
-def test_a_message_from_the_editor_that_was_left_does_not_blank_the_next_page(
+def test_a_late_editor_message_does_not_blank_the_next_page(
     node: Node, console: str, page: Page
 ) -> None:
     flow = node.request("POST", "/api/v1/workflows", json=FLOW | {"name": "left"})

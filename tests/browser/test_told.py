@@ -1,4 +1,4 @@
-"""Being told: by 03:00 or by mail, about a job of another host, and who heard of last night."""
+"""Browser tests of heartbeat monitors, email alerts and acknowledgements."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from tests.kit.mailbox import mailbox
 pytestmark = pytest.mark.browser
 
 
-def test_a_job_of_another_host_is_watched_by_one_added_curl(
+def test_the_displayed_curl_command_reports_an_external_job(
     node: Node, console: str, page: Page
 ) -> None:
     page.goto(f"{console}/editor")
@@ -33,7 +33,7 @@ def test_a_job_of_another_host_is_watched_by_one_added_curl(
     assert (run["status"], run["node_id"]) == ("success", "127.0.0.1")
 
 
-def test_mail_comes_and_the_page_says_who_was_told_and_who_answered(
+def test_a_failure_sends_an_email_and_can_be_acknowledged(
     node: Node, console: str, page: Page
 ) -> None:
     with mailbox() as box:
@@ -62,7 +62,7 @@ def test_mail_comes_and_the_page_says_who_was_told_and_who_answered(
         node.request("POST", f"/api/v1/jobs/{job['id']}/trigger", params={"wait": "30s"})
         wait_for(lambda: box.mails, what="the mail")
         assert box.mails[0][1]["Subject"] == "backup failed"
-        expect(page.get_by_text("HTTP 507").first).to_be_visible()  # by itself
+        expect(page.get_by_text("HTTP 507").first).to_be_visible()  # without a reload
         idle(page)
         page.get_by_role("button", name="Acknowledge").click()
         expect(page.get_by_text("answered by")).to_be_visible()

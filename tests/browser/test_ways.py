@@ -1,4 +1,4 @@
-"""A page follows its job, a letter changes nothing, and the way back leads to the same list."""
+"""Browser test of live updates, keyboard shortcuts and the back button."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from tests.kit.cluster import Node
 pytestmark = pytest.mark.browser
 
 
-def test_a_new_job_is_followed_and_left_by_one_step_back(
+def test_job_page_updates_live_and_back_restores_the_filtered_list(
     node: Node, console: str, page: Page
 ) -> None:
     job = node.request(
@@ -35,13 +35,13 @@ def test_a_new_job_is_followed_and_left_by_one_step_back(
     page.wait_for_url(f"**/job?id={job}")
     idle(page)
     runs = page.get_by_test_id("stMetricValue").first
-    expect(runs).to_have_text(re.compile("[2-9]"))  # nobody touched the page
+    expect(runs).to_have_text(re.compile("[2-9]"))  # without any interaction
 
     page.keyboard.press("x")
     expect(page.get_by_text("Run this job now?")).to_be_visible()
     page.keyboard.press("Escape")
     triggers = node.request("GET", f"/api/v1/jobs/{job}/executions")["executions"]
-    assert {one["trigger"] for one in triggers} == {"schedule"}
+    assert {run["trigger"] for run in triggers} == {"schedule"}
 
     page.go_back()
     page.wait_for_url("**/jobs?jobs_q=follow")

@@ -1,4 +1,4 @@
-"""Events at a rate, sent again until a node has them, and a target that counts what it gets."""
+"""An event load generator that retries, and a target that counts the events it receives."""
 
 from __future__ import annotations
 
@@ -23,15 +23,15 @@ TAKEN: Final = 202
 TOO_FAST: Final = 429
 HEADERS: Final = {"Content-Type": "application/cloudevents-batch+json"}
 MIXED: Final = (
-    *("seen",) * 50,  # no trigger listens
-    *("read",) * 12,  # the filter is not true
+    *("seen",) * 50,  # no trigger matches
+    *("read",) * 12,  # rejected by the filter
     *("load",) * 25,
     *("moved",) * 8,
     *("changed",) * 2,
     *("placed", "packed"),
-    "paid",  # starts a run by itself
+    "paid",  # starts one run per event
 )
-"""Types of events, which take turns: half of them concern nobody, and of the rest most gather."""
+"""Event types, sent in rotation. Over half start no run, and most others are batched."""
 LEFT: Final = {"seen", "read"}
 TRIGGERS: Final[dict[str, dict[str, object]]] = {
     "read": {"filter": "event.data.n < 0"},
@@ -49,7 +49,7 @@ TRIGGERS: Final[dict[str, dict[str, object]]] = {
 
 
 class Counting:
-    """A target that notes which events each run brings."""
+    """An HTTP target that records the events that each run delivers."""
 
     def __init__(self) -> None:
         runs = self.runs = {}  # type: dict[str, bytes]
@@ -76,39 +76,39 @@ class Counting:
         threading.Thread(target=self.server.serve_forever, daemon=True).start()
 
     def counts(self) -> Counter[str]:
-        """In how many runs each event was."""
+        """Return the number of runs that delivered each event, by event ID."""
         return Counter(
-            one["id"] for body in list(self.runs.values()) for one in json.loads(body)["events"]
+            event["id"] for body in list(self.runs.values()) for event in json.loads(body)["events"]
         )
 
 
 @contextmanager
 def counting() -> Iterator[Counting]:
-    """Such a target, closed at the end."""
-    made = Counting()
+    """Start a `Counting`, and shut it down on exit."""
+    sink = Counting()
     try:
-        yield made
+        yield sink
     finally:
-        made.server.shutdown()
-        made.server.server_close()
+        sink.server.shutdown()
+        sink.server.server_close()
 
 
 def listen(nodes: Cluster, url: str) -> None:
-    """Have events start a job that sends all that its run has."""
+    """Create triggers for a job that posts all of its run's events to `url`."""
     job = {"name": "takes", "schedule": "@yearly", "concurrency": "allow"}
     webhook = {"url": url, "method": "POST", "body": '{"events": ${{ events }}}'}
     nodes.leader().request("POST", "/api/v1/jobs", json=job | {"webhook": webhook})
-    for name, how in TRIGGERS.items():
-        trigger = {"name": name, "job": "takes", "event_types": [name], **how}
+    for name, settings in TRIGGERS.items():
+        trigger = {"name": name, "job": "takes", "event_types": [name], **settings}
         nodes.leader().request("POST", "/api/v1/triggers", json=trigger)
 
 
 def read(nodes: Cluster, options: Mapping[str, str], **gathering: object) -> dict[str, object]:
-    """Have the messages of a broker, by its `options`, start the same job; the trigger."""
+    """Create and return a trigger that starts the same job from a broker's messages."""
     server = connection_of(options["url"].replace(f"${{secret:{SECRET}}}", PASSWORD))
-    known = {"name": "messages", "url": server.url}
-    known |= {"username": server.username, "password": server.password}
-    nodes.leader().request("POST", "/api/v1/connections", json=known)
+    connection = {"name": "messages", "url": server.url}
+    connection |= {"username": server.username, "password": server.password}
+    nodes.leader().request("POST", "/api/v1/connections", json=connection)
     (topic,) = (options[name] for name in options if name != "url")
     source = {"connection": "messages", "topic": topic}
     trigger = {"name": "messages", "job": "takes"} | source | gathering
@@ -117,10 +117,13 @@ def read(nodes: Cluster, options: Mapping[str, str], **gathering: object) -> dic
 
 
 class Sent(NamedTuple):
-    """How many events were sent that start something; how late the last request was taken.
+    """Statistics of a load run.
 
-    `waits` has how long each request took until it was taken, the shortest first, and `refusals`
-    counts the answers before that by their status; 0 is none.
+    Attributes:
+        total: number of events sent that should reach a run.
+        late_s: how long after the planned end the last request was accepted.
+        waits: seconds until each request was accepted, in ascending order.
+        refusals: number of rejected requests by HTTP status; 0 means no response.
     """
 
     total: int
@@ -130,7 +133,7 @@ class Sent(NamedTuple):
 
 
 def send(nodes: Cluster, rate: int, seconds: float, types: Sequence[str] = MIXED) -> Sent:
-    """Send so many events a second, some at once, each until a node has taken it."""
+    """Send `rate` events per second in batches, retrying each until a node accepts it."""
     total = round(rate * seconds)
     turns = itertools.count()
     waits: list[float] = []
@@ -158,8 +161,8 @@ def send(nodes: Cluster, rate: int, seconds: float, types: Sequence[str] = MIXED
     with ThreadPoolExecutor(32) as pool:
         list(pool.map(one, range(0, total, AT_ONCE)))
     late_s = time.monotonic() - begun - seconds
-    taken = sum(types[n % len(types)] not in LEFT for n in range(total))
-    return Sent(taken, late_s, sorted(waits), refusals)
+    expected = sum(types[n % len(types)] not in LEFT for n in range(total))
+    return Sent(expected, late_s, sorted(waits), refusals)
 
 
 def _body(numbers: range, types: Sequence[str]) -> bytes:
@@ -177,10 +180,10 @@ def _body(numbers: range, types: Sequence[str]) -> bytes:
 
 
 def check_once(sink: Counting, total: int) -> None:
-    """Each event comes, and in one run.
+    """Check that each event is delivered by exactly one run.
 
     Raises:
-        AssertionError: one is lost, or in several runs.
+        AssertionError: an event was lost or delivered by several runs.
     """
     wait_for(lambda: len(sink.counts()) >= total, what="all events")
     counts = sink.counts()

@@ -1,6 +1,7 @@
-"""A node with a planted fault: `python -m tests.cluster.faulty_node FAULT [serve's arguments]`.
+"""A node with an injected fault.
 
-`loses` drops the first attempt that it is handed, `hangs` stands still while sending the first.
+Usage: `python -m tests.cluster.faulty_node FAULT [serve's
+arguments]`. The fault `loses` drops the first attempt, and `hangs` blocks forever while sending it.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Jobs that fire every second while nodes come and go, and whether one fire was missed."""
+"""Helpers that run jobs every second and check that no fire time was missed."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from tests.kit.cluster import Arrival, Cluster, Node, job, wait_for
 
 JOBS = 20
 EVERY = {"concurrency": "allow", "missed_run_policy": "execute_all"}
-"""However long this machine takes to elect, no fire time may be left out."""
+"""Job settings that skip no fire time, however long an election takes."""
 
 
 def start_jobs(nodes: Cluster, url: str, jobs: int = JOBS) -> None:
@@ -25,7 +25,7 @@ def stop_jobs(nodes: Cluster, jobs: int = JOBS) -> None:
 
 
 def caught_up(nodes: Cluster, node: Node) -> None:
-    """As the how-to says: it is healthy, and another node shows it connected with lag 0."""
+    """Wait until the node is healthy, connected and has no lag, as the manual advises."""
     wait_for(node.healthy, what=f"{node.name} is back: {node.data_dir}")
 
     def shown() -> bool:
@@ -45,5 +45,5 @@ def check_nothing_missed(arrivals: list[Arrival], jobs: int = JOBS) -> None:
     for path, fired in seconds.items():
         missing = set(range(min(fired), max(fired) + 1)) - fired
         assert not missing, f"{path} missed {sorted(missing)}"
-    doubles = {where: ids for where, ids in keys.items() if len(ids) > 1}
+    doubles = {fire: ids for fire, ids in keys.items() if len(ids) > 1}
     assert not doubles, "one fire time, two execution ids"

@@ -1,7 +1,8 @@
-"""A node that acts like the first release: `python -m tests.cluster.older_node [arguments]`.
+"""A node that imitates the first release.
 
-It reports that release's log level and stops at an entry of a later level, so current nodes in the
-same cluster must not use anything newer.
+Usage: `python -m tests.cluster.older_node [arguments]`. It reports that release's log format level
+and stops at an entry of a later level, so current nodes in the same cluster must not use anything
+newer.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""A policy, a quota and a semaphore in use, and whether they hold at a node."""
+"""Helpers that create a policy, a quota and a semaphore, and check their enforcement."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ PLACE = "etl"
 
 
 def job(node: Node, name: str, status: int, **fields: Any) -> dict[str, Any]:
-    """A job that runs when it is told to; after a failure it keeps its permit for an hour."""
+    """Return a manually triggered job that holds its permit for an hour after a failure."""
     return {
         "name": name,
         "namespace": PLACE,
@@ -26,12 +26,12 @@ def job(node: Node, name: str, status: int, **fields: Any) -> dict[str, Any]:
 
 
 def use_shares(node: Node) -> list[str]:
-    """Define all three; the run that has the only permit, and the one that waits for it."""
+    """Create the limits, and return the IDs of the permit holder and of the waiting run."""
     node.request("POST", "/api/v1/semaphores", json={"name": "db", "namespace": PLACE})
     runs = []
     for name, status in (("holder", 503), ("next", 200)):
-        made = node.request("POST", "/api/v1/jobs", json=job(node, name, status, timeout="1m"))
-        run = node.request("POST", f"/api/v1/jobs/{made['id']}/trigger")
+        created = node.request("POST", "/api/v1/jobs", json=job(node, name, status, timeout="1m"))
+        run = node.request("POST", f"/api/v1/jobs/{created['id']}/trigger")
         runs.append(run["id"])
         wait_for(lambda: in_use(node) == runs, what=f"{name} is known to the semaphore")
     namespace = {"name": PLACE, "quotas": {"max_jobs": len(runs)}}
@@ -43,13 +43,13 @@ def use_shares(node: Node) -> list[str]:
 
 
 def in_use(node: Node) -> list[str]:
-    """The runs that a node knows at the semaphore: who has its permit, then who waits."""
+    """Return the IDs of the runs that hold the semaphore, then of those that wait."""
     (use,) = node.request("GET", "/api/v1/semaphores/-/usage")["semaphores"]
     return [run["execution_id"] for run in use["holders"] + use["line"]]
 
 
 def check_shares(node: Node, runs: list[str]) -> None:
-    """A node holds to all three."""
+    """Check that a node enforces the semaphore, the policy and the quota."""
     assert in_use(node) == runs
     for code, fields in (("POLICY_VIOLATION", {}), ("QUOTA_EXCEEDED", {"timeout": "1m"})):
         with pytest.raises(AssertionError, match=code):
@@ -57,7 +57,7 @@ def check_shares(node: Node, runs: list[str]) -> None:
 
 
 def give_permit_back(nodes: Cluster, runs: list[str]) -> None:
-    """Whoever waited has its turn."""
+    """Cancel the permit holder, and wait for the waiting run to succeed."""
     holder, waiting = (f"/api/v1/executions/{run}" for run in runs)
     leader = nodes.leader()
     leader.request("POST", f"{holder}/cancel")

@@ -1,4 +1,4 @@
-"""On real nodes, an altered audit log raises an alarm that only an administrator can close."""
+"""A tampered audit log raises an alarm that only an administrator can resolve."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def status(node):
     return node.request("GET", "/api/v1/audit/status")
 
 
-def test_tampering_on_one_node_and_on_all(tmp_path):
+def test_tampering_is_detected_on_one_node_and_on_all(tmp_path):
     draw = Random(1)
     with cluster(tmp_path, 3) as nodes:
         first = nodes.leader()

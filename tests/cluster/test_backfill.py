@@ -1,4 +1,4 @@
-"""Three real nodes: leaders die while past fire times are run and jobs are held back."""
+"""Backfills and pauses during leader failover in a three-node cluster."""
 
 from __future__ import annotations
 
@@ -16,22 +16,22 @@ pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 FIRES = 400
 
 
-def test_a_backfill_and_a_pause_outlive_their_leaders(tmp_path: Path) -> None:
+def test_a_backfill_and_a_pause_survive_failover(tmp_path: Path) -> None:
     with target() as sink, cluster(tmp_path, 3) as nodes:
         leader = nodes.leader()
         past = job("past", f"{sink.url}/past", schedule="* * * * * *", concurrency="allow")
         past |= {"enabled": False, "retry_policy": {"max_attempts": 1}}
         leader.request("POST", "/api/v1/jobs", json=past)
-        held = job("held", f"{sink.url}/held", tags={"team": "data"})
-        leader.request("POST", "/api/v1/jobs", json=held)
+        paused_job = job("held", f"{sink.url}/held", tags={"team": "data"})
+        leader.request("POST", "/api/v1/jobs", json=paused_job)
         pause = leader.request("POST", "/api/v1/pauses", json={"scope": "tag:team=data"})
-        until = datetime.now(UTC).replace(microsecond=0)  # noqa: TID251  # a test has a clock
+        until = datetime.now(UTC).replace(microsecond=0)  # noqa: TID251  # needs real time
         since = until - timedelta(seconds=FIRES)
         body = {"from": since.isoformat(), "until": until.isoformat(), "which": "all"}
         body |= {"parallel": 4}
         backfill = leader.request("POST", "/api/v1/jobs/default/past/backfill", json=body)
         assert backfill["total"] == FIRES
-        sink.takes_s = 0.1  # it should outlive both
+        sink.takes_s = 0.1  # slow enough for the backfill to span both failovers
         for _ in range(2):
             begun = len(sink.arrivals)
             wait_for(
@@ -51,21 +51,21 @@ def test_a_backfill_and_a_pause_outlive_their_leaders(tmp_path: Path) -> None:
                 keys[arrival.scheduled].add(arrival.key)
         assert len(keys) == FIRES
         assert all(len(ids) == 1 for ids in keys.values()), "one fire time, two execution ids"
-        during = [one for one in sink.arrivals if one.path == "/held"]
-        assert all(_moment(one.scheduled) < _moment(pause["from"]) for one in during)
+        during = [arrival for arrival in sink.arrivals if arrival.path == "/held"]
+        assert all(_moment(arrival.scheduled) < _moment(pause["from"]) for arrival in during)
         leader = nodes.leader()
-        why = leader.request("GET", "/api/v1/jobs/default/held/why")
-        assert why["verdict"] in ("skipped", "paused"), why
+        explanation = leader.request("GET", "/api/v1/jobs/default/held/why")
+        assert explanation["verdict"] in ("skipped", "paused"), explanation
         leader.request("DELETE", f"/api/v1/pauses/{pause['id']}")
         wait_for(lambda: len([a for a in sink.arrivals if a.path == "/held"]) > len(during))
 
 
 def _done(nodes: Cluster, identity: str) -> dict[str, object] | None:
     try:
-        found: dict[str, object] = nodes.leader().request("GET", f"/api/v1/backfills/{identity}")
+        backfill: dict[str, object] = nodes.leader().request("GET", f"/api/v1/backfills/{identity}")
     except (httpx.HTTPError, AssertionError):
         return None
-    return found if found["state"] == "done" else None
+    return backfill if backfill["state"] == "done" else None
 
 
 def _moment(text: str) -> datetime:

@@ -1,4 +1,4 @@
-"""Three real nodes are backed up while their leader dies, then lost, and restored by the manual."""
+"""Backing up a cluster during failover, and restoring it with the manual's commands."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ LOGIN = {"user": "ann", "password": "a password from before"}
 
 @dataclass
 class LostCluster:
-    """What is left of it: backups, the key file, and a volume as a power cut leaves it."""
+    """The remains of a lost cluster: backups, the key file and a crashed node's volume."""
 
     nodes: list[Node]
     survivor: Node
@@ -120,11 +120,13 @@ def lost(tmp_path_factory):
 
 
 def run_from_manual(start, replacements):
-    """Run the manual's command that starts with these words, with our paths in it."""
+    """Run the manual's command that begins with `start`, substituting the test's paths."""
     (line,) = re.findall(rf"^{re.escape(start)} .*", MANUAL.read_text(), re.MULTILINE)
-    words = [str(replacements.get(word, word)) for word in shlex.split(line, comments=True)]
-    assert set(map(str, replacements.values())) <= set(words)
-    result = CliRunner().invoke(chronos, words[1:])
+    arguments = [
+        str(replacements.get(argument, argument)) for argument in shlex.split(line, comments=True)
+    ]
+    assert set(map(str, replacements.values())) <= set(arguments)
+    result = CliRunner().invoke(chronos, arguments[1:])
     assert result.exit_code == 0, result.output
     return result.output
 
@@ -152,7 +154,7 @@ def log_in(node):
 
 
 def check_usable(node, sink):
-    """Old passwords and secrets work, and new ones can be stored."""
+    """Check that old passwords and secrets work, and that new secrets can be stored."""
     wait_for(lambda: log_in(node).status_code != 503, what=f"{node.name} has the key")
     assert log_in(node).status_code == 200
     node.request("POST", "/api/v1/secrets", json={"name": f"new-{node.name}", "value": "v"})
@@ -241,8 +243,8 @@ def test_a_node_restored_from_s3_to_a_point_in_time_grows_to_three(
     assert new.executions() == past
 
     def has_keys(node):
-        path, wanted = node.data_dir / KEYS, json.loads(lost.key_file.read_text())
-        return path.exists() and all(key_id in path.read_text() for key_id in wanted)
+        path, key_ids = node.data_dir / KEYS, json.loads(lost.key_file.read_text())
+        return path.exists() and all(key_id in path.read_text() for key_id in key_ids)
 
     wait_for(lambda: all(map(has_keys, restored.nodes)), what="the new nodes fetch the key")
     first.kill()
@@ -251,7 +253,7 @@ def test_a_node_restored_from_s3_to_a_point_in_time_grows_to_three(
 
 
 def test_a_volume_snapshot_of_one_node_starts_as_a_cluster_of_one(lost, restored, tmp_path):
-    """The Helm chart's backup. A snapshot holds what a power cut leaves, the key file included."""
+    """This is the Helm chart's backup: a crash-consistent volume, including the key file."""
     data_dir = shutil.copytree(lost.killed.data_dir, tmp_path / "volume")
     node = start_alone(restored, lost.killed, data_dir, "--held")
     node.request("DELETE", "/api/v1/backups/night")

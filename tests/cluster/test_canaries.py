@@ -1,4 +1,4 @@
-"""Three real nodes share fires out between two versions, and go on by the rule, whoever leads."""
+"""Canary traffic splitting, promotion and rollback during leader failover."""
 
 from __future__ import annotations
 
@@ -18,31 +18,33 @@ BY_HAND = {"steps": [30]}
 BY_RULE = {"steps": [40, 60], "after_runs": 3}
 
 
-def test_shares_hold_and_rules_decide_once_when_the_leader_dies(tmp_path: Path) -> None:
+def test_canary_split_and_decisions_survive_failover(tmp_path: Path) -> None:
     with target() as sink, cluster(tmp_path, 3) as nodes:
-        leader, others = nodes.leader(), nodes.followers()
+        leader, followers = nodes.leader(), nodes.followers()
         tried = {"shared": BY_HAND, "fine": BY_RULE, "broken": BY_RULE}
         jobs = [job(name, sink.url, retry_policy={"max_attempts": 1}, **FIRES) for name in tried]
         leader.request("POST", "/api/v1/jobs/batch", json={"jobs": jobs})
         for name, rule in tried.items():
             url = NOWHERE if name == "broken" else f"{sink.url}/new"
             document = rule | {"changes": {"webhook": {"url": url}}}
-            others[0].request("POST", f"/api/v1/jobs/default%2F{name}/canary", json=document)
+            followers[0].request("POST", f"/api/v1/jobs/default%2F{name}/canary", json=document)
         wait_for(lambda: len(_versions(nodes)) > 3, what="both versions run")
         leader.kill()
         wait_for(lambda: len(_versions(nodes)) > 8, what="both go on")
-        wait_for(lambda: _moves(others[0], "fine")[-1:] == ["version 2 promoted"])
-        wait_for(lambda: _moves(others[0], "broken")[-1:] == ["version 2 rolled back to version 1"])
+        wait_for(lambda: _moves(followers[0], "fine")[-1:] == ["version 2 promoted"])
+        wait_for(
+            lambda: _moves(followers[0], "broken")[-1:] == ["version 2 rolled back to version 1"]
+        )
         nodes.leader().request("POST", "/api/v1/jobs/default%2Fshared/disable")
         wait_for(lambda: nodes.leader().status()["running"] == 0 and nodes.settled())
         versions = _versions(nodes)
-        assert [len(_moves(others[1], name)) for name in tried] == [1, 3, 2]
+        assert [len(_moves(followers[1], name)) for name in tried] == [1, 3, 2]
     canary = Canary(base=1, version=2, rule=CanaryRule(steps=(30,)), begun_us=(0,))
     assert versions == [1 + canary.takes(run) for run in range(len(versions))]
 
 
 def _versions(nodes: Cluster) -> list[int]:
-    """Those that the shared fires went to, from the first of the new version on."""
+    """Return the job version of each run, starting at the new version's first run."""
     path = "/api/v1/jobs/default%2Fshared/executions?limit=500"
     runs = nodes.leader().request("GET", path)["executions"]
     fires = sorted((run["scheduled_time"], run["job_version"]) for run in runs)
@@ -50,6 +52,6 @@ def _versions(nodes: Cluster) -> list[int]:
 
 
 def _moves(node: Node, name: str) -> list[str]:
-    """What became of a canary, without its reasons, the oldest first."""
-    found = node.request("GET", f"/api/v1/events/recent?kind=canary&q={name}")["events"]
-    return [event["text"].partition(":")[0] for event in reversed(found)]
+    """Return a canary's transitions without their reasons, oldest first."""
+    events = node.request("GET", f"/api/v1/events/recent?kind=canary&q={name}")["events"]
+    return [event["text"].partition(":")[0] for event in reversed(events)]

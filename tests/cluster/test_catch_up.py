@@ -1,4 +1,4 @@
-"""All nodes are down for a while: what a job missed runs one after the other, whoever leads."""
+"""Catching up on missed fire times, one at a time, after an outage of all nodes."""
 
 from __future__ import annotations
 
@@ -14,19 +14,19 @@ from tests.kit.cluster import Cluster, cluster, job, target, wait_for
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 DOWN_S = 12
-"""Longer than what counts as late and not as missed."""
+"""Long enough for fire times to count as missed rather than late."""
 NAME = "default%2Fledger"
 PERIOD_S = 2
-"""A run that takes longer is one that the next fire time is left out for."""
+"""Interval between fire times. A longer run causes the next one to be skipped."""
 
 
 def due(nodes: Cluster) -> float:
-    """Seconds since 1970 at which the job runs next; in the past while it catches up."""
-    found = nodes.leader().request("GET", f"/api/v1/jobs/{NAME}")["next_run"]
-    return datetime.fromisoformat(found).timestamp()
+    """Return the job's next fire time as Unix time. It is in the past during catch-up."""
+    next_run = nodes.leader().request("GET", f"/api/v1/jobs/{NAME}")["next_run"]
+    return datetime.fromisoformat(next_run).timestamp()
 
 
-def test_every_missed_fire_time_runs_once_and_alone_through_a_change_of_leader(
+def test_missed_fire_times_run_once_without_overlap_across_failover(
     tmp_path: Path,
 ) -> None:
     with target() as sink, cluster(tmp_path, 3) as nodes:

@@ -1,4 +1,4 @@
-"""Real nodes whose clocks are set while they run: who leads, and when jobs fire."""
+"""Leadership and scheduling when the clocks of running nodes are stepped."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ LIBRARY = find_libfaketime()
 
 @pytest.fixture(scope="module")
 def faketime_forks(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Forks]:
-    """Starts nodes from one process that has libfaketime loaded."""
+    """A fork server that starts nodes with libfaketime loaded."""
     require(LIBRARY is not None, "libfaketime (apt-get install libfaketime)")
     clock_file = tmp_path_factory.mktemp("faketime") / "clock"
     clock_file.write_text("+0\n")
@@ -39,7 +39,7 @@ def faketime_forks(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Forks]:
 
 @contextmanager
 def started(folder: Path, forks: Forks) -> Iterator[Group]:
-    """Three nodes, each with a clock that can be set."""
+    """Start three nodes, each with an adjustable clock."""
     ground = Loopback(3)
     nodes = [
         Node(k, ground, 3, folder / f"n{k + 1}", libfaketime=LIBRARY, forks=forks) for k in range(3)
@@ -55,7 +55,7 @@ def started(folder: Path, forks: Forks) -> Iterator[Group]:
 
 @pytest.fixture
 def own_group(tmp_path: Path, faketime_forks: Forks) -> Iterator[Group]:
-    """Nodes whose common time a test may move."""
+    """A private cluster, for tests that change every node's clock."""
     with started(tmp_path, faketime_forks) as group:
         yield group
 
@@ -68,19 +68,19 @@ def lasting(tmp_path_factory: pytest.TempPathFactory, faketime_forks: Forks) -> 
 
 @pytest.fixture
 def group(lasting: Group) -> Iterator[Group]:
-    """Nodes of which a test sets one clock only; they go by the others, and go on to the next."""
+    """A shared cluster, for tests that change one clock only. It is reset after each test."""
     yield lasting
     for node in lasting.nodes:
         node.step_clock(0)
     leader = _leader(lasting)
-    for found in leader.ask("GET", "/api/v1/jobs")["jobs"]:
-        leader.ask("DELETE", f"/api/v1/jobs/{found['id']}")
+    for document in leader.ask("GET", "/api/v1/jobs")["jobs"]:
+        leader.ask("DELETE", f"/api/v1/jobs/{document['id']}")
     wait_for(lambda: all(_clocks(_leader(lasting)).values()), what="all clocks agree again")
 
 
 def _leader(group: Group) -> Node:
-    found: Node = wait_for(group.leader, what="a leader")
-    return found
+    leader: Node = wait_for(group.leader, what="a leader")
+    return leader
 
 
 def _clocks(node: Node) -> dict[str, Any]:
@@ -92,7 +92,7 @@ def _seconds(moment: str) -> float:
     return datetime.fromisoformat(moment).timestamp()
 
 
-def test_a_leader_whose_clock_is_set_hands_over_and_is_not_followed(group: Group) -> None:
+def test_a_leader_whose_clock_jumps_hands_over_leadership(group: Group) -> None:
     with target() as sink:
         former = _leader(group)
         document = job("tick", f"{sink.url}/tick", concurrency="allow")
@@ -116,32 +116,30 @@ def test_a_leader_whose_clock_is_set_hands_over_and_is_not_followed(group: Group
 
 
 @pytest.mark.parametrize("far_s", [FAR_S, -FAR_S])
-def test_a_job_that_is_made_through_a_node_with_a_wrong_clock_fires_at_once(
+def test_a_job_created_through_a_node_with_a_wrong_clock_fires_on_time(
     group: Group, far_s: int
 ) -> None:
     with target() as sink:
         leader = _leader(group)
-        asked = next(node for node in group.nodes if node is not leader)
-        asked.step_clock(far_s)
+        skewed = next(node for node in group.nodes if node is not leader)
+        skewed.step_clock(far_s)
         wait_for(lambda: not all(_clocks(leader).values()), what="the wrong clock is noticed")
-        tick = job("tick", f"{sink.url}/tick", concurrency="allow")  # also by hand, at any moment
-        made = asked.ask("POST", "/api/v1/jobs", json=tick)
-        assert abs(_seconds(made["created_at"]) - time.time()) < FAR_S / 2
+        tick = job("tick", f"{sink.url}/tick", concurrency="allow")  # a manual run may overlap
+        created = skewed.ask("POST", "/api/v1/jobs", json=tick)
+        assert abs(_seconds(created["created_at"]) - time.time()) < FAR_S / 2
         wait_for(lambda: len(sink.arrivals) > 1, what="the first fires")
-        asked.ask("POST", "/api/v1/jobs/default/tick/disable")
-        run = asked.ask("POST", "/api/v1/jobs/default/tick/trigger")
+        skewed.ask("POST", "/api/v1/jobs/default/tick/disable")
+        run = skewed.ask("POST", "/api/v1/jobs/default/tick/trigger")
         wait_for(lambda: _ended(leader, run["id"]), what="the run by hand")
 
 
 def _ended(node: Node, execution: str) -> bool:
-    found: dict[str, Any] = node.ask("GET", f"/api/v1/executions/{execution}", seconds=60)
-    return found["status"] == "success"
+    run: dict[str, Any] = node.ask("GET", f"/api/v1/executions/{execution}", seconds=60)
+    return run["status"] == "success"
 
 
 @pytest.mark.parametrize("far_s", [FAR_S, 10 * 365 * 24 * 3_600, -60])
-def test_clocks_that_were_all_wrong_for_seconds_silence_no_job(
-    own_group: Group, far_s: int
-) -> None:
+def test_jobs_keep_firing_after_all_clocks_were_briefly_wrong(own_group: Group, far_s: int) -> None:
     with target() as sink:
         leader = _leader(own_group)
         leader.ask("POST", "/api/v1/jobs", json=job("old", f"{sink.url}/old", schedule="@every 2s"))
@@ -155,19 +153,19 @@ def test_clocks_that_were_all_wrong_for_seconds_silence_no_job(
         time.sleep(2)
         for node in own_group.nodes:
             node.step_clock(0)
-        seen = len(sink.arrivals)
-        wait_for(lambda: len(sink.arrivals) > seen + 4, what="both jobs go on")
+        arrived = len(sink.arrivals)
+        wait_for(lambda: len(sink.arrivals) > arrived + 4, what="both jobs go on")
         leader = _leader(own_group)
         runs = leader.ask("GET", "/api/v1/executions?limit=1000")["executions"]
         assert len({run["id"] for run in runs}) == len(runs)
         fired = [(run["job_name"], run["scheduled_time"]) for run in runs if run["started_at"]]
         assert len(set(fired)) == len(fired)
         for name in ("old", "new"):
-            found = leader.ask("GET", f"/api/v1/jobs/default%2F{name}")
-            assert _seconds(found["next_run"]) < time.time() + 5
+            document = leader.ask("GET", f"/api/v1/jobs/default%2F{name}")
+            assert _seconds(document["next_run"]) < time.time() + 5
 
 
-def test_a_node_that_starts_with_a_wrong_clock_goes_by_the_others(group: Group) -> None:
+def test_a_node_that_starts_with_a_wrong_clock_uses_cluster_time(group: Group) -> None:
     leader = _leader(group)
     late = next(node for node in group.nodes if node is not leader)
     late.kill()

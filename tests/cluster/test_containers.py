@@ -1,4 +1,4 @@
-"""A container outlives the leader that started it, and runs once."""
+"""A container survives the leader that started it, and runs only once."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from tests.kit.servers.podman import IMAGE, WAITS, Podman
 pytestmark = [pytest.mark.cluster, pytest.mark.external]
 
 
-def test_the_next_leader_follows_the_container_to_its_end(tmp_path: Path) -> None:
+def test_the_next_leader_reattaches_to_a_running_container(tmp_path: Path) -> None:
     podman = Podman(tmp_path / "podman")
     podman.start()
     options = {"url": f"docker+tcp://127.0.0.1:{podman.port}", "image": IMAGE}
@@ -21,8 +21,8 @@ def test_the_next_leader_follows_the_container_to_its_end(tmp_path: Path) -> Non
     try:
         with cluster(tmp_path, 3) as nodes:
             leader = nodes.leader()
-            made = {"name": "a", "schedule": "@yearly", "dispatch": dispatch}
-            job = leader.request("POST", "/api/v1/jobs", json=made)["id"]
+            document = {"name": "a", "schedule": "@yearly", "dispatch": dispatch}
+            job = leader.request("POST", "/api/v1/jobs", json=document)["id"]
             run = leader.request("POST", f"/api/v1/jobs/{job}/trigger")["id"]
             wait_for(podman.containers, what="it runs")
             leader.kill()
@@ -32,8 +32,8 @@ def test_the_next_leader_follows_the_container_to_its_end(tmp_path: Path) -> Non
             podman.go_on()
             wait_for(lambda: leader.request("GET", path)["status"] == "success", what="its end")
             *lost, last = leader.request("GET", path)["attempts_detail"]
-            assert {one["outcome"] for one in lost} == {"lost"}
+            assert {attempt["outcome"] for attempt in lost} == {"lost"}
             assert (last["outcome"], last["response"]) == ("success", "one\ntwo\n")
-            assert [one["Id"] for one in podman.containers()] == [container["Id"]]
+            assert [listed["Id"] for listed in podman.containers()] == [container["Id"]]
     finally:
         podman.close()

@@ -1,4 +1,4 @@
-"""Every file of a stopped node is damaged: nothing of it is served, all comes back."""
+"""Recovery from corrupt data files, without ever serving corrupt data."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 RUNS = 40
 
 
-# Each file and each way; the log's files meet all ways in tests/engine/raft/pysync.
+# A sample of files and kinds of damage. The Raft backend's own tests cover every kind.
 DAMAGES = (
     ("raft/raft.journal", "flipped"),
     ("raft/raft.journal", "deleted"),
@@ -27,7 +27,7 @@ DAMAGES = (
 
 
 def worked(nodes: Cluster, url: str) -> None:
-    """Jobs, runs, a snapshot on every node, and all nodes at one index with nothing to do."""
+    """Create jobs, runs and snapshots, and wait until all nodes are idle at one index."""
     leader = nodes.leader()
     leader.request("POST", "/api/v1/jobs", json=job("beat", url, concurrency="allow"))
     for number in range(RUNS):
@@ -50,7 +50,7 @@ def worked(nodes: Cluster, url: str) -> None:
 
 
 def refuses(node: Node) -> bool:
-    """Whether the node ends as one that cannot trust its data, rather than serve."""
+    """Start the node, and return whether it exits because it cannot trust its data."""
     node.start()
     process = node.process
     assert process is not None
@@ -62,7 +62,7 @@ def refuses(node: Node) -> bool:
     return True
 
 
-def test_a_damaged_file_is_set_aside_and_rebuilt_from_the_peers(tmp_path: Path) -> None:
+def test_a_damaged_file_is_quarantined_and_rebuilt_from_peers(tmp_path: Path) -> None:
     with target() as sink, cluster(tmp_path, 3, snapshot_threshold=60) as nodes:
         worked(nodes, sink.url)
         node = nodes.followers()[0]
@@ -75,42 +75,42 @@ def test_a_damaged_file_is_set_aside_and_rebuilt_from_the_peers(tmp_path: Path) 
             wait_for(nodes.settled, what=f"{file} {way}: it has caught up")
             aside = list(path.parent.glob(f"{path.name}.corrupt-*"))
             status = node.status()
-            # A snapshot beside a deleted journal, or the other way round, is set aside for it.
-            told = [alarm for alarm in status["alarms"] if "quarantined" in alarm]
-            assert bool(aside) == bool(told) or way in ("deleted", "emptied"), (file, way)
+            # Deleting the journal quarantines the snapshot, and vice versa.
+            alarms = [alarm for alarm in status["alarms"] if "quarantined" in alarm]
+            assert bool(aside) == bool(alarms) or way in ("deleted", "emptied"), (file, way)
             assert node.executions() == nodes.leader().executions(), (file, way)
             jobs = node.request("GET", "/api/v1/jobs?limit=1000")["jobs"]
             assert len(jobs) == RUNS + 1, (file, way)
             for old in node.data_dir.rglob("*.corrupt-*"):
                 old.unlink()
         assert node.stop() == 0
-        shutil.rmtree(node.data_dir)  # the disk was exchanged
+        shutil.rmtree(node.data_dir)  # simulates a replaced disk
         node.start()
         wait_for(node.healthy, what="a node whose disk is gone")
         wait_for(nodes.settled, what="it has caught up")
         assert node.executions() == nodes.leader().executions()
 
 
-def test_a_node_alone_refuses_what_nobody_could_bring_back(tmp_path: Path) -> None:
+def test_a_single_node_refuses_to_start_on_unrecoverable_damage(tmp_path: Path) -> None:
     with target() as sink, cluster(tmp_path, 1, snapshot_threshold=60) as nodes:
         worked(nodes, sink.url)
         (node,) = nodes.nodes
         before = node.executions()
         assert node.stop() == 0
-        kept = tmp_path / "kept"
-        shutil.copytree(node.data_dir, kept)
+        original = tmp_path / "kept"
+        shutil.copytree(node.data_dir, original)
         for file, way in DAMAGES:
             path = node.data_dir / file
             WAYS[way](path)
             if refuses(node):
                 assert "chronos restore" in node.log(), (file, way)
-            else:  # half a journal may hold all that the snapshot does not
+            else:  # half a journal may contain every entry after the snapshot
                 assert node.executions() == before, (file, way)
                 assert node.stop() == 0
             (node.data_dir / "node.log").unlink()
             assert not list(node.data_dir.rglob("*.corrupt-*")), "refused, and left alone"
             shutil.rmtree(node.data_dir)
-            shutil.copytree(kept, node.data_dir)
+            shutil.copytree(original, node.data_dir)
         node.start()
         wait_for(node.healthy, what="the whole files")
         assert node.executions() == before
@@ -121,8 +121,8 @@ def test_a_node_alone_refuses_what_nobody_could_bring_back(tmp_path: Path) -> No
         wait_for(node.healthy, what="a history that was taken away")
 
         def told_or_whole() -> bool:
-            told = any("no other node has them" in alarm for alarm in node.status()["alarms"])
-            return told or node.executions() == before
+            reported = any("no other node has them" in alarm for alarm in node.status()["alarms"])
+            return reported or node.executions() == before
 
         wait_for(told_or_whole, what="what the log no longer holds is told of")
         assert len(node.request("GET", "/api/v1/jobs?limit=1000")["jobs"]) == RUNS + 1

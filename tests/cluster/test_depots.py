@@ -1,4 +1,4 @@
-"""Three real nodes let old attempts go to a bucket, and each still shows them."""
+"""Moving old attempts to cold storage in a three-node cluster."""
 
 from __future__ import annotations
 
@@ -18,10 +18,10 @@ pytestmark = [pytest.mark.cluster, pytest.mark.external]
 TIMES = ("recorded_at", "scheduled_time", "started_at", "completed_at")
 
 
-def test_every_node_shows_old_runs_whole(tmp_path: Path) -> None:
+def test_every_node_still_shows_attempts_moved_to_cold_storage(tmp_path: Path) -> None:
     stack = Ministack(tmp_path, Authority(tmp_path / "tls").issue("aws")).start()
-    where = {"LocationConstraint": REGION}
-    stack.client("s3").create_bucket(Bucket="old", CreateBucketConfiguration=where)
+    bucket_config = {"LocationConstraint": REGION}
+    stack.client("s3").create_bucket(Bucket="old", CreateBucketConfiguration=bucket_config)
     s3 = {"name": "s3", "url": f"http://127.0.0.1:{stack.port}", "scope": f"{REGION}/s3"}
     login = {"auth": "aws", "username": KEY, "password": SECRET}
     depot = {"name": "old", "connection": "s3", "place": "old/runs"}
@@ -49,7 +49,7 @@ def test_every_node_shows_old_runs_whole(tmp_path: Path) -> None:
 
 
 def grow_old(nodes: Cluster) -> None:
-    """Have all that happened be forty days ago."""
+    """Move all runs and attempts 40 days into the past."""
     nodes.stop()
     for node in nodes.nodes:
         with duckdb.connect(node.data_dir / "history.duckdb") as db:
@@ -66,7 +66,7 @@ def columns(db: duckdb.DuckDBPyConnection, table: str) -> list[str]:
 
 
 def has_moved(node: Node) -> bool:
-    """Whether a node knows the depot's days and has no exported file of them."""
+    """Return whether a node lists attempts in cold storage and has no local export of them."""
     state = node.request("GET", "/api/v1/depots/old/-/status")
     assert state["fault"] == "", state
     return state["attempts"] > 0 and not [*(node.data_dir / "export").glob("attempts/d=*")]

@@ -1,4 +1,4 @@
-"""Real nodes whose disks refuse or hang: they say so, step aside, lose nothing and come back."""
+"""Nodes with failing or hanging disks report it, step down and recover without loss."""
 
 from __future__ import annotations
 
@@ -19,29 +19,29 @@ EVERY = {"concurrency": "allow", "missed_run_policy": "execute_all"}
 
 
 def ailment(node: Node) -> str:
-    """What `/health` says is wrong; empty while it is well, or does not answer."""
+    """Return the problem that `/health` reports, or "" if healthy or unreachable."""
     try:
-        answer = HTTP.get(f"{node.url}/health", timeout=10)
+        response = HTTP.get(f"{node.url}/health", timeout=10)
     except httpx.HTTPError:
         return ""
-    if answer.status_code == 200:
+    if response.status_code == 200:
         return ""
-    assert answer.status_code == 503
-    details: list[dict[str, str]] = answer.json()["error"]["details"]
+    assert response.status_code == 503
+    details: list[dict[str, str]] = response.json()["error"]["details"]
     return details[0]["reason"]
 
 
 def jobs_of(node: Node) -> set[str]:
-    return {found["id"] for found in node.request("GET", "/api/v1/jobs?limit=1000")["jobs"]}
+    return {document["id"] for document in node.request("GET", "/api/v1/jobs?limit=1000")["jobs"]}
 
 
 def create(node: Node, count: int, url: str, prefix: str) -> set[str]:
-    """Jobs that were acknowledged by this node."""
-    made = set()
+    """Create jobs through a node, and return the acknowledged IDs."""
+    job_ids = set()
     for number in range(count):
         document = job(f"{prefix}-{number}", url, schedule="@daily", enabled=False)
-        made.add(node.request("POST", "/api/v1/jobs", json=document)["id"])
-    return made
+        job_ids.add(node.request("POST", "/api/v1/jobs", json=document)["id"])
+    return job_ids
 
 
 @pytest.mark.parametrize(
@@ -51,12 +51,12 @@ def create(node: Node, count: int, url: str, prefix: str) -> set[str]:
         ("write", "error=ENOSPC", "No space left on device"),
     ],
 )
-def test_a_leader_whose_disk_refuses_says_so_gives_way_and_comes_back(
+def test_a_leader_with_disk_errors_reports_them_steps_down_and_recovers(
     tmp_path: Path, calls: str, fault: str, words: str
 ) -> None:
     with target() as sink, cluster(tmp_path, 3) as nodes:
         leader = nodes.leader()
-        made = create(leader, 5, sink.url, "before")
+        created = create(leader, 5, sink.url, "before")
         leader.request("POST", "/api/v1/jobs", json=job("beat", f"{sink.url}/beat", **EVERY))
         wait_for(lambda: len(sink.arrivals) > 2, what="the job fires")
         assert leader.pid is not None
@@ -70,14 +70,14 @@ def test_a_leader_whose_disk_refuses_says_so_gives_way_and_comes_back(
             )
             begun = len(sink.arrivals)
             wait_for(lambda: len(sink.arrivals) > begun + 2, what="the job goes on")
-            made |= create(successor, 5, sink.url, "during")
-            # A busy machine may have it begin anew meanwhile, and find the disk as it was.
+            created |= create(successor, 5, sink.url, "during")
+            # On a busy machine the node may restart meanwhile and hit the same error again.
             wait_for(lambda: words in ailment(leader), what=f"{leader.name} still says so")
             status = leader.status()
             assert not status["healthy"]
             assert any(words in alarm for alarm in status["alarms"])
-            told = CliRunner().invoke(chronosctl, ["--url", leader.url, "cluster", "status"])
-            assert words in told.output, told.output
+            result = CliRunner().invoke(chronosctl, ["--url", leader.url, "cluster", "status"])
+            assert words in result.output, result.output
             refused = HTTP.post(f"{leader.url}/api/v1/jobs", json=job("no", sink.url), timeout=60)
             assert refused.status_code == 503
             assert words in refused.text
@@ -86,7 +86,7 @@ def test_a_leader_whose_disk_refuses_says_so_gives_way_and_comes_back(
         disabled = nodes.leader().request("POST", "/api/v1/jobs/default%2Fbeat/disable")
         wait_for(nodes.settled, what="all at the same index")
         for node in nodes.nodes:
-            assert jobs_of(node) == made | {disabled["id"]}
+            assert jobs_of(node) == created | {disabled["id"]}
         seconds = {
             int(datetime.fromisoformat(arrival.scheduled).timestamp()) for arrival in sink.arrivals
         }
@@ -97,7 +97,7 @@ def test_a_leader_whose_disk_refuses_says_so_gives_way_and_comes_back(
         assert all(len(ids) == 1 for ids in keys.values()), "one fire time, two execution ids"
 
 
-def test_a_leader_whose_disk_is_slow_says_so_and_gives_way(tmp_path: Path) -> None:
+def test_a_leader_with_a_slow_disk_reports_it_and_steps_down(tmp_path: Path) -> None:
     with target() as sink, cluster(tmp_path, 3) as nodes:
         leader = nodes.leader()
         leader.request("POST", "/api/v1/jobs", json=job("beat", f"{sink.url}/beat", **EVERY))
@@ -113,7 +113,7 @@ def test_a_leader_whose_disk_is_slow_says_so_and_gives_way(tmp_path: Path) -> No
         assert leader.process.poll() is None
 
 
-def test_a_disk_that_does_not_answer_at_all_is_told_of(tmp_path: Path) -> None:
+def test_a_hanging_disk_is_reported(tmp_path: Path) -> None:
     with target() as sink, cluster(tmp_path, 1) as nodes:
         (node,) = nodes.nodes
         node.request("POST", "/api/v1/jobs", json=job("beat", sink.url))
@@ -123,17 +123,17 @@ def test_a_disk_that_does_not_answer_at_all_is_told_of(tmp_path: Path) -> None:
         wait_for(node.healthy, what="it goes on once the disk answers")
 
 
-def test_a_node_alone_keeps_what_it_acknowledged_over_a_failing_disk(tmp_path: Path) -> None:
+def test_a_single_node_keeps_acknowledged_writes_through_disk_errors(tmp_path: Path) -> None:
     with target() as sink, cluster(tmp_path, 1) as nodes:
         (node,) = nodes.nodes
-        made = create(node, 5, sink.url, "before")
+        created = create(node, 5, sink.url, "before")
         assert node.pid is not None
         with failing(node.pid, "fdatasync", "error=EIO"):
-            answer = HTTP.post(f"{node.url}/api/v1/jobs", json=job("no", sink.url), timeout=60)
-            assert answer.status_code == 503
+            response = HTTP.post(f"{node.url}/api/v1/jobs", json=job("no", sink.url), timeout=60)
+            assert response.status_code == 503
             wait_for(lambda: "Input/output" in ailment(node), what="it says so")
         wait_for(node.healthy, what="it is well by itself")
-        kept = jobs_of(node)
-        assert made <= kept
-        assert len(kept) <= len(made) + 1, "at most the one whose answer was that nobody knows"
+        stored = jobs_of(node)
+        assert created <= stored
+        assert len(stored) <= len(created) + 1, "at most the one whose answer was that nobody knows"
         create(node, 1, sink.url, "after")

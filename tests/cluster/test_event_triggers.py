@@ -1,4 +1,4 @@
-"""Three real nodes take events and messages while the leader dies: each is in one run."""
+"""Exactly-once handling of events and broker messages during leader failover."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def is_reading(node: Node) -> bool:
     return [source["up"] for source in sources] == [True]
 
 
-def test_no_event_is_lost_or_in_two_runs_when_the_leader_dies(tmp_path: Path) -> None:
+def test_no_event_is_lost_or_duplicated_when_the_leader_dies(tmp_path: Path) -> None:
     stream = redis.broker(tmp_path / "redis")
     stream.start()
     with closing(stream), counting() as sink, cluster(tmp_path, 3) as nodes:

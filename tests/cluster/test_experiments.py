@@ -1,7 +1,7 @@
-"""Chaos experiments on three real nodes: every kind of fault can hold, and can break.
+"""Chaos experiments on three nodes: each kind of fault can produce either verdict.
 
-The experiments with target faults run at the same time as those with node faults. Only one node
-fault can be on at a time, but each waits for its verdict while the next one is on.
+Experiments with target faults run concurrently with those with node faults. Only one node fault can
+be active at a time, but each waits for its verdict while the next one is active.
 """
 
 from __future__ import annotations
@@ -25,8 +25,11 @@ pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 CASES = [(fault, verdict) for fault in FAULTS for verdict in ("held", "broken")]
 DURATIONS = ("2s", "6s", "18s", "54s")
-"""On a slow machine a short fault can end before it takes effect, which rightly gives no verdict.
-The experiment is then run for longer. A wrong verdict is never tried again."""
+"""Increasing fault durations to try until an experiment reaches a verdict.
+
+On a slow machine a short fault can end before it takes effect, which correctly gives no verdict. A
+wrong verdict is never retried.
+"""
 TOLERANT = {
     "concurrency": "allow",
     "missed_run_policy": "execute_all",
@@ -53,8 +56,8 @@ def nodes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
 def node_status(node: Node) -> Status:
     """The node's cluster status; empty if it does not respond at once."""
     try:
-        found: Status = HTTP.get(f"{node.url}/api/v1/cluster/status", timeout=2).json()
-        return found.get("data", {})
+        body: Status = HTTP.get(f"{node.url}/api/v1/cluster/status", timeout=2).json()
+        return body.get("data", {})
     except httpx.HTTPError:
         return {}
 
@@ -64,8 +67,8 @@ def wait_for_links(node: Node) -> None:
 
 
 def status(node: Node, name: str) -> Status:
-    found: Status = node.request("GET", f"/api/v1/experiments/{name}/-/status")
-    return found
+    data: Status = node.request("GET", f"/api/v1/experiments/{name}/-/status")
+    return data
 
 
 def start(node: Node, name: str, /, **spec: Any) -> Status:
@@ -73,11 +76,11 @@ def start(node: Node, name: str, /, **spec: Any) -> Status:
     document = {"name": name, "jobs": [name], "lateness": "1h", **spec}
     node.request("POST", "/api/v1/experiments", json=document)
     node.request("POST", f"/api/v1/experiments/{name}/-/run", json={})
-    return wait_for(lambda: (found := status(node, name))["begun_at"] and found, what=name)
+    return wait_for(lambda: (current := status(node, name))["begun_at"] and current, what=name)
 
 
 def result(node: Node, name: str) -> Status:
-    return wait_for(lambda: (found := status(node, name))["ended_at"] and found, what=name)
+    return wait_for(lambda: (current := status(node, name))["ended_at"] and current, what=name)
 
 
 def add_job(node: Node, name: str, url: str, **fields: Any) -> None:
@@ -111,7 +114,7 @@ def dependent_target(nodes: Cluster) -> Iterator[str]:
 
     class Server(ThreadingHTTPServer):
         def handle_error(self, request: object, client_address: object) -> None:
-            """A former leader hangs up."""
+            """Ignore connections that a former leader closed."""
 
     with Server(("127.0.0.1", 0), Handler) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
@@ -123,7 +126,7 @@ def dependent_target(nodes: Cluster) -> Iterator[str]:
 
 
 class Cases:
-    """Runs the experiments of `CASES`, and sends its requests to a node that none of them hits."""
+    """Runs the experiments in `CASES` through a node that none of them affects."""
 
     def __init__(self, nodes: Cluster, healthy_url: str, dependent_url: str):
         self._nodes = nodes
@@ -138,14 +141,14 @@ class Cases:
             spec = {"fault": fault, "duration": duration, **SETTINGS.get(fault, {})}
             inject = self._into_node if FAULTS[fault].on_node else self._into_target
             inject(name, spec, must_hold=verdict == "held")
-            found = result(self._node, name)
+            outcome = result(self._node, name)
             self._node.request("DELETE", f"/api/v1/jobs/default%2F{name}")
-            if found["state"] in ("held", "broken"):
+            if outcome["state"] in ("held", "broken"):
                 break
-        return found
+        return outcome
 
     def _into_target(self, name: str, spec: dict[str, Any], *, must_hold: bool) -> None:
-        """The jobs are workflows, except for the one that breaks by skipping runs."""
+        """Inject a target fault into a workflow, or into a plain job if it must skip runs."""
         if spec["fault"] == "slow" and not must_hold:
             add_job(self._node, name, self._healthy_url, concurrency="forbid")
         else:
@@ -161,7 +164,7 @@ class Cases:
         with self._node_fault:
             wait_for_links(self._node)
             leader = self._nodes.leader()
-            victim = next(one for one in self._nodes.nodes if one not in (leader, self._node))
+            victim = next(node for node in self._nodes.nodes if node not in (leader, self._node))
             if must_hold:
                 add_job(self._node, name, self._healthy_url)
             else:
@@ -170,10 +173,10 @@ class Cases:
             wait_for(lambda: self._is_over(name, spec["fault"]), what=f"the end of {name}")
 
     def _is_over(self, name: str, fault: str) -> bool:
-        found = status(self._node, name)
-        if found["ended_at"] or fault == RESTART:  # the node may still be starting
-            return bool(found["ended_at"])
-        return datetime.fromisoformat(found["ends_at"]).timestamp() <= time.time()
+        current = status(self._node, name)
+        if current["ended_at"] or fault == RESTART:  # the node may still be starting
+            return bool(current["ended_at"])
+        return datetime.fromisoformat(current["ends_at"]).timestamp() <= time.time()
 
 
 @pytest.fixture(scope="module")
@@ -182,7 +185,7 @@ def results(nodes: Cluster) -> dict[tuple[str, str], Future[Status]]:
         healthy = stack.enter_context(target())
         cases = Cases(nodes, healthy.url, stack.enter_context(dependent_target(nodes)))
         futures = {}
-        # A change of leader interrupts the faults of the other experiments, so it comes last.
+        # A leader change interrupts the other experiments' faults, so it runs last.
         for is_last in (False, True):
             with ThreadPoolExecutor(len(CASES)) as pool:
                 batch = [case for case in CASES if (case[0] == LEADER) is is_last]
@@ -191,17 +194,17 @@ def results(nodes: Cluster) -> dict[tuple[str, str], Future[Status]]:
 
 
 @pytest.mark.parametrize(("fault", "verdict"), CASES)
-def test_every_fault_can_hold_and_can_break(
+def test_every_fault_can_produce_either_verdict(
     results: dict[tuple[str, str], Future[Status]], fault: str, verdict: str
 ) -> None:
-    found = results[fault, verdict].result()
-    during = found["during"]
-    assert found["state"] == verdict, found
-    assert any("took effect" in note["text"] for note in found["notes"])
-    assert bool(during["failed"] + during["skipped"]) is (verdict == "broken"), found
-    if not found["notes"][-1]["text"].startswith("ended early"):
-        seconds = int(found["experiment"].rpartition("-")[2].removesuffix("s"))
-        assert during["runs"] + during["skipped"] == seconds, found
+    outcome = results[fault, verdict].result()
+    during = outcome["during"]
+    assert outcome["state"] == verdict, outcome
+    assert any("took effect" in note["text"] for note in outcome["notes"])
+    assert bool(during["failed"] + during["skipped"]) is (verdict == "broken"), outcome
+    if not outcome["notes"][-1]["text"].startswith("ended early"):
+        seconds = int(outcome["experiment"].rpartition("-")[2].removesuffix("s"))
+        assert during["runs"] + during["skipped"] == seconds, outcome
 
 
 def test_an_experiment_ends_early_and_raises_an_alarm(nodes: Cluster) -> None:
@@ -215,49 +218,54 @@ def test_an_experiment_ends_early_and_raises_an_alarm(nodes: Cluster) -> None:
         for name in names:
             add_job(node, name, sink.url, **FRAGILE)
         start(node, "early", fault="fails", jobs=["early-*"], duration="10m", schedule="@yearly")
-        found = result(node, "early")
-        assert found["state"] == "broken"
-        assert found["notes"][-1]["text"].startswith("ended early")
+        outcome = result(node, "early")
+        assert outcome["state"] == "broken"
+        assert outcome["notes"][-1]["text"].startswith("ended early")
         for name in names:
             node.request("DELETE", f"/api/v1/jobs/default%2F{name}")
 
         def incident_titles() -> list[str]:
-            return [one["title"] for one in node.request("GET", "/api/v1/incidents")["incidents"]]
+            return [
+                incident["title"]
+                for incident in node.request("GET", "/api/v1/incidents")["incidents"]
+            ]
 
         wait_for(lambda: "the experiment default/early is broken" in incident_titles())
-        wait_for(lambda: any(one.path == "/alerts" for one in sink.arrivals), what="the alert")
+        wait_for(
+            lambda: any(arrival.path == "/alerts" for arrival in sink.arrivals), what="the alert"
+        )
 
 
-def test_the_next_leader_continues_the_experiment_of_a_silent_one(nodes: Cluster) -> None:
-    former, others = nodes.leader(), nodes.followers()
+def test_the_next_leader_continues_an_experiment_that_silenced_the_old_one(nodes: Cluster) -> None:
+    former, followers = nodes.leader(), nodes.followers()
     wait_for_links(former)
-    add_job(former, "beat", f"{others[0].url}/echo", schedule="@yearly")
-    start(others[0], "silent", fault="silence", node=former.name, jobs=["beat"], duration="10m")
+    add_job(former, "beat", f"{followers[0].url}/echo", schedule="@yearly")
+    start(followers[0], "silent", fault="silence", node=former.name, jobs=["beat"], duration="10m")
 
     def successor() -> Node | None:
-        return next((node for node in others if node_status(node).get("is_leader")), None)
+        return next((node for node in followers if node_status(node).get("is_leader")), None)
 
     leader = wait_for(successor, what="a new leader")
     wait_for(lambda: "took effect" in str(status(leader, "silent")["notes"]), what="its effect")
     with pytest.raises(httpx.ReadTimeout):
         wait_for(lambda: not HTTP.get(f"{former.url}/health", timeout=1), what="its silence")
-    found = status(leader, "silent")
-    assert found["state"] == "running"
-    assert found["notes"][0]["text"].startswith(f"{former.name} answers nobody")
+    current = status(leader, "silent")
+    assert current["state"] == "running"
+    assert current["notes"][0]["text"].startswith(f"{former.name} answers nobody")
     leader.request("POST", "/api/v1/experiments/-/stop-all", json={})
     assert result(leader, "silent")["state"] == "stopped"
     wait_for(former.healthy, what="it responds")
 
 
 def test_a_partition_ends_when_the_leader_is_killed(nodes: Cluster) -> None:
-    leader, (victim, other) = nodes.leader(), nodes.followers()
+    leader, (victim, bystander) = nodes.leader(), nodes.followers()
     wait_for_links(leader)
-    add_job(leader, "cut", f"{other.url}/echo", schedule="@yearly")
+    add_job(leader, "cut", f"{bystander.url}/echo", schedule="@yearly")
     start(leader, "cut", fault="partition", node=victim.name, duration="10m")
     wait_for(lambda: not victim.healthy(), what="it is cut off")
-    assert other.healthy()
+    assert bystander.healthy()
     leader.kill()
     wait_for(victim.healthy, what="a new leader")
-    found = result(other, "cut")
-    assert found["state"] == "stopped"
-    assert "another node is missing" in found["notes"][-1]["text"]
+    outcome = result(bystander, "cut")
+    assert outcome["state"] == "stopped"
+    assert "another node is missing" in outcome["notes"][-1]["text"]

@@ -1,4 +1,4 @@
-"""Three real nodes: the leader dies while jobs fire; nothing is missed, nothing claimed twice."""
+"""Leader failover in a three-node cluster while jobs are firing."""
 
 from __future__ import annotations
 
@@ -37,34 +37,34 @@ def test_no_fire_time_is_missed_or_claimed_twice_when_leaders_die(tmp_path: Path
 
 
 def _goes_on(sink: Target) -> None:
-    seen = len(sink.arrivals)
-    wait_for(lambda: len(sink.arrivals) > seen + 2 * JOBS, what="the jobs go on")
+    arrived = len(sink.arrivals)
+    wait_for(lambda: len(sink.arrivals) > arrived + 2 * JOBS, what="the jobs go on")
 
 
 def _check_histories(nodes: Cluster) -> None:
     wait_for(nodes.settled, what="all nodes at the same index")
     rows = [node.executions() for node in nodes.up()]
     for row in rows[0]:
-        # What was due while its job was being disabled is decided by the disabling.
+        # A fire time that was due while its job was being disabled is superseded.
         decided = row["reason"].startswith("superseded: the job was")
         assert row["status"] == "success" or (row["status"] == "skipped" and decided), row
     ids = Counter(row["id"] for row in rows[0])
     assert max(ids.values()) == 1
-    for other in rows[1:]:
-        assert other == rows[0]
+    for history in rows[1:]:
+        assert history == rows[0]
 
 
 @pytest.mark.slow
-def test_a_run_waits_on_for_another_job_when_its_leader_dies(tmp_path: Path) -> None:
+def test_a_run_keeps_waiting_for_its_dependency_after_failover(tmp_path: Path) -> None:
     with target() as sink, cluster(tmp_path, 3) as nodes:
         sink.takes_s = 30
-        soon = datetime.now(UTC) + timedelta(seconds=3)  # noqa: TID251  # a test has a clock
-        at = f"@at {soon:%Y-%m-%dT%H:%M:%SZ}"
+        soon = datetime.now(UTC) + timedelta(seconds=3)  # noqa: TID251  # needs real time
+        schedule = f"@at {soon:%Y-%m-%dT%H:%M:%SZ}"
         pair = [
-            job("report", f"{sink.url}/report", schedule=at, dependencies="extract"),
-            job("extract", f"{sink.url}/extract", schedule=at, timeout="1m"),
+            job("report", f"{sink.url}/report", schedule=schedule, dependencies="extract"),
+            job("extract", f"{sink.url}/extract", schedule=schedule, timeout="1m"),
         ]
-        follower = nodes.followers()[0]  # a write there reaches the leader, and so all nodes
+        follower = nodes.followers()[0]  # forwarded to the leader, then replicated
         follower.request("POST", "/api/v1/jobs/batch", json={"jobs": pair})
         wait_for(lambda: all(_knows(node, pair) for node in nodes.nodes))
         wait_for(lambda: sink.arrivals, what="the first job runs")
@@ -76,7 +76,7 @@ def test_a_run_waits_on_for_another_job_when_its_leader_dies(tmp_path: Path) -> 
         leader = nodes.leader()
         wait_for(lambda: _latest(leader, "report").get("status") == "success", what="both ran")
         extract, report = _latest(leader, "extract"), _latest(leader, "report")
-    assert [one.path for one in sink.arrivals] == ["/extract", "/extract", "/report"]
+    assert [arrival.path for arrival in sink.arrivals] == ["/extract", "/extract", "/report"]
     assert (extract["status"], extract["attempts"]) == ("success", 2)
     assert report["started_at"] >= extract["completed_at"]
     assert report["reason"] == reason.replace("waits", "waited")
@@ -87,6 +87,6 @@ def _knows(node: Node, jobs: Sized) -> bool:
 
 
 def _latest(node: Node, name: str) -> dict[str, Any]:
-    """The latest run of a job; empty before there is any."""
+    """Return a job's latest run, or an empty dict if it has none."""
     runs = node.request("GET", f"/api/v1/jobs/default%2F{name}/executions")["executions"]
     return dict(runs[0]) if runs else {}

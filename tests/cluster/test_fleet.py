@@ -1,4 +1,4 @@
-"""A cluster looks after others: real ones, one of which dies, and a hundred light ones."""
+"""Fleet monitoring and baselines, with real member clusters and 100 mock ones."""
 
 from __future__ import annotations
 
@@ -30,58 +30,60 @@ T = TypeVar("T")
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
-    """A member that lives."""
+    """A member cluster that stays up."""
     cluster = Cluster(tmp_path_factory.mktemp("member"), 1).start()
     yield cluster.nodes[0]
     cluster.stop()
 
 
-async def until(ask: Callable[[], Awaitable[T]], holds: Callable[[T], bool]) -> T:
-    """The first answer of which something holds."""
+async def until(fetch: Callable[[], Awaitable[T]], holds: Callable[[T], bool]) -> T:
+    """Poll until a result satisfies `holds`, and return it."""
     async with asyncio.timeout(PATIENCE_S):
-        while not holds(found := await ask()):  # noqa: ASYNC110  # what it waits for is elsewhere
+        while not holds(result := await fetch()):  # noqa: ASYNC110  # polls another process
             await asyncio.sleep(0.05)
-    return found
+    return result
 
 
 class Control:
-    """A node that leads, and looks after others."""
+    """A leader node that monitors other clusters."""
 
     def __init__(self, door: Door, client: httpx.AsyncClient):
         self.door, self.client = door, client
 
     def observer(self) -> FleetMonitor:
-        door, known = self.door, self.door.services
-        keeper = BaselineEnforcer(known.view, door.gate, known.fleet, door.clock)
-        return FleetMonitor("chronos-1", door.store, known.fleet, known.dialer, keeper)
+        door, services = self.door, self.door.services
+        keeper = BaselineEnforcer(services.view, door.gate, services.fleet, door.clock)
+        return FleetMonitor("chronos-1", door.store, services.fleet, services.dialer, keeper)
 
-    async def join(self, urls: dict[str, str], **said: Any) -> None:
-        """Have it look after these clusters."""
+    async def join(self, urls: dict[str, str], **fields: Any) -> None:
+        """Add these clusters to the fleet."""
         documents = [{"kind": "connection", "name": name, "url": urls[name]} for name in urls]
-        documents += [{"kind": "cluster", "name": name, "connection": name} | said for name in urls]
-        answer = await self.client.post("/api/v1/apply", json={"documents": documents})
-        assert answer.is_success, answer.text
+        documents += [
+            {"kind": "cluster", "name": name, "connection": name} | fields for name in urls
+        ]
+        response = await self.client.post("/api/v1/apply", json={"documents": documents})
+        assert response.is_success, response.text
 
     async def fleet(self) -> dict[str, dict[str, Any]]:
-        answer = await self.client.get("/api/v1/fleet")
-        return {one["cluster"]: one for one in answer.json()["data"]["clusters"]}
+        response = await self.client.get("/api/v1/fleet")
+        return {member["cluster"]: member for member in response.json()["data"]["clusters"]}
 
     async def until(self, holds: Callable[[dict[str, Any]], bool]) -> dict[str, dict[str, Any]]:
         return await until(self.fleet, holds)
 
     async def write(self, method: str, path: str, body: Any = None) -> dict[str, Any]:
-        answer = await self.client.request(method, f"/api/v1/{path}", json=body)
-        assert answer.is_success, answer.text
-        found: dict[str, Any] = answer.json()["data"]
-        return found
+        response = await self.client.request(method, f"/api/v1/{path}", json=body)
+        assert response.is_success, response.text
+        data: dict[str, Any] = response.json()["data"]
+        return data
 
     async def kept(self) -> dict[str, str]:
-        """How each cluster keeps to the baseline."""
-        found = await self.write("GET", "baselines/house/-/status")
-        return {one["cluster"]: one["state"] for one in found["clusters"]}
+        """Return each cluster's state of compliance with the baseline."""
+        status = await self.write("GET", "baselines/house/-/status")
+        return {member["cluster"]: member["state"] for member in status["clusters"]}
 
-    async def until_kept(self, wanted: dict[str, str]) -> None:
-        await until(self.kept, wanted.__eq__)
+    async def until_kept(self, expected: dict[str, str]) -> None:
+        await until(self.kept, expected.__eq__)
 
 
 @asynccontextmanager
@@ -102,57 +104,57 @@ def often(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(enforcer, "CHECK_INTERVAL_US", 0)
 
 
-async def test_a_member_that_dies_is_shown_with_since_when_and_why(
+async def test_an_unreachable_member_is_shown_with_time_and_reason(
     tmp_path: Path, node: Node
 ) -> None:
     dying = (await asyncio.to_thread(Cluster(tmp_path / "dying", 1).start)).nodes[0]
     node.request("POST", "/api/v1/jobs", json=job("a", "http://127.0.0.1:9/", schedule="@daily"))
     async with looking(tmp_path / "control") as control:
         await control.join({"eu": node.url, "us": dying.url}, labels={"stage": "prod"})
-        found = await control.until(
-            lambda fleet: all(one["state"] == "healthy" for one in fleet.values())
+        members_by_name = await control.until(
+            lambda fleet: all(member["state"] == "healthy" for member in fleet.values())
         )
-        assert (found["eu"]["jobs"], found["eu"]["nodes_up"]) == (1, 1)
-        assert found["eu"]["version"]
-        assert found["eu"]["labels"] == {"stage": "prod"}
+        assert (members_by_name["eu"]["jobs"], members_by_name["eu"]["nodes_up"]) == (1, 1)
+        assert members_by_name["eu"]["version"]
+        assert members_by_name["eu"]["labels"] == {"stage": "prod"}
         await asyncio.to_thread(dying.kill)
-        found = await control.until(lambda fleet: fleet["us"]["state"] == "unreachable")
-        assert list(found) == ["us", "eu"], "what is wrong comes first"
-        gone = found["us"]
-        assert dying.url in gone["why"][0]
-        assert gone["since"] == gone["seen_at"] is not None
-        assert gone["version"], "what it said last stays"
+        members_by_name = await control.until(lambda fleet: fleet["us"]["state"] == "unreachable")
+        assert list(members_by_name) == ["us", "eu"], "what is wrong comes first"
+        unreachable = members_by_name["us"]
+        assert dying.url in unreachable["why"][0]
+        assert unreachable["since"] == unreachable["seen_at"] is not None
+        assert unreachable["version"], "what it said last stays"
         states = control.door.services.fleet
         assert not list(states.alarms()), "it may be back in a moment"
         states.known["us"].since_us -= GRACE_US
         assert "us cannot be reached" in next(states.alarms())
         peer = {"X-Chronos-Peer": "peer-token"}
-        told = await control.client.get("/internal/fleet", headers=peer)
-        assert told.json()["data"]["us"]["state"] == "unreachable", "other nodes ask the leader"
+        response = await control.client.get("/internal/fleet", headers=peer)
+        assert response.json()["data"]["us"]["state"] == "unreachable", "other nodes ask the leader"
         assert (await control.client.get("/internal/fleet")).status_code == 403
         metrics = (await control.client.get("/metrics")).text
         assert 'chronos_fleet_up{cluster="us"} 0.0' in metrics
         assert 'chronos_fleet_healthy{cluster="eu"} 1.0' in metrics
 
 
-async def test_another_leader_knows_since_when(tmp_path: Path, node: Node) -> None:
+async def test_the_last_seen_time_survives_a_leader_change(tmp_path: Path, node: Node) -> None:
     async with open_door(tmp_path) as (door, client):
-        control, seen = Control(door, client), []
+        control, last_uses = Control(door, client), []
         await control.join({"eu": node.url, "off": "http://127.0.0.1:9"})
         for _ in range(2):
             task = asyncio.create_task(control.observer().run())
-            found = await control.until(lambda fleet: fleet["eu"]["state"] == "healthy")
+            statuses = await control.until(lambda fleet: fleet["eu"]["state"] == "healthy")
             await control.until(lambda fleet: fleet["off"]["state"] == "unreachable")
             await asyncio.sleep(0.2)
-            seen.append(door.store.view.last_use("cluster//eu"))
+            last_uses.append(door.store.view.last_use("cluster//eu"))
             task.cancel()
             await asyncio.gather(task, return_exceptions=True)
             assert (await control.fleet())["eu"]["state"] == "new", "nobody looks"
-        assert found["off"]["seen_at"] is None
-        assert seen[0] == seen[1] is not None
+        assert statuses["off"]["seen_at"] is None
+        assert last_uses[0] == last_uses[1] is not None
 
 
-async def test_slow_and_dead_members_delay_no_other(tmp_path: Path, node: Node) -> None:
+async def test_slow_and_dead_members_do_not_delay_others(tmp_path: Path, node: Node) -> None:
     names = [f"m{number}" for number in range(100)]
     slow, dead = names[:5], names[5:10]
     with members(node, slow) as light:
@@ -161,22 +163,22 @@ async def test_slow_and_dead_members_delay_no_other(tmp_path: Path, node: Node) 
         async with looking(tmp_path) as control:
             await control.join(urls)
             begun = time.monotonic()
-            found = await control.until(
-                lambda fleet: sum(one["state"] == "healthy" for one in fleet.values()) == 90
+            statuses = await control.until(
+                lambda fleet: sum(member["state"] == "healthy" for member in fleet.values()) == 90
             )
             assert time.monotonic() - begun < observer.POLL_TIMEOUT_S, (
                 "nobody waited for the slow ones"
             )
-            assert {found[name]["state"] for name in slow} == {"new"}
+            assert {statuses[name]["state"] for name in slow} == {"new"}
 
 
-async def test_a_member_is_logged_in_to_by_a_key(tmp_path: Path) -> None:
+async def test_the_monitor_authenticates_to_a_member_with_an_api_key(tmp_path: Path) -> None:
     served = Served(tmp_path / "member", guarded(str(tmp_path / "member")))
     try:
         async with looking(tmp_path / "control") as control:
             await control.join({"eu": served.url})
-            found = await control.until(lambda fleet: fleet["eu"]["state"] == "unreachable")
-            assert "HTTP 401" in found["eu"]["why"][0]
+            statuses = await control.until(lambda fleet: fleet["eu"]["state"] == "unreachable")
+            assert "HTTP 401" in statuses["eu"]["why"][0]
             key = {"password": ADMIN}
             await control.client.patch("/api/v1/connections/default/eu", json=key)
             await control.until(lambda fleet: fleet["eu"]["state"] != "unreachable")
@@ -217,8 +219,8 @@ async def test_a_baseline_with_an_invalid_document_is_rejected(tmp_path: Path) -
             {"kind": "none", "name": "a"},
             {"kind": "job", "name": "a", "schedule": "@never-ever"},
         ):
-            answer = await client.post(
+            response = await client.post(
                 "/api/v1/baselines", json={"name": "b", "documents": [wrong]}
             )
-            assert answer.status_code == 400, wrong
-            assert "s3cr3t" not in answer.text
+            assert response.status_code == 400, wrong
+            assert "s3cr3t" not in response.text

@@ -1,4 +1,4 @@
-"""Leadership is handed over by whichever node is asked."""
+"""Leadership transfer can be requested through any node."""
 
 from __future__ import annotations
 
@@ -11,19 +11,19 @@ from tests.kit.cluster import cluster, wait_for
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 
-def test_a_follower_that_is_asked_to_lead_has_the_leader_hand_over(tmp_path: Path) -> None:
+def test_a_follower_forwards_a_transfer_request_to_the_leader(tmp_path: Path) -> None:
     with cluster(tmp_path, 3) as nodes:
         former = nodes.leader()
-        next_leader, asked = nodes.followers()
+        next_leader, follower = nodes.followers()
 
         def registered() -> bool:
-            return next_leader.name in [one["node_id"] for one in asked.status()["nodes"]]
+            return next_leader.name in [row["node_id"] for row in follower.status()["nodes"]]
 
-        wait_for(registered, what=f"{asked.name} knows {next_leader.name} by its name")
+        wait_for(registered, what=f"{follower.name} knows {next_leader.name} by its name")
 
         def handed_over() -> bool:
-            # Best effort: refused while the successor lacks the newest entry, so ask again.
-            asked.request("POST", "/api/v1/cluster/transfer", json={"to": next_leader.name})
+            # The transfer is refused while the successor lacks the newest entry, so retry.
+            follower.request("POST", "/api/v1/cluster/transfer", json={"to": next_leader.name})
             return nodes.leader() is not former
 
         wait_for(handed_over, what=f"{former.name} hands over")

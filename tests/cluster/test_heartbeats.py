@@ -1,4 +1,4 @@
-"""Jobs elsewhere: their pings outlive a leader, and their silence is reported in time."""
+"""Heartbeat monitors during failover and under load."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def watched(node: Node, name: str, schedule: str, **options: Any) -> Any:
 
 
 def ping(url: str) -> None:
-    """As `curl --retry` does."""
+    """Send a ping with retries, like `curl --retry`."""
     for _ in range(60):
         try:
             if httpx.post(url, timeout=10).text == "OK":
@@ -35,7 +35,7 @@ def ping(url: str) -> None:
     raise AssertionError(f"nobody takes {url}")
 
 
-def test_a_run_elsewhere_outlives_the_leader_and_silence_is_told(tmp_path: Path) -> None:
+def test_an_external_run_survives_failover_and_a_missed_ping_alerts(tmp_path: Path) -> None:
     with cluster(tmp_path, 3) as nodes, mailbox() as box:
         node = nodes.followers()[0]
         address = f"smtp://127.0.0.1:{box.port}?to=ops@example.com"
@@ -51,7 +51,7 @@ def test_a_run_elsewhere_outlives_the_leader_and_silence_is_told(tmp_path: Path)
         silent = watched(node, "silent", "@every 2s", grace="1s")
         wait_for(lambda: box.mails, what="its silence is reported")
         late_s = time.time() - _due(node, silent["id"]) - 1
-        assert late_s < 5 + 10, f"{late_s:.1f} s after the grace"  # a busy machine
+        assert late_s < 5 + 10, f"{late_s:.1f} s after the grace"  # allows for a busy machine
         incident = node.request("GET", "/api/v1/incidents")["incidents"][0]
         assert (incident["kind"], incident["cause"]) == ("missed", "missed: no ping came within 1s")
         ping(f"{node.url}{silent['ping']}")
@@ -59,16 +59,16 @@ def test_a_run_elsewhere_outlives_the_leader_and_silence_is_told(tmp_path: Path)
 
 
 def _due(node: Node, job: str) -> float:
-    """When the first fire time was, in seconds."""
-    runs = [one for one in node.executions() if one["job_id"] == job]
-    return min(_seconds(one["scheduled_time"]) for one in runs)
+    """Return the job's first fire time as Unix time."""
+    runs = [run for run in node.executions() if run["job_id"] == job]
+    return min(_seconds(run["scheduled_time"]) for run in runs)
 
 
 def _seconds(text: str) -> float:
     return datetime.fromisoformat(text).timestamp()
 
 
-def test_of_a_burst_no_ping_is_lost(tmp_path: Path) -> None:
+def test_no_ping_of_a_burst_is_lost(tmp_path: Path) -> None:
     pings, callers = 2_000, 50
     with cluster(tmp_path, 1) as nodes:
         (node,) = nodes.nodes
@@ -79,7 +79,9 @@ def test_of_a_burst_no_ping_is_lost(tmp_path: Path) -> None:
                 return [client.get(job["ping"]).text for _ in range(count)]
 
         with ThreadPoolExecutor(callers) as pool:
-            texts = [one for some in pool.map(call, [pings // callers] * callers) for one in some]
+            texts = [
+                text for batch in pool.map(call, [pings // callers] * callers) for text in batch
+            ]
         assert texts == ["OK"] * pings
         count = {"sql": "SELECT count(*) FROM executions WHERE status = 'success'"}
         wait_for(

@@ -1,4 +1,4 @@
-"""Three real nodes, one file through two of them, a dead leader: the same rows on all, once."""
+"""Importing the same history through two nodes while the leader dies."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def executions() -> list[dict[str, Any]]:
 
 
 def send(node: Node, rows: list[dict[str, Any]], size: int) -> None:
-    """Send every batch until it is answered with success, as a stubborn caller does."""
+    """Send the rows in batches, retrying each until it succeeds."""
     for start in range(0, len(rows), size):
         body = {"label": "old", "executions": rows[start : start + size]}
 
@@ -57,14 +57,14 @@ def held(node: Node) -> list[tuple[str, str]]:
     return rows
 
 
-def test_all_nodes_hold_the_same_rows_once_though_the_leader_dies(tmp_path: Path) -> None:
+def test_all_nodes_store_each_imported_row_once_despite_failover(tmp_path: Path) -> None:
     with cluster(tmp_path, 3) as nodes:
         leader = nodes.leader()
-        one, other = nodes.followers()
+        follower_a, follower_b = nodes.followers()
         rows = executions()
         senders = [
-            threading.Thread(target=send, args=(one, rows, BATCH)),
-            threading.Thread(target=send, args=(other, rows, BATCH - 37)),
+            threading.Thread(target=send, args=(follower_a, rows, BATCH)),
+            threading.Thread(target=send, args=(follower_b, rows, BATCH - 37)),
         ]
         for sender in senders:
             sender.start()
@@ -74,7 +74,8 @@ def test_all_nodes_hold_the_same_rows_once_though_the_leader_dies(tmp_path: Path
             sender.join(180)
         wait_for(leader.healthy, what="the killed node is back")
         for node in nodes.nodes:
-            wait_for(lambda node=node: len(held(node)) == ROWS, what=f"{node.name} has all")  # type: ignore[misc]  # bound at once
+            # bound by the default
+            wait_for(lambda node=node: len(held(node)) == ROWS, what=f"{node.name} has all")  # type: ignore[misc]
         first, second, third = (held(node) for node in nodes.nodes)
         assert first == second == third
         assert len({identity for identity, _ in first}) == ROWS

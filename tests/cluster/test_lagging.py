@@ -1,4 +1,4 @@
-"""A follower that slept past the log catches up by a snapshot, and its past is complete."""
+"""A follower that is behind the compacted log catches up with its full history."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ BATCH = 250
 
 
 def runs_of_the_past(start: int) -> dict[str, Any]:
-    """A batch of runs to import; each becomes rows that snapshots do not hold."""
+    """Return a batch of runs to import. Snapshots do not contain their rows."""
     rows = [
         {
             "job_name": f"old-{number % 7}",
@@ -36,7 +36,7 @@ def runs_of_the_past(start: int) -> dict[str, Any]:
 
 
 def work_without(nodes: Cluster, sink: Target) -> None:
-    """Thousands of runs and many jobs while a node is down, far more than the log keeps."""
+    """Create many jobs and thousands of runs, far more than the log retains."""
     leader = nodes.leader()
     for number in range(40):
         leader.request(
@@ -57,7 +57,7 @@ def compacted_past(nodes: Cluster, index: int) -> bool:
 
 @dataclass(frozen=True)
 class Slept:
-    """A cluster, and the node that lacks what the others' logs no longer hold."""
+    """A cluster, and its node that lacks entries which the others have compacted."""
 
     nodes: Cluster
     sleeper: Node
@@ -69,16 +69,19 @@ class Slept:
 
 @pytest.fixture(scope="module")
 def kept(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Slept]:
-    """All nodes are stopped, and beside each folder lies a copy of it."""
+    """A stopped cluster, with a copy of each data directory beside the original."""
     folder = tmp_path_factory.mktemp("slept")
     with target() as sink, cluster(folder, 3, snapshot_threshold=50) as nodes:
         sleeper = nodes.followers()[0]
         nodes.leader().request("POST", "/api/v1/jobs", json=job("first", sink.url, enabled=False))
         wait_for(nodes.settled, what="all at one index")
-        seen = sleeper.status()["applied_index"]
+        applied_index = sleeper.status()["applied_index"]
         assert sleeper.stop() == 0
         work_without(nodes, sink)
-        wait_for(lambda: compacted_past(nodes, seen), what="the log no longer holds what it lacks")
+        wait_for(
+            lambda: compacted_past(nodes, applied_index),
+            what="the log no longer holds what it lacks",
+        )
         for node in nodes.up():
             assert node.stop() == 0
         for node in nodes.nodes:
@@ -88,7 +91,7 @@ def kept(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Slept]:
 
 @pytest.fixture
 def slept(kept: Slept) -> Iterator[Slept]:
-    """Its peers run."""
+    """The cluster reset to its saved state, with all but the lagging node running."""
     for node in kept.nodes.nodes:
         shutil.rmtree(node.data_dir)
         shutil.copytree(copy_of(node), node.data_dir)
@@ -105,20 +108,20 @@ def copy_of(node: Node) -> Path:
     return node.data_dir.with_suffix(".kept")
 
 
-def test_a_follower_that_slept_past_the_log_has_every_row(slept: Slept) -> None:
+def test_a_follower_behind_the_compacted_log_recovers_every_row(slept: Slept) -> None:
     slept.sleeper.start()
     wait_for(slept.sleeper.healthy, what="it is back")
     wait_for(slept.nodes.settled, what="it has all")
     assert "history filled from a peer" in slept.sleeper.log()
-    for node in slept.nodes.nodes:  # some 5 KB, whatever the history holds
+    for node in slept.nodes.nodes:  # about 5 KB, regardless of the history's size
         assert (node.data_dir / "raft" / "raft.snapshot").stat().st_size < 10 * RUNS
     same_everywhere(slept.nodes)
 
 
-def test_the_past_is_complete_though_the_peer_dies_while_it_is_fetched(slept: Slept) -> None:
+def test_history_is_complete_even_if_the_peer_dies_during_the_fetch(slept: Slept) -> None:
     slept.sleeper.start()
     wait_for(lambda: "history lacks entries" in slept.sleeper.log(), what="it asks for rows")
-    for peer in slept.peers:  # whichever is asked: one after the other dies and comes back
+    for peer in slept.peers:  # either may be the source, so restart both in turn
         killed(peer, slept.peers)
     wait_for(slept.sleeper.healthy, what="it is back")
     wait_for(slept.nodes.settled, what="it has all")
@@ -134,10 +137,10 @@ def killed(peer: Node, peers: list[Node]) -> None:
 
 
 def same_everywhere(nodes: Cluster) -> None:
-    """Row for row, in every table."""
+    """Assert that all nodes have identical rows in every table."""
     first, *others = [node.executions() for node in nodes.nodes]
     assert len(first) > RUNS + 400
-    assert all(other == first for other in others), "the histories differ"
+    assert all(history == first for history in others), "the histories differ"
     upto = nodes.leader().status()["history"]["watermark"]
     for node in nodes.nodes:
         assert node.stop() == 0
@@ -145,7 +148,7 @@ def same_everywhere(nodes: Cluster) -> None:
 
 
 def digest(node: Node, upto: int) -> str:
-    """Of all rows that a stopped node holds."""
+    """Return a hash of a stopped node's history."""
     history = History(node.data_dir, node=node.name, clock=SystemClock(), export_every_s=0)
     history.start()
     try:

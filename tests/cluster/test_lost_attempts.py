@@ -1,4 +1,4 @@
-"""What a living leader loses is sent again, and a leader that hangs makes room for another."""
+"""Recovery from a leader that loses an attempt or hangs."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ def program(fault: str) -> tuple[str, ...]:
     return ("tests.cluster.faulty_node", fault)
 
 
-def test_an_attempt_that_the_leader_lost_is_sent_again_and_blocks_nothing(tmp_path: Path) -> None:
+def test_an_attempt_lost_by_the_leader_is_resent_and_blocks_nothing(tmp_path: Path) -> None:
     with target() as sink, cluster(tmp_path, 1, program("loses")) as nodes:
         [node] = nodes.nodes
         node.request("POST", "/api/v1/jobs", json=job("a", sink.url, concurrency="forbid"))
@@ -29,7 +29,7 @@ def test_an_attempt_that_the_leader_lost_is_sent_again_and_blocks_nothing(tmp_pa
         assert [attempt["outcome"] for attempt in attempts] == ["lost", "success"]
 
 
-def test_a_leader_whose_dispatch_hangs_ends_and_another_one_sends(tmp_path: Path) -> None:
+def test_a_leader_with_a_hung_dispatcher_exits_and_another_takes_over(tmp_path: Path) -> None:
     with target() as sink, cluster(tmp_path, 3) as nodes:
         leader = nodes.leader()
         leader.stop()
@@ -43,7 +43,7 @@ def test_a_leader_whose_dispatch_hangs_ends_and_another_one_sends(tmp_path: Path
 
         wait_for(handed_over, what=f"{leader.name} leads")
 
-        def created() -> bool:  # a leader that was just elected may still refuse
+        def created() -> bool:  # a newly elected leader may still refuse writes
             path = f"{leader.url}/api/v1/jobs"
             return HTTP.post(path, json=job("a", sink.url), timeout=PATIENCE_S).status_code == 201
 

@@ -1,4 +1,4 @@
-"""Three clusters run the same jobs: one is lost, and comes back."""
+"""Replication and failover of jobs between three regions."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ TAKEN_OVER_S = 10
 
 
 class Regions:
-    """Clusters of one node each, that know each other."""
+    """Single-node clusters that are registered as regions with each other."""
 
     def __init__(self, folder: Path):
         self.clusters = {name: Cluster(folder / name, 1) for name in PLACES}
@@ -46,17 +46,17 @@ class Regions:
         wait_for(lambda: all(self.states(name) == {"active": 3} for name in PLACES))
 
     def states(self, name: str) -> Counter[str]:
-        found = self.node(name).request("GET", "/api/v1/regions/-/status")
-        return Counter(one["state"] for one in found["regions"])
+        status = self.node(name).request("GET", "/api/v1/regions/-/status")
+        return Counter(region["state"] for region in status["regions"])
 
     def placed(self, name: str) -> dict[str, str]:
-        found = self.node(name).request("GET", "/api/v1/regions/-/jobs")["jobs"]
-        return {one["job"]: " ".join(one["regions"]) for one in found}
+        rows = self.node(name).request("GET", "/api/v1/regions/-/jobs")["jobs"]
+        return {row["job"]: " ".join(row["regions"]) for row in rows}
 
     def count_with_owner(self, name: str) -> int:
-        """How many jobs have been handed to the region that their placement selects."""
-        found = self.node(name).request("GET", "/api/v1/regions/-/jobs")["jobs"]
-        return sum(one["regions"] == [one["owner"]] for one in found)
+        """Count the jobs that are owned by the region that their placement selects."""
+        rows = self.node(name).request("GET", "/api/v1/regions/-/jobs")["jobs"]
+        return sum(row["regions"] == [row["owner"]] for row in rows)
 
     def stop(self) -> None:
         for cluster in self.clusters.values():
@@ -65,31 +65,31 @@ class Regions:
 
 @pytest.fixture(scope="module")
 def regions(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Regions]:
-    made = Regions(tmp_path_factory.mktemp("regions"))
+    group = Regions(tmp_path_factory.mktemp("regions"))
     try:
-        made.start()
-        yield made
+        group.start()
+        yield group
     finally:
-        made.stop()
+        group.stop()
 
 
 def fires(server: Target) -> dict[tuple[str, str], set[str]]:
-    """The executions by which each fire time of each job arrived."""
-    found = defaultdict(set)
-    for one in server.arrivals:
-        found[one.path, one.scheduled].add(one.key)
-    return found
+    """Return the IDs of the runs that arrived for each job and fire time."""
+    run_ids = defaultdict(set)
+    for arrival in server.arrivals:
+        run_ids[arrival.path, arrival.scheduled].add(arrival.key)
+    return run_ids
 
 
-def test_an_edit_in_one_region_is_in_all(regions: Regions) -> None:
+def test_an_edit_in_one_region_is_replicated_to_all(regions: Regions) -> None:
     eu, us = regions.node("eu"), regions.node("us")
-    made = eu.request("POST", "/api/v1/jobs", json=job("edited", eu.url, schedule="@yearly"))
+    created = eu.request("POST", "/api/v1/jobs", json=job("edited", eu.url, schedule="@yearly"))
 
     def read(name: str) -> dict[str, Any]:
-        found = regions.node(name).request("GET", "/api/v1/jobs?namespace=default")["jobs"]
-        return next((one for one in found if one["name"] == "edited"), {})
+        rows = regions.node(name).request("GET", "/api/v1/jobs?namespace=default")["jobs"]
+        return next((row for row in rows if row["name"] == "edited"), {})
 
-    wait_for(lambda: all(read(name).get("id") == made["id"] for name in PLACES))
+    wait_for(lambda: all(read(name).get("id") == created["id"] for name in PLACES))
     us.request("PATCH", "/api/v1/jobs/default/edited", json={"schedule": "@monthly"})
     wait_for(lambda: all(read(name)["schedule"] == "@monthly" for name in PLACES))
     regions.node("ap").request("DELETE", "/api/v1/jobs/default/edited")
@@ -101,18 +101,21 @@ def test_jobs_of_a_lost_region_run_elsewhere_with_the_same_ids(regions: Regions)
         jobs = [job(f"job-{k}", f"{server.url}/job-{k}", concurrency="allow") for k in range(JOBS)]
         regions.node("eu").request("POST", "/api/v1/jobs/batch", json={"jobs": jobs})
         wait_for(lambda: all(regions.count_with_owner(name) == JOBS for name in PLACES))
-        where = regions.placed("eu")
-        assert {*where.values()} == {*PLACES}, "each region has some"
-        assert regions.placed("us") == where
-        wait_for(lambda: len({one.path for one in server.arrivals}) == JOBS)
+        placement = regions.placed("eu")
+        assert {*placement.values()} == {*PLACES}, "each region has some"
+        assert regions.placed("us") == placement
+        wait_for(lambda: len({arrival.path for arrival in server.arrivals}) == JOBS)
         time.sleep(3)
 
         regions.node("us").kill()
-        lost, lost_at = [one for one, at in where.items() if at == "us"], time.time()
+        lost, lost_at = (
+            [job_name for job_name, region in placement.items() if region == "us"],
+            time.time(),
+        )
         wait_for(
             lambda: (
-                {one.path for one in server.arrivals if one.at > lost_at + 2}
-                >= {f"/{one.partition('/')[2]}" for one in lost}
+                {arrival.path for arrival in server.arrivals if arrival.at > lost_at + 2}
+                >= {f"/{job_name.partition('/')[2]}" for job_name in lost}
             )
         )
         assert time.time() - lost_at < TAKEN_OVER_S
@@ -121,11 +124,11 @@ def test_jobs_of_a_lost_region_run_elsewhere_with_the_same_ids(regions: Regions)
         assert [alarm for alarm in alarms if "the region us is away" in alarm]
 
         regions.node("us").start()
-        wait_for(lambda: regions.placed("eu") == where, what="us has its jobs again")
+        wait_for(lambda: regions.placed("eu") == placement, what="us has its jobs again")
         time.sleep(3)
-        found, now = fires(server), time.time()
+        run_ids, now = fires(server), time.time()
     by_job = defaultdict(set)
-    for (path, scheduled), executions in found.items():
+    for (path, scheduled), executions in run_ids.items():
         assert len(executions) == 1, f"{path} of {scheduled} ran twice, as {executions}"
         by_job[path].add(int(scheduled[17:19]) + 60 * int(scheduled[14:16]))
     for path, seconds in by_job.items():

@@ -1,4 +1,4 @@
-"""The procedure that `chronosctl cluster join|leave` prints, step by step: three, four, three."""
+"""The procedures that `chronosctl cluster join` and `leave` print, step by step."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from tests.kit.cluster import Cluster, Node, cluster, free_ports, target, wait_f
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 
-def test_a_node_joins_and_leaves_by_the_procedure_while_jobs_fire(tmp_path: Path) -> None:
+def test_a_node_joins_and_leaves_while_jobs_fire(tmp_path: Path) -> None:
     with target() as sink, cluster(tmp_path, 3) as nodes:
         start_jobs(nodes, sink.url)
         wait_for(lambda: len(sink.arrivals) > 20, what="the first fires")
@@ -21,9 +21,9 @@ def test_a_node_joins_and_leaves_by_the_procedure_while_jobs_fire(tmp_path: Path
         new = Node("n4", tmp_path / "n4", http, raft)
         new.peers = [node.raft for node in nodes.nodes]
 
-        new.start()  # 1 and 2: the new list, and the new node
+        new.start()  # steps 1 and 2: the new peer list and the new node
         wait_for(lambda: "knows no leader" in why(new), what="nobody hears it yet")
-        for node in leader_last(nodes):  # 3: the others, one at a time
+        for node in leader_last(nodes):  # step 3: restart the others one at a time
             assert node.stop() == 0
             node.peers.append(new.raft)
             node.start()
@@ -32,28 +32,28 @@ def test_a_node_joins_and_leaves_by_the_procedure_while_jobs_fire(tmp_path: Path
         wait_for(new.healthy, what="4: the new node takes part")
         wait_for(nodes.settled, what="it has all, the past too")
         assert {row["address"] for row in new.status()["nodes"]} == {n.raft for n in nodes.nodes}
-        first = nodes.nodes[0]  # jobs go on firing between the two questions
+        first = nodes.nodes[0]  # jobs keep firing between the two requests
         wait_for(lambda: new.executions() == first.executions(), what="it tells what others do")
 
         leaving = nodes.nodes[0]
-        if nodes.leader() is leaving:  # 2: it does not lead, and stays up
+        if nodes.leader() is leaving:  # step 2: it gives up leadership but stays up
             wait_for(lambda: handed_over(nodes, leaving), what="another leads")
         nodes.nodes.remove(leaving)
-        for node in leader_last(nodes):  # 3
+        for node in leader_last(nodes):  # step 3
             assert node.stop() == 0
             node.peers.remove(leaving.raft)
             node.start()
             caught_up(nodes, node)
-        if any(node.raft < leaving.raft for node in nodes.nodes):  # whom it calls, by address
+        if any(node.raft < leaving.raft for node in nodes.nodes):  # addresses decide who dials
             wait_for(lambda: any(stranger(n, leaving) for n in nodes.nodes), what="it is told of")
         wait_for(lambda: why(leaving), what="the one that left knows no leader")
-        assert leaving.stop() == 0  # 4
+        assert leaving.stop() == 0  # step 4
 
         stop_jobs(nodes)
         check_nothing_missed(sink.arrivals)
         wait_for(nodes.settled, what="all at one index")
         first, *others = [node.executions() for node in nodes.nodes]
-        assert all(other == first for other in others)
+        assert all(history == first for history in others)
 
 
 def leader_last(nodes: Cluster) -> list[Node]:
@@ -66,14 +66,16 @@ def handed_over(nodes: Cluster, node: Node) -> bool:
     return nodes.leader() is not node
 
 
-def stranger(node: Node, other: Node) -> bool:
-    return any(alarm.startswith(other.raft) for alarm in node.status()["alarms"])
+def stranger(node: Node, peer: Node) -> bool:
+    return any(alarm.startswith(peer.raft) for alarm in node.status()["alarms"])
 
 
 def why(node: Node) -> str:
-    """Why it does not serve; empty while it does, or does not answer."""
+    """Return why the node is unhealthy, or "" if it is healthy or unreachable."""
     try:
-        answer = httpx.get(f"{node.url}/health", timeout=10)
+        response = httpx.get(f"{node.url}/health", timeout=10)
     except httpx.HTTPError:
         return ""
-    return "" if answer.status_code == 200 else str(answer.json()["error"]["details"][0]["reason"])
+    return (
+        "" if response.status_code == 200 else str(response.json()["error"]["details"][0]["reason"])
+    )

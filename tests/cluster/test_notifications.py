@@ -1,4 +1,4 @@
-"""A target is down, and so are the mail server and then the leader: it is told later, and once."""
+"""An outage is notified once, even if the mail server is down and the leader dies."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 JOBS = 200
 
 
-def test_an_outage_is_announced_once_and_so_is_its_end(tmp_path: Path) -> None:
+def test_an_outage_and_its_recovery_are_each_notified_once(tmp_path: Path) -> None:
     (port,) = free_ports(1)
     box = Mailbox()
     with cluster(tmp_path, 3) as nodes, contextlib.ExitStack() as later:
@@ -23,12 +23,16 @@ def test_an_outage_is_announced_once_and_so_is_its_end(tmp_path: Path) -> None:
         address = f"smtp://127.0.0.1:{box.port}?to=ops@example.com"
         node.request("POST", "/api/v1/channels", json={"name": "ops", "address": address})
         once = {"retry_policy": {"max_attempts": 1}, "schedule": "@every 5s"}
-        documents = [job(f"j{one}", f"http://127.0.0.1:{port}/", **once) for one in range(JOBS)]
+        documents = [
+            job(f"j{number}", f"http://127.0.0.1:{port}/", **once) for number in range(JOBS)
+        ]
         node.request("POST", "/api/v1/jobs/batch", json={"jobs": documents})
 
         def tried() -> bool:
-            found = node.request("GET", "/api/v1/incidents")["incidents"]
-            return any(one["attempts"] for incident in found for one in incident["messages"])
+            incidents = node.request("GET", "/api/v1/incidents")["incidents"]
+            return any(
+                message["attempts"] for incident in incidents for message in incident["messages"]
+            )
 
         wait_for(tried, what="nobody takes the mail")
         nodes.leader().kill()
@@ -36,8 +40,8 @@ def test_an_outage_is_announced_once_and_so_is_its_end(tmp_path: Path) -> None:
         wait_for(lambda: box.mails, what="the next leader sends it")
 
         def shared_title() -> str:
-            found = node.request("GET", "/api/v1/incidents")["incidents"]
-            large = (incident for incident in found if incident["jobs_total"] > JOBS // 2)
+            incidents = node.request("GET", "/api/v1/incidents")["incidents"]
+            large = (incident for incident in incidents if incident["jobs_total"] > JOBS // 2)
             return next(
                 (incident["title"] for incident in large if incident["kind"] == "failed"), ""
             )

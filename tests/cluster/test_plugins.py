@@ -1,4 +1,4 @@
-"""Plugins in a real cluster: they change what is sent, and hold up nobody."""
+"""Plugin distribution, failover and isolation in a three-node cluster."""
 
 from __future__ import annotations
 
@@ -19,8 +19,8 @@ STATUS = "/api/v1/plugins/-/status"
 
 @pytest.fixture(scope="module")
 def sink() -> Iterator[Target]:
-    with target() as found:
-        yield found
+    with target() as server:
+        yield server
 
 
 @pytest.fixture(scope="module")
@@ -31,28 +31,31 @@ def nodes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
 
 
 def added(node: Node, name: str, data: bytes, **fields: Any) -> str:
-    """Have the cluster call a module; its digest."""
+    """Upload a module, enable it as a plugin, and return its digest."""
     path = "/api/v1/plugins/-/modules"
-    found = wait_for(
-        lambda: (one := HTTP.post(node.url + path, content=data, timeout=60)).is_success and one,
+    upload = wait_for(
+        lambda: (
+            (response := HTTP.post(node.url + path, content=data, timeout=60)).is_success
+            and response
+        ),
         what="the module is compiled, and a majority has it",
     )
-    module: str = found.json()["data"]["module"]
+    module: str = upload.json()["data"]["module"]
     node.request("POST", "/api/v1/plugins", json={"name": name, "module": module, **fields})
     wait_for(lambda: state(node, name)["state"] == "on", what=f"{name} is ready on all nodes")
     return module
 
 
 def state(node: Node, name: str) -> Any:
-    return next(one for one in node.request("GET", STATUS)["plugins"] if one["name"] == name)
+    return next(entry for entry in node.request("GET", STATUS)["plugins"] if entry["name"] == name)
 
 
 def ran(node: Node, name: str) -> Any:
-    """Run a job once; how its run ended."""
+    """Trigger a job, and return the finished run."""
     begun = node.request("POST", f"/api/v1/jobs/default/{name}/trigger", json={})
     path = f"/api/v1/executions/{begun['id']}"
     return wait_for(
-        lambda: (one := node.request("GET", path))["status"] in ("success", "failed") and one,
+        lambda: (run := node.request("GET", path))["status"] in ("success", "failed") and run,
         what=f"a run of {name} is over",
     )
 
@@ -62,21 +65,23 @@ def created(node: Node, name: str, url: str, **fields: Any) -> None:
     node.request("POST", "/api/v1/jobs", json=document)
 
 
-def test_a_plugin_outlives_leaders_and_reaches_nodes_that_lack_it(
+def test_a_plugin_survives_failover_and_is_fetched_by_nodes_that_lack_it(
     nodes: Cluster, sink: Target
 ) -> None:
-    other = nodes.followers()[0]
-    answer = json.dumps({"request": {"url": f"{sink.url}/changed"}, "count": {"sent": 1}})
-    digest = added(other, "elsewhere", answering(answer, "request"), jobs=["moved"])
-    created(other, "moved", f"{sink.url}/as-written")
-    assert ran(other, "moved")["status"] == "success"
+    follower = nodes.followers()[0]
+    output = json.dumps({"request": {"url": f"{sink.url}/changed"}, "count": {"sent": 1}})
+    digest = added(follower, "elsewhere", answering(output, "request"), jobs=["moved"])
+    created(follower, "moved", f"{sink.url}/as-written")
+    assert ran(follower, "moved")["status"] == "success"
     assert sink.arrivals[-1].path == "/changed"
 
-    other.kill()
-    shutil.rmtree(other.data_dir / "plugins")
-    other.start()
-    wait_for((other.data_dir / "plugins" / f"{digest}.wasm").exists, what="it is fetched")
-    wait_for(lambda: len(state(other, "elsewhere")["ready_on"]) == 3, what="all have compiled it")
+    follower.kill()
+    shutil.rmtree(follower.data_dir / "plugins")
+    follower.start()
+    wait_for((follower.data_dir / "plugins" / f"{digest}.wasm").exists, what="it is fetched")
+    wait_for(
+        lambda: len(state(follower, "elsewhere")["ready_on"]) == 3, what="all have compiled it"
+    )
 
     nodes.leader().kill()
     assert ran(nodes.leader(), "moved")["status"] == "success"
@@ -84,7 +89,7 @@ def test_a_plugin_outlives_leaders_and_reaches_nodes_that_lack_it(
     next(node for node in nodes.nodes if node.process is None).start()
 
 
-def test_a_plugin_that_hangs_holds_up_no_other_job_and_is_left_alone(
+def test_a_hanging_plugin_blocks_no_other_job_and_is_suspended(
     nodes: Cluster, sink: Target
 ) -> None:
     node = nodes.leader()
@@ -95,10 +100,11 @@ def test_a_plugin_that_hangs_holds_up_no_other_job_and_is_left_alone(
         created(node, f"stuck-{number}", f"{sink.url}/stuck")
         node.request("POST", f"/api/v1/jobs/default/stuck-{number}/trigger", json={})
     assert ran(node, "free")["status"] == "success"
-    found = wait_for(
-        lambda: (one := state(node, "endless"))["state"] == "resting" and one, what="it rests"
+    status = wait_for(
+        lambda: (current := state(node, "endless"))["state"] == "resting" and current,
+        what="it rests",
     )
-    assert "does not end within 200 ms" in found["fault"]
+    assert "does not end within 200 ms" in status["fault"]
     assert "left alone" in ran(node, "stuck-0")["error"]
     node.request("PATCH", "/api/v1/plugins/endless", json={"on_error": "ignore"})
     assert ran(node, "stuck-0")["status"] == "success"
@@ -107,6 +113,6 @@ def test_a_plugin_that_hangs_holds_up_no_other_job_and_is_left_alone(
 
 def test_a_module_that_no_node_has_is_refused(nodes: Cluster) -> None:
     document = {"name": "lost", "module": "0" * 64}
-    answer = HTTP.post(f"{nodes.leader().url}/api/v1/plugins", json=document)
-    assert answer.status_code == 400
-    assert "was not found on any reachable node" in answer.text
+    response = HTTP.post(f"{nodes.leader().url}/api/v1/plugins", json=document)
+    assert response.status_code == 400
+    assert "was not found on any reachable node" in response.text

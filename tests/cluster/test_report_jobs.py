@@ -1,4 +1,4 @@
-"""Written reports and saved queries: any node has them, also when who took them is dead."""
+"""Generated reports and saved queries remain available after the leader dies."""
 
 from __future__ import annotations
 
@@ -22,38 +22,38 @@ REPORT = {
 
 
 def listed(node: Node) -> list[dict[str, Any]]:
-    found: list[dict[str, Any]] = node.request("GET", "/api/v1/reports/written")["reports"]
-    return found
+    reports: list[dict[str, Any]] = node.request("GET", "/api/v1/reports/written")["reports"]
+    return reports
 
 
 def walked(node: Node) -> list[dict[str, Any]]:
-    """The same, a page of one after the other."""
+    """List the reports by paginating with a page size of one."""
     page = node.request("GET", "/api/v1/reports/written?limit=1")
-    found = page["reports"]
+    reports = page["reports"]
     while page["next_cursor"]:
         path = f"/api/v1/reports/written?limit=1&cursor={page['next_cursor']}"
         page = node.request("GET", path)
-        found += page["reports"]
-    assert len(found) == page["total"]
-    return list(found)
+        reports += page["reports"]
+    assert len(reports) == page["total"]
+    return list(reports)
 
 
 def body(node: Node, execution: str, form: str) -> bytes:
     url = f"{node.url}/api/v1/executions/{execution}/report?format={form}"
-    answer = HTTP.get(url, timeout=120)
-    assert answer.status_code == 200, answer.text
-    return answer.content
+    response = HTTP.get(url, timeout=120)
+    assert response.status_code == 200, response.text
+    return response.content
 
 
 def triggered(node: Node) -> bool:
-    """Whether the job ran once more, to the end; False where its last scheduled run is open."""
+    """Run the job to completion. Return False if a scheduled run is still in progress."""
     url = f"{node.url}/api/v1/jobs/default%2Fhourly/trigger?wait=60s"
-    answer = HTTP.post(url, timeout=120)
-    assert answer.is_success or answer.json()["error"]["code"] == "CONFLICT", answer.text
-    return answer.is_success
+    response = HTTP.post(url, timeout=120)
+    assert response.is_success or response.json()["error"]["code"] == "CONFLICT", response.text
+    return response.is_success
 
 
-def test_what_a_job_wrote_outlives_the_node_that_wrote_it(tmp_path: Path) -> None:
+def test_a_report_survives_the_node_that_generated_it(tmp_path: Path) -> None:
     with target() as sink, cluster(tmp_path, 3) as nodes:
         leader = nodes.leader()
         leader.request("POST", "/api/v1/jobs", json=job_document("ticking", sink.url))
@@ -63,11 +63,13 @@ def test_what_a_job_wrote_outlives_the_node_that_wrote_it(tmp_path: Path) -> Non
         leader.request("POST", "/api/v1/jobs/default%2Fhourly/disable")
         wait_for(lambda: triggered(leader), what="one more is written, and none is under way")
         assert walked(leader) == listed(leader)
-        one = listed(leader)[0]
-        assert one["kind"] == "weekly"
-        assert "runs of" in one["summary"]
-        written = {form: body(leader, one["execution_id"], form) for form in ("html", "pdf", "csv")}
-        execution = leader.request("GET", f"/api/v1/executions/{one['execution_id']}")
+        report = listed(leader)[0]
+        assert report["kind"] == "weekly"
+        assert "runs of" in report["summary"]
+        written = {
+            form: body(leader, report["execution_id"], form) for form in ("html", "pdf", "csv")
+        }
+        execution = leader.request("GET", f"/api/v1/executions/{report['execution_id']}")
         assert execution["request"]["url"] == "report:weekly"
         assert execution["status"] == "success"
 
@@ -75,11 +77,11 @@ def test_what_a_job_wrote_outlives_the_node_that_wrote_it(tmp_path: Path) -> Non
         leader.request("POST", "/api/v1/queries", json=query)
 
         leader.kill()
-        other = nodes.leader()
-        assert other is not leader
+        successor = nodes.leader()
+        assert successor is not leader
         count = len(sink.arrivals)
         wait_for(lambda: len(sink.arrivals) > count + 3, what="it runs on, so that history grows")
-        wait_for(lambda: one in listed(other), what="the other node knows of it")
-        answer = other.request("POST", "/api/v1/queries/mine/run", json={})
-        assert answer["rows"] == [[42]]
-        assert {form: body(other, one["execution_id"], form) for form in written} == written
+        wait_for(lambda: report in listed(successor), what="the other node knows of it")
+        result = successor.request("POST", "/api/v1/queries/mine/run", json={})
+        assert result["rows"] == [[42]]
+        assert {form: body(successor, report["execution_id"], form) for form in written} == written

@@ -1,4 +1,4 @@
-"""Nodes restarted one after the other, as an operator does: a leader hands over, none is missed."""
+"""A rolling restart of a three-node cluster while jobs are firing."""
 
 from __future__ import annotations
 
@@ -31,11 +31,11 @@ def test_a_rolling_restart_misses_no_fire_time_and_repeats_none(tmp_path: Path) 
         check_nothing_missed(sink.arrivals)
         wait_for(nodes.settled, what="all at one index")
         first, *others = [node.executions() for node in nodes.nodes]
-        assert all(other == first for other in others)
+        assert all(history == first for history in others)
         sent = Counter(arrival.key for arrival in sink.arrivals)
-        again = [key for key, times in sent.items() if times > 1]
-        # A machine that is too busy for heartbeats changes its leader without being asked to.
-        taken = sum(node.log().count("leadership taken") for node in nodes.nodes)
-        unasked = taken - 1 - handed_on
+        resent = [key for key, times in sent.items() if times > 1]
+        # A machine that is too busy for Raft heartbeats causes additional elections.
+        elections = sum(node.log().count("leadership taken") for node in nodes.nodes)
+        unasked = elections - 1 - handed_on
         most = len(first) // 50 + unasked * 2 * JOBS
-        assert len(again) <= most, "a hand-over sends little a second time"
+        assert len(resent) <= most, "a hand-over sends little a second time"

@@ -1,4 +1,4 @@
-"""Three real nodes ask for the same workers, and go on with that when the leader dies."""
+"""Autoscalers in a three-node cluster during leader failover."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ STATUS = "/api/v1/scalers/etl%2Fworkers/-/status"
 RUNS = 3
 
 
-def test_all_nodes_ask_for_the_same_workers_whoever_leads(tmp_path: Path) -> None:
+def test_all_nodes_request_the_same_worker_count_across_failover(tmp_path: Path) -> None:
     with closing(Program()) as program, closing(Target()) as target, cluster(tmp_path, 3) as nodes:
         target.takes_s = 120.0
         leader = nodes.leader()
@@ -25,18 +25,18 @@ def test_all_nodes_ask_for_the_same_workers_whoever_leads(tmp_path: Path) -> Non
         hook = {"url": target.url, "method": "POST"}
         for number in range(RUNS):
             job = {"name": f"load-{number}", "namespace": "etl", "schedule": "@manually"}
-            made = leader.request("POST", "/api/v1/jobs", json=job | {"webhook": hook})
-            leader.request("POST", f"/api/v1/jobs/{made['id']}/trigger")
+            created = leader.request("POST", "/api/v1/jobs", json=job | {"webhook": hook})
+            leader.request("POST", f"/api/v1/jobs/{created['id']}/trigger")
 
         def workers() -> list[Any]:
             return [node.request("GET", STATUS)["workers"] for node in nodes.up()]
 
         wait_for(lambda: workers() == [RUNS] * 3, what="each node asks for them")
-        came = program.came["/scale"]
-        wait_for(lambda: came and came[-1]["workers"] == RUNS, what="they are told")
+        received = program.came["/scale"]
+        wait_for(lambda: received and received[-1]["workers"] == RUNS, what="they are told")
         leader.kill()
-        told = len(came)
-        wait_for(lambda: len(came) > told, what="the next leader tells them anew")
-        assert came[-1]["workers"] == RUNS
+        count_before = len(received)
+        wait_for(lambda: len(received) > count_before, what="the next leader tells them anew")
+        assert received[-1]["workers"] == RUNS
         assert workers() == [RUNS] * 2
         assert nodes.leader().request("GET", STATUS)["state"] == "told"

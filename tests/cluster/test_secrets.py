@@ -1,4 +1,4 @@
-"""Secrets in a cluster: whichever node leads can send them, and no file of the log has them."""
+"""Any leader can send a secret, and no data file contains it in plain text."""
 
 from __future__ import annotations
 
@@ -17,13 +17,13 @@ def test_the_next_leader_sends_the_same_secret(tmp_path: Path) -> None:
     with target() as sink, cluster(tmp_path, 3) as nodes:
         secret = {"name": "hook", "value": VALUE}
         nodes.followers()[0].request("POST", "/api/v1/secrets", json=secret)
-        made = job("a", f"{sink.url}/${{secret:hook}}")
-        nodes.followers()[0].request("POST", "/api/v1/jobs", json=made)
+        document = job("a", f"{sink.url}/${{secret:hook}}")
+        nodes.followers()[0].request("POST", "/api/v1/jobs", json=document)
         wait_for(lambda: sink.arrivals, what="the first leader sends it")
         nodes.leader().kill()
-        seen = len(sink.arrivals)
+        arrived = len(sink.arrivals)
         nodes.leader()
-        wait_for(lambda: len(sink.arrivals) > seen + 1, what="the next leader sends it")
-        assert {one.path for one in sink.arrivals} == {f"/{VALUE}"}
+        wait_for(lambda: len(sink.arrivals) > arrived + 1, what="the next leader sends it")
+        assert {arrival.path for arrival in sink.arrivals} == {f"/{VALUE}"}
     files = [path for path in tmp_path.rglob("*") if path.is_file() and path.name != "secrets.key"]
     assert [path for path in files if VALUE.encode() in path.read_bytes()] == []

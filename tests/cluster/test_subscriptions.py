@@ -1,4 +1,4 @@
-"""Three real nodes deliver events while the leader dies: none is lost, and their order holds."""
+"""Event subscriptions during leader failover."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 EVENTS = 2 * AT_ONCE
 
 
-def test_no_event_is_lost_or_overtaken_when_the_leader_dies(tmp_path: Path) -> None:
+def test_no_event_is_lost_or_reordered_when_the_leader_dies(tmp_path: Path) -> None:
     with closing(Program()) as program, cluster(tmp_path, 3) as nodes:
-        came, url = program.came["/load"], f"{program.url}/load"
+        received, url = program.came["/load"], f"{program.url}/load"
         subscription = {"name": "s", "event_types": ["load"], "url": url, "key": "'all'"}
         nodes.leader().request("POST", "/api/v1/subscriptions", json=subscription)
         for first in range(0, EVENTS, AT_ONCE):
@@ -26,8 +26,8 @@ def test_no_event_is_lost_or_overtaken_when_the_leader_dies(tmp_path: Path) -> N
                 for n in range(first, first + AT_ONCE)
             ]
             nodes.up()[0].request("POST", "/api/v1/events", json=events)
-        wait_for(lambda: len(came) > 100, what="some events")
+        wait_for(lambda: len(received) > 100, what="some events")
         nodes.leader().kill()
-        wait_for(lambda: came[-1]["data"] == EVENTS - 1, what="the last event")
-        in_order = list(dict.fromkeys(one["data"] for one in came))
+        wait_for(lambda: received[-1]["data"] == EVENTS - 1, what="the last event")
+        in_order = list(dict.fromkeys(event["data"] for event in received))
         assert in_order == [*range(EVENTS)]

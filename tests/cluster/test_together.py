@@ -1,4 +1,4 @@
-"""People work on one job on three nodes, while connections break and nodes are killed."""
+"""Collaborative editing across three nodes, with broken connections and killed nodes."""
 
 from __future__ import annotations
 
@@ -29,10 +29,10 @@ def nodes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
 @pytest.fixture(scope="module")
 def made(nodes: Cluster) -> dict[str, Any]:
     document = job("nightly", "http://127.0.0.1:9/") | {"enabled": False}
-    made: dict[str, Any] = nodes.leader().request("POST", "/api/v1/jobs", json=document)
+    created: dict[str, Any] = nodes.leader().request("POST", "/api/v1/jobs", json=document)
     for node in nodes.nodes:
-        node.request("GET", f"/api/v1/jobs/{made['id']}")
-    return made
+        node.request("GET", f"/api/v1/jobs/{created['id']}")
+    return created
 
 
 async def test_ten_editors_end_with_the_same_text(nodes: Cluster, made: dict[str, Any]) -> None:
@@ -40,7 +40,7 @@ async def test_ten_editors_end_with_the_same_text(nodes: Cluster, made: dict[str
     text = await edited(nodes, room, EDITS, seed=1)
     assert len(text) > EDITS
     await asyncio.sleep(0.5)
-    nodes.nodes[0].kill()  # it has kept the text by itself, and each of the others, too
+    nodes.nodes[0].kill()  # every node has stored its own copy of the text
     nodes.nodes[0].start()
     wait_for(nodes.nodes[0].healthy)
     late = Editor(nodes.nodes[0].url, room)
@@ -49,39 +49,39 @@ async def test_ten_editors_end_with_the_same_text(nodes: Cluster, made: dict[str
     await late.close()
 
 
-async def test_an_editor_with_another_yjs_joins(
+async def test_an_editor_with_another_yjs_implementation_interoperates(
     nodes: Cluster, made: dict[str, Any], tmp_path: Path
 ) -> None:
     wait_for(lambda: all(node.healthy() for node in nodes.nodes))
     room = f"job/{made['id']}"
-    ours = Editor(nodes.nodes[0].url, room)
-    with closing(YjsEditor(nodes.nodes[1].url, room, 200, tmp_path)) as theirs:
+    python_editor = Editor(nodes.nodes[0].url, room)
+    with closing(YjsEditor(nodes.nodes[1].url, room, 200, tmp_path)) as yjs_editor:
         for number in range(200):
-            await ours.edit(0, 0, f"py{number}\n")
+            await python_editor.edit(0, 0, f"py{number}\n")
             await asyncio.sleep(0.001)
-        await asyncio.to_thread(theirs.wait)
+        await asyncio.to_thread(yjs_editor.wait)
         for _ in range(100):
-            text, people = await asyncio.to_thread(theirs.look)
-            if text == ours.text and "199 🕑" in text and "py199" in text:
+            text, people = await asyncio.to_thread(yjs_editor.look)
+            if text == python_editor.text and "199 🕑" in text and "py199" in text:
                 break
             await asyncio.sleep(0.1)
-        assert text == ours.text
+        assert text == python_editor.text
         assert people == ["somebody else"], "what it says of itself; others see its login"
-    await ours.close()
+    await python_editor.close()
 
 
-def test_who_is_mentioned_hears_of_it_though_the_leader_dies(
+def test_a_mentioned_user_is_notified_even_if_the_leader_dies(
     nodes: Cluster, made: dict[str, Any]
 ) -> None:
     with closing(Program()) as program:
         leader = nodes.leader()
         channel = {"name": "ann", "address": f"{program.url}/ann"}
         leader.request("POST", "/api/v1/channels", json=channel)
-        said = {"about": f"job/{made['id']}", "text": "Too slow, @ann?"}
-        answer = nodes.followers()[0].request("POST", "/api/v1/comments", json=said)
-        assert answer["not_reached"] == []
+        comment = {"about": f"job/{made['id']}", "text": "Too slow, @ann?"}
+        response = nodes.followers()[0].request("POST", "/api/v1/comments", json=comment)
+        assert response["not_reached"] == []
         leader.kill()
-        came = wait_for(lambda: program.came.get("/ann"), what="her channel is told")
-        assert came[0]["text"] == said["text"]
-        assert came[0]["job"] == "default/nightly"
+        received = wait_for(lambda: program.came.get("/ann"), what="her channel is told")
+        assert received[0]["text"] == comment["text"]
+        assert received[0]["job"] == "default/nightly"
         leader.start()

@@ -1,4 +1,7 @@
-"""Half a minute of kills, hangs, cut links and wrong clocks; the long way is `make torture`."""
+"""A 30-second torture test with kills, hangs, partitions and wrong clocks.
+
+`make torture` runs the long version.
+"""
 
 from __future__ import annotations
 
@@ -12,14 +15,14 @@ pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.external]
 
 
 WAITS = {"late", "settled late"}
-"""Not asserted: this machine may be busy."""
+"""Kinds of findings that are ignored, because the test machine may be busy."""
 
 
-def test_faults_leave_nothing_missed_doubled_or_unexplained(tmp_path: Path) -> None:
+def test_faults_cause_no_missed_duplicate_or_unexplained_run(tmp_path: Path) -> None:
     keep = tmp_path / "kept"
     verdict = torture(Options(seconds=30, nodes=3, seed=11, keep=keep))
-    found = [finding for finding in verdict.findings if finding.kind not in WAITS]
-    assert found == [], f"{found[:5]}; repeat: {verdict.repeat}"
+    findings = [finding for finding in verdict.findings if finding.kind not in WAITS]
+    assert findings == [], f"{findings[:5]}; repeat: {verdict.repeat}"
     assert verdict.fires.decided > 500
     assert verdict.faults
     assert len(verdict.operations) > 15

@@ -1,4 +1,4 @@
-"""Two teams share three nodes: `beta` can neither read nor change anything of `alpha`."""
+"""Tenant isolation on three nodes: team `beta` cannot read or change `alpha`'s data."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def world(tmp_path_factory: pytest.TempPathFactory) -> Iterator[World]:
 
 def assert_isolated(world: World, user: User) -> None:
     """Use every interface as a member of `beta`, who must get its data and none of `alpha`."""
-    sweep, own = Sweep(world, user), world.beta.canary
+    sweep, own_canary = Sweep(world, user), world.beta.canary
 
     def received_since(start: int) -> str:
         return "".join(sweep.received[start:])
@@ -51,7 +51,7 @@ def assert_isolated(world: World, user: User) -> None:
         ):
             start = len(sweep.received)
             interface()
-            assert own("failing") in received_since(start), f"{interface} shows nothing"
+            assert own_canary("failing") in received_since(start), f"{interface} shows nothing"
         assert sweep.enter_room(f"job/{world.beta.ids['job']}")
         for room in (f"job/{world.alpha.ids['job']}", f"run/{world.alpha.ids['job_run']}"):
             assert not sweep.enter_room(room)
@@ -72,7 +72,7 @@ def test_the_sweep_shows_an_administrator_all_canaries_but_no_secret(world: Worl
     assert {canary for canary in alpha.canary.readable if canary not in received} == set()
 
 
-def test_a_team_may_do_to_itself_what_it_may_not_do_to_the_other(world: World) -> None:
+def test_writes_refused_across_teams_succeed_within_a_team(world: World) -> None:
     """The control for the writes: they are refused only because they name another team."""
     beta, admin = world.beta, world.beta.members["admin"]
     for request in requests.writes_by_body(beta, beta):
@@ -90,7 +90,7 @@ def test_a_team_may_do_to_itself_what_it_may_not_do_to_the_other(world: World) -
 
 
 @pytest.mark.parametrize("role", ["viewer", "developer", "operator"])
-def test_a_member_of_one_team_reaches_nothing_of_the_other(world: World, role: str) -> None:
+def test_a_member_of_one_team_cannot_access_the_other(world: World, role: str) -> None:
     assert_isolated(world, world.beta.members[role])
 
 
@@ -153,26 +153,26 @@ def test_a_repository_writes_only_within_its_namespaces(world: World, tmp_path) 
 
         return wait_for(result, what="the commit is synced or refused")
 
-    own = beta.job("from-git", kind="job")
+    own_job = beta.job("from-git", kind="job")
     with git_server.git_server(tmp_path) as git, alpha_unchanged(world):
-        git.commit({"chronos.json": json.dumps(own)})
+        git.commit({"chronos.json": json.dumps(own_job)})
         login = {"auth": "password", "username": git_server.USER, "password": git_server.TOKEN}
         source = {"connection": "default/git", "url": "/jobs.git", "interval": "1h"}
         root.apply(
             {"kind": "connection", "name": "git", "url": git.url} | login,
             {"kind": "repository", "name": "beta", "namespaces": ["beta"]} | source,
         )
-        assert push(own)["state"] == "synced"
+        assert push(own_job)["state"] == "synced"
         assert beta.members["operator"].run("beta/from-git")["status"] == "success"
         crossing = requests.documents(alpha, beta) | requests.cluster_documents(alpha, beta)
         for name in ("job", "secret", "workflow", "subscription", "plugin"):
-            status = push([own, crossing[name]])
+            status = push([own_job, crossing[name]])
             assert status["state"] == "failing", name
             assert not find(alpha.canary.all, json.dumps(status).encode())
         root.call("DELETE", "repositories/beta")
 
 
-def test_what_a_user_created_stops_when_she_leaves_the_other_team(world: World) -> None:
+def test_resources_are_suspended_when_their_owner_leaves_the_other_team(world: World) -> None:
     root, ann, bob = world.root, world.add_user("ann"), world.add_user("bob")
     for team in ("alpha", "beta"):
         root.call("PATCH", f"teams/{team}", {"members": {"ann": "operator", "bob": "operator"}})
@@ -202,7 +202,7 @@ def test_what_a_user_created_stops_when_she_leaves_the_other_team(world: World) 
         server.wait_for("/events", missed)
 
 
-def test_teams_stay_apart_in_a_second_region(world: World, tmp_path) -> None:
+def test_teams_stay_isolated_in_a_second_region(world: World, tmp_path) -> None:
     alpha, beta = world.alpha, world.beta
     with guarded_cluster(tmp_path, 1) as second:
         eu, us = world.root, User("root", ADMIN, second.nodes, world.http)

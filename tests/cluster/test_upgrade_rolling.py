@@ -1,6 +1,6 @@
-"""Two older nodes beside a new one, then one upgraded after the other, while jobs fire.
+"""A rolling upgrade of three nodes while jobs are firing.
 
-What only this build knows is used as soon as all are upgraded, and is there after a restart of all.
+New features become available as soon as all nodes are upgraded, and survive a full restart.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ TRIED = {"changes": {"timeout": "29s"}, "steps": [50]}
 
 
 def levels(nodes: Cluster) -> tuple[list[int], set[int]]:
-    """What each says of itself, and what all say of the cluster."""
+    """Return each node's log format level, and the cluster levels that they report."""
     marks = [node.status() for node in nodes.nodes]
     return [mark["level"] for mark in marks], {mark["cluster_level"] for mark in marks}
 
@@ -32,24 +32,26 @@ def test_nodes_of_two_builds_run_together_and_are_upgraded_one_by_one(tmp_path: 
     with target() as sink, cluster(tmp_path, 3, OLDER) as nodes:
         assert levels(nodes) == ([RELEASED_LEVEL] * 3, {RELEASED_LEVEL})
         start_jobs(nodes, sink.url)
-        this = nodes.nodes[0].program = ("app.cli.serve",)
+        current_program = nodes.nodes[0].program = ("app.cli.serve",)
         for done, node in enumerate(nodes.nodes, start=1):
             assert node.stop() == 0
             if done == 1:
-                shutil.rmtree(node.data_dir)  # one comes with a new disk, and knows no other yet
-            node.program = this
+                shutil.rmtree(node.data_dir)  # one node has a new disk and knows no peer yet
+            node.program = current_program
             node.start()
             caught_up(nodes, node)
-            own = [LEVEL] * done + [RELEASED_LEVEL] * (3 - done)
+            node_levels = [LEVEL] * done + [RELEASED_LEVEL] * (3 - done)
             least = LEVEL if done == 3 else RELEASED_LEVEL
-            wait_for(lambda own=own, least=least: levels(nodes) == (own, {least}))  # type: ignore[misc]  # bound at once
+            # bound by the default
+            wait_for(lambda own=node_levels, least=least: levels(nodes) == (own, {least}))  # type: ignore[misc]
             versions = sorted(row["version"] for row in node.status()["nodes"])
             assert versions == ["0.1.0"] * (3 - done) + [VERSION] * done
             if done < 3:
                 with pytest.raises(AssertionError, match="canaries"):
                     node.request("POST", CANARY, json=TRIED)
             begun = len(sink.arrivals)
-            wait_for(lambda begun=begun: len(sink.arrivals) > begun, what="jobs fire")  # type: ignore[misc]  # as above
+            # as above
+            wait_for(lambda begun=begun: len(sink.arrivals) > begun, what="jobs fire")  # type: ignore[misc]
         nodes.nodes[0].request("POST", CANARY, json=TRIED)
         runs = use_shares(nodes.nodes[0])
         nodes.stop()
@@ -62,4 +64,4 @@ def test_nodes_of_two_builds_run_together_and_are_upgraded_one_by_one(tmp_path: 
         check_nothing_missed(sink.arrivals)
         wait_for(nodes.settled, what="all at one index")
         first, *others = [node.executions() for node in nodes.nodes]
-        assert all(other == first for other in others)
+        assert all(history == first for history in others)

@@ -1,4 +1,4 @@
-"""A workflow's run outlives its leaders, and each of its steps is done once."""
+"""Workflow runs during leader failover."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ ITEMS = 200
 
 
 def document(url: str) -> dict[str, Any]:
-    """A chain, and a list behind it over which a step runs."""
+    """Return a workflow with a chain of steps, followed by a fan-out over a list."""
     http = {"type": "http", "config": {"url": url, "method": "POST"}}
-    chain = [f"s{place}" for place in range(CHAIN)]
+    chain = [f"s{index}" for index in range(CHAIN)]
     many = {"type": "transform", "config": {"output": list(range(ITEMS))}}
     spread = http | {"each": "steps.many.output", "parallel": 20}
     nodes = dict.fromkeys(chain, http) | {"many": many, "spread": spread, "end": http}
@@ -34,25 +34,29 @@ def _kill_leader(nodes: Cluster, sink: Target, after: int) -> None:
     leader.start()
 
 
-def test_each_step_is_done_once_whoever_leads(tmp_path: Path) -> None:
+def test_each_step_runs_once_across_failovers(tmp_path: Path) -> None:
     with cluster(tmp_path, 3) as nodes, target() as sink:
         node = nodes.leader()
-        made = node.request("POST", "/api/v1/workflows", json=document(sink.url))
-        path = f"/api/v1/workflows/{made['id']}"
+        created = node.request("POST", "/api/v1/workflows", json=document(sink.url))
+        path = f"/api/v1/workflows/{created['id']}"
         run = node.request("POST", f"{path}/trigger")
         _kill_leader(nodes, sink, CHAIN // 2)
         _kill_leader(nodes, sink, CHAIN + ITEMS // 2)
 
         def ended() -> Any:
-            found = nodes.leader().request("GET", f"{path}/runs/{run['id']}")
-            return found if found["ended_at"] else None
+            current = nodes.leader().request("GET", f"{path}/runs/{run['id']}")
+            return current if current["ended_at"] else None
 
         end = wait_for(ended, what="the run is over")
         assert end["status"] == "success", end["error"]
         states = end["node_states"]
         assert {state["status"] for state in states.values()} == {"success"}
         assert states["spread"]["items"]["succeeded"] == ITEMS
-        # What was on its way when a leader died is sent again, by the same name.
+        # Steps in flight when a leader died are resent with the same idempotency key.
         assert len({arrival.key for arrival in sink.arrivals}) == CHAIN + ITEMS + 1
-        runs = [one for one in nodes.leader().executions() if one["trigger"] == "workflow"]
+        runs = [
+            execution
+            for execution in nodes.leader().executions()
+            if execution["trigger"] == "workflow"
+        ]
         assert len(runs) == CHAIN + ITEMS + 1

@@ -1,4 +1,4 @@
-"""Leaves out the dispatcher tests that do not apply to a protocol, such as TLS for commands."""
+"""Deselects dispatcher tests that do not apply to a protocol, such as TLS for commands."""
 
 from tests.contract.targets import has_method
 

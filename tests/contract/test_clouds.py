@@ -1,4 +1,4 @@
-"""What is promised of Lambda functions and of Cloud Run's jobs, beside what holds for all."""
+"""Dispatcher behaviour that is specific to AWS and Cloud Run."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from tests.kit.cluster import wait_for
 from tests.kit.jobs import SECOND
 
 KEYED = "//AKID:${secret:a}@"
-"""How the address of a server begins that is told an access key."""
+"""URL prefix that contains an AWS access key."""
 
 
 LAMBDA = pytest.param("lambda", marks=pytest.mark.external)
@@ -30,16 +30,16 @@ LAMBDA = pytest.param("lambda", marks=pytest.mark.external)
 
 @pytest.fixture(scope="module", params=[LAMBDA, "cloudrun"])
 def cloud(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator:
-    with target_of(request.param, tmp_path_factory.mktemp(request.param)) as made:
-        yield made
+    with target_of(request.param, tmp_path_factory.mktemp(request.param)) as server:
+        yield server
 
 
 @pytest.fixture
 def bench(cloud) -> Iterator[Bench]:
     cloud.seen.clear()
-    made = Bench(cloud)
-    yield made
-    made.worker.stop(SECOND)
+    instance = Bench(cloud)
+    yield instance
+    instance.worker.stop(SECOND)
 
 
 only_lambda = pytest.mark.parametrize("cloud", [LAMBDA], indirect=True)
@@ -47,42 +47,42 @@ only_run = pytest.mark.parametrize("cloud", ["cloudrun"], indirect=True)
 
 
 @only_lambda
-def test_a_function_tells_its_answer_its_version_and_its_log(bench: Bench, cloud) -> None:
+def test_lambda_reports_response_version_and_log(bench: Bench, cloud) -> None:
     result = bench.one(cloud.job("good", body='{"month": 1}'))
     assert (json.loads(result.response), result.status_code) == ({"month": 1}, 200)
-    (said,) = (detail for kind, _, detail in json.loads(result.trace) if kind == "response")
-    assert said["version"] == "$LATEST"
-    assert "counted" in said["log"]
+    (details,) = (detail for kind, _, detail in json.loads(result.trace) if kind == "response")
+    assert details["version"] == "$LATEST"
+    assert "counted" in details["log"]
 
 
 @only_lambda
-def test_a_function_that_is_full_is_left_alone_for_as_long_as_aws_asks(bench: Bench, cloud) -> None:
+def test_throttled_lambda_is_retried_after_the_delay_that_aws_requests(bench: Bench, cloud) -> None:
     result = bench.one(cloud.job("full"))
     assert (result.status_code, result.reached) == (429, False)
     assert result.retry_after_us == 1 * SECOND
 
 
 @only_lambda
-def test_a_function_that_is_waited_for_knows_its_run(bench: Bench, cloud) -> None:
-    with speaking(answer("200 OK", body=b"{}")) as (url, heard):
+def test_synchronous_lambda_receives_the_run_in_its_client_context(bench: Bench, cloud) -> None:
+    with speaking(answer("200 OK", body=b"{}")) as (url, requests):
         bench.one(cloud.job("good", url=url.replace("//", KEYED), headers={"Tenant": "x"}))
-    context = json.loads(b64decode(lines_of(heard[0])["x-amz-client-context"]))
+    context = json.loads(b64decode(lines_of(requests[0])["x-amz-client-context"]))
     assert context["custom"]["Idempotency-Key"] == "exe_1"
     assert context["custom"]["Tenant"] == "x"
 
 
 @only_lambda
-def test_a_proxy_looks_up_the_name_of_what_it_calls(cloud) -> None:
-    with speaking(answer("200 OK", body=b"{}")) as (proxy, heard):
-        own = {"lambda": partial(LambdaDispatcher, settings=HttpSettings(proxy=proxy))}
-        bench = Bench(SimpleNamespace(own=own))
+def test_the_proxy_resolves_the_host_name(cloud) -> None:
+    with speaking(answer("200 OK", body=b"{}")) as (proxy, requests):
+        factories = {"lambda": partial(LambdaDispatcher, settings=HttpSettings(proxy=proxy))}
+        bench = Bench(SimpleNamespace(own=factories))
         bench.worker._resolver._reach_of = lambda _: EgressPolicy("default", denied=("10.0.0.0/8",))
         try:
             result = bench.one(cloud.job("good", url=f"http:{KEYED}functions.test"))
         finally:
             bench.worker.stop(SECOND)
     assert result.error == ""
-    assert heard[0].startswith(b"POST http://functions.test/2015-03-31/functions/arn%3Aaws")
+    assert requests[0].startswith(b"POST http://functions.test/2015-03-31/functions/arn%3Aaws")
 
 
 @only_lambda
@@ -96,11 +96,11 @@ def test_a_proxy_looks_up_the_name_of_what_it_calls(cloud) -> None:
         ("404 Oh", "ResourceNotFoundException", False, True),
     ],
 )
-def test_an_error_of_aws_says_whether_the_function_may_have_run(
+def test_an_aws_error_determines_whether_the_function_may_have_run(
     bench: Bench, cloud, status: str, kind: str, is_doubtful: bool, is_final: bool
 ) -> None:
-    said = answer(status, f"X-Amzn-ErrorType: {kind}", body=b'{"Message": "not now"}')
-    with speaking(said) as (url, _):
+    response = answer(status, f"X-Amzn-ErrorType: {kind}", body=b'{"Message": "not now"}')
+    with speaking(response) as (url, _):
         result = bench.one(cloud.job("good", url=url.replace("//", KEYED)))
     assert result.error == f"{kind.partition(':')[0] or 'HTTP 502'}: not now"
     assert (result.is_doubtful, result.retry_after_us is None) == (is_doubtful, is_final)
@@ -123,7 +123,9 @@ def test_a_state_machine_that_an_earlier_attempt_started_counts_as_started() -> 
 
 
 @only_run
-def test_an_execution_knows_its_run_and_tells_where_its_log_is(bench: Bench, cloud) -> None:
+def test_cloud_run_execution_receives_run_variables_and_reports_its_log_uri(
+    bench: Bench, cloud
+) -> None:
     result = bench.one(cloud.job("good", env={"MONTH": "1"}))
     (execution,) = cloud.server.executions.values()
     variables = cloud.server.variables(execution)
@@ -133,14 +135,14 @@ def test_an_execution_knows_its_run_and_tells_where_its_log_is(bench: Bench, clo
 
 
 @only_run
-def test_a_job_whose_start_nobody_confirmed_is_run_once(bench: Bench, cloud) -> None:
+def test_a_job_with_an_unconfirmed_start_runs_once(bench: Bench, cloud) -> None:
     result = bench.one(cloud.job("deaf"))
     assert result.outcome is AttemptOutcome.SUCCESS
     assert cloud.seen == ["exe_1"]
 
 
 @only_run
-def test_the_next_leader_follows_the_execution_that_is_there(bench: Bench, cloud) -> None:
+def test_the_next_leader_reattaches_to_the_existing_execution(bench: Bench, cloud) -> None:
     bench.send("exe_1", cloud.job("endless"))
     wait_for(lambda: cloud.seen)
     bench.worker.stop(1)
@@ -159,7 +161,9 @@ def test_the_next_leader_follows_the_execution_that_is_there(bench: Bench, cloud
 
 @only_run
 @pytest.mark.parametrize("is_cancelled", [True, False])
-def test_an_execution_ends_with_its_run(bench: Bench, cloud, is_cancelled: bool) -> None:
+def test_an_execution_is_cancelled_when_its_run_ends(
+    bench: Bench, cloud, is_cancelled: bool
+) -> None:
     bench.send("exe_1", cloud.job("endless") | {"timeout": "1m" if is_cancelled else "4s"})
     wait_for(lambda: cloud.seen)
     if is_cancelled:
@@ -168,9 +172,9 @@ def test_an_execution_ends_with_its_run(bench: Bench, cloud, is_cancelled: bool)
 
 
 @only_run
-def test_who_lost_the_lead_while_it_looked_starts_nothing(bench: Bench, cloud) -> None:
-    asked = len(cloud.server.asked)
-    bench.worker._may_send = lambda: len(cloud.server.asked) == asked
+def test_nothing_starts_if_leadership_is_lost_during_the_lookup(bench: Bench, cloud) -> None:
+    request_count = len(cloud.server.asked)
+    bench.worker._may_send = lambda: len(cloud.server.asked) == request_count
     bench.send("exe_1", cloud.job("good"), attempt=2)
     wait_for(lambda: bench.results)
     assert bench.results[0].error == "leadership was in doubt: not sent"
@@ -178,7 +182,7 @@ def test_who_lost_the_lead_while_it_looked_starts_nothing(bench: Bench, cloud) -
 
 
 @only_run
-def test_what_is_being_cancelled_is_not_followed(bench: Bench, cloud) -> None:
+def test_a_retry_does_not_reattach_to_a_cancelled_execution(bench: Bench, cloud) -> None:
     bench.send("exe_1", cloud.job("endless") | {"timeout": "1s"})
     wait_for(lambda: bench.results)
     wait_for(lambda: cloud.server.asked[-1].endswith(":cancel"))
@@ -187,10 +191,10 @@ def test_what_is_being_cancelled_is_not_followed(bench: Bench, cloud) -> None:
 
 
 @only_run
-def test_an_execution_that_may_not_be_seen_leaves_doubt(bench: Bench, cloud) -> None:
+def test_an_execution_with_unreadable_status_is_in_doubt(bench: Bench, cloud) -> None:
     bench.send("exe_1", cloud.job("endless"))
     wait_for(lambda: cloud.seen)
-    cloud.server.executions.clear()  # somebody deletes it
+    cloud.server.executions.clear()  # simulates a deletion by a user
     wait_for(lambda: bench.results)
     result = bench.results[0]
     assert "endless-0 started, but checking its status failed: HTTP 404" in result.error
@@ -198,7 +202,7 @@ def test_an_execution_that_may_not_be_seen_leaves_doubt(bench: Bench, cloud) -> 
 
 
 @only_run
-def test_a_token_that_is_over_is_replaced(bench: Bench, cloud) -> None:
+def test_an_expired_token_is_refreshed(bench: Bench, cloud) -> None:
     document, bench.connection = cloud.connected()
     bench.one(document)
     cloud.clouds.expire()

@@ -1,4 +1,4 @@
-"""Every registered detector keeps the promises of `analytics.models.detector.Detector`."""
+"""Contract tests that every registered anomaly detector must pass."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ pytestmark = pytest.mark.parametrize("name", detectors.names())
 
 
 @pytest.mark.parametrize("size", [0, 1, 7])
-def test_too_few_runs_are_not_judged(name: str, size: int) -> None:
+def test_too_few_runs_are_never_flagged(name: str, size: int) -> None:
     judged = detectors.get(name)().judge(noise(1, size))
     assert len(judged.score) == size
     assert not judged.flagged.any()
 
 
-def test_a_run_is_judged_by_those_before_it_only(name: str) -> None:
+def test_a_score_depends_only_on_earlier_runs(name: str) -> None:
     runs = noise(2, 600, every_us=3_600_000_000)
     whole, part = (
         detectors.get(name)().judge(runs),
@@ -30,23 +30,23 @@ def test_a_run_is_judged_by_those_before_it_only(name: str) -> None:
         )
 
 
-def test_the_band_holds_what_is_not_flagged(name: str) -> None:
+def test_expected_ranges_and_scores_are_well_formed(name: str) -> None:
     judged = detectors.get(name)().judge(noise(3, 600, every_us=3_600_000_000))
-    known = ~np.isnan(judged.score)
-    assert known.any()
-    calm = known & ~judged.flagged
+    scored = ~np.isnan(judged.score)
+    assert scored.any()
+    calm = scored & ~judged.flagged
     assert (judged.low[calm] <= judged.high[calm]).all()
-    assert (judged.score[known] >= 0).all()
+    assert (judged.score[scored] >= 0).all()
 
 
-def test_it_says_what_it_does(name: str) -> None:
+def test_detector_is_documented(name: str) -> None:
     detector = detectors.get(name)
     assert detector.title
     assert detector.explanation.endswith(".")
     assert detector.__doc__
 
 
-def test_runs_that_never_started_do_no_harm(name: str) -> None:
+def test_runs_that_never_started_are_not_flagged(name: str) -> None:
     runs = noise(4, 400)
     runs.duration_ms[[50, 200, 399]] = np.nan
     runs.lateness_ms[[50, 200, 399]] = np.nan

@@ -1,4 +1,4 @@
-"""Every registered protocol keeps the promises of `engine.dispatch.dispatcher.Dispatcher`."""
+"""Contract tests that the dispatcher of every registered protocol must pass."""
 
 from __future__ import annotations
 
@@ -50,8 +50,8 @@ pytestmark = pytest.mark.parametrize(
 def server(
     request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[Target]:
-    with target_of(request.param, tmp_path_factory.mktemp(request.param)) as made:
-        yield made
+    with target_of(request.param, tmp_path_factory.mktemp(request.param)) as instance:
+        yield instance
 
 
 @pytest.fixture
@@ -61,7 +61,7 @@ def target(server: Target) -> Target:
 
 
 class Bench:
-    """A worker and what came out of it."""
+    """A dispatch worker and the results that it has reported."""
 
     def __init__(self, target: Target) -> None:
         self.results: list[AttemptResult] = []
@@ -110,34 +110,34 @@ class Bench:
 
 @pytest.fixture
 def bench(target: Target) -> Iterator[Bench]:
-    made = Bench(target)
-    yield made
-    made.worker.stop(SECOND)
+    instance = Bench(target)
+    yield instance
+    instance.worker.stop(SECOND)
 
 
 def test_an_attempt_that_succeeds_is_reported_once(bench: Bench, target: Target) -> None:
     result = bench.one(target.good())
-    wait_for(lambda: target.seen)  # who reads a queue does so after the server has confirmed
+    wait_for(lambda: target.seen)  # a queue's consumer may lag behind the confirmation
     settled()
-    assert [found.execution_id for found in bench.results] == ["exe_1"] == target.seen
+    assert [reported.execution_id for reported in bench.results] == ["exe_1"] == target.seen
     assert (result.attempt, result.outcome, result.error) == (1, AttemptOutcome.SUCCESS, "")
     assert result.started_us <= result.finished_us
 
 
-def test_a_target_that_says_no_fails_the_attempt(bench: Bench, target: Target) -> None:
+def test_a_rejection_fails_the_attempt(bench: Bench, target: Target) -> None:
     result = bench.one(target.refusing())
     assert result.outcome is AttemptOutcome.FAILED
     assert result.error
 
 
-def test_a_target_that_is_absent_fails_the_attempt(bench: Bench, target: Target) -> None:
+def test_an_unreachable_target_fails_the_attempt(bench: Bench, target: Target) -> None:
     result = bench.one(target.absent())
     assert result.outcome is AttemptOutcome.FAILED
     assert result.error
 
 
 @pytest.mark.target_has("talkative")
-def test_a_step_output_arrives_whole(bench: Bench, target: Target) -> None:
+def test_a_step_output_is_not_truncated(bench: Bench, target: Target) -> None:
     output = json.dumps(bench.output(target.talkative()))
     assert re.search(f"x{{{LARGE}}}|0{{{LARGE}}}", output), output[:200]
 
@@ -163,7 +163,7 @@ def test_an_untrusted_certificate_fails_the_attempt(bench: Bench, target: Target
 
 
 @pytest.mark.target_has("connected")
-def test_a_connection_brings_address_password_and_authority(bench: Bench, target: Target) -> None:
+def test_a_connection_supplies_address_password_and_ca(bench: Bench, target: Target) -> None:
     document, bench.connection = target.connected()
     result = bench.one(document)
     assert (result.outcome, result.error) == (AttemptOutcome.SUCCESS, "")
@@ -172,7 +172,7 @@ def test_a_connection_brings_address_password_and_authority(bench: Bench, target
 
 
 @pytest.mark.target_has("tried")
-def test_options_do_what_they_say_and_one_refusal_harms_no_other(
+def test_options_take_effect_and_a_rejection_affects_no_other_attempt(
     bench: Bench, target: Target
 ) -> None:
     tried = target.tried()
@@ -184,9 +184,7 @@ def test_options_do_what_they_say_and_one_refusal_harms_no_other(
         assert (reason in result.error) if reason else not result.error, (document, result.error)
 
 
-def test_a_server_killed_in_the_middle_has_every_run_once_it_is_back(
-    bench: Bench, target: Target
-) -> None:
+def test_a_killed_server_receives_every_run_after_its_restart(bench: Bench, target: Target) -> None:
     count = getattr(target, "runs", RUNS)
     bench.one(target.good())
     runs = {f"exe_{number}" for number in range(2, count)}
@@ -195,32 +193,34 @@ def test_a_server_killed_in_the_middle_has_every_run_once_it_is_back(
     target.kill()
     bench.send("exe_down", target.good())
     wait_for(lambda: len(bench.results) == count)
-    failed = [one for one in bench.results if one.outcome is AttemptOutcome.FAILED]
-    assert "exe_down" in {one.execution_id for one in failed}
+    failed = [result for result in bench.results if result.outcome is AttemptOutcome.FAILED]
+    assert "exe_down" in {result.execution_id for result in failed}
     target.revive()
     assert "exe_down" not in target.seen
-    for one in failed:
-        bench.send(one.execution_id, target.good(), attempt=2)
+    for failure in failed:
+        bench.send(failure.execution_id, target.good(), attempt=2)
     wait_for(lambda: len(bench.results) == count + len(failed))
-    assert [one for one in bench.results[count:] if one.outcome is not AttemptOutcome.SUCCESS] == []
+    assert [
+        result for result in bench.results[count:] if result.outcome is not AttemptOutcome.SUCCESS
+    ] == []
     if hasattr(target, "kept"):
         assert runs | {"exe_1", "exe_down"} <= set(target.kept())
 
 
-def test_a_silent_target_times_out_within_the_jobs_bound(bench: Bench, target: Target) -> None:
+def test_an_unresponsive_target_times_out(bench: Bench, target: Target) -> None:
     result = bench.one(target.silent() | {"timeout": "300ms"})
     assert result.outcome is AttemptOutcome.TIMEOUT
     assert result.error
 
 
 @pytest.mark.target_has("talkative")
-def test_a_long_response_is_cut(bench: Bench, target: Target) -> None:
+def test_a_long_response_is_truncated(bench: Bench, target: Target) -> None:
     result = bench.one(target.talkative())
     assert result.outcome is AttemptOutcome.SUCCESS
     assert len(result.response) == KEPT
 
 
-def test_the_trace_is_steps_in_order_that_end_in_one(bench: Bench, target: Target) -> None:
+def test_trace_steps_are_ordered_and_end_with_the_outcome(bench: Bench, target: Target) -> None:
     bench.send("exe_good", target.good())
     bench.send("exe_bad", target.refusing())
     wait_for(lambda: len(bench.results) == 2)
@@ -234,7 +234,7 @@ def test_the_trace_is_steps_in_order_that_end_in_one(bench: Bench, target: Targe
         assert steps[-1][0] == ("complete" if good else "error")
 
 
-def test_secrets_are_sent_and_never_written_down(bench: Bench, target: Target) -> None:
+def test_secrets_are_sent_but_never_recorded(bench: Bench, target: Target) -> None:
     result = bench.one(target.secretive())
     assert result.outcome is AttemptOutcome.SUCCESS
     assert SECRET not in result.trace + result.error + result.response
@@ -266,14 +266,14 @@ def start_attempt_that_times_out(bench: Bench, target: Target) -> str:
     pytest.fail("no attempt reached the target")
 
 
-def test_two_attempts_of_an_execution_are_told_apart(bench: Bench, target: Target) -> None:
+def test_two_attempts_of_a_run_are_reported_separately(bench: Bench, target: Target) -> None:
     run = start_attempt_that_times_out(bench, target)
     bench.send(run, target.good(), attempt=2)
     wait_for(lambda: len(bench.results) == 2)
-    found = {result.attempt: result.outcome for result in bench.results}
-    is_shared = getattr(target, "goes_on", False)  # then the end of one is that of the other
+    outcomes = {result.attempt: result.outcome for result in bench.results}
+    is_shared = getattr(target, "goes_on", False)  # attempts that share work end together
     second = AttemptOutcome.FAILED if is_shared else AttemptOutcome.SUCCESS
-    assert found == {1: AttemptOutcome.TIMEOUT, 2: second}
+    assert outcomes == {1: AttemptOutcome.TIMEOUT, 2: second}
     assert not bench.worker.in_flight
 
 

@@ -1,4 +1,4 @@
-"""Jobs go out in each form, and what reads that form finds them again."""
+"""Round trips of jobs through every export format and its importer."""
 
 from __future__ import annotations
 
@@ -74,48 +74,50 @@ async def pair(tmp_path: Path) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("form", exporters.names())
-async def test_what_is_taken_out_comes_in_again_and_fires_at_the_same_times(
+async def test_reimported_jobs_fire_at_the_same_times(
     pair: tuple[Door, httpx.AsyncClient], form: str
 ) -> None:
     _, client = pair
     assert (await client.post("/api/v1/connections", json=CONNECTION)).status_code == 201
-    made = await client.post(
+    created = await client.post(
         "/api/v1/jobs/batch", json={"jobs": [job | {"enabled": True} for job in JOBS]}
     )
-    assert made.status_code == 201, made.text
-    answer = await client.get(f"/api/v1/exports/{form}")
-    assert answer.status_code == 200
+    assert created.status_code == 201, created.text
+    response = await client.get(f"/api/v1/exports/{form}")
+    assert response.status_code == 200
     for job in JOBS:
-        assert f"default/{job['name']}" in answer.text
-    assert answer.text.count("is left out: ") == len(LEFT_OUT[form])
+        assert f"default/{job['name']}" in response.text
+    assert response.text.count("is left out: ") == len(LEFT_OUT[form])
 
     read = await client.post(
         f"/api/v1/imports/{form}",
-        content=answer.content,
+        content=response.content,
         params={"namespace": "back", **READ_WITH[form]},
     )
     assert read.status_code == 200, read.text
     items = read.json()["data"]["items"]
-    kept = [job["name"] for job in JOBS if job["name"] not in LEFT_OUT[form]]
-    assert [item["outcome"] for item in items] == ["equal"] * len(kept), items
+    exported = [job["name"] for job in JOBS if job["name"] not in LEFT_OUT[form]]
+    assert [item["outcome"] for item in items] == ["equal"] * len(exported), items
     expected = []
-    for name in kept:
-        found = (await client.get(f"/api/v1/jobs/default/{name}/next?count=5")).json()["data"]
-        expected.append([fire["utc"] for fire in found["next"]])
+    for name in exported:
+        preview = (await client.get(f"/api/v1/jobs/default/{name}/next?count=5")).json()["data"]
+        expected.append([fire["utc"] for fire in preview["next"]])
     assert later_minutes(item["next"] for item in items) == later_minutes(expected)
 
 
 def later_minutes(fires: Iterable[list[str]]) -> list[list[str]]:
-    """Three fires of each job after the minute that runs: its rest differs by the seconds, which
-    these forms cannot say."""
+    """Return each job's next three fire times, starting after the coming minute.
+
+    Earlier ones may differ, because these formats cannot express seconds.
+    """
     soon = str(rfc3339(SystemClock().now_us() + 60 * SECOND_US))[:MINUTE]
-    minutes = ([at[:MINUTE] for at in times] for times in fires)
-    return sorted([at for at in times if at > soon][:3] for times in minutes)
+    minutes = ([moment[:MINUTE] for moment in times] for times in fires)
+    return sorted([moment for moment in times if moment > soon][:3] for times in minutes)
 
 
-async def test_a_form_that_nobody_writes_is_not_found(
+async def test_an_unknown_export_format_is_not_found(
     pair: tuple[Door, httpx.AsyncClient],
 ) -> None:
-    answer = await pair[1].get("/api/v1/exports/quartz")
-    assert answer.status_code == 404
-    assert "one of crontab, kubernetes" in answer.text
+    response = await pair[1].get("/api/v1/exports/quartz")
+    assert response.status_code == 404
+    assert "one of crontab, kubernetes" in response.text

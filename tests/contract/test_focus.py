@@ -1,4 +1,4 @@
-"""Costs as FOCUS 1.2, judged by the validator of those who write that specification."""
+"""The cost export, checked with the official FOCUS 1.2 validator."""
 
 from __future__ import annotations
 
@@ -37,12 +37,12 @@ def test_the_public_validator_accepts_an_export(tmp_path: Path) -> None:
             Run("b", noon, (1e6,)),
         ]
     )
-    rows, whole = [], 0
+    rows, total = [], 0
     for _, begin, end in day_spans(ZONE, october.since, october.since + 3 * 86_400_000_000):
         day = ledger(past, begin, end, ZONE, RATES, cloud_services())
         rows += focus_rows(day, october, "Chronos", cloud_services())
-        whole += day.total
-    assert sum(Decimal(row["BilledCost"]) for row in rows) * DOLLAR == whole
+        total += day.total
+    assert sum(Decimal(row["BilledCost"]) for row in rows) * DOLLAR == total
     file = tmp_path / "costs.csv"
     with file.open("w", newline="") as out:
         writer = csv.DictWriter(out, COLUMNS, restval="")

@@ -1,4 +1,4 @@
-"""What is asked of GitHub and GitLab is what their documents say."""
+"""Requests to GitHub and GitLab conform to their documented APIs."""
 
 from __future__ import annotations
 
@@ -11,16 +11,16 @@ from tests.kit.forges import MARK, SHA, recorded
 
 
 @pytest.mark.parametrize("name", ["github", "gitlab"])
-async def test_a_plan_is_told_in_a_status_and_one_comment(name: str) -> None:
+async def test_a_plan_is_posted_as_a_status_and_one_comment(name: str) -> None:
     with recorded(name) as peer:
         server = Connection(peer.url, password="t0ken")
         async with FORGES[name](server, "ops/jobs", Route()) as forge:
             (pull,) = await forge.pulls("main")
             assert (pull.number, pull.head) == (7, SHA)
-            own = await forge.say(pull, PENDING, "chronos/ops", "wait", "http://console/x")
-            await forge.comment(pull, MARK, "plan", own)
+            author = await forge.say(pull, PENDING, "chronos/ops", "wait", "http://console/x")
+            await forge.comment(pull, MARK, "plan", author)
             assert peer.asked[-1].endswith("/12"), "that of others is left"
-            await forge.comment(pull._replace(number=8), MARK, "plan", own)
+            await forge.comment(pull._replace(number=8), MARK, "plan", author)
             assert peer.asked[-1].startswith("POST")
             await forge.say(pull, SUCCESS, "chronos/ops", "done", "http://console/x")
 
@@ -39,7 +39,7 @@ async def test_a_branch_is_proposed_once(name: str) -> None:
             await forge.close(pull)
 
 
-async def test_a_server_that_says_no_is_named() -> None:
+async def test_an_error_names_the_forge_and_the_status() -> None:
     with recorded("gitlab") as peer:
         async with FORGES["github"](
             Connection(peer.url, password="t0ken"), "ops/jobs", Route()

@@ -1,4 +1,4 @@
-"""What is promised of calls by gRPC."""
+"""Dispatcher behaviour that is specific to gRPC."""
 
 from __future__ import annotations
 
@@ -22,24 +22,26 @@ from tests.kit.jobs import SECOND
 from tests.kit.servers.grpc import TOKEN, GrpcServer, described
 
 FILES = FileDescriptorSet(file=described())
-del FILES.file[1].dependency[:]  # as the reflection of Node's servers has them
+del FILES.file[1].dependency[:]  # imitates the reflection service of Node.js servers
 DESCRIPTORS = b64encode(FILES.SerializeToString()).decode()
 
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[GrpcTarget]:
-    with target(tmp_path_factory.mktemp("grpc")) as made:
-        yield made
+    with target(tmp_path_factory.mktemp("grpc")) as instance:
+        yield instance
 
 
 @pytest.fixture
 def bench(server: GrpcTarget) -> Iterator[Bench]:
-    made = Bench(server)
-    yield made
-    made.worker.stop(SECOND)
+    instance = Bench(server)
+    yield instance
+    instance.worker.stop(SECOND)
 
 
-def test_messages_are_json_and_metadata_name_the_run(bench: Bench, server: GrpcTarget) -> None:
+def test_messages_are_json_and_metadata_identifies_the_run(
+    bench: Bench, server: GrpcTarget
+) -> None:
     body = '{"name": "Ann", "dueAt": "2026-01-02T03:04:05Z"}'
     raw = {"X-Raw-Bin": b64encode(b"\x00\xff").decode()}
     result = bench.one(server.job("Echo", body=body, headers={"Team": "ops", **raw}))
@@ -60,7 +62,7 @@ def test_messages_are_json_and_metadata_name_the_run(bench: Bench, server: GrpcT
         ("UNAVAILABLE", False, True),
     ],
 )
-def test_a_status_has_its_name(
+def test_a_status_code_is_named_and_classified(
     bench: Bench, server: GrpcTarget, code: str, is_final: bool, is_doubtful: bool
 ) -> None:
     result = bench.one(server.job("Fail", body=json.dumps({"name": code})))
@@ -79,7 +81,7 @@ def test_a_status_has_its_name(
         ("Run", {"descriptors": b64encode(b"no").decode()}, "not what protoc"),
     ],
 )
-def test_what_cannot_be_called_is_named_and_not_tried_again(
+def test_an_invalid_call_is_explained_and_not_retried(
     bench: Bench, server: GrpcTarget, method: str, options: dict[str, str], reason: str
 ) -> None:
     result = bench.one(server.job(method, **options))
@@ -88,12 +90,12 @@ def test_what_cannot_be_called_is_named_and_not_tried_again(
     assert not result.is_doubtful
 
 
-def test_the_health_of_a_service_can_be_asked_for(bench: Bench, server: GrpcTarget) -> None:
+def test_the_health_service_can_be_called(bench: Bench, server: GrpcTarget) -> None:
     result = bench.one(server.job("grpc.health.v1.Health/Check"))
     assert json.loads(result.response) == {"status": "SERVING"}
 
 
-def test_descriptors_stand_for_reflection(
+def test_descriptors_replace_reflection(
     bench: Bench, tmp_path_factory: pytest.TempPathFactory
 ) -> None:
     folder = tmp_path_factory.mktemp("silent")

@@ -1,4 +1,4 @@
-"""All importers keep the same promises, whatever their systems export."""
+"""Contract tests that every registered importer must pass."""
 
 from __future__ import annotations
 
@@ -39,23 +39,25 @@ def sample_of(name: str) -> ModuleType:
 
 
 async def ready(client: httpx.AsyncClient, sample: ModuleType) -> None:
-    """Have the connections that its jobs name."""
-    for one in getattr(sample, "CONNECTIONS", ()):
-        assert (await client.post("/api/v1/connections", json=one)).status_code == 201
+    """Create the connections that the sample's jobs use."""
+    for connection in getattr(sample, "CONNECTIONS", ()):
+        assert (await client.post("/api/v1/connections", json=connection)).status_code == 201
 
 
 async def imported(
     client: httpx.AsyncClient, name: str, data: bytes, **params: Any
 ) -> dict[str, Any]:
     options = getattr(sample_of(name), "OPTIONS", {})
-    answer = await client.post(f"/api/v1/imports/{name}", content=data, params=options | params)
-    assert answer.status_code == 200, answer.text
-    found: dict[str, Any] = answer.json()["data"]
-    return found
+    response = await client.post(f"/api/v1/imports/{name}", content=data, params=options | params)
+    assert response.status_code == 200, response.text
+    result: dict[str, Any] = response.json()["data"]
+    return result
 
 
 @pytest.mark.parametrize("name", NAMES)
-async def test_each_thing_is_accounted_for(pair: tuple[Door, httpx.AsyncClient], name: str) -> None:
+async def test_every_source_job_has_an_outcome(
+    pair: tuple[Door, httpx.AsyncClient], name: str
+) -> None:
     door, client = pair
     sample = sample_of(name)
     await ready(client, sample)
@@ -63,21 +65,21 @@ async def test_each_thing_is_accounted_for(pair: tuple[Door, httpx.AsyncClient],
     dry = await imported(client, name, data, dry_run="true")
     assert {item["name"]: item["outcome"] for item in dry["items"]} == sample.OUTCOMES
     for item in dry["items"]:
-        told = item["reason"] if item["outcome"] == "refused" else item["job"]
-        assert told
+        detail = item["reason"] if item["outcome"] == "refused" else item["job"]
+        assert detail
         assert bool(item["differs"]) == (item["outcome"] == "differs")
         assert item["next"] == item["next_there"] or item["differs"]
     assert len(door.store.view.jobs()) == 0
-    made = await imported(client, name, data)
-    kept = sum(outcome != "refused" for outcome in sample.OUTCOMES.values())
-    assert made["created"] == len(door.store.view.jobs()) == kept
-    again = await imported(client, name, data)
-    assert [item for item in again["items"] if item["differs"]] == []
+    first = await imported(client, name, data)
+    accepted = sum(outcome != "refused" for outcome in sample.OUTCOMES.values())
+    assert first["created"] == len(door.store.view.jobs()) == accepted
+    second = await imported(client, name, data)
+    assert [item for item in second["items"] if item["differs"]] == []
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", NAMES)
-async def test_three_hundred_are_taken_in_at_once_and_only_once(
+async def test_importing_300_jobs_is_idempotent(
     pair: tuple[Door, httpx.AsyncClient], name: str
 ) -> None:
     door, client = pair
@@ -85,15 +87,15 @@ async def test_three_hundred_are_taken_in_at_once_and_only_once(
     await ready(client, sample)
     data = sample.many(MANY).encode()
     first = await imported(client, name, data)
-    made = {item["name"]: item["job"] for item in first["items"]}
-    assert first["created"] == len(made) == len(door.store.view.jobs()) == MANY
+    jobs = {item["name"]: item["job"] for item in first["items"]}
+    assert first["created"] == len(jobs) == len(door.store.view.jobs()) == MANY
     assert not any(job.enabled for job in door.store.view.jobs())
     written = [(job.id, job.version) for job in door.store.view.jobs()]
-    again = await imported(client, name, data)
-    assert {item["name"]: item["job"] for item in again["items"]} == made
-    assert {item["outcome"] for item in again["items"]} == {"known"}
-    assert [item for item in again["items"] if item["differs"]] == []
-    assert again["created"] == 0
+    second = await imported(client, name, data)
+    assert {item["name"]: item["job"] for item in second["items"]} == jobs
+    assert {item["outcome"] for item in second["items"]} == {"known"}
+    assert [item for item in second["items"] if item["differs"]] == []
+    assert second["created"] == 0
     assert [(job.id, job.version) for job in door.store.view.jobs()] == written
     job = door.store.view.jobs()[7]
     await client.patch(f"/api/v1/jobs/{job.id}", json={"timeout": "77s"})
@@ -105,7 +107,7 @@ async def test_three_hundred_are_taken_in_at_once_and_only_once(
 
 
 @pytest.mark.parametrize("name", NAMES)
-async def test_a_file_reads_the_same_however_it_was_saved(
+async def test_encoding_and_line_endings_do_not_affect_the_result(
     pair: tuple[Door, httpx.AsyncClient], name: str
 ) -> None:
     _, client = pair
@@ -114,43 +116,48 @@ async def test_a_file_reads_the_same_however_it_was_saved(
     for ends in ("\n", "\r\n"):
         for encoding in ("utf-8-sig", "utf-16"):
             data = text.replace("\n", ends).encode(encoding)
-            found = await imported(client, name, data, dry_run="true", connection="", host="")
-            assert found["items"] == plain["items"]
+            result = await imported(client, name, data, dry_run="true", connection="", host="")
+            assert result["items"] == plain["items"]
 
 
 @pytest.mark.parametrize("name", NAMES)
-async def test_what_is_no_export_is_refused_in_words(
+async def test_malformed_input_never_causes_a_server_error(
     pair: tuple[Door, httpx.AsyncClient], name: str
 ) -> None:
     _, client = pair
     data = (DATA / sample_of(name).SAMPLE).read_bytes()
     broken = [data[: len(data) * part // 7] for part in range(7)]
     wrong = [b"[]", b"{}", b"null", b"[1]", b'{"items": [1, {}]}', b"%PDF-1.4", b"a: [", b"hello"]
-    for given in (*broken, *wrong, b"\x1f\x8b\x08", b"PK\x03\x04x"):
-        answer = await client.post(
-            f"/api/v1/imports/{name}", content=given, params={"dry_run": "true"}
+    for content in (*broken, *wrong, b"\x1f\x8b\x08", b"PK\x03\x04x"):
+        response = await client.post(
+            f"/api/v1/imports/{name}", content=content, params={"dry_run": "true"}
         )
-        assert answer.status_code in (200, 400), (given[:40], answer.text)
-    answer = await client.post(
+        assert response.status_code in (200, 400), (content[:40], response.text)
+    response = await client.post(
         f"/api/v1/imports/{name}", content=b" " * (BYTES_MAX + 1), params={"dry_run": "true"}
     )
-    assert "is longer than 8 MB" in answer.json()["error"]["message"]
+    assert "is longer than 8 MB" in response.json()["error"]["message"]
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_one_thing_that_is_written_otherwise_holds_up_no_other(name: str) -> None:
+def test_a_value_of_an_unexpected_type_does_not_crash_the_import(name: str) -> None:
     importer, text = importers.get(name), (DATA / sample_of(name).SAMPLE).read_text("utf-8")
     values = sorted(set(re.findall(r"(?<=[:=] )[^\s{}\[\],]+|(?<=\":)[^\s{}\[\],]+", text)))
     options = Options(place=JobPlacement(connection="x"))
     for value in values[:: len(values) // VALUES + 1]:
-        for other in ("null", "7", "[1]", '{"a": []}'):
-            data = text.replace(value, other, 1).encode()
+        for replacement in ("null", "7", "[1]", '{"a": []}'):
+            data = text.replace(value, replacement, 1).encode()
             try:
-                found = read_source_jobs(
+                source_jobs = read_source_jobs(
                     importer, [ImportFile(sample_of(name).SAMPLE, data)], options
                 )
             except InvalidDocument:
                 continue
             plan_import(
-                name, found, namespace="default", enabled=False, present=ExistingJobs(), now=NOW
+                name,
+                source_jobs,
+                namespace="default",
+                enabled=False,
+                present=ExistingJobs(),
+                now=NOW,
             )

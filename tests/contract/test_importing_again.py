@@ -1,4 +1,4 @@
-"""A further import brings what changed at the source, and leaves what people changed here."""
+"""Importing again applies changes at the source and preserves edits made in Chronos."""
 
 from __future__ import annotations
 
@@ -23,13 +23,13 @@ async def pair(tmp_path: Path) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
 
 
 async def imported(client: httpx.AsyncClient, text: str, **params: Any) -> dict[str, Any]:
-    place = {} if "host" in params else {"here": "true"}
-    answer = await client.post(
-        "/api/v1/imports/crontab", content=text.encode(), params=place | params
+    location = {} if "host" in params else {"here": "true"}
+    response = await client.post(
+        "/api/v1/imports/crontab", content=text.encode(), params=location | params
     )
-    assert answer.status_code == 200, answer.text
-    found: dict[str, Any] = answer.json()["data"]
-    return found
+    assert response.status_code == 200, response.text
+    report: dict[str, Any] = response.json()["data"]
+    return report
 
 
 def outcomes(report: dict[str, Any]) -> dict[str, str]:
@@ -37,17 +37,17 @@ def outcomes(report: dict[str, Any]) -> dict[str, str]:
 
 
 async def job(client: httpx.AsyncClient, name: str) -> dict[str, Any]:
-    found: dict[str, Any] = (await client.get(f"/api/v1/jobs/default/{name}")).json()["data"]
-    return found
+    document: dict[str, Any] = (await client.get(f"/api/v1/jobs/default/{name}")).json()["data"]
+    return document
 
 
 async def edit(client: httpx.AsyncClient, name: str, **fields: Any) -> None:
-    answer = await client.patch(f"/api/v1/jobs/default/{name}", json=fields)
-    assert answer.status_code == 200, answer.text
+    response = await client.patch(f"/api/v1/jobs/default/{name}", json=fields)
+    assert response.status_code == 200, response.text
 
 
 @pytest.mark.slow
-async def test_what_changed_there_is_taken_and_what_changed_here_stays(
+async def test_source_changes_are_applied_and_local_edits_are_preserved(
     pair: tuple[Door, httpx.AsyncClient],
 ) -> None:
     _, client = pair
@@ -68,7 +68,8 @@ async def test_what_changed_there_is_taken_and_what_changed_here_stays(
         "new.sh-4": "equal",
         "report.sh-3": "gone",
     }
-    assert (done["created"], done["updated"]) == (1, 2)  # the line of a conflict is told anew, too
+    # the conflicting job's source line is updated too
+    assert (done["created"], done["updated"]) == (1, 2)
     moved = await job(client, "backup.sh-1")
     assert (moved["schedule"], moved["timeout"], moved["enabled"]) == ("0 3 * * *", "2h", True)
     assert moved["tags"]["team"] == "db"
@@ -77,9 +78,9 @@ async def test_what_changed_there_is_taken_and_what_changed_here_stays(
     assert (await job(client, "poll.sh-2"))["schedule"] == "*/10 * * * *"
     assert (await job(client, "report.sh-3"))["schedule"] == "30 6 * * 1"
 
-    again = await imported(client, text)
-    assert outcomes(again) == outcomes(done) | {"backup.sh-1": "known", "new.sh-4": "known"}
-    assert (again["created"], again["updated"]) == (0, 0)
+    repeated = await imported(client, text)
+    assert outcomes(repeated) == outcomes(done) | {"backup.sh-1": "known", "new.sh-4": "known"}
+    assert (repeated["created"], repeated["updated"]) == (0, 0)
     forced = await imported(client, text, overwrite="true")
     assert outcomes(forced)["poll.sh-2"] == "changed"
     assert (await job(client, "poll.sh-2"))["schedule"] == "*/7 * * * *"
@@ -87,24 +88,24 @@ async def test_what_changed_there_is_taken_and_what_changed_here_stays(
     assert outcomes(last)["poll.sh-2"] == "changed"
 
 
-async def test_an_equal_line_of_another_machine_is_another_job(
+async def test_an_identical_line_from_another_host_is_a_separate_job(
     pair: tuple[Door, httpx.AsyncClient],
 ) -> None:
     _, client = pair
     for host, text in (("db1", CRONTAB), ("db2", CRONTAB), ("db3", CRONTAB.replace("0 2", "0 4"))):
         report = await imported(client, text, host=host)
         assert [item["outcome"] for item in report["items"]] == ["equal"] * 3
-    again = await imported(client, CRONTAB.replace("0 2", "0 3"), host="db2")
-    assert outcomes(again) == {"backup.sh-1-2": "changed", "poll.sh-2-2": "known"} | {
+    repeated = await imported(client, CRONTAB.replace("0 2", "0 3"), host="db2")
+    assert outcomes(repeated) == {"backup.sh-1-2": "changed", "poll.sh-2-2": "known"} | {
         "report.sh-3-2": "known"
     }
-    found = [await job(client, f"backup.sh-1{end}") for end in ("", "-2", "-3")]
-    assert [one["schedule"] for one in found] == ["0 2 * * *", "0 3 * * *", "0 4 * * *"]
-    hosts = [one["dispatch"]["command"]["labels"]["host"] for one in found]
+    jobs = [await job(client, f"backup.sh-1{end}") for end in ("", "-2", "-3")]
+    assert [document["schedule"] for document in jobs] == ["0 2 * * *", "0 3 * * *", "0 4 * * *"]
+    hosts = [document["dispatch"]["command"]["labels"]["host"] for document in jobs]
     assert hosts == ["db1", "db2", "db3"]
 
 
-async def test_a_password_that_changed_there_is_taken_and_never_shown(
+async def test_a_password_changed_at_the_source_is_applied_and_never_shown(
     pair: tuple[Door, httpx.AsyncClient],
 ) -> None:
     door, client = pair
@@ -112,15 +113,15 @@ async def test_a_password_that_changed_there_is_taken_and_never_shown(
     report = await imported(client, CALL.format("new-one"))
     assert [item["outcome"] for item in report["items"]] == ["changed"]
     assert "-one" not in str(report)
-    (kept,) = door.store.view.jobs()
-    assert kept.spec.webhook.auth is not None
-    assert kept.spec.webhook.auth.password == "new-one"
-    await edit(client, kept.name, timeout="1m")
+    (stored,) = door.store.view.jobs()
+    assert stored.spec.webhook.auth is not None
+    assert stored.spec.webhook.auth.password == "new-one"
+    await edit(client, stored.name, timeout="1m")
     report = await imported(client, CALL.format("third-one"))
     assert [item["outcome"] for item in report["items"]] == ["conflict"]
 
 
-async def test_a_secret_that_was_renewed_here_is_not_taken_back(
+async def test_a_secret_rotated_in_chronos_is_not_reverted(
     pair: tuple[Door, httpx.AsyncClient],
 ) -> None:
     _, client = pair
@@ -132,27 +133,27 @@ async def test_a_secret_that_was_renewed_here_is_not_taken_back(
     assert (await client.put(f"/api/v1/secrets/default/{name}", json=renewed)).status_code == 200
     report = await imported(client, text.replace("0 2", "0 3"))
     (item,) = report["items"]
-    assert [one["field"] for one in item["conflicts"]] == [f"secret.{name}"]
-    found = await job(client, "backup.sh-2")
-    assert found["schedule"] == "0 3 * * *"
-    assert found["dispatch"]["command"]["env"] == {"PGPASSWORD": f"${{secret:{name}}}"}
+    assert [conflict["field"] for conflict in item["conflicts"]] == [f"secret.{name}"]
+    document = await job(client, "backup.sh-2")
+    assert document["schedule"] == "0 3 * * *"
+    assert document["dispatch"]["command"]["env"] == {"PGPASSWORD": f"${{secret:{name}}}"}
     assert len((await client.get("/api/v1/secrets")).json()["data"]["secrets"]) == 1
 
 
 async def test_edits_on_both_sides_lose_nothing(pair: tuple[Door, httpx.AsyncClient]) -> None:
     _, client = pair
-    drawn = random.Random(7)  # a test draws the same each time
-    there, timeout = {"hour": 2, "level": 0}, "24h"
+    drawn = random.Random(7)  # seeded for reproducibility
+    source, timeout = {"hour": 2, "level": 0}, "24h"
     line = "0 {hour} * * * /srv/backup.sh --level {level}\n"
     for _ in range(40):
-        report = await imported(client, line.format(**there))
-        found = await job(client, "backup.sh-1")
+        report = await imported(client, line.format(**source))
+        document = await job(client, "backup.sh-1")
         assert len(report["items"]) == 1
-        assert found["schedule"] == f"0 {there['hour']} * * *"
-        assert found["dispatch"]["command"]["run"] == f"/srv/backup.sh --level {there['level']}"
-        assert found["timeout"] == timeout
+        assert document["schedule"] == f"0 {source['hour']} * * *"
+        assert document["dispatch"]["command"]["run"] == f"/srv/backup.sh --level {source['level']}"
+        assert document["timeout"] == timeout
         if drawn.random() < 0.5:
             timeout = f"{drawn.randint(1, 23)}h"
             await edit(client, "backup.sh-1", timeout=timeout)
         if drawn.random() < 0.7:
-            there[drawn.choice(["hour", "level"])] = drawn.randint(0, 23)
+            source[drawn.choice(["hour", "level"])] = drawn.randint(0, 23)

@@ -1,4 +1,4 @@
-"""What is promised of Jobs in a cluster, and that a cluster takes our chart."""
+"""Kubernetes Jobs, autoscaling and the Helm chart against a real API server."""
 
 from __future__ import annotations
 
@@ -34,25 +34,25 @@ DEPLOYMENTS = "apis/apps/v1/namespaces/default/deployments"
 ROLES = "apis/rbac.authorization.k8s.io/v1/namespaces/ops"
 SNAPSHOTS = "apis/snapshot.storage.k8s.io/v1/namespaces/ops/volumesnapshots"
 OPERATOR = "monitoring.coreos.com/v1"
-"""Whose kinds no cluster knows by itself."""
+"""API version of the Prometheus Operator's kinds, which a plain cluster lacks."""
 
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[KubernetesTarget]:
-    with target(tmp_path_factory.mktemp("kubernetes")) as made:
-        yield made
+    with target(tmp_path_factory.mktemp("kubernetes")) as instance:
+        yield instance
 
 
 @pytest.fixture
 def bench(server: KubernetesTarget) -> Iterator[Bench]:
     server.seen.clear()
     server.live.clear()
-    made = Bench(server)
-    yield made
-    made.worker.stop(SECOND)
+    instance = Bench(server)
+    yield instance
+    instance.worker.stop(SECOND)
 
 
-def test_whoever_leads_next_follows_the_job_that_runs(
+def test_the_next_leader_reattaches_to_a_running_job(
     bench: Bench, server: KubernetesTarget
 ) -> None:
     job = server.job("sh", "-c", "echo one; sleep 2; echo two")
@@ -70,7 +70,7 @@ def test_whoever_leads_next_follows_the_job_that_runs(
 
 
 @pytest.mark.parametrize("how", ["timeout", "cancel"])
-def test_a_job_that_is_given_up_is_deleted(
+def test_a_job_is_deleted_on_timeout_or_cancellation(
     bench: Bench, server: KubernetesTarget, how: str
 ) -> None:
     job = server.job("sh", "-c", "echo begun; sleep 60")
@@ -86,7 +86,9 @@ def test_a_job_that_is_given_up_is_deleted(
     wait_for(lambda: not server.cluster.jobs())
 
 
-def test_what_a_job_waits_for_is_shown_meanwhile(bench: Bench, server: KubernetesTarget) -> None:
+def test_the_reason_why_a_job_is_pending_is_shown_live(
+    bench: Bench, server: KubernetesTarget
+) -> None:
     quota = {"metadata": {"name": "none"}, "spec": {"hard": {"pods": "0"}}}
     server.cluster.ask("POST", QUOTAS, quota)
     try:
@@ -97,12 +99,12 @@ def test_what_a_job_waits_for_is_shown_meanwhile(bench: Bench, server: Kubernete
         server.cluster.ask("DELETE", f"{QUOTAS}/none")
 
 
-def test_an_ended_job_stays_as_long_as_it_is_told(bench: Bench, server: KubernetesTarget) -> None:
+def test_a_finished_job_is_deleted_after_its_ttl(bench: Bench, server: KubernetesTarget) -> None:
     assert bench.one(server.job("true", keep="1s")).error == ""
     wait_for(lambda: not server.cluster.jobs())
 
 
-def test_a_scaler_has_the_workers_be_there(bench: Bench, server: KubernetesTarget) -> None:
+def test_an_autoscaler_scales_a_deployment(bench: Bench, server: KubernetesTarget) -> None:
     labels = {"app": "worker"}
     pod = {"metadata": {"labels": labels}, "spec": {"containers": [{"name": "it", "image": "any"}]}}
     spec = {"replicas": 1, "selector": {"matchLabels": labels}, "template": pod}
@@ -136,20 +138,20 @@ def test_a_scaler_has_the_workers_be_there(bench: Bench, server: KubernetesTarge
     }
     server.cluster.ask("POST", f"{RIGHTS}/rolebindings", binding)
     wait_for(lambda: scale(7).outcome is AttemptOutcome.SUCCESS)
-    found = server.cluster.ask("GET", f"{DEPLOYMENTS}/worker").json()
-    assert found["spec"]["replicas"] == 7
+    deployment = server.cluster.ask("GET", f"{DEPLOYMENTS}/worker").json()
+    assert deployment["spec"]["replicas"] == 7
 
 
 @pytest.fixture(scope="module")
 def cluster(server: KubernetesTarget) -> Cluster:
-    """With a namespace that says what its pods may not do."""
+    """The cluster, with a namespace that warns about violations of Pod Security."""
     labels = {"pod-security.kubernetes.io/warn": "restricted"}
     server.cluster.ask("POST", "api/v1/namespaces", {"metadata": {"name": "ops", "labels": labels}})
     return server.cluster
 
 
 @pytest.mark.parametrize("values", [{}, {"nodes": 1, "console": {"enabled": False}}, ALL])
-def test_a_cluster_takes_the_chart(cluster: Cluster, values: dict[str, Any]) -> None:
+def test_the_api_server_accepts_the_chart(cluster: Cluster, values: dict[str, Any]) -> None:
     for document in rendered(values):
         version, kind = document["apiVersion"], document["kind"].lower()
         if version == OPERATOR:
@@ -157,11 +159,11 @@ def test_a_cluster_takes_the_chart(cluster: Cluster, values: dict[str, Any]) -> 
         root = f"apis/{version}" if "/" in version else f"api/{version}"
         plural = f"{kind.removesuffix('y')}ies" if kind.endswith("y") else f"{kind}s"
         path = f"{root}/namespaces/ops/{plural}"
-        answer = cluster.ask("POST", path, document, dryRun="All", fieldValidation="Strict")
-        assert "warning" not in answer.headers, answer.headers["warning"]
+        response = cluster.ask("POST", path, document, dryRun="All", fieldValidation="Strict")
+        assert "warning" not in response.headers, response.headers["warning"]
 
 
-def test_the_backup_of_the_chart_takes_snapshots_and_removes_old_ones(
+def test_the_chart_backup_takes_snapshots_and_prunes_old_ones(
     cluster: Cluster, tmp_path: Path
 ) -> None:
     _know_snapshots(cluster)
@@ -175,28 +177,28 @@ def test_the_backup_of_the_chart_takes_snapshots_and_removes_old_ones(
         (tmp_path / name).write_text(text)
     (tmp_path / "ca.crt").write_bytes(cluster.authority.file.read_bytes())
     pod = of_kind(documents, "CronJob")["spec"]["jobTemplate"]["spec"]["template"]["spec"]
-    given = {one["name"]: one["value"] for one in pod["containers"][0]["env"]}
-    environment = os.environ | given | {"API": cluster.url, "ACCOUNT": str(tmp_path)}
+    variables = {variable["name"]: variable["value"] for variable in pod["containers"][0]["env"]}
+    environment = os.environ | variables | {"API": cluster.url, "ACCOUNT": str(tmp_path)}
 
     def back_up(*, is_usable: bool) -> str:
         script = [sys.executable, str(CHART / "files" / "snapshot.py")]
         done = subprocess.run(script, env=environment, capture_output=True, text=True, check=True)
         path = f"{SNAPSHOTS}/{done.stdout.strip()}"
-        made = cluster.ask("GET", path).json()
-        assert made["spec"]["source"] == {"persistentVolumeClaimName": "data-chronos-0"}
-        cluster.ask("PUT", path, made | {"status": {"readyToUse": is_usable}})
+        snapshot = cluster.ask("GET", path).json()
+        assert snapshot["spec"]["source"] == {"persistentVolumeClaimName": "data-chronos-0"}
+        cluster.ask("PUT", path, snapshot | {"status": {"readyToUse": is_usable}})
         return done.stdout.strip()
 
     back_up(is_usable=True)
     back_up(is_usable=False)
-    time.sleep(1)  # their age has no finer unit
+    time.sleep(1)  # creation times have a resolution of one second
     newest = {back_up(is_usable=True), back_up(is_usable=False)}
-    kept = cluster.ask("GET", SNAPSHOTS).json()["items"]
-    assert {one["metadata"]["name"] for one in kept} == newest
+    remaining = cluster.ask("GET", SNAPSHOTS).json()["items"]
+    assert {snapshot["metadata"]["name"] for snapshot in remaining} == newest
 
 
 def _know_snapshots(cluster: Cluster) -> None:
-    """As the controller of snapshots has the cluster know them."""
+    """Install the VolumeSnapshot CRD, as the snapshot controller would."""
     names = {"plural": "volumesnapshots", "singular": "volumesnapshot", "kind": "VolumeSnapshot"}
     schema = {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
     version = {"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": schema}}

@@ -1,4 +1,4 @@
-"""Calendar events are read as systemd reads them."""
+"""The `OnCalendar` parser, compared with `systemd-analyze calendar`."""
 
 from __future__ import annotations
 
@@ -33,21 +33,22 @@ pytestmark = pytest.mark.external
 
 
 def judged(events: list[str]) -> list[list[int]]:
-    """The next times of each event, by systemd."""
+    """Return the next times of each event according to systemd."""
     program = require_program("systemd-analyze", "systemd")
     command = [program, "calendar", f"--iterations={COUNT}", f"--base-time={BASE:%F %T}"]
     done = subprocess.run(
         [*command, *events], env={"TZ": "UTC"}, check=True, capture_output=True, text=True
     )
     blocks = re.split(r"Normalized form:", done.stdout)[1:]
-    found = [re.findall(r"(?:elapse|#\d+): \w+ (\S+ \S+) UTC", block) for block in blocks]
+    timestamps = [re.findall(r"(?:elapse|#\d+): \w+ (\S+ \S+) UTC", block) for block in blocks]
     return [
-        [from_datetime(datetime.fromisoformat(f"{one}+00:00")) for one in times] for times in found
+        [from_datetime(datetime.fromisoformat(f"{timestamp}+00:00")) for timestamp in times]
+        for times in timestamps
     ]
 
 
 def drawn(number: int) -> str:
-    """An event as somebody might write it."""
+    """Return a random but plausible calendar event for a seed."""
     pick = random.Random(number)
 
     def term(low: int, high: int) -> str:
@@ -66,38 +67,39 @@ def drawn(number: int) -> str:
 EVENTS = [*WRITTEN, *map(drawn, range(250))]
 
 
-def test_each_event_elapses_when_systemd_says() -> None:
+def test_fire_times_match_systemd() -> None:
     start = from_datetime(BASE)
     expected = judged(EVENTS)
     read = [parse_calendar_event(event).after(start, COUNT, "UTC") for event in EVENTS]
     differing = [
-        (event, [*map(to_datetime, ours)], [*map(to_datetime, theirs)])
-        for event, ours, theirs in zip(EVENTS, read, expected, strict=True)
-        if [at // SECOND_US for at in ours] != [at // SECOND_US for at in theirs]
+        (event, [*map(to_datetime, parsed)], [*map(to_datetime, reference)])
+        for event, parsed, reference in zip(EVENTS, read, expected, strict=True)
+        if [time_us // SECOND_US for time_us in parsed]
+        != [time_us // SECOND_US for time_us in reference]
     ]
     assert differing == []
 
 
 @pytest.mark.parametrize("event", REFUSED)
-def test_what_systemd_refuses_is_refused(event: str) -> None:
+def test_events_rejected_by_systemd_are_rejected(event: str) -> None:
     with pytest.raises(CalendarEventError):
         parse_calendar_event(event)
     with pytest.raises(subprocess.CalledProcessError):
         judged([event])
 
 
-def test_the_same_as_cron_fires_at_the_same_times() -> None:
-    start, said = from_datetime(BASE), 0
+def test_the_cron_translation_fires_at_the_same_times() -> None:
+    start, translated = from_datetime(BASE), 0
     for text in EVENTS:
         event = parse_calendar_event(text)
         try:
             cron = event.cron()
         except CalendarEventError:
             continue
-        said += 1
+        translated += 1
         zone = event.timezone or "UTC"
         fires = schedule_of(Timing(text=cron, timezone=zone, dst="skip", dialect=Dialect.DEBIAN))  # type: ignore[arg-type]
         expected = event.after(start, COUNT, "UTC")
         if len(expected) == COUNT and event.years >= frozenset(range(2027, 2090)):
             assert fires.between(start, expected[-1], COUNT) == expected, (text, cron)
-    assert said > 150
+    assert translated > 150

@@ -1,4 +1,4 @@
-"""What every source promises to triggers, asked of real servers."""
+"""Contract tests that every trigger source must pass against a real server."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ RUN = "Idempotency-Key"
 
 
 class Peer(NamedTuple):
-    """A server, what is read there, and how a message with this id is put there."""
+    """A server, the topic to read, and a function that publishes a message with an ID."""
 
     protocol: str
     server: Connection
@@ -58,8 +58,8 @@ def of_broker(broker: Broker) -> Peer:
 def bucket(folder: Path) -> Peer:
     stack = Ministack(folder, Authority(folder / "tls").issue("aws")).start()
     client = stack.client("s3")
-    where = {"LocationConstraint": REGION}
-    client.create_bucket(Bucket="incoming", CreateBucketConfiguration=where)
+    bucket_config = {"LocationConstraint": REGION}
+    client.create_bucket(Bucket="incoming", CreateBucketConfiguration=bucket_config)
 
     def put(run: str) -> None:
         client.put_object(Bucket="incoming", Key=f"new/{run}", Body=b"1")
@@ -85,16 +85,16 @@ PEERS: dict[str, Callable[[Path], Peer]] = {
 
 
 MADE = {"mqtt", "redis"}
-"""These make what is read, if it is not there."""
+"""Protocols that create a missing topic automatically."""
 
 
 @pytest.fixture(scope="module", params=sources.names())
 def peer(
     request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[Peer]:
-    found = PEERS[request.param](tmp_path_factory.mktemp(request.param))
-    yield found
-    found.stop()
+    instance = PEERS[request.param](tmp_path_factory.mktemp(request.param))
+    yield instance
+    instance.stop()
 
 
 @pytest.fixture(scope="module")
@@ -104,52 +104,53 @@ def loop() -> Iterator[Loop]:
     loop.close()
 
 
-def test_the_next_reader_goes_on_behind_what_was_acknowledged(
+def test_the_next_reader_resumes_after_the_last_acknowledged_message(
     peer: Peer, loop: Loop, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("engine.dispatch.sources.s3.POLL_INTERVAL_US", 0)
     peer.put("old")
-    since_us = CLOCK.now_us() + 1_100_000  # buckets know whole seconds
+    since_us = CLOCK.now_us() + 1_100_000  # S3 timestamps have whole seconds
     wait_for(lambda: CLOCK.now_us() > since_us)
 
     def opened() -> Source:
         limits = WorkerLimits(connect_us_max=20_000_000)
-        wanted = Wanted(peer.server, peer.topic, "chronos-t", since_us, limits, CLOCK)
-        return loop.run(_open(peer.protocol, wanted))
+        options = Wanted(peer.server, peer.topic, "chronos-t", since_us, limits, CLOCK)
+        return loop.run(_open(peer.protocol, options))
 
     def read(source: Source) -> Sequence[Came]:
-        return wait_for(lambda: loop.run(_read(source)))  # type: ignore[no-any-return]  # as it reads
+        # the type of `_read`
+        return wait_for(lambda: loop.run(_read(source)))  # type: ignore[no-any-return]
 
     first = opened()
-    if peer.protocol == "rabbitmq":  # a queue is for all that is in it
+    if peer.protocol == "rabbitmq":  # a queue also delivers older messages
         assert len(read(first)) == 1
         loop.run(first.settle())
     peer.put("1")
-    (one,) = read(first)
+    (acknowledged,) = read(first)
     loop.run(first.settle())
     peer.put("2")
     (lost,) = read(first)
     loop.run(first.close())  # before it is acknowledged
 
     second = opened()
-    found = read(second)
-    # A bucket knows no reader: the log knows by its place what was taken.
-    assert _names(found) == (["1", "2"] if peer.protocol == "s3" else ["2"])
-    assert lost.place == found[-1].place
-    assert one.place != lost.place or not one.place
+    messages = read(second)
+    # S3 stores no reader offset. The log removes duplicates by their position.
+    assert _names(messages) == (["1", "2"] if peer.protocol == "s3" else ["2"])
+    assert lost.place == messages[-1].place
+    assert acknowledged.place != lost.place or not acknowledged.place
     loop.run(second.settle())
     assert loop.run(_lag(second)) in (0, None)
     loop.run(second.close())
 
 
 @pytest.mark.parametrize("peer", ["rabbitmq"], indirect=True, scope="module")
-def test_a_stream_is_read_from_where_the_last_reader_stopped(peer: Peer, loop: Loop) -> None:
+def test_a_rabbitmq_stream_resumes_where_the_last_reader_stopped(peer: Peer, loop: Loop) -> None:
     peer.broker.declare_stream("log")
 
     def opened() -> Source:
         limits = WorkerLimits(connect_us_max=20_000_000)
-        wanted = Wanted(peer.server, "log", "chronos-log", CLOCK.now_us(), limits, CLOCK)
-        return loop.run(_open(peer.protocol, wanted))
+        options = Wanted(peer.server, "log", "chronos-log", CLOCK.now_us(), limits, CLOCK)
+        return loop.run(_open(peer.protocol, options))
 
     def read_after_outage(message: str, *, settle: bool) -> list[str]:
         """Publish while no reader is connected; return what the next one reads up to there."""
@@ -169,28 +170,28 @@ def test_a_stream_is_read_from_where_the_last_reader_stopped(peer: Peer, loop: L
 
 
 @pytest.mark.parametrize("peer", sorted(set(PEERS) - {"s3"}), indirect=True, scope="module")
-def test_what_a_subscription_sends_is_read_as_the_same_event(peer: Peer, loop: Loop) -> None:
-    known = Resource(
+def test_an_event_sent_by_a_subscription_is_read_back_unchanged(peer: Peer, loop: Loop) -> None:
+    connection = Resource(
         kind="connection", namespace="default", name="p", body={"url": peer.server.url}
     )
     to = {"event_types": ["order.*"], "connection": "p", "topic": peer.topic}
     wants = Resource(kind="subscription", namespace="default", name="s", body=to)
-    letters = EventRequestBuilder(wants, {known.key: known}.get)
+    letters = EventRequestBuilder(wants, {connection.key: connection}.get)
     about = {"id": "e1", "source": "/s", "type": "order.paid", "time": "2027-01-01T00:00:00Z"}
     event = {"specversion": "1.0", **about, "data": {"n": 1}}
     limits = WorkerLimits(connect_us_max=20_000_000)
-    wanted = Wanted(peer.server, peer.topic, "chronos-s", CLOCK.now_us(), limits, CLOCK)
-    source = loop.run(_open(peer.protocol, wanted))
+    options = Wanted(peer.server, peer.topic, "chronos-s", CLOCK.now_us(), limits, CLOCK)
+    source = loop.run(_open(peer.protocol, options))
     result = loop.run(_sent(peer.server, letters.request(event, "exe_1", "k", 1, CLOCK.now_us())))
     assert result.outcome is AttemptOutcome.SUCCESS, result.error
-    found = wait_for(lambda: loop.run(_read(source)))
-    assert event_from_message(found[-1], peer.protocol, peer.topic, "") == event
+    messages = wait_for(lambda: loop.run(_read(source)))
+    assert event_from_message(messages[-1], peer.protocol, peer.topic, "") == event
     loop.run(source.settle())
     loop.run(source.close())
 
 
 async def _sent(server: Connection, request: Request) -> AttemptResult:
-    """What came of an event that a courier sends."""
+    """Send an event through an `EventSender`, and return the result."""
     courier = EventSender(
         lambda on_results: Worker(
             limits=WorkerLimits(),
@@ -201,31 +202,31 @@ async def _sent(server: Connection, request: Request) -> AttemptResult:
         ),
         CLOCK,
     )
-    heard: asyncio.Future[AttemptResult] = asyncio.get_running_loop().create_future()
-    courier.send(request, heard.set_result)
+    result: asyncio.Future[AttemptResult] = asyncio.get_running_loop().create_future()
+    courier.send(request, result.set_result)
     try:
-        return await heard
+        return await result
     finally:
         await courier.close()
 
 
 @pytest.mark.parametrize("peer", sorted(set(PEERS) - MADE), indirect=True, scope="module")
-def test_what_is_not_there_says_so(peer: Peer, loop: Loop) -> None:
+def test_a_missing_topic_is_reported(peer: Peer, loop: Loop) -> None:
     limits = WorkerLimits(connect_us_max=5_000_000)
-    wanted = Wanted(peer.server, "nothing", "chronos-t", 0, limits, CLOCK)
+    options = Wanted(peer.server, "nothing", "chronos-t", 0, limits, CLOCK)
     with pytest.raises(Exception, match=r"nothing|[Uu]nknown topic|bucket"):
-        loop.run(_open(peer.protocol, wanted))
+        loop.run(_open(peer.protocol, options))
 
 
-def _names(found: Sequence[Came]) -> list[str]:
+def _names(messages: Sequence[Came]) -> list[str]:
     def name(one: Came) -> Any:
         return one.headers[RUN] if one.headers else json.loads(one.body)["data"]["name"]
 
-    return [name(one) for one in found]
+    return [name(message) for message in messages]
 
 
-async def _open(protocol: str, wanted: Wanted) -> Source:
-    return await sources.get(protocol)(wanted)
+async def _open(protocol: str, options: Wanted) -> Source:
+    return await sources.get(protocol)(options)
 
 
 async def _read(source: Source) -> Sequence[Came]:

@@ -1,4 +1,4 @@
-"""What is promised of statements, on each kind of database."""
+"""Behaviour of the SQL dispatcher on PostgreSQL and MariaDB."""
 
 from __future__ import annotations
 
@@ -33,17 +33,17 @@ SECURED = {
 def database(
     request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[Database]:
-    with target_of(request.param, tmp_path_factory.mktemp(request.param)) as made:
-        assert isinstance(made, Database)
-        yield made
+    with target_of(request.param, tmp_path_factory.mktemp(request.param)) as server:
+        assert isinstance(server, Database)
+        yield server
 
 
 @pytest.fixture
 def bench(database: Database) -> Iterator[Bench]:
     database.seen.clear()
-    made = Bench(database)
-    yield made
-    made.worker.stop(SECOND)
+    instance = Bench(database)
+    yield instance
+    instance.worker.stop(SECOND)
 
 
 def test_rows_are_shown_as_a_table(bench: Bench, database: Database) -> None:
@@ -52,7 +52,7 @@ def test_rows_are_shown_as_a_table(bench: Bench, database: Database) -> None:
     assert result.response == "2 rows\nid | name\n---+-----\n1  | Ann\n20 | NULL"
 
 
-def test_of_many_rows_the_first_are_shown(bench: Bench, database: Database) -> None:
+def test_a_long_result_shows_only_its_first_rows(bench: Bench, database: Database) -> None:
     many = (
         "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 900) "
         "SELECT i FROM n ORDER BY i"
@@ -95,11 +95,11 @@ def test_null_and_booleans_are_bound_as_such(bench: Bench, database: Database) -
     assert output["rows"] == [{"note": "none", "flag": 1}]
 
 
-def test_a_change_says_how_many_rows_it_changed(bench: Bench, database: Database) -> None:
+def test_a_write_reports_its_row_count(bench: Bench, database: Database) -> None:
     assert bench.one(database.good()).response == "1 row"
 
 
-def test_a_run_knows_itself_and_its_values_stay_values(bench: Bench, database: Database) -> None:
+def test_run_variables_and_parameters_are_bound_as_values(bench: Bench, database: Database) -> None:
     odd = "1'); DROP TABLE runs; -- \\"
     statement = (
         "SELECT :execution_id AS id, :attempt AS n, :scheduled_time AS due, :odd AS odd, "
@@ -130,13 +130,13 @@ def test_an_error_has_its_sqlstate(
     assert not result.is_doubtful
 
 
-def test_what_may_only_read_changes_nothing(bench: Bench, database: Database) -> None:
+def test_read_only_rejects_writes(bench: Bench, database: Database) -> None:
     result = bench.one(database.job("DELETE FROM runs", read_only=True))
     assert result.error.startswith("25006")
 
 
 @pytest.mark.parametrize("how", ["timeout", "cancel"])
-def test_a_statement_that_is_given_up_ends_at_the_server(
+def test_a_statement_is_aborted_on_timeout_or_cancellation(
     bench: Bench, database: Database, how: str
 ) -> None:
     job = database.silent() | ({"timeout": "1s"} if how == "timeout" else {})
@@ -151,7 +151,7 @@ def test_a_statement_that_is_given_up_ends_at_the_server(
     wait_for(lambda: database.ask(RUNNING[database.SCHEME]) == [0])
 
 
-def test_a_session_that_cannot_be_had_leaves_no_doubt(bench: Bench, database: Database) -> None:
+def test_a_failed_login_is_not_in_doubt(bench: Bench, database: Database) -> None:
     wrong = database.url().replace("ann:", "bob:")
     result = bench.one(database.job("SELECT 1", url=wrong))
     assert result.outcome is AttemptOutcome.FAILED
@@ -159,18 +159,16 @@ def test_a_session_that_cannot_be_had_leaves_no_doubt(bench: Bench, database: Da
 
 
 @pytest.mark.parametrize(("mode", "is_secured"), [("disable", 0), ("prefer", 1), ("require", 1)])
-def test_tls_is_as_the_address_says(
-    bench: Bench, database: Database, mode: str, is_secured: int
-) -> None:
+def test_sslmode_controls_tls(bench: Bench, database: Database, mode: str, is_secured: int) -> None:
     url = database.url(f"?sslmode={mode}")
     result = bench.one(database.job(SECURED[database.SCHEME], url=url))
     assert result.response.splitlines()[-1] == str(is_secured)
 
 
 def shown(result: AttemptResult) -> str:
-    """The request as people see it."""
+    """Return the request body recorded in the trace."""
     return next(detail["body"] for kind, _, detail in json.loads(result.trace) if kind == "request")
 
 
-def test_the_statement_is_shown(bench: Bench, database: Database) -> None:
+def test_the_statement_appears_in_the_trace(bench: Bench, database: Database) -> None:
     assert shown(bench.one(database.good())) == "INSERT INTO runs VALUES (:execution_id)"

@@ -1,4 +1,4 @@
-"""By which of its keys a host is known, with OpenSSH's own server and certificates."""
+"""SSH host key verification against a real OpenSSH server and its certificates."""
 
 from __future__ import annotations
 
@@ -20,16 +20,16 @@ OTHER = "SHA256:" + "A" * 43
 
 @pytest.fixture(scope="module")
 def host(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Sshd]:
-    """A server whose key an authority has signed."""
+    """A server whose host key is signed by a certificate authority."""
     folder = tmp_path_factory.mktemp("ssh") / "host"
-    made = sshd(folder, PASSWORD, f"HostCertificate {folder}/host_ed25519-cert.pub")
+    server = sshd(folder, PASSWORD, f"HostCertificate {folder}/host_ed25519-cert.pub")
     authority, key = folder / "authority", folder / "host_ed25519.pub"
     subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", authority], check=True)
     signed = ["ssh-keygen", "-q", "-s", authority, "-I", "host", "-h", "-n", "127.0.0.1", key]
     subprocess.run(signed, check=True)
-    made.start()
-    yield made
-    made.stop()
+    server.start()
+    yield server
+    server.stop()
 
 
 def keys_of(folder: Path) -> dict[str, str]:
@@ -50,16 +50,16 @@ def keys_of(folder: Path) -> dict[str, str]:
         ("", "is not trusted yet"),
     ],
 )
-async def test_a_host_is_known_by_what_stands_in_known_hosts(
+async def test_host_keys_are_verified_like_known_hosts_entries(
     host: Sshd, host_keys: str, reason: str
 ) -> None:
-    place = "127.0.0.1", host.port
-    known = host_keys.format(**keys_of(host.folder))
-    server = Connection(f"ssh://{place[0]}:{place[1]}", "ann", PASSWORD, host_keys=known)
+    address = "127.0.0.1", host.port
+    known_hosts = host_keys.format(**keys_of(host.folder))
+    server = Connection(f"ssh://{address[0]}:{address[1]}", "ann", PASSWORD, host_keys=known_hosts)
     if reason:
         with pytest.raises(ConnectionError, match=reason):
-            await log_in(server, 10, *place)
+            await log_in(server, 10, *address)
     else:
-        connection = await log_in(server, 10, *place)
+        connection = await log_in(server, 10, *address)
         connection.close()
         await connection.wait_closed()

@@ -1,4 +1,4 @@
-"""What every vault promises to jobs, asked of each provider."""
+"""Contract tests that every vault provider must pass."""
 
 from __future__ import annotations
 
@@ -31,8 +31,8 @@ REFRESH, KEEP = 300 * SECOND, 3600 * SECOND
 
 @pytest.fixture(scope="module")
 def peers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[str, Peer]]:
-    with vaults(tmp_path_factory.mktemp("vault")) as found:
-        yield found
+    with vaults(tmp_path_factory.mktemp("vault")) as started:
+        yield started
 
 
 NAMES = (
@@ -41,7 +41,7 @@ NAMES = (
 )
 
 EXPIRING = ("vault-kv2-approle", "vault-kv1-kubernetes", "azure", "kubernetes")
-"""Whose logins a test can end."""
+"""Providers whose logins a test can expire."""
 
 
 @pytest.fixture(params=NAMES)
@@ -57,7 +57,7 @@ def loop() -> Iterator[Loop]:
 
 
 class Clock(SystemClock):
-    """That of the machine; a test can let more time go by."""
+    """The system clock, with an offset that tests can advance."""
 
     ahead_us = 0
 
@@ -66,7 +66,7 @@ class Clock(SystemClock):
 
 
 class Bench:
-    """A node's vaults, with one of them, `v`, behind a way that can be cut."""
+    """A node's vault client with one vault, `v`, behind a relay that can be cut."""
 
     def __init__(self, peer: Peer, loop: Loop):
         self.peer, self.clock = peer, Clock()
@@ -91,10 +91,10 @@ class Bench:
         try:
             return self.vaults.open(name).value
         except SecretPending as awaited:
-            told: queue.SimpleQueue[str] = queue.SimpleQueue()
-            awaited.then(told.put)
-            if fault := told.get(timeout=30):
-                raise ChronosError(fault) from None
+            errors: queue.SimpleQueue[str] = queue.SimpleQueue()
+            awaited.then(errors.put)
+            if error := errors.get(timeout=30):
+                raise ChronosError(error) from None
             return self.vaults.open(name).value
 
     def fault(self, **what: str) -> str:
@@ -108,7 +108,7 @@ class Bench:
 
 @pytest.fixture
 def bench(peer: Peer, loop: Loop, caplog: pytest.LogCaptureFixture) -> Iterator[Bench]:
-    """Nothing that anybody logs has a secret, nor a token that led to one."""
+    """A harness whose teardown checks that no secret or token was logged."""
     caplog.set_level(logging.DEBUG, "httpx")
     with capture_logs() as logs:
         peer.put(VALUE)
@@ -116,40 +116,40 @@ def bench(peer: Peer, loop: Loop, caplog: pytest.LogCaptureFixture) -> Iterator[
         yield bench
         bench.vaults.close()
         bench.relay.cut()
-    said = caplog.text + str(logs)
-    assert "canary" not in said
-    assert bench.vault.access.password not in said
+    logged = caplog.text + str(logs)
+    assert "canary" not in logged
+    assert bench.vault.access.password not in logged
 
 
-def test_every_provider_is_asked(peers: dict[str, Peer]) -> None:
+def test_every_provider_is_covered(peers: dict[str, Peer]) -> None:
     assert {name.partition("-")[0] for name in peers} == set(providers.names())
 
 
-def test_a_field_and_the_whole_are_found(bench: Bench) -> None:
+def test_a_field_or_the_whole_secret_can_be_read(bench: Bench) -> None:
     assert bench.get() == VALUE
     assert json.loads(bench.get("")) == {"user": "ann", "password": VALUE}
     assert "has no field other" in bench.fault(field="other")
 
 
-def test_what_is_not_there_is_said(bench: Bench) -> None:
-    said = bench.fault(path=f"{bench.peer.path}-none")
-    assert said.startswith("the vault v: there is no "), said
+def test_a_missing_secret_is_reported(bench: Bench) -> None:
+    error = bench.fault(path=f"{bench.peer.path}-none")
+    assert error.startswith("the vault v: there is no "), error
 
 
-@pytest.mark.parametrize("peer", [one for one in NAMES if one != "aws-role"], indirect=True)
-def test_who_is_not_known_gets_nothing(bench: Bench) -> None:
+@pytest.mark.parametrize("peer", [name for name in NAMES if name != "aws-role"], indirect=True)
+def test_wrong_credentials_are_rejected_and_not_revealed(bench: Bench) -> None:
     assert bench.get() == VALUE
     wrong = "canary-wrong"
     if bench.vault.access.provider == "google":
         wrong = bench.peer.clouds.account(is_known=False)  # type: ignore[attr-defined]
     bench.vault = bench.vault._replace(access=bench.vault.access._replace(password=wrong))
-    said = bench.fault()
-    assert VALUE not in said
-    assert wrong not in said
+    error = bench.fault()
+    assert VALUE not in error
+    assert wrong not in error
 
 
 @pytest.mark.parametrize("peer", EXPIRING, indirect=True)
-def test_a_login_that_ended_is_made_again(bench: Bench) -> None:
+def test_an_expired_login_is_renewed(bench: Bench) -> None:
     assert bench.get() == VALUE
     bench.peer.expire()
     bench.pass_(REFRESH)
@@ -157,7 +157,7 @@ def test_a_login_that_ended_is_made_again(bench: Bench) -> None:
     assert bench.get() == f"{VALUE}-2"
 
 
-def test_a_new_value_is_sent_once_the_old_one_is_over(bench: Bench) -> None:
+def test_a_new_value_is_used_after_the_refresh_interval(bench: Bench) -> None:
     assert bench.get() == VALUE
     bench.peer.put(f"{VALUE}-2")
     assert bench.get() == VALUE
@@ -165,7 +165,7 @@ def test_a_new_value_is_sent_once_the_old_one_is_over(bench: Bench) -> None:
     assert bench.get() == f"{VALUE}-2"
 
 
-def test_an_outage_is_bridged_for_as_long_as_the_owner_allows(bench: Bench) -> None:
+def test_a_cached_value_is_used_during_an_outage_until_it_expires(bench: Bench) -> None:
     assert bench.get() == VALUE
     bench.relay.cut()
     bench.pass_(REFRESH)
@@ -178,7 +178,7 @@ def test_an_outage_is_bridged_for_as_long_as_the_owner_allows(bench: Bench) -> N
     assert bench.get() == f"{VALUE}-2"
 
 
-def test_without_a_value_an_outage_is_said(bench: Bench, loop: Loop) -> None:
+def test_an_outage_is_reported_if_no_value_is_cached(bench: Bench, loop: Loop) -> None:
     bench.relay.cut()
     assert "no answer" in bench.fault()
     assert "no answer" in loop.run(bench.vaults.check("v"))
@@ -186,19 +186,19 @@ def test_without_a_value_an_outage_is_said(bench: Bench, loop: Loop) -> None:
     assert loop.run(bench.vaults.check("v")) == ""
 
 
-def test_what_is_lent_is_renewed_and_replaced_once_it_ends(
+def test_a_leased_secret_is_renewed_and_replaced_after_revocation(
     peers: dict[str, Peer], loop: Loop, tmp_path: Path
 ) -> None:
     peer = peers["vault-kv2-token"]
     assert isinstance(peer, KeyValue)
-    ask, database = peer.server.ask, redis_server(tmp_path, "--requirepass", "canary").start()
-    place = {"host": "127.0.0.1", "port": database.port, "tls": False}
+    call, database = peer.server.ask, redis_server(tmp_path, "--requirepass", "canary").start()
+    address = {"host": "127.0.0.1", "port": database.port, "tls": False}
     login = {"username": "default", "password": "canary"}
-    ask("POST", "sys/mounts/redis", type="database")
+    call("POST", "sys/mounts/redis", type="database")
     plugin = {"plugin_name": "redis-database-plugin", "allowed_roles": "*"}
-    ask("POST", "redis/config/cache", **plugin, **place, **login)
+    call("POST", "redis/config/cache", **plugin, **address, **login)
     role = {"db_name": "cache", "creation_statements": '["+@read"]', "default_ttl": "60s"}
-    ask("POST", "redis/roles/jobs", **role, max_ttl="600s")
+    call("POST", "redis/roles/jobs", **role, max_ttl="600s")
     bench = Bench(peer, loop)
     try:
         path = "redis/creds/jobs"
@@ -207,11 +207,11 @@ def test_what_is_lent_is_renewed_and_replaced_once_it_ends(
         assert user == bench.get("username", path), "both are of one login"
         bench.pass_(50 * SECOND)
         assert bench.get("username", path) == user, "it was lent for longer"
-        ask("PUT", f"sys/leases/revoke-prefix/{path}")
+        call("PUT", f"sys/leases/revoke-prefix/{path}")
         bench.pass_(50 * SECOND)
         assert bench.get("username", path) != user
     finally:
         bench.vaults.close()
         bench.relay.cut()
-        ask("DELETE", "sys/mounts/redis")
+        call("DELETE", "sys/mounts/redis")
         database.stop()

@@ -1,4 +1,4 @@
-"""Documentation that is checked: links lead somewhere, decisions are whole, commands are listed."""
+"""Checks of the documentation: links, decision records and reference tables."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ SECTIONS = ("## Context", "## Decision", "## Consequences")
 
 
 def _pages() -> list[Path]:
-    found = list(ROOT.glob("*.md"))
+    pages = list(ROOT.glob("*.md"))
     for folder in FOLDERS:
-        found += (ROOT / folder).rglob("*.md")
+        pages += (ROOT / folder).rglob("*.md")
     outside = ROOT / "data" / "var"
-    ours = (page for page in found if "node_modules" not in page.parts)
-    return sorted(page for page in ours if outside not in page.parents)
+    project_pages = (page for page in pages if "node_modules" not in page.parts)
+    return sorted(page for page in project_pages if outside not in page.parents)
 
 
 def _relative_links(page: Path) -> list[str]:
@@ -43,19 +43,21 @@ def test_every_relative_link_leads_to_a_file(page: Path) -> None:
 
 
 def _anchors(page: Path) -> set[str]:
-    """The names that GitHub gives to the headings of a page."""
+    """Return the anchors that GitHub generates for a page's headings."""
     text = FENCE.sub("", page.read_text(encoding="utf-8"))
     headings = re.findall(r"^#+ (.+)$", text, re.MULTILINE)
-    return {re.sub(r"[^\w\- ]", "", one).strip().lower().replace(" ", "-") for one in headings}
+    return {
+        re.sub(r"[^\w\- ]", "", heading).strip().lower().replace(" ", "-") for heading in headings
+    }
 
 
 @pytest.mark.parametrize("page", _pages(), ids=lambda page: str(page.relative_to(ROOT)))
-def test_every_link_to_a_heading_finds_it(page: Path) -> None:
+def test_every_link_to_a_heading_resolves(page: Path) -> None:
     text = FENCE.sub("", page.read_text(encoding="utf-8"))
     links = [link for link in re.findall(r"\]\(([^)\s]*#[^)\s]+)\)", text) if "://" not in link]
     parts = [(link, *link.split("#")) for link in links]
     assert [
-        link for link, at, to in parts if to not in _anchors(page.parent / at if at else page)
+        link for link, file, to in parts if to not in _anchors(page.parent / file if file else page)
     ] == []
 
 
@@ -66,13 +68,13 @@ def test_every_decision_has_its_sections(page: Path) -> None:
     assert [section for section in SECTIONS if f"\n{section}\n" not in text] == []
 
 
-def test_decisions_have_numbers_of_their_own() -> None:
+def test_decision_numbers_are_unique() -> None:
     numbers = [page.name[:4] for page in _decisions()]
     assert len(numbers) == len(set(numbers))
 
 
 @pytest.mark.parametrize("name", reference.TABLES)
-def test_tables_that_are_made_from_the_code_are_current(name: str) -> None:
+def test_generated_tables_are_up_to_date(name: str) -> None:
     _, make = reference.TABLES[name]
     assert reference.written(name) == make(), "run: python -m tests.kit.reference"
 
@@ -80,10 +82,10 @@ def test_tables_that_are_made_from_the_code_are_current(name: str) -> None:
 def test_the_reference_lists_every_setting() -> None:
     text = (ROOT / "docs" / "reference" / "configuration.md").read_text(encoding="utf-8")
     rows = [line.split("|")[1:] for line in text.splitlines() if line.startswith("| `")]
-    known = set()
+    documented = set()
     for names, _, meaning, *_ in rows:
-        first, *others = re.findall(r"`([\w.]+)`", names)
+        first, *siblings = re.findall(r"`([\w.]+)`", names)
         section = first.rpartition(".")[0]
-        known |= {first} | {f"{section}.{name}" for name in others}
-        known |= {f"{first}.{name}" for name in re.findall(r"`(\w+)`", meaning)}
-    assert {".".join(path) for path in setting_paths(Config)} <= known
+        documented |= {first} | {f"{section}.{name}" for name in siblings}
+        documented |= {f"{first}.{name}" for name in re.findall(r"`(\w+)`", meaning)}
+    assert {".".join(path) for path in setting_paths(Config)} <= documented

@@ -1,4 +1,4 @@
-"""Examples of the manual: commands that exist, documents and settings that are valid."""
+"""The manual's example commands, documents and settings are valid."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ FENCE = re.compile(r"^```(\w*)\n(.*?)^```", re.DOTALL | re.MULTILINE)
 INLINE = re.compile(r"`((?:chronosctl|chronos) [^`]+)`")
 MARKS = frozenset("();<>|&")
 BEFORE = re.compile(r"[A-Z_]+=.*|[\d*/,-]+")
-"""What may stand before a call in its line: variables, or when a crontab makes it."""
+"""What may precede a command on its line: variable assignments or crontab fields."""
 
 
 def named(page: Path) -> str:
@@ -39,29 +39,33 @@ def named(page: Path) -> str:
 
 
 def calls(line: str) -> Iterator[list[str]]:
-    """The words of each call of our programs."""
+    """Yield the arguments of each `chronos` or `chronosctl` command in a line."""
     reader = shlex.shlex(re.sub(r"<(\w+)>", r"\1", line), posix=True, punctuation_chars=True)
     reader.whitespace_split = True
-    words: list[str] = []
-    for word in [*reader, ";"]:
-        if not MARKS.issuperset(word):
-            words.append(word)
+    arguments: list[str] = []
+    for token in [*reader, ";"]:
+        if not MARKS.issuperset(token):
+            arguments.append(token)
             continue
-        while words and BEFORE.fullmatch(words[0]):
-            words.pop(0)
-        if len(words) > 1 and Path(words[0]).name in PROGRAMS and "..." not in " ".join(words):
-            yield words
-        words = []
+        while arguments and BEFORE.fullmatch(arguments[0]):
+            arguments.pop(0)
+        if (
+            len(arguments) > 1
+            and Path(arguments[0]).name in PROGRAMS
+            and "..." not in " ".join(arguments)
+        ):
+            yield arguments
+        arguments = []
 
 
 def check(words: list[str]) -> None:
-    """Raise a usage error where the program would."""
+    """Parse a command line, raising the usage error that the program would raise."""
     name, *rest = words
     command, context = PROGRAMS[Path(name).name], None
     while True:
         try:
             context = command.make_context(name, rest, parent=context)
-        except typer.Exit:  # an option such as --version has done its work
+        except typer.Exit:  # an eager option such as --version
             return
         if not hasattr(command, "resolve_command"):
             return
@@ -71,35 +75,35 @@ def check(words: list[str]) -> None:
 
 
 @pytest.mark.parametrize("page", PAGES, ids=named)
-def test_commands_are_called_as_they_can_be(page: Path) -> None:
+def test_example_commands_parse(page: Path) -> None:
     text = page.read_text(encoding="utf-8")
     blocks = "\n".join(body for language, body in FENCE.findall(text) if language in ("", "bash"))
     for line in blocks.replace("\\\n", " ").splitlines():
         if re.search(r"\bchronos(ctl)? ", line):
-            for words in calls(line):
-                check(words)
+            for arguments in calls(line):
+                check(arguments)
     for mentioned in INLINE.findall(FENCE.sub("", text)):
-        for words in calls(" ".join(mentioned.split())):
+        for arguments in calls(" ".join(mentioned.split())):
             with suppress(MissingParameter, NoArgsIsHelpError):
-                check(words)
+                check(arguments)
 
 
 def helps(command: Any) -> Iterator[str]:
-    """All that `--help` says of a command and those below it."""
+    """Yield all help texts of a command and its subcommands."""
     yield command.help or ""
-    yield from (str(getattr(one, "help", "") or "") for one in command.params)
+    yield from (str(getattr(parameter, "help", "") or "") for parameter in command.params)
     if hasattr(command, "list_commands"):
         context = typer.Context(command)
         for name in command.list_commands(context):
             yield from helps(command.get_command(context, name))
 
 
-def test_help_has_no_words_that_the_terminal_shows_as_pictures() -> None:
-    said = [text for program in PROGRAMS.values() for text in helps(program)]
-    assert len(said) > 500
+def test_help_contains_no_accidental_emoji_codes() -> None:
+    texts = [text for program in PROGRAMS.values() for text in helps(program)]
+    assert len(texts) > 500
     assert [
         text
-        for text in said
+        for text in texts
         if Text.from_markup(text, emoji=True).plain != Text.from_markup(text, emoji=False).plain
     ] == []
 
@@ -128,12 +132,12 @@ def test_documents_and_settings_are_valid(page: Path, tmp_path: Path) -> None:
             parse_job(document)
 
 
-def test_the_first_page_leads_to_all_others() -> None:
+def test_the_readme_links_to_every_page() -> None:
     first = PAGES[0].read_text(encoding="utf-8")
-    others = [named(page) for page in PAGES[1:] if page.parent.name != "adr"]
-    assert [page for page in others if f"]({page})" not in first] == []
+    linked_pages = [named(page) for page in PAGES[1:] if page.parent.name != "adr"]
+    assert [page for page in linked_pages if f"]({page})" not in first] == []
 
 
-def test_all_kinds_of_events_are_explained() -> None:
+def test_every_event_kind_is_documented() -> None:
     text = (ROOT / "docs" / "reference" / "rest.md").read_text(encoding="utf-8")
     assert [kind for kind in EVENT_KINDS if f"`{kind}`" not in text] == []

@@ -1,4 +1,4 @@
-"""Two teams on one cluster: the set-up and the sweep of `test_two_teams.py`."""
+"""Fixtures and helpers for the tenant isolation tests."""
 
 import pytest
 

@@ -93,10 +93,12 @@ class MockServer:
 
     def received(self, path: str = "/") -> str:
         """All requests to the paths that begin with `path`."""
-        return "\n".join(text for at, text in self.arrivals if at.startswith(path))
+        return "\n".join(
+            text for request_path, text in self.arrivals if request_path.startswith(path)
+        )
 
     def count(self, path: str) -> int:
-        return sum(at.startswith(path) for at, _ in self.arrivals)
+        return sum(request_path.startswith(path) for request_path, _ in self.arrivals)
 
     def wait_for(self, path: str, text: str) -> None:
         wait_for(lambda: text in self.received(path), what=f"{text} arrives at {path}")

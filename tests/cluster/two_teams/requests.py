@@ -17,7 +17,7 @@ from tests.cluster.two_teams.setup import Document, Team
 ROUTES = [route for route in describe_app().routes if isinstance(route, Route)]
 STREAM = "/api/v1/events"
 SEPARATE = (STREAM, "/api/v1/reports/{kind}")
-"""The stream has no end, and each report starts a process."""
+"""Routes tested separately: the stream never ends, and each report starts a process."""
 _PARAMETER = re.compile(r"\{(\w+)\}")
 _KINDS = {kind.plural: kind for kind in KINDS.values()}
 
@@ -41,8 +41,8 @@ def reads(team: Team) -> Iterator[tuple[Route, list[Request]]]:
     }
     for route in ROUTES:
         if "GET" in (route.methods or ()) and route.path_format not in SEPARATE:
-            known = route.parameters if isinstance(route, ApiRoute) else ()
-            queries = ["", *(f"?{name}={filters[name]}" for name in filters if name in known)]
+            parameters = route.parameters if isinstance(route, ApiRoute) else ()
+            queries = ["", *(f"?{name}={filters[name]}" for name in filters if name in parameters)]
             paths = itertools.product(_paths(route, team), queries)
             yield route, [Request("GET", path + query) for path, query in paths]
 
@@ -124,8 +124,8 @@ def skipping_writes(team: Team) -> list[Request]:
 
 def documents(team: Team, own: Team) -> dict[str, Document]:
     """Documents in the namespace of `own` that start, read or use something of `team`."""
-    known, url = f"{team.name}/known", f"{own.server.url}/crossing"
-    here = {"name": "crossing", "namespace": own.name}
+    known_job, url = f"{team.name}/known", f"{own.server.url}/crossing"
+    identity = {"name": "crossing", "namespace": own.name}
 
     def job(**fields: Any) -> Document:
         return own.job("crossing", kind="job", **fields)
@@ -133,22 +133,24 @@ def documents(team: Team, own: Team) -> dict[str, Document]:
     def sending(secret: str) -> Document:
         return job(webhook={"url": url, "method": "POST", "body": f"${{secret:{secret}}}"})
 
-    step = {"type": "job", "config": {"job": known}}
+    step = {"type": "job", "config": {"job": known_job}}
     report = {"kind": "weekly", "namespace": team.name}
-    subscription = here | {"kind": "subscription", "event_types": ["chronos.*"]}
+    subscription = identity | {"kind": "subscription", "event_types": ["chronos.*"]}
     return {
         "job": team.job("crossing", kind="job"),
-        "secret": sending(known),
+        "secret": sending(known_job),
         "vault": sending(f"{team.name}-known/{team.name}/db#password"),
-        "semaphore": job(semaphores=[known]),
-        "dependency": job(schedule="@daily", enabled=False, dependencies={"depends_on": [known]}),
+        "semaphore": job(semaphores=[known_job]),
+        "dependency": job(
+            schedule="@daily", enabled=False, dependencies={"depends_on": [known_job]}
+        ),
         "report": job(dispatch={"type": "report", "report": report}),
-        "workflow": here | {"kind": "workflow", "nodes": {"step": step}},
-        "trigger": here | {"kind": "trigger", "job": known, "event_types": ["crossing"]},
+        "workflow": identity | {"kind": "workflow", "nodes": {"step": step}},
+        "trigger": identity | {"kind": "trigger", "job": known_job, "event_types": ["crossing"]},
         "subscription": subscription | {"namespaces": [team.name], "url": url},
-        "connection": subscription | {"connection": known, "topic": "/crossing"},
-        "rule": here | {"kind": "rule", "jobs": [f"{team.name}/*"], "channels": ["known"]},
-        "scaler": here | {"kind": "scaler", "namespaces": [team.name]},
+        "connection": subscription | {"connection": known_job, "topic": "/crossing"},
+        "rule": identity | {"kind": "rule", "jobs": [f"{team.name}/*"], "channels": ["known"]},
+        "scaler": identity | {"kind": "scaler", "namespaces": [team.name]},
     }
 
 

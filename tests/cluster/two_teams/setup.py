@@ -232,9 +232,9 @@ class Team:
         }
 
     def create_history(self) -> None:
-        """Have the team's members use it: run jobs, comment, send an event, and so on."""
+        """Generate history as the team's members: runs, comments, an event and so on."""
         canary, ids, user = self.canary, self.ids, self.members["operator"]
-        own, about = {"namespace": self.name}, f"job/{ids['job']}"
+        in_namespace, about = {"namespace": self.name}, f"job/{ids['job']}"
         for purpose in ("job", "failing", "command", "workflow"):
             self._remember(f"{purpose}_run", user.start(ids[purpose]))
         assert user.wait_for_run(ids["job_run"])["status"] == "success"
@@ -251,7 +251,7 @@ class Team:
         self._remember("pause", user.post("pauses", pause)["id"])
         user.call("PATCH", f"jobs/{ids['job']}?comment={canary('edit')}", {"timeout": "59s"})
         for name in (f"{self.name}-known", canary("query")):
-            user.post("queries", own | {"name": name, "sql": f"SELECT '{canary('sql')}'"})
+            user.post("queries", in_namespace | {"name": name, "sql": f"SELECT '{canary('sql')}'"})
             template = {"category": "reporting", "name": name, "version": "1.0.0"}
             job = {"schedule": "@daily", "webhook": {"url": self.server.url}}
             user.post(
@@ -286,18 +286,19 @@ class Team:
         return f"workflows/{self.ids['workflow']}/runs/{self.ids['workflow_run']}"
 
     def claim(self) -> list[Document]:
-        """Take, as the team's worker, all runs that it is offered; at least one."""
+        """Claim all runs offered to the team's worker, waiting for at least one."""
         claim = {"session": self.name, "turn": self._turn, "most": 100, "wait_s": 5}
         handed = wait_for(
             lambda: (
-                (found := self.worker.post(f"workers/{self.name}/claim", claim))["orders"] and found
+                (response := self.worker.post(f"workers/{self.name}/claim", claim))["orders"]
+                and response
             )
         )
         self._turn = handed["turn"]
         return list(handed["orders"])
 
     def report(self, order: Document, output: str, by: User | None = None) -> bool:
-        """Report the end of a command under the team's worker name; whether that was accepted."""
+        """Report a command's end as the team's worker, and return whether it was accepted."""
         ran = {"began": True, "exit_status": 0, "output": output}
         ended = {"execution_id": order["execution_id"], "attempt": 1, "took_us": 1, "ran": ran}
         return not (by or self.worker).post(f"workers/{self.name}/report", {"ended": [ended]})[

@@ -1,4 +1,4 @@
-"""Resources in `beta` by which a member of both teams starts, reads and uses those of `alpha`."""
+"""Resources in `beta` through which a member of both teams uses those of `alpha`."""
 
 from __future__ import annotations
 
@@ -83,7 +83,7 @@ class SharedResources:
         failing = self._fail(alpha)
         alpha.server.wait_for("/channel", failing)
         alpha.server.wait_for("/events", failing)
-        # The later control: Ann's channel is still notified about beta.
+        # Control: Ann's channel is still notified of a later failure in beta.
         server.wait_for("/channel", self._fail(beta))
         working = {
             **{job: status != 409 for job, status in zip(JOBS, statuses, strict=True)},

@@ -187,7 +187,7 @@ class Sweep:
 
         async def call_all() -> list[str]:
             async with mcp.Client(assistant.server()) as client:
-                return [await call(client, *given) for given in calls]
+                return [await call(client, *tool_call) for tool_call in calls]
 
         async def call(client: mcp.Client, tool: str, arguments: dict[str, Any]) -> str:
             result = await client.call_tool(tool, arguments)

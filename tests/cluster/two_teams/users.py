@@ -1,4 +1,4 @@
-"""A caller of the REST API who uses the nodes in turn."""
+"""A REST API client that sends its requests to the nodes in rotation."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ class User:
     def send(
         self, method: str, path: str, body: Any = None, node: Node | None = None
     ) -> httpx.Response:
-        """The response. A request is repeated while the cluster is unavailable."""
+        """Send a request and return the response, retrying while the cluster is unavailable."""
         url = (node or self.next_node()).url + (path if path[0] == "/" else f"/api/v1/{path}")
         content = {"content" if isinstance(body, bytes) else "json": body}
 

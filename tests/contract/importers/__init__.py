@@ -1,1 +1,1 @@
-"""One module for each importer: exports of its system, and what is to become of them."""
+"""Sample exports and their expected outcomes, in one module per importer."""

@@ -1,4 +1,4 @@
-"""What Airflow 3.3 keeps of its DAGs in the table `serialized_dag`."""
+"""Sample DAGs from the `serialized_dag` table of Airflow 3.3."""
 
 from __future__ import annotations
 
@@ -31,5 +31,5 @@ def _dag(number: int) -> dict[str, Any]:
 
 
 def many(count: int) -> str:
-    """So many DAGs, one a line as psql prints them."""
+    """Return an export of `count` DAGs, one per line as psql prints them."""
     return "\n".join(json.dumps(_dag(number)) for number in range(count))

@@ -1,4 +1,4 @@
-"""What `gcloud scheduler jobs list --format=json` prints."""
+"""Sample output of `gcloud scheduler jobs list --format=json`."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ CONNECTIONS = tuple(
 
 
 def many(count: int) -> str:
-    """So many jobs."""
+    """Return an export of `count` jobs."""
     target = {"uri": "https://example.org/run", "httpMethod": "POST"}
     rows = [
         {"name": f"{PLACE}/j{number}", "schedule": f"{number % 60} 1 * * *", "httpTarget": target}

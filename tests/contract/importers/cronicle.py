@@ -1,4 +1,4 @@
-"""What `control.sh export` of Cronicle writes."""
+"""Sample output of Cronicle's `control.sh export`."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ OPTIONS = {"host": "cron1"}
 
 
 def many(count: int) -> str:
-    """So many events, fifty a page."""
+    """Return an export of `count` events, 50 per page."""
     events = [
         {
             "id": f"e{number}",

@@ -1,4 +1,4 @@
-"""A user's crontab, as `crontab -l` prints it."""
+"""Sample output of `crontab -l`."""
 
 from __future__ import annotations
 
@@ -13,5 +13,5 @@ OPTIONS = {"host": "db1"}
 
 
 def many(count: int) -> str:
-    """So many lines."""
+    """Return a crontab of `count` lines."""
     return "".join(f"{number % 60} 3 * * * /srv/job-{number}.sh\n" for number in range(count))

@@ -1,4 +1,4 @@
-"""What `GET /v1/jobs` of Dkron 4 answers."""
+"""Sample response of Dkron 4 to `GET /v1/jobs`."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ OPTIONS = {"host": "etl1"}
 
 
 def many(count: int) -> str:
-    """So many jobs."""
+    """Return an export of `count` jobs."""
     usual = {"executor": "shell", "executor_config": {"command": "date"}, "concurrency": "allow"}
     rows = [
         {"name": f"j{number}", "schedule": f"0 {number % 60} 3 * * 1-5", **usual}

@@ -1,4 +1,4 @@
-"""What `aws scheduler get-schedule` prints, one after the other; and rules with their targets."""
+"""Sample output of `aws scheduler get-schedule`, and rules with their targets."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ CONNECTIONS = tuple(
 
 
 def many(count: int) -> str:
-    """So many schedules."""
+    """Return an export of `count` schedules."""
     target = {"Arn": "arn:aws:lambda:eu-west-1:123456789012:function:f", "RoleArn": "arn:x"}
     return "\n".join(
         json.dumps(

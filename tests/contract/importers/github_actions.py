@@ -1,4 +1,4 @@
-"""A file of `.github/workflows`."""
+"""A sample workflow file from `.github/workflows`."""
 
 from __future__ import annotations
 
@@ -11,6 +11,6 @@ CONNECTIONS = (
 
 
 def many(count: int) -> str:
-    """A workflow with so many schedules."""
+    """Return a workflow with `count` schedules."""
     lines = (f"    - cron: '{number % 60} 5 * * *'\n" for number in range(count))
     return f"on:\n  workflow_dispatch:\n  schedule:\n{''.join(lines)}jobs: {{}}\n"

@@ -1,4 +1,4 @@
-"""What `kubectl get cronjobs -A -o yaml` writes."""
+"""Sample output of `kubectl get cronjobs -A -o yaml`."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ _CRONJOB = """
 
 
 def many(count: int) -> str:
-    """So many CronJobs, with three secrets among them."""
+    """Return an export of `count` CronJobs that share three secrets."""
     items = (
         _CRONJOB.format(number=number, minute=number % 60, kind=number % 3)
         for number in range(count)

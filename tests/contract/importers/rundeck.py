@@ -1,4 +1,4 @@
-"""What `rd jobs list --format yaml` writes."""
+"""Sample output of `rd jobs list --format yaml`."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ OPTIONS = {"host": "ops1"}
 
 
 def many(count: int) -> str:
-    """So many jobs."""
+    """Return an export of `count` jobs."""
     return "".join(
         f"- name: j{number}\n"
         f"  schedule: {{crontab: '0 {number % 60} 4 ? * * *'}}\n"

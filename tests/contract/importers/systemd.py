@@ -1,4 +1,4 @@
-"""What `systemctl cat '*.timer' '*.service'` writes."""
+"""Sample output of `systemctl cat '*.timer' '*.service'`."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ OPTIONS = {"host": "db1"}
 
 
 def many(count: int) -> str:
-    """So many timers."""
+    """Return an export of `count` timers."""
     return "\n".join(
         f"# /etc/systemd/system/job-{number}.timer\n[Timer]\nOnCalendar=*:{number % 30}/20\n"
         for number in range(count)

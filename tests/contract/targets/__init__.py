@@ -1,8 +1,8 @@
-"""For each protocol a real target that behaves, refuses, keeps silent, or says too much.
+"""A real target for each protocol, which can succeed, fail, hang or respond at length.
 
-A protocol without a module here fails the suite: nothing is registered that no target has seen. The
-module's `target(folder)` is a context manager that gives a `Target`. Another kind of server for the
-same protocol has a module of its own, such as `sql_mariadb`.
+A protocol without a module here fails the suite, so every registered protocol is tested against a
+target. The module's `target(folder)` is a context manager that yields a `Target`. A second kind of
+server for the same protocol has its own module, such as `sql_mariadb`.
 """
 
 from __future__ import annotations
@@ -18,35 +18,35 @@ from typing import Any, Protocol
 from engine.dispatch.dispatcher import MakeDispatcher, dispatchers
 
 SECRET = "s3cr3t-of-the-job"
-"""The value of each secret that a job names."""
+"""The value of every secret that a job references."""
 LARGE = 64 << 10
 KEPT = 1000
-"""So much of an answer is kept."""
+"""Number of response bytes that are stored."""
 
 
 class Target(Protocol):
-    """What the suite asks of a protocol's target; each document is a part of a job's."""
+    """The interface of a protocol's test target. Methods return partial job documents."""
 
     seen: list[str]
-    """The execution id of every attempt that arrived."""
+    """The run ID of every attempt that arrived."""
 
     own: Mapping[str, MakeDispatcher]
-    """What makes the dispatcher, where it needs more than the registry gives; may be left out."""
+    """Optional dispatcher factories, for dispatchers that need non-default arguments."""
 
     def good(self) -> dict[str, Any]:
-        """A job that succeeds."""
+        """Return a job that succeeds."""
 
     def refusing(self) -> dict[str, Any]:
-        """A job whose target says no."""
+        """Return a job that the target rejects."""
 
     def silent(self) -> dict[str, Any]:
-        """A job whose target takes the attempt and never answers."""
+        """Return a job whose target accepts the attempt and never responds."""
 
     def absent(self) -> dict[str, Any]:
-        """A job whose target is not there."""
+        """Return a job whose target is unreachable."""
 
     def secretive(self) -> dict[str, Any]:
-        """A job that carries `SECRET` wherever the protocol knows a secret."""
+        """Return a job that sends `SECRET` in every field that supports secrets."""
 
     # Optional methods. Tests marked `target_has("method")` exist only for targets that have it.
     # `talkative()`: a job whose target responds with `LARGE` bytes.
@@ -61,17 +61,17 @@ class Target(Protocol):
     # `goes_on`: work continues without the node that started it, so attempts share it.
 
     def kill(self) -> None:
-        """End the server at once, or take away what is run."""
+        """Kill the server, or remove the program that jobs run."""
 
     def revive(self) -> None:
-        """Start it again, where it was."""
+        """Restart the server at the same address."""
 
 
 class Arrived(list[str]):
-    """The execution ids that a server has noted itself; `forget` has it begin anew."""
+    """The run IDs that a server has recorded. `clear` also resets the server's record."""
 
-    def __init__(self, found: Iterable[str], forget: Callable[[], object]):
-        super().__init__(found)
+    def __init__(self, run_ids: Iterable[str], forget: Callable[[], object]):
+        super().__init__(run_ids)
         self._forget = forget
 
     def clear(self) -> None:
@@ -80,14 +80,14 @@ class Arrived(list[str]):
 
 
 def peers() -> list[str]:
-    """Every protocol, and every server of one."""
+    """Return the names of all protocols and of their additional servers."""
     return sorted({*dispatchers.names(), *(module.name for module in iter_modules(__path__))})
 
 
 def target_of(protocol: str, folder: Path) -> AbstractContextManager[Target]:
-    """The target of a protocol."""
-    made: AbstractContextManager[Target] = import_module(f"{__name__}.{protocol}").target(folder)
-    return made
+    """Return a context manager that runs a protocol's target."""
+    manager: AbstractContextManager[Target] = import_module(f"{__name__}.{protocol}").target(folder)
+    return manager
 
 
 def has_method(protocol: str, method: str) -> bool:
@@ -102,5 +102,5 @@ def has_method(protocol: str, method: str) -> bool:
 
 
 def settled(seconds: float = 0.2) -> None:
-    """Long enough for a wrong second report to turn up."""
+    """Sleep long enough for an erroneous second result to arrive."""
     time.sleep(seconds)

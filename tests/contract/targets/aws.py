@@ -1,4 +1,4 @@
-"""Queues of SQS, which keep what arrives."""
+"""Test target for AWS services, which records attempts in an SQS queue."""
 
 from __future__ import annotations
 
@@ -21,8 +21,6 @@ STEPS = '{"StartAt": "a", "States": {"a": {"Type": "Pass", "End": true}}}'
 
 
 class AwsTarget:
-    """See the module."""
-
     def __init__(self, folder: Path):
         self._authority = Authority(folder / "tls")
         self.server = Ministack(folder / "server", self._authority.issue("server"))
@@ -32,8 +30,8 @@ class AwsTarget:
 
     @property
     def seen(self) -> Arrived:
-        found = [one["MessageAttributes"] for one in self.server.messages("work")]
-        ids = [one["Idempotency-Key"]["StringValue"] for one in found]
+        attributes = [message["MessageAttributes"] for message in self.server.messages("work")]
+        ids = [entry["Idempotency-Key"]["StringValue"] for entry in attributes]
         return Arrived(ids, lambda: self.server.client("sqs").purge_queue(QueueUrl=self._queue))
 
     def kill(self) -> None:
@@ -41,10 +39,10 @@ class AwsTarget:
 
     def revive(self) -> None:
         self.server.start()
-        # What somebody has looked at is there for the next look, too.
-        how = {"VisibilityTimeout": "0"}
-        made = self.server.client("sqs").create_queue(QueueName="work", Attributes=how)
-        self._queue = made["QueueUrl"]
+        # Messages stay visible after they are read.
+        attributes = {"VisibilityTimeout": "0"}
+        queue = self.server.client("sqs").create_queue(QueueName="work", Attributes=attributes)
+        self._queue = queue["QueueUrl"]
 
     def close(self) -> None:
         self._mute.cut()
@@ -99,7 +97,7 @@ class AwsTarget:
         return self.job("work", body='{"token": "${secret:a}"}', headers={"Key": "${secret:a}"})
 
     def job(self, queue: str = "", **more: Any) -> dict[str, Any]:
-        """A part of a job that sends to a queue, or to what has another `arn`."""
+        """Return a partial job that sends to a queue, or to the resource given as `arn`."""
         options = {"url": self._url("http", self.server.port), "arn": f"{QUEUE}{queue}", **more}
         return {"webhook": None, "dispatch": {"type": "aws", "aws": options}}
 
@@ -109,8 +107,8 @@ class AwsTarget:
 
 @contextmanager
 def target(folder: Path) -> Iterator[AwsTarget]:
-    made = AwsTarget(folder)
+    instance = AwsTarget(folder)
     try:
-        yield made
+        yield instance
     finally:
-        made.close()
+        instance.close()

@@ -1,4 +1,4 @@
-"""Jobs of Cloud Run."""
+"""Test target for Cloud Run jobs."""
 
 from __future__ import annotations
 
@@ -19,8 +19,6 @@ from tests.kit.servers.clouds import Clouds
 
 
 class CloudRunTarget:
-    """See the module."""
-
     def __init__(self, folder: Path):
         self.clouds = Clouds()
         self._authority = Authority(folder)
@@ -33,12 +31,12 @@ class CloudRunTarget:
     @property
     def seen(self) -> Arrived:
         servers = self.server, self._secured
-        found = [
-            server.variables(one)["CHRONOS_EXECUTION_ID"]
+        run_ids = [
+            server.variables(execution)["CHRONOS_EXECUTION_ID"]
             for server in servers
-            for one in list(server.executions.values())
+            for execution in list(server.executions.values())
         ]
-        return Arrived(found, lambda: [server.executions.clear() for server in servers])
+        return Arrived(run_ids, lambda: [server.executions.clear() for server in servers])
 
     def kept(self) -> list[str]:
         return self.seen
@@ -70,29 +68,29 @@ class CloudRunTarget:
 
     def connected(self) -> tuple[dict[str, Any], Connection]:
         url, ca = f"https://127.0.0.1:{self._secured.port}", self._authority.file.read_text()
-        how = {"auth": "google", "scope": GOOGLE_SCOPE}
-        server = Connection(url, password=self.clouds.account(), ca=ca, **how)
+        auth = {"auth": "google", "scope": GOOGLE_SCOPE}
+        server = Connection(url, password=self.clouds.account(), ca=ca, **auth)
         return self.job("good", url="", connection="it"), server
 
     def tried(self) -> list[tuple[dict[str, Any], str]]:
-        place = f"127.0.0.1:{self.server.port}"
+        address = f"127.0.0.1:{self.server.port}"
         return [
             (self.job("good", args=["--month", "1"], env={"MONTH": "1"}, container="main"), ""),
             (self.job("broken", tasks=60), "task 59 failed: exit code 3: The container exited"),
             (self.job("deaf"), ""),
             (self.job("nothing"), "HTTP 404: Resource 'nothing' of kind 'JOB' does not exist"),
             (
-                self.job("good", url=f"http://:Bearer%20${{secret:a}}@{place}"),
+                self.job("good", url=f"http://:Bearer%20${{secret:a}}@{address}"),
                 "HTTP 401: Request had",
             ),
-            (self.job("good", url=f"http://{place}"), "has no Google credentials"),
+            (self.job("good", url=f"http://{address}"), "has no Google credentials"),
         ]
 
     def secretive(self) -> dict[str, Any]:
         return self.job("good")
 
     def job(self, name: str, **more: Any) -> dict[str, Any]:
-        """A part of a job that runs one of Cloud Run."""
+        """Return a partial job that runs the named Cloud Run job."""
         url = f"http://:${{secret:a}}@127.0.0.1:{self.server.port}"
         options = {"url": url, "job": f"{PLACE}/jobs/{name}", **more}
         return {"webhook": None, "dispatch": {"type": "cloudrun", "cloudrun": options}}
@@ -100,11 +98,9 @@ class CloudRunTarget:
 
 @contextmanager
 def target(folder: Path) -> Iterator[CloudRunTarget]:
-    made = CloudRunTarget(folder)
+    instance = CloudRunTarget(folder)
     try:
-        with patch.object(
-            remote_work, "UNREACHABLE_TIMEOUT_S", 1.0
-        ):  # whose end the suite waits for
-            yield made
+        with patch.object(remote_work, "UNREACHABLE_TIMEOUT_S", 1.0):  # tests wait for this timeout
+            yield instance
     finally:
-        made.close()
+        instance.close()

@@ -1,4 +1,4 @@
-"""A program of this machine that says by a pipe who has run it."""
+"""Test target for commands: a local program that writes its run ID to a pipe."""
 
 from __future__ import annotations
 
@@ -18,8 +18,6 @@ PROGRAM = '#!/bin/sh\necho "$CHRONOS_EXECUTION_ID" > {pipe}\n'
 
 
 class CommandTarget:
-    """See the module."""
-
     def __init__(self, folder: Path):
         self.seen: list[str] = []
         self.own = {
@@ -77,8 +75,8 @@ class CommandTarget:
 
 @contextmanager
 def target(folder: Path) -> Iterator[CommandTarget]:
-    made = CommandTarget(folder)
+    instance = CommandTarget(folder)
     try:
-        yield made
+        yield instance
     finally:
-        made.close()
+        instance.close()

@@ -1,4 +1,4 @@
-"""Podman, whose containers say by a pipe which run they are."""
+"""Test target for containers: Podman containers that write their run ID to a pipe."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from tests.kit.servers.podman import IMAGE, Podman
 
 
 class ContainerTarget(CommandTarget):
-    """See the module; the same programs as those of commands, in a folder that containers share."""
+    """Runs the command target's program from a directory mounted into the containers."""
 
     runs = 5
     goes_on = True
@@ -37,7 +37,7 @@ class ContainerTarget(CommandTarget):
         context.verify_mode = ssl.CERT_REQUIRED
         self._secured = Relay(self._loop, self._podman.port, context=context)
         super().__init__(folder)
-        # One that is there already is the same work.
+        # Clearing removes the containers, since a later attempt would reattach to them.
         self.seen = Arrived([], self._podman.clear)
 
     def revive(self) -> None:
@@ -93,12 +93,12 @@ class ContainerTarget(CommandTarget):
 
 @contextmanager
 def target(folder: Path) -> Iterator[ContainerTarget]:
-    made = ContainerTarget(folder)
+    instance = ContainerTarget(folder)
     try:
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(
                 remote_work, "UNREACHABLE_TIMEOUT_S", 1.0
-            )  # the suite has servers that stay away
-            yield made
+            )  # some tests' servers never come back
+            yield instance
     finally:
-        made.close()
+        instance.close()

@@ -1,4 +1,4 @@
-"""A gRPC server."""
+"""Test target for gRPC."""
 
 from __future__ import annotations
 
@@ -14,8 +14,6 @@ from tests.kit.servers.grpc import SERVICE, GrpcServer
 
 
 class GrpcTarget:
-    """See the module."""
-
     def __init__(self, folder: Path):
         self.server = GrpcServer(folder / "server", Authority(folder / "tls").issue("nobody"))
         self.revive()
@@ -60,7 +58,7 @@ class GrpcTarget:
         )
 
     def job(self, method: str, **more: Any) -> dict[str, Any]:
-        """A part of a job that calls a method."""
+        """Return a partial job that calls a method."""
         name = method if "/" in method else f"{SERVICE}/{method}"
         options = {"url": f"grpc://127.0.0.1:{self.server.port}", "method": name}
         return {"webhook": None, "dispatch": {"type": "grpc", "grpc": {**options, **more}}}
@@ -68,8 +66,8 @@ class GrpcTarget:
 
 @contextmanager
 def target(folder: Path) -> Iterator[GrpcTarget]:
-    made = GrpcTarget(folder)
+    instance = GrpcTarget(folder)
     try:
-        yield made
+        yield instance
     finally:
-        made.kill()
+        instance.kill()

@@ -1,4 +1,4 @@
-"""A web server, and one that speaks TLS by a certificate of nobody."""
+"""Test target for HTTP: a plain server, and a TLS one with an untrusted certificate."""
 
 from __future__ import annotations
 
@@ -17,8 +17,6 @@ from tests.kit.certificates import Authority
 
 
 class HttpTarget:
-    """See the module."""
-
     def __init__(self, folder: Path):
         self.seen: list[str] = []
         self._over = threading.Event()
@@ -58,7 +56,7 @@ class HttpTarget:
                 super().process_request(request, address)
 
             def handle_error(self, *_: object) -> None:
-                """Aborted attempts leave broken pipes."""
+                """Ignore the broken pipes that aborted attempts cause."""
 
         server = Server(("127.0.0.1", port), Handler)
         if files:
@@ -114,15 +112,15 @@ class HttpTarget:
             f"good?token={SECRET}", headers=headers, auth={"type": "bearer", "token": SECRET}
         )
 
-    def _webhook(self, path: str, **more: Any) -> dict[str, Any]:
+    def _webhook(self, path: str, **options: Any) -> dict[str, Any]:
         url = f"http://127.0.0.1:{self._port}/{path}"
-        return {"webhook": {"url": url, "method": "POST", "body": "{}", **more}}
+        return {"webhook": {"url": url, "method": "POST", "body": "{}", **options}}
 
 
 @contextmanager
 def target(folder: Path) -> Iterator[HttpTarget]:
-    made = HttpTarget(folder)
+    instance = HttpTarget(folder)
     try:
-        yield made
+        yield instance
     finally:
-        made.close()
+        instance.close()

@@ -1,4 +1,4 @@
-"""A Kafka broker: with a password, over TLS, and by a way that swallows its answers."""
+"""Test target for Kafka, with SASL and TLS listeners and a proxy that drops responses."""
 
 from __future__ import annotations
 
@@ -21,8 +21,6 @@ SCRAM = "?sasl_mechanism=SCRAM-SHA-512"
 
 
 class KafkaTarget:
-    """See the module."""
-
     def __init__(self, folder: Path):
         assert PASSWORD == SECRET
         self.seen: list[str] = []
@@ -47,13 +45,13 @@ class KafkaTarget:
         )
         reading.assign([TopicPartition(TOPIC, 0, OFFSET_BEGINNING)])
         while not self._over.is_set():
-            one = reading.poll(0.1)
-            if one is not None and one.error() is None:
-                self.seen.append(run_of(one))
+            message = reading.poll(0.1)
+            if message is not None and message.error() is None:
+                self.seen.append(run_of(message))
         reading.close()
 
     def kept(self) -> list[str]:
-        return [run_of(one) for one in messages(self._server.port)]
+        return [run_of(message) for message in messages(self._server.port)]
 
     def kill(self) -> None:
         self._server.stop()
@@ -89,8 +87,8 @@ class KafkaTarget:
             self._login(), key=named, body=f'{{"token": "{named}"}}', headers={"Key": named}
         )
 
-    def _login(self, how: str = "") -> str:
-        return f"kafka://ann:${{secret:kafka}}@127.0.0.1:{self._server.ports['login']}{how}"
+    def _login(self, query: str = "") -> str:
+        return f"kafka://ann:${{secret:kafka}}@127.0.0.1:{self._server.ports['login']}{query}"
 
     def _job(self, url: str, **more: Any) -> dict[str, Any]:
         options = {"url": url, "topic": TOPIC, **more}
@@ -99,8 +97,8 @@ class KafkaTarget:
 
 @contextmanager
 def target(folder: Path) -> Iterator[KafkaTarget]:
-    made = KafkaTarget(folder)
+    instance = KafkaTarget(folder)
     try:
-        yield made
+        yield instance
     finally:
-        made.close()
+        instance.close()

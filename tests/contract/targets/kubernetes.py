@@ -1,4 +1,4 @@
-"""A Kubernetes cluster, in which Chronos may do what the manual has it be given."""
+"""Test target for Kubernetes, where Chronos has the permissions listed in the manual."""
 
 from __future__ import annotations
 
@@ -25,8 +25,6 @@ ROLES = "apis/rbac.authorization.k8s.io/v1/namespaces/default"
 
 
 class KubernetesTarget:
-    """See the module."""
-
     runs = 10
 
     def __init__(self, folder: Path):
@@ -34,7 +32,7 @@ class KubernetesTarget:
         self._give_access()
         self.own = {"kubernetes": self._dispatcher}
         self.live: list[str] = []
-        """What was shown of runs while they ran."""
+        """The live output reported while runs were in progress."""
         container = {"name": "it", "image": "any", "command": ["sh", "-c", "echo weekly"]}
         pod = {"restartPolicy": "OnFailure", "containers": [container]}
         spec = {"schedule": "@weekly", "suspend": True}
@@ -42,24 +40,24 @@ class KubernetesTarget:
         self.cluster.ask("POST", CRONJOBS, {"metadata": {"name": "weekly"}, "spec": spec})
 
     def _give_access(self) -> None:
-        """What the manual says, to a user in place of a service account."""
+        """Apply the manual's Role and RoleBinding, to a user instead of a service account."""
         (text,) = re.findall(r"```yaml\n(kind: Role\n.*?)```", MANUAL.read_text(), re.DOTALL)
         role, binding = yaml.safe_load_all(text)
         self.cluster.ask("POST", f"{ROLES}/roles", role)
         binding["subjects"] = [{"kind": "User", "name": "chronos"}]
         self.cluster.ask("POST", f"{ROLES}/rolebindings", binding)
 
-    def _dispatcher(self, reactor: Any, limits: WorkerLimits, *others: Any) -> Dispatcher:
-        """One of a node that trusts the cluster's authority."""
+    def _dispatcher(self, reactor: Any, limits: WorkerLimits, *args: Any) -> Dispatcher:
+        """Create a dispatcher that trusts the cluster's certificate authority."""
         limits = replace(limits, ca_file=self.cluster.authority.file)
         return KubernetesDispatcher(
-            reactor, limits, *others, on_live=lambda _run, _attempt, text: self.live.append(text)
+            reactor, limits, *args, on_live=lambda _run, _attempt, text: self.live.append(text)
         )
 
     @property
     def seen(self) -> Arrived:
         began = self.cluster.kubelet.began
-        return Arrived((one["CHRONOS_EXECUTION_ID"] for one in began), self._forget)
+        return Arrived((environment["CHRONOS_EXECUTION_ID"] for environment in began), self._forget)
 
     def _forget(self) -> None:
         self.cluster.ask("DELETE", JOBS, propagationPolicy="Background")
@@ -117,7 +115,7 @@ class KubernetesTarget:
         ]
 
     def job(self, *command: str, **more: Any) -> dict[str, Any]:
-        """A part of a job that runs a command in the cluster."""
+        """Return a partial job that runs a command in the cluster."""
         url = f"https://:${{secret:a}}@127.0.0.1:{self.cluster.port}"
         options = {"url": url, **({"image": "any", "command": command} if command else {}), **more}
         return {"webhook": None, "dispatch": {"type": "kubernetes", "kubernetes": options}}
@@ -125,11 +123,11 @@ class KubernetesTarget:
 
 @contextmanager
 def target(folder: Path) -> Iterator[KubernetesTarget]:
-    made = KubernetesTarget(folder)
+    instance = KubernetesTarget(folder)
     try:
         with patch.object(
             remote_work, "UNREACHABLE_TIMEOUT_S", 2.0
-        ):  # nobody waits longer for one that was killed
-            yield made
+        ):  # limits the wait for a killed server
+            yield instance
     finally:
-        made.cluster.stop()
+        instance.cluster.stop()

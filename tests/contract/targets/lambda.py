@@ -1,4 +1,4 @@
-"""Functions of AWS Lambda, whose code runs."""  # noqa: N999  # named for its protocol
+"""Test target for AWS Lambda, which really runs the functions."""  # noqa: N999  # named for its protocol
 
 from __future__ import annotations
 
@@ -47,12 +47,10 @@ FUNCTIONS = (
     ("queued", "good", 4),
     ("full", "good", 0),
 )
-"""Each with its handler, and how many of it may run at once."""
+"""The name, handler and concurrency limit of each function."""
 
 
 class LambdaTarget:
-    """See the module."""
-
     def __init__(self, folder: Path):
         self._file = folder / "seen"
         self._authority = Authority(folder / "tls")
@@ -61,8 +59,8 @@ class LambdaTarget:
 
     @property
     def seen(self) -> Arrived:
-        found = self._file.read_text().split() if self._file.exists() else ()
-        return Arrived(found, lambda: self._file.write_text(""))
+        run_ids = self._file.read_text().split() if self._file.exists() else ()
+        return Arrived(run_ids, lambda: self._file.write_text(""))
 
     def kill(self) -> None:
         self.server.stop()
@@ -92,12 +90,12 @@ class LambdaTarget:
 
     def connected(self) -> tuple[dict[str, Any], Connection]:
         url = f"https://127.0.0.1:{self.server.secured}"
-        how = {"auth": "aws", "scope": f"{REGION}/lambda"}
-        server = Connection(url, KEY, SECRET, self._authority.file.read_text(), **how)
+        auth = {"auth": "aws", "scope": f"{REGION}/lambda"}
+        server = Connection(url, KEY, SECRET, self._authority.file.read_text(), **auth)
         return self.job("good", url="", connection="it", function="good"), server
 
     def tried(self) -> list[tuple[dict[str, Any], str]]:
-        own = self._url("http", self.server.port)
+        url = self._url("http", self.server.port)
         return [
             (self.job("good", body='{"month": 1}', headers={"Tenant": "a"}), ""),
             (self.job("good:$LATEST"), ""),
@@ -106,16 +104,16 @@ class LambdaTarget:
             (self.job("good:nothing"), "ResourceNotFoundException"),
             (self.job("full"), "Rate Exceeded"),
             (self.job("good", function="good"), "cannot determine the AWS region and service"),
-            (self.job("good", url=own.replace(KEY, "OTHER")), "The security token"),
+            (self.job("good", url=url.replace(KEY, "OTHER")), "The security token"),
             (self.job("good", url=f"http://127.0.0.1:{self.server.port}"), "no access key"),
-            (self.job("good", url=f"{own},127.0.0.1"), "several hosts"),
+            (self.job("good", url=f"{url},127.0.0.1"), "several hosts"),
         ]
 
     def secretive(self) -> dict[str, Any]:
         return self.job("good", body='{"token": "${secret:a}"}', headers={"Key": "${secret:a}"})
 
     def job(self, name: str, **more: Any) -> dict[str, Any]:
-        """A part of a job that calls a function, which is told of the run by an event."""
+        """Return a partial job that invokes a function with a CloudEvent about the run."""
         options = {
             "url": self._url("http", self.server.port),
             "function": ARN + name,
@@ -130,8 +128,8 @@ class LambdaTarget:
 
 @contextmanager
 def target(folder: Path) -> Iterator[LambdaTarget]:
-    made = LambdaTarget(folder)
+    instance = LambdaTarget(folder)
     try:
-        yield made
+        yield instance
     finally:
-        made.kill()
+        instance.kill()

@@ -1,4 +1,4 @@
-"""Mosquitto, with somebody who subscribes to all topics, and one topic that nobody may write."""
+"""Test target for MQTT: Mosquitto with a subscriber and a forbidden topic."""
 
 from __future__ import annotations
 
@@ -21,8 +21,6 @@ from tests.kit.servers.mosquitto import mosquitto
 
 
 class MqttTarget:
-    """See the module."""
-
     def __init__(self, folder: Path):
         self.seen: list[str] = []
         self._authority = Authority(folder)
@@ -114,8 +112,8 @@ def _document(**options: Any) -> dict[str, Any]:
 
 @contextmanager
 def target(folder: Path) -> Iterator[MqttTarget]:
-    made = MqttTarget(folder)
+    instance = MqttTarget(folder)
     try:
-        yield made
+        yield instance
     finally:
-        made.close()
+        instance.close()

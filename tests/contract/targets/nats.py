@@ -1,4 +1,4 @@
-"""A NATS server with a stream, a service, and nobody else."""
+"""Test target for NATS, with one stream and one service."""
 
 from __future__ import annotations
 
@@ -19,8 +19,6 @@ from tests.kit.servers.nats import nats_server, stored
 
 
 class NatsTarget:
-    """See the module."""
-
     def __init__(self, folder: Path):
         self.seen: list[str] = []
         certificate, key = Authority(folder / "tls").issue("nobody")
@@ -92,8 +90,8 @@ class NatsTarget:
 
 @contextmanager
 def target(folder: Path) -> Iterator[NatsTarget]:
-    made = NatsTarget(folder)
+    instance = NatsTarget(folder)
     try:
-        yield made
+        yield instance
     finally:
-        made.close()
+        instance.close()

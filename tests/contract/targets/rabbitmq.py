@@ -1,6 +1,6 @@
-"""A RabbitMQ server with one queue, whose messages somebody takes.
+"""Test target for RabbitMQ, with one queue and a consumer.
 
-It takes seconds to start. So it is started once, and killing it cuts the way to it.
+The server takes seconds to start, so it is started once and `kill` only cuts the relay to it.
 """
 
 from __future__ import annotations
@@ -23,8 +23,6 @@ from tests.kit.servers.rabbitmq import RabbitServer
 
 
 class RabbitTarget:
-    """See the module."""
-
     def __init__(self, folder: Path):
         self.seen: list[str] = []
         self._authority = Authority(folder)
@@ -128,8 +126,8 @@ def _document(**options: Any) -> dict[str, Any]:
 
 @contextmanager
 def target(folder: Path) -> Iterator[RabbitTarget]:
-    made = RabbitTarget(folder)
+    instance = RabbitTarget(folder)
     try:
-        yield made
+        yield instance
     finally:
-        made.close()
+        instance.close()

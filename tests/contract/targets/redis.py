@@ -1,4 +1,4 @@
-"""A Redis server with a stream that somebody reads."""
+"""Test target for Redis, with a stream and a reader."""
 
 from __future__ import annotations
 
@@ -21,8 +21,6 @@ from tests.kit.servers.redis import redis_server
 
 
 class RedisTarget:
-    """See the module."""
-
     def __init__(self, folder: Path):
         self.seen: list[str] = []
         self._authority = Authority(folder)
@@ -42,9 +40,9 @@ class RedisTarget:
         self._loop.start(self._listen(self._loop.run(self._connected())))
 
     async def _connected(self) -> redis.Redis:
-        place = {"host": "127.0.0.1", "port": self._server.port, "db": 3}
+        address = {"host": "127.0.0.1", "port": self._server.port, "db": 3}
         once = Retry(NoBackoff(), 0)
-        client = redis.Redis(**place, password=SECRET, socket_timeout=None, retry=once)
+        client = redis.Redis(**address, password=SECRET, socket_timeout=None, retry=once)
         await client.set("text", "no stream")
         return client
 
@@ -53,11 +51,11 @@ class RedisTarget:
         with suppress(redis.ConnectionError):
             async with client:
                 while True:
-                    found = await client.xread({"jobs": last}, block=0)
-                    streams = found.items() if isinstance(found, dict) else found
+                    reply = await client.xread({"jobs": last}, block=0)
+                    streams = reply.items() if isinstance(reply, dict) else reply
                     for _, entries in streams:
                         last = entries[-1][0]
-                        self.seen += [one[b"Idempotency-Key"].decode() for _, one in entries]
+                        self.seen += [fields[b"Idempotency-Key"].decode() for _, fields in entries]
 
     def kill(self) -> None:
         self._server.stop()
@@ -113,8 +111,8 @@ def _document(**options: Any) -> dict[str, Any]:
 
 @contextmanager
 def target(folder: Path) -> Iterator[RedisTarget]:
-    made = RedisTarget(folder)
+    instance = RedisTarget(folder)
     try:
-        yield made
+        yield instance
     finally:
-        made.close()
+        instance.close()

@@ -1,4 +1,4 @@
-"""A PostgreSQL server, and what all databases have in common."""
+"""Test target for PostgreSQL, and the base class of all database targets."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ $$
 
 
 class Database(ABC):
-    """Its jobs run statements that all databases know; a run is noted in the table `runs`."""
+    """A database target. Its jobs use portable SQL and record runs in the table `runs`."""
 
     SCHEME: str
 
@@ -35,7 +35,7 @@ class Database(ABC):
 
     @abstractmethod
     def ask(self, statement: str) -> list[Any]:
-        """The first column of what a statement gives."""
+        """Run a statement, and return the first column of its result."""
 
     @property
     def seen(self) -> Arrived:
@@ -70,19 +70,17 @@ class Database(ABC):
         return self.job("SELECT :token", parameters={"token": "${secret:a}"})
 
     def url(self, more: str = "", port: int = 0) -> str:
-        """Its address."""
+        """Return the database's URL."""
         host = f"127.0.0.1:{port or self.server.port}"
         return f"{self.SCHEME}://ann:${{secret:a}}@{host}/jobs{more}"
 
     def job(self, statement: str, **more: Any) -> dict[str, Any]:
-        """A part of a job that runs a statement."""
+        """Return a partial job that runs a statement."""
         options = {"url": self.url(), "statement": statement, **more}
         return {"webhook": None, "dispatch": {"type": "sql", "sql": options}}
 
 
 class PostgresqlTarget(Database):
-    """See the module."""
-
     SCHEME = "postgresql"
 
     def __init__(self, server: Server):
@@ -99,11 +97,11 @@ class PostgresqlTarget(Database):
             dbname=database,
             autocommit=True,
         ) as session:
-            found = session.execute(statement)
-            return [row[0] for row in found] if found.description else []
+            cursor = session.execute(statement)
+            return [row[0] for row in cursor] if cursor.description else []
 
     def kill(self) -> None:
-        self.server.stop(signal.SIGQUIT)  # at once, and with its children
+        self.server.stop(signal.SIGQUIT)  # immediate shutdown, including child processes
 
 
 @contextmanager

@@ -1,4 +1,4 @@
-"""A MariaDB server."""
+"""Test target for MariaDB."""
 
 from __future__ import annotations
 
@@ -27,8 +27,6 @@ BEGIN INSERT INTO runs VALUES (run); DO SLEEP(60); END;
 
 
 class MariadbTarget(Database):
-    """See the module."""
-
     SCHEME = "mysql"
 
     def __init__(self, server: Server):
@@ -45,9 +43,9 @@ class MariadbTarget(Database):
         ) as session:
             async with session.cursor() as cursor:
                 await cursor.execute(statement)
-                found = [row[0] for row in await cursor.fetchall()]
+                values = [row[0] for row in await cursor.fetchall()]
             await session.commit()
-            return found
+            return values
 
     def close(self) -> None:
         self._loop.close()
@@ -56,8 +54,8 @@ class MariadbTarget(Database):
 @contextmanager
 def target(folder: Path) -> Iterator[MariadbTarget]:
     with mariadb(Authority(folder).issue("nobody"), SETUP) as server:
-        made = MariadbTarget(server)
+        instance = MariadbTarget(server)
         try:
-            yield made
+            yield instance
         finally:
-            made.close()
+            instance.close()

@@ -1,4 +1,4 @@
-"""OpenSSH's server, and a program there that says by a pipe who has run it."""
+"""Test target for SSH: an OpenSSH server and a program that writes its run ID to a pipe."""
 
 from __future__ import annotations
 
@@ -16,8 +16,6 @@ from tests.kit.servers.sshd import sshd
 
 
 class SshTarget(CommandTarget):
-    """See the module."""
-
     def __init__(self, folder: Path):
         self.server = sshd(folder / "host", SECRET)
         super().__init__(folder)
@@ -39,17 +37,17 @@ class SshTarget(CommandTarget):
 
     def connected(self) -> tuple[dict[str, Any], Connection]:
         key = self.key(SECRET)
-        known = (self.server.folder / "host_ecdsa.pub").read_text()
+        host_key = (self.server.folder / "host_ecdsa.pub").read_text()
         url = f"ssh://127.0.0.1:{self.server.port}"
-        server = Connection(url, "ann", SECRET, private_key=key, host_keys=known)
+        server = Connection(url, "ann", SECRET, private_key=key, host_keys=host_key)
         return self._job("", url="", connection="it"), server
 
     def tried(self) -> list[tuple[dict[str, Any], str]]:
-        shown, other = self.server.fingerprint(), "SHA256:" + "A" * 43
-        unknown = f"presented the key {shown} (ssh-ed25519), which is not trusted yet"
+        fingerprint, wrong = self.server.fingerprint(), "SHA256:" + "A" * 43
+        unknown = f"presented the key {fingerprint} (ssh-ed25519), which is not trusted yet"
         return [
             (self._job("", url=self.url(key="")), unknown),
-            (self._job("", url=self.url(key=other)), "not among its host_keys"),
+            (self._job("", url=self.url(key=wrong)), "not among its host_keys"),
             (self._job("", url=self.url(key=self.server.fingerprint("ecdsa"))), ""),
             (self._job("", url=self.url("bob")), ""),
             (self._job("", url=self.url("eve")), "Permission denied for user eve"),
@@ -59,17 +57,17 @@ class SshTarget(CommandTarget):
         ]
 
     def url(self, user: str = "ann", port: int = 0, key: str | None = None) -> str:
-        """The host's address for somebody who knows its key."""
-        known = self.server.fingerprint() if key is None else key
-        place = f"{user}:${{secret:a}}@127.0.0.1:{port or self.server.port}"
-        return f"ssh://{place}?fingerprint={known}" if known else f"ssh://{place}"
+        """Return the server's URL, by default with the fingerprint of its host key."""
+        fingerprint = self.server.fingerprint() if key is None else key
+        address = f"{user}:${{secret:a}}@127.0.0.1:{port or self.server.port}"
+        return f"ssh://{address}?fingerprint={fingerprint}" if fingerprint else f"ssh://{address}"
 
     def key(self, passphrase: str = "") -> str:
-        """A key by which `ann` may log in."""
+        """Generate and authorize a private key for `ann`, and return it."""
         file = self.server.folder / "id"
         file.unlink(missing_ok=True)
-        made = ["ssh-keygen", "-q", "-t", "ed25519", "-N", passphrase, "-f", file]
-        subprocess.run(made, check=True)
+        keygen = ["ssh-keygen", "-q", "-t", "ed25519", "-N", passphrase, "-f", file]
+        subprocess.run(keygen, check=True)
         allowed = (self.server.folder / "id.pub").read_text()
         (self.server.folder / "authorized_keys").write_text(allowed)
         return file.read_text()
@@ -81,8 +79,8 @@ class SshTarget(CommandTarget):
 
 @contextmanager
 def target(folder: Path) -> Iterator[SshTarget]:
-    made = SshTarget(folder)
+    instance = SshTarget(folder)
     try:
-        yield made
+        yield instance
     finally:
-        made.close()
+        instance.close()

@@ -1,4 +1,4 @@
-"""An error in one item is logged, reported for a while, and does not leave the block."""
+"""An error in one item is logged and reported for a while, but does not propagate."""
 
 import asyncio
 

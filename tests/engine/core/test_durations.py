@@ -1,4 +1,4 @@
-"""Durations as people write them."""
+"""Parsing and formatting of durations."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def test_a_duration_is_read_as_whole_microseconds(text: str, duration_us: int) -
         *("1.0000001s", "0.5us", "99999d", "999999999999999999h"),
     ],
 )
-def test_what_is_no_duration_is_refused_with_a_hint(text: str) -> None:
+def test_an_invalid_duration_is_rejected_with_a_hint(text: str) -> None:
     with pytest.raises(InvalidDocument) as caught:
         parse_duration(text, "timeout")
     [problem] = caught.value.problems
@@ -48,6 +48,6 @@ def test_a_formatted_duration_reads_back_the_same(duration_us: int) -> None:
     assert parse_duration(format_duration(duration_us)) == duration_us
 
 
-def test_a_negative_duration_has_no_text() -> None:
+def test_a_negative_duration_cannot_be_formatted() -> None:
     with pytest.raises(ValueError, match="cannot be negative"):
         format_duration(-1)

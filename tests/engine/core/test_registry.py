@@ -1,4 +1,4 @@
-"""One name, one object."""
+"""Registration, discovery and lookup of named extensions."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from engine.core.registry import Registry, UnknownName
 
 @pytest.fixture
 def colours(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Registry[str]:
-    """A registry whose package has one module with a colour and one whose library is absent."""
+    """A registry whose package has one working module and one with a missing library."""
     package = tmp_path / "paint_box"
     package.mkdir()
     (package / "__init__.py").write_text("registry = None\n")
@@ -22,29 +22,29 @@ def colours(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Registry[str]:
     monkeypatch.syspath_prepend(str(tmp_path))
     for name in [name for name in sys.modules if name.startswith("paint_box")]:
         monkeypatch.delitem(sys.modules, name)
-    made: Registry[str] = Registry("colour", package="paint_box", group="chronos.test.colours")
+    registry: Registry[str] = Registry("colour", package="paint_box", group="chronos.test.colours")
     sys.modules["paint_box"] = module = __import__("paint_box")
-    module.registry = made
-    return made
+    module.registry = registry
+    return registry
 
 
-def test_what_a_module_of_the_package_registers_is_found(colours: Registry[str]) -> None:
+def test_modules_of_the_package_are_discovered(colours: Registry[str]) -> None:
     assert colours.names() == ("red",)
     assert colours.get("red") == 1
 
 
-def test_an_unknown_name_is_answered_with_the_nearest(colours: Registry[str]) -> None:
+def test_an_unknown_name_suggests_the_closest_match(colours: Registry[str]) -> None:
     with pytest.raises(UnknownName, match=r"'rad' is not a known colour; did you mean red\?"):
         colours.get("rad")
 
 
-def test_a_module_whose_library_is_absent_says_what_to_install(colours: Registry[str]) -> None:
+def test_a_missing_library_names_the_extra_to_install(colours: Registry[str]) -> None:
     assert "gold" not in colours.names()
     with pytest.raises(UnknownName, match=r"needs a_library_.*chronos-cron\[gold\]"):
         colours.get("gold")
 
 
-def test_a_name_means_one_thing(colours: Registry[str]) -> None:
+def test_a_name_cannot_be_registered_twice(colours: Registry[str]) -> None:
     colours.get("red")
     with pytest.raises(ValueError, match="registered twice"):
         colours.register("red")("another")
@@ -52,8 +52,8 @@ def test_a_name_means_one_thing(colours: Registry[str]) -> None:
 
 def test_a_second_thread_waits_until_the_scan_is_complete(colours, tmp_path):
     (tmp_path / "paint_box" / "blue.py").write_text("import paint_box\npaint_box.during_scan()\n")
-    found = []
-    second = threading.Thread(target=lambda: found.append(colours.names()))
+    results = []
+    second = threading.Thread(target=lambda: results.append(colours.names()))
 
     def during_scan():
         assert colours.names() == ()  # the scanning thread itself does not wait
@@ -63,4 +63,4 @@ def test_a_second_thread_waits_until_the_scan_is_complete(colours, tmp_path):
     sys.modules["paint_box"].during_scan = during_scan
     assert colours.names() == ("red",)
     second.join()
-    assert found == [("red",)]
+    assert results == [("red",)]

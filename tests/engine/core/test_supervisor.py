@@ -36,11 +36,11 @@ def in_virtual_time(story):
 
 
 def failing_after(*seconds):
-    """Work that fails after each of these durations, and then runs for good."""
-    left = list(seconds)
+    """Return a task function that fails after each duration in turn, then runs forever."""
+    remaining = list(seconds)
 
     async def work():
-        await asyncio.sleep(left.pop(0) if left else 1e9)
+        await asyncio.sleep(remaining.pop(0) if remaining else 1e9)
         raise ZeroDivisionError
 
     return work
@@ -68,7 +68,7 @@ def test_the_backoff_doubles_up_to_a_limit_and_is_reset_after_a_stable_period(lo
     assert [call.kwargs["delay_s"] for call in log] == [*doubling, 30, 30, 0.1]
 
 
-def test_a_task_that_fails_in_each_of_its_rare_rounds_does_not_recover_between_them():
+def test_a_task_that_fails_in_every_rare_round_stays_failing_between_rounds():
     async def story(supervisor):
         task = spawn("budgets", failing_after(300, 300, 300))
         await asyncio.sleep(880)

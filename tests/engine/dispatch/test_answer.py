@@ -15,11 +15,11 @@ OK = b"HTTP/1.1 200 OK\r\n"
 
 
 def taken(*pieces: bytes, bodiless: bool = False) -> tuple[ResponseParser, bool]:
-    answer, over = ResponseParser(KEPT, bodiless=bodiless), False
+    parser, over = ResponseParser(KEPT, bodiless=bodiless), False
     for piece in pieces:
         assert not over, "it was over before"
-        over = answer.take(piece)
-    return answer, over
+        over = parser.take(piece)
+    return parser, over
 
 
 def by_bytes(data: bytes) -> list[bytes]:
@@ -53,50 +53,50 @@ WHOLE = {
 
 
 @pytest.mark.parametrize(("data", "body"), WHOLE.values(), ids=WHOLE)
-def test_an_answer_is_the_same_however_it_is_cut_into_pieces(data: bytes, body: bytes) -> None:
+def test_parsing_is_independent_of_how_the_data_is_split(data: bytes, body: bytes) -> None:
     for pieces in ([data], by_bytes(data), [data[:20], data[20:]]):
-        answer, over = taken(*pieces)
+        parser, over = taken(*pieces)
         assert over
-        assert (answer.body, answer.total, answer.clean) == (body, len(body), True)
+        assert (parser.body, parser.total, parser.clean) == (body, len(body), True)
 
 
-@pytest.mark.parametrize("data", [whole for whole, _ in WHOLE.values()], ids=WHOLE)
-def test_an_answer_is_not_over_before_its_last_byte(data: bytes) -> None:
+@pytest.mark.parametrize("data", [response for response, _ in WHOLE.values()], ids=WHOLE)
+def test_a_response_is_incomplete_until_its_last_byte(data: bytes) -> None:
     assert not taken(data[:-1])[1]
 
 
-def test_an_answer_without_a_length_ends_with_its_connection() -> None:
-    answer, over = taken(OK + b"\r\nhello", b" world")
+def test_a_response_without_a_length_ends_with_its_connection() -> None:
+    parser, over = taken(OK + b"\r\nhello", b" world")
     assert not over
-    assert answer.ends_with_connection
-    assert answer.body == b"hello world"
+    assert parser.ends_with_connection
+    assert parser.body == b"hello world"
 
 
 @pytest.mark.parametrize("data", [b"", OK, OK + b"Content-Length: 5\r\n\r\nhell"])
-def test_an_answer_that_broke_off_does_not_end_with_its_connection(data: bytes) -> None:
+def test_a_truncated_response_is_not_completed_by_a_disconnect(data: bytes) -> None:
     assert not taken(data)[0].ends_with_connection
 
 
-def test_an_answer_to_head_has_no_body() -> None:
-    answer, over = taken(OK + b"Content-Length: 5\r\n\r\n", bodiless=True)
+def test_a_response_to_head_has_no_body() -> None:
+    parser, over = taken(OK + b"Content-Length: 5\r\n\r\n", bodiless=True)
     assert over
-    assert answer.clean
-    assert answer.total == 0
+    assert parser.clean
+    assert parser.total == 0
 
 
-def test_what_comes_behind_an_answer_spoils_its_connection() -> None:
-    answer, over = taken(OK + b"Content-Length: 2\r\n\r\nok more")
+def test_trailing_data_makes_the_connection_unusable() -> None:
+    parser, over = taken(OK + b"Content-Length: 2\r\n\r\nok more")
     assert over
-    assert answer.body == b"ok"
-    assert not answer.clean
+    assert parser.body == b"ok"
+    assert not parser.clean
 
 
-def test_a_long_answer_is_cut_and_little_of_it_kept() -> None:
+def test_a_long_response_is_truncated() -> None:
     for framing in (b"\r\n", b"Content-Length: 99999999\r\n\r\n"):
-        answer, over = taken(OK + framing, b"x" * READ_BYTES_MAX, b"x")
+        parser, over = taken(OK + framing, b"x" * READ_BYTES_MAX, b"x")
         assert over
-        assert answer.cut
-        assert len(answer.body) == KEPT
+        assert parser.cut
+        assert len(parser.body) == KEPT
 
 
 @pytest.mark.parametrize(
@@ -112,7 +112,7 @@ def test_a_long_answer_is_cut_and_little_of_it_kept() -> None:
         OK + b"X: " + b"x" * HEAD_BYTES_MAX,
     ],
 )
-def test_what_is_no_answer_is_refused(data: bytes) -> None:
+def test_a_malformed_response_is_rejected(data: bytes) -> None:
     with pytest.raises(MalformedResponse):
         taken(data)
 
@@ -127,17 +127,17 @@ def test_what_is_no_answer_is_refused(data: bytes) -> None:
         (b"HTTP/1.0 200 OK\r\nConnection: keep-alive", True),
     ],
 )
-def test_the_answer_says_whether_its_connection_is_kept(head: bytes, keeps: bool) -> None:
+def test_version_and_connection_header_determine_keep_alive(head: bytes, keeps: bool) -> None:
     assert read_head(head).keeps is keeps
 
 
-def test_the_answer_says_for_how_long_its_connection_is_kept() -> None:
+def test_the_keep_alive_header_sets_the_idle_timeout() -> None:
     assert read_head(b"HTTP/1.1 200 OK\r\nKeep-Alive: timeout=5, max=100").idle_us == 4_000_000
     assert read_head(b"HTTP/1.1 200 OK\r\nKeep-Alive: timeout=1").idle_us == 1
     assert read_head(b"HTTP/1.1 200 OK").idle_us == 0
 
 
-def test_secrets_of_an_answer_are_not_shown() -> None:
+def test_sensitive_response_headers_are_redacted() -> None:
     head = read_head(b"HTTP/1.1 200 OK\r\nSet-Cookie: session=s3cr3t\r\nX-Kind: a")
     assert "s3cr3t" not in head.shown
     assert '"X-Kind":"a"' in head.shown

@@ -1,4 +1,4 @@
-"""What stands between the log and a target holds up nobody but its own attempts."""
+"""Dispatch hooks delay or fail only the attempts that they apply to."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from tests.kit.item_failures import Injector
 
 
 class Patient:
-    """Looks at the jobs that it knows, and goes on when the test says so."""
+    """Hooks that select jobs by name and complete only when the test calls back."""
 
     def __init__(self) -> None:
         self.preparing: dict[str, Callable[[Request | Unsendable], None]] = {}
@@ -35,7 +35,8 @@ class Patient:
     def judge(
         self, request: Request, result: AttemptResult, then: Callable[[AttemptResult], None]
     ) -> None:
-        self.judging[request.job.name] = lambda said: then(structs.replace(result, error=said))  # type: ignore[arg-type]  # the test says a text
+        # the test passes a string
+        self.judging[request.job.name] = lambda error: then(structs.replace(result, error=error))  # type: ignore[arg-type]
 
 
 @pytest.fixture
@@ -59,17 +60,17 @@ def bench(between: Patient) -> Iterator[Bench]:
     worker.stop(0)
 
 
-def test_others_go_on_while_one_is_prepared(bench: Bench, between: Patient) -> None:
-    mine, other = request("prepared", "http"), request("other", "http")
-    bench.worker.submit([mine, other])
-    wait_for(lambda: other.execution.id in bench.outcomes(), what="the other one is reported")
-    assert mine.execution.id not in bench.outcomes()
-    assert bench.worker.holds((mine.execution.id, 1))
-    between.preparing["prepared"](mine)
-    wait_for(lambda: mine.execution.id in bench.outcomes(), what="this one, too")
+def test_other_attempts_proceed_while_one_is_being_prepared(bench: Bench, between: Patient) -> None:
+    hooked, plain = request("prepared", "http"), request("other", "http")
+    bench.worker.submit([hooked, plain])
+    wait_for(lambda: plain.execution.id in bench.outcomes(), what="the other one is reported")
+    assert hooked.execution.id not in bench.outcomes()
+    assert bench.worker.holds((hooked.execution.id, 1))
+    between.preparing["prepared"](hooked)
+    wait_for(lambda: hooked.execution.id in bench.outcomes(), what="this one, too")
 
 
-def test_what_was_refused_is_reported_and_what_was_cancelled_is_not(
+def test_a_rejected_attempt_is_reported_and_a_cancelled_one_is_not(
     bench: Bench, between: Patient
 ) -> None:
     refused, cancelled = request("prepared-1", "http"), request("prepared-2", "http")
@@ -79,22 +80,22 @@ def test_what_was_refused_is_reported_and_what_was_cancelled_is_not(
     between.preparing["prepared-2"](cancelled)
     between.preparing["prepared-1"](Unsendable("not today", is_final=True))
     wait_for(bench.outcomes, what="the refusal is reported")
-    found = bench.outcomes()
-    assert [*found] == [refused.execution.id]
-    assert found[refused.execution.id].error.endswith("not today")
+    outcomes = bench.outcomes()
+    assert [*outcomes] == [refused.execution.id]
+    assert outcomes[refused.execution.id].error.endswith("not today")
 
 
-def test_an_answer_counts_as_it_was_judged(bench: Bench, between: Patient) -> None:
-    mine, cancelled = request("judged-1", "http"), request("judged-2", "http")
-    bench.worker.submit([mine, cancelled])
+def test_a_hook_can_replace_the_result(bench: Bench, between: Patient) -> None:
+    hooked, cancelled = request("judged-1", "http"), request("judged-2", "http")
+    bench.worker.submit([hooked, cancelled])
     wait_for(lambda: len(between.judging) == 2, what="both have an answer")
     assert bench.worker.in_flight == 2
     bench.worker.cancel(cancelled.execution.id)
     between.judging["judged-2"]("too late")
     between.judging["judged-1"]("as judged")
     wait_for(bench.outcomes, what="the answer is reported")
-    assert {one: found.error for one, found in bench.outcomes().items()} == {
-        mine.execution.id: "as judged"
+    assert {run_id: result.error for run_id, result in bench.outcomes().items()} == {
+        hooked.execution.id: "as judged"
     }
 
 
@@ -103,7 +104,7 @@ def test_an_error_in_a_hook_fails_only_that_attempt(
     bench: Bench, between: Patient, monkeypatch: pytest.MonkeyPatch, hook: str
 ) -> None:
     bad, good = request(f"{hook.rstrip('s')}d", "http"), request("other", "http")
-    Injector(monkeypatch).fail(between, hook, lambda asked, *_: asked.job.id == bad.job.id)
+    Injector(monkeypatch).fail(between, hook, lambda sent, *_: sent.job.id == bad.job.id)
     bench.worker.submit([bad, good])
     wait_for(lambda: len(bench.results) == 2, what="both attempts are reported")
     results = {result.execution_id: result for result in bench.results}

@@ -1,4 +1,4 @@
-"""A vault's secret that is not UTF-8 text is rejected instead of being sent altered."""
+"""A vault secret that is not UTF-8 text is rejected instead of being sent altered."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""An error in a task of a broker's connection is reported, and leaves no attempt hanging."""
+"""An error in a broker client's task is reported and leaves no attempt hanging."""
 
 import asyncio
 from contextlib import asynccontextmanager

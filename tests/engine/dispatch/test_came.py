@@ -1,4 +1,4 @@
-"""What a message becomes as an event, whoever sent it, and whatever is in it."""
+"""Conversion of broker messages into CloudEvents."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ SAID = {"specversion": "1.0", "id": "7", "source": "/shop", "type": "order.paid"
         ),
     ],
 )
-def test_a_cloudevent_is_known_by_what_it_says(protocol: str, came: Came) -> None:
+def test_a_cloudevent_is_recognized_in_every_binding(protocol: str, came: Came) -> None:
     event = event_from_message(came, protocol, "orders", NOW)
     assert event.items() >= (SAID | {"data": 1, "time": NOW}).items()
 
@@ -43,11 +43,11 @@ def test_a_cloudevent_is_known_by_what_it_says(protocol: str, came: Came) -> Non
         (b"", "", ""),
     ],
 )
-def test_any_other_message_is_data(body: bytes, kind: str, data: Any) -> None:
+def test_any_other_message_becomes_event_data(body: bytes, kind: str, data: Any) -> None:
     event = event_from_message(Came("orders/0/7", body, kind=kind), "kafka", "orders", NOW)
     assert event["data"] == data
     assert (event["id"], event["source"], event["type"]) == ("orders/0/7", "/kafka/orders", TYPE)
 
 
-def test_bytes_are_base64() -> None:
+def test_a_binary_body_is_base64_encoded() -> None:
     assert event_from_message(Came("1", b"\xff"), "redis", "a", NOW)["data_base64"] == "/w=="

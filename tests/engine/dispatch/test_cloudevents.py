@@ -1,4 +1,4 @@
-"""Runs as CloudEvents, read back by the specification's own library."""
+"""Runs sent as CloudEvents, decoded with the official SDK."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def request(**document: Any) -> Request:
 
 
 def read(binding: Binding, headers: dict[str, str], body: str) -> BaseCloudEvent:
-    """As the library of who receives it does."""
+    """Decode a message with the SDK, as a receiver would."""
     data, raw = body.encode(), {name: value.encode() for name, value in headers.items()}
     if binding in (HTTP, NATS):
         return http.from_http_event(http.HTTPMessage(headers, data))
@@ -50,7 +50,7 @@ def read(binding: Binding, headers: dict[str, str], body: str) -> BaseCloudEvent
 
 @MODES
 @pytest.mark.parametrize("binding", [HTTP, NATS, KAFKA, AMQP])
-def test_a_receiver_reads_the_run(binding: Binding, mode: str) -> None:
+def test_the_sdk_decodes_the_event(binding: Binding, mode: str) -> None:
     written = {"mode": mode, "type": "com.example.backup", "subject": 'a "b" 100 % ü', "team": "x"}
     event = read(binding, *event_of(request(), written, binding, {"Own": "header"}, BODY))
     assert event.get_id() == "exe_1"
@@ -60,20 +60,20 @@ def test_a_receiver_reads_the_run(binding: Binding, mode: str) -> None:
     assert event.get_time() == FIRED
     assert event.get_extension("team") == "x"
     assert event.get_datacontenttype() == "application/json"
-    if binding is not NATS or mode == "structured":  # it is no binding of that library
+    if binding is not NATS or mode == "structured":  # the SDK has no NATS binding
         assert event.get_data() == json.loads(BODY)
 
 
-def test_mqtt_has_the_attributes_by_their_own_names() -> None:
+def test_mqtt_attributes_have_no_prefix() -> None:
     headers, body = event_of(request(), {"type": "a"}, MQTT, {}, BODY)
     assert headers["id"] == "exe_1"
     assert headers["content-type"] == "application/json"
     assert body == BODY
 
 
-def test_what_a_job_says_of_its_body_is_said_of_the_data() -> None:
-    own = {"content-type": "text/csv", "X-A": "b"}
-    headers, body = event_of(request(), {"mode": "structured"}, HTTP, own, "[1]")
+def test_the_content_type_becomes_datacontenttype() -> None:
+    job_headers = {"content-type": "text/csv", "X-A": "b"}
+    headers, body = event_of(request(), {"mode": "structured"}, HTTP, job_headers, "[1]")
     event = json.loads(body)
     assert (event["datacontenttype"], event["data"]) == ("text/csv", "[1]")
     assert headers == {"X-A": "b", "Content-Type": "application/cloudevents+json; charset=UTF-8"}
@@ -120,7 +120,7 @@ def test_a_webhook_and_a_message_are_sent_as_events() -> None:
         ({"team": "${secret:a}"}, "names a secret"),
     ],
 )
-def test_an_attribute_at_fault_is_named(event: dict[str, str], reason: str) -> None:
+def test_an_invalid_attribute_is_reported(event: dict[str, str], reason: str) -> None:
     with pytest.raises(InvalidDocument, match=reason) as refused:
         spec("a", webhook={"url": "http://h/", "cloudevent": event})
     assert refused.value.problems[0].field == "webhook.cloudevent"

@@ -1,4 +1,4 @@
-"""A protocol that raises, hangs or invents results harms its own jobs only."""
+"""A dispatcher that raises, hangs or invents results affects only its own jobs."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ MILLI = SECOND // 1000
 
 @dataclass
 class Plain:
-    """Every attempt succeeds at the next look."""
+    """A dispatcher whose attempts all succeed at the next `collect`."""
 
     begun: list[Request] = field(default_factory=list)
 
@@ -45,7 +45,7 @@ class Plain:
 
 
 class Rogue(Plain):
-    """Does what the job's name says."""
+    """A dispatcher that misbehaves in the way that the job's name selects."""
 
     def target(self, request: Request) -> str:
         if request.job.name == "target":
@@ -65,9 +65,12 @@ class Rogue(Plain):
             return []
         if "report" in names:
             begun, self.begun = self.begun, []
-            return [Ended(one.execution.id, one.execution.attempt, self._report) for one in begun]
+            return [
+                Ended(request.execution.id, request.execution.attempt, self._report)
+                for request in begun
+            ]
         ended = super().collect()
-        invented = [structs.replace(result_of(one), attempt=7) for one in ended]
+        invented = [structs.replace(result_of(entry), attempt=7) for entry in ended]
         return [*invented, *ended]
 
     def abort(self, request: Request) -> None:
@@ -147,31 +150,36 @@ def bench(monkeypatch: pytest.MonkeyPatch) -> Iterator[Bench]:
         ("invents", AttemptOutcome.SUCCESS, ""),
     ],
 )
-def test_a_fault_of_a_protocol_ends_its_attempt_and_no_other(
+def test_a_dispatcher_error_ends_only_its_own_attempt(
     bench: Bench, fault: str, outcome: AttemptOutcome, words: str
 ) -> None:
-    others = [request(f"other{k}", "plain") for k in range(20)]
-    bench.worker.submit([request(fault, "rogue"), *others])
+    healthy = [request(f"other{k}", "plain") for k in range(20)]
+    bench.worker.submit([request(fault, "rogue"), *healthy])
     wait_for(lambda: len(bench.outcomes()) == 21)
     result = bench.outcomes()[f"exe_{fault}_rogue"]
     assert (result.outcome, words in result.error) == (outcome, True)
     assert result.is_doubtful == (fault not in ("target", "invents"))
-    assert all(one.outcome is AttemptOutcome.SUCCESS for one in bench.results if one is not result)
+    assert all(
+        reported.outcome is AttemptOutcome.SUCCESS
+        for reported in bench.results
+        if reported is not result
+    )
     assert len(bench.results) == 21
     wait_for(lambda: bench.worker.in_flight == 0)
     assert not bench.worker.holds(("exe_other1_plain", 1)), "its place is free, too"
 
 
-def test_what_waits_is_told_with_the_longest_wait(bench: Bench) -> None:
+def test_the_worker_reports_its_queue_and_the_longest_wait(bench: Bench) -> None:
     stuck = [request(f"silent{k}", "rogue") for k in range(2)]
     stuck = [
         structs.replace(
-            one,
+            attempt,
             job=structs.replace(
-                one.job, spec=structs.replace(one.job.spec, name="silent", timeout_us=SECOND)
+                attempt.job,
+                spec=structs.replace(attempt.job.spec, name="silent", timeout_us=SECOND),
             ),
         )
-        for one in stuck
+        for attempt in stuck
     ]
     waiting = request("late", "plain")
     bench.worker.submit([*stuck, waiting])
@@ -182,7 +190,9 @@ def test_what_waits_is_told_with_the_longest_wait(bench: Bench) -> None:
     wait_for(lambda: bench.worker.waiting_since_us is None)
 
 
-def test_a_thread_that_hangs_is_left_behind(bench: Bench, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_stop_does_not_wait_for_a_hung_thread(
+    bench: Bench, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(module, "ABORT_S", 0.1)
     entered, release = threading.Event(), threading.Event()
 

@@ -8,7 +8,7 @@ from engine.dispatch.reactor import Reactor
 
 
 class Hand:
-    """A clock and a timer that are moved by hand."""
+    """A clock and timer that the test advances."""
 
     def __init__(self) -> None:
         self.at_us = 0
@@ -32,31 +32,31 @@ class Hand:
 
 
 def made() -> tuple[Hand, Deadlines[str], list[tuple[int, str]]]:
-    hand, told = Hand(), cast("list[tuple[int, str]]", [])
+    hand, expired = Hand(), cast("list[tuple[int, str]]", [])
     reactor = cast(Reactor, cast(Any, hand))
-    return hand, Deadlines(reactor, hand, lambda item: told.append((hand.at_us, item))), told
+    return hand, Deadlines(reactor, hand, lambda item: expired.append((hand.at_us, item))), expired
 
 
-def test_each_item_is_told_once_and_never_early() -> None:
-    hand, deadlines, told = made()
-    wanted = {f"item {k}": k * 7_001 for k in range(100)}
-    for item, at_us in reversed(wanted.items()):
+def test_each_item_expires_once_and_never_early() -> None:
+    hand, deadlines, expired = made()
+    due_us = {f"item {k}": k * 7_001 for k in range(100)}
+    for item, at_us in reversed(due_us.items()):
         deadlines.add(item, 0, at_us)
     hand.go_to(2_000_000)
-    assert sorted(item for _, item in told) == sorted(wanted)
-    assert all(wanted[item] <= at_us <= wanted[item] + SLOT_US for at_us, item in told)
+    assert sorted(item for _, item in expired) == sorted(due_us)
+    assert all(due_us[item] <= at_us <= due_us[item] + SLOT_US for at_us, item in expired)
 
 
-def test_what_is_removed_is_not_told() -> None:
-    hand, deadlines, told = made()
+def test_a_removed_item_does_not_expire() -> None:
+    hand, deadlines, expired = made()
     slots = {item: deadlines.add(item, 0, 50_000) for item in "abc"}
     deadlines.remove("b", slots["b"])
     hand.go_to(100_000)
-    assert sorted(item for _, item in told) == ["a", "c"]
+    assert sorted(item for _, item in expired) == ["a", "c"]
 
 
-def test_what_is_far_off_is_told_to_be_added_again() -> None:
-    hand, deadlines, told = made()
+def test_an_item_beyond_the_horizon_is_returned_for_rescheduling() -> None:
+    hand, deadlines, expired = made()
     deadlines.add("far", 0, 1 << 60)
     hand.go_to(HORIZON_US + SLOT_US)
-    assert [item for _, item in told] == ["far"]
+    assert [item for _, item in expired] == ["far"]

@@ -1,4 +1,4 @@
-"""What experiments do to attempts, and that it ends whatever becomes of who ordered it."""
+"""How injected faults affect attempts, and how they expire."""
 
 from __future__ import annotations
 
@@ -48,26 +48,26 @@ def clock() -> SetClock:
 
 @pytest.fixture
 def reactor(clock: SetClock) -> Iterator[Reactor]:
-    made = Reactor(clock)
-    yield made
-    made.close()
+    instance = Reactor(clock)
+    yield instance
+    instance.close()
 
 
-def test_it_disturbs_the_share_and_the_jobs_that_are_meant(
+def test_a_fault_affects_only_the_selected_jobs_and_percentage(
     clock: SetClock, reactor: Reactor
 ) -> None:
     disturber = FaultInjector(reactor, clock)
     disturber.obey([fault("fails", percent=30)])
-    taken = [disturber.takes(request(run)) for run in range(1_000)]
-    assert 250 < sum(taken) < 350
+    affected = [disturber.takes(request(run)) for run in range(1_000)]
+    assert 250 < sum(affected) < 350
     assert not any(disturber.takes(request(run, "other")) for run in range(50))
     assert not any(disturber.takes(request(run, namespace="ops")) for run in range(50))
     ended = disturber.collect()
-    assert len(ended) == sum(taken)
-    assert {(one.status_code, one.is_injected_failure) for one in ended} == {(503, True)}
+    assert len(ended) == sum(affected)
+    assert {(result.status_code, result.is_injected_failure) for result in ended} == {(503, True)}
 
 
-def test_no_fault_outlives_who_looks_after_it(clock: SetClock, reactor: Reactor) -> None:
+def test_a_fault_expires_unless_it_is_renewed(clock: SetClock, reactor: Reactor) -> None:
     disturber = FaultInjector(reactor, clock)
     disturber.obey([fault("hangs")])
     assert disturber.takes(request(1))
@@ -78,13 +78,15 @@ def test_no_fault_outlives_who_looks_after_it(clock: SetClock, reactor: Reactor)
     clock.pass_(1)
     reactor.wait(0)
     assert not disturber.takes(request(3))
-    assert [(one.execution_id, one.outcome) for one in disturber.collect()] == [
+    assert [(result.execution_id, result.outcome) for result in disturber.collect()] == [
         ("exe_1", AttemptOutcome.FAILED),
         ("exe_2", AttemptOutcome.FAILED),
     ]
 
 
-def test_what_is_slow_ends_later_or_by_its_time_out(clock: SetClock, reactor: Reactor) -> None:
+def test_a_slow_attempt_ends_after_the_delay_or_at_its_timeout(
+    clock: SetClock, reactor: Reactor
+) -> None:
     disturber = FaultInjector(reactor, clock)
     for delay_us, outcome in ((SECOND, "success"), (90 * SECOND, "timeout")):
         disturber.obey([fault("slow", delay_us=delay_us)])
@@ -107,7 +109,7 @@ def test_what_is_slow_ends_later_or_by_its_time_out(clock: SetClock, reactor: Re
         assert (ended.outcome.value, ended.finished_us) == (outcome, clock.wall)
 
 
-def test_what_is_late_is_reported_as_it_was_once_the_fault_ends(
+def test_delayed_results_are_released_when_the_fault_ends(
     clock: SetClock, reactor: Reactor
 ) -> None:
     disturber = FaultInjector(reactor, clock)
@@ -128,7 +130,9 @@ def test_what_is_late_is_reported_as_it_was_once_the_fault_ends(
     assert not disturber.abort(request(4))
     disturber.obey([])
     label = fault("slow").label(Effect.DELAY)
-    assert disturber.collect() == [structs.replace(one, injected=label) for one in results[:2]]
+    assert disturber.collect() == [
+        structs.replace(original, injected=label) for original in results[:2]
+    ]
     clock.pass_(60 * SECOND)
     reactor.wait(0)
     assert not disturber.collect(), "each is reported once"
@@ -146,15 +150,15 @@ def response(clock: SetClock, outcome: AttemptOutcome, took_us: int = 0) -> Atte
 
 @pytest.mark.parametrize("kind", ["hangs", "slow"])
 def test_a_fault_ends_with_its_own_experiment(clock: SetClock, reactor: Reactor, kind: str) -> None:
-    own = fault(kind, delay_us=50 * SECOND)
-    other = fault("hangs")._replace(experiment="other", jobs=("other",))
+    ending = fault(kind, delay_us=50 * SECOND)
+    continuing = fault("hangs")._replace(experiment="other", jobs=("other",))
     disturber = FaultInjector(reactor, clock)
-    disturber.obey([own, other])
+    disturber.obey([ending, continuing])
     result = response(clock, AttemptOutcome.SUCCESS)
     assert disturber.takes(request(1)) or disturber.delays(request(1), result)
     assert disturber.takes(request(2, "other"))
-    disturber.obey([other])
-    assert [one.execution_id for one in disturber.collect()] == ["exe_1"]
+    disturber.obey([continuing])
+    assert [ended.execution_id for ended in disturber.collect()] == ["exe_1"]
 
 
 def test_a_delay_does_not_shadow_another_experiment(clock: SetClock, reactor: Reactor) -> None:

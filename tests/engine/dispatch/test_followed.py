@@ -1,4 +1,4 @@
-"""Work that a server goes on with by itself: started once, whoever follows it."""
+"""Work that continues on a remote server is started once, and later attempts reattach."""
 
 from __future__ import annotations
 
@@ -31,28 +31,28 @@ def run(attempt: int = 1, failures: int = 0) -> Execution:
 
 
 class Server:
-    """Has work by its name, and loses its way to us as it is told."""
+    """A fake server that stores work by name and raises the errors that a test sets."""
 
     def __init__(self) -> None:
         self.calls: list[str] = []
         self.work: set[str] = set()
         self.faults: dict[str, list[Exception]] = {}
         self.mute = ""
-        """A call that it obeys, and never answers."""
+        """Name of a call that the server performs but never responds to."""
         self.over = asyncio.Event()
 
     async def answer(self, call: str, give: Callable[[], Awaitable[T]]) -> T:
         self.calls.append(call)
-        if faults := self.faults.get(call):
-            raise faults.pop(0)
-        given = await give()
+        if errors := self.faults.get(call):
+            raise errors.pop(0)
+        result = await give()
         if call == self.mute:
             await asyncio.Future()
-        return given
+        return result
 
 
 class Kept(RemoteWork[str]):
-    """As one attempt sees it."""
+    """One attempt's handle on the fake server's work."""
 
     def __init__(self, server: Server, execution: Execution):
         self.server, self.name = server, remote_work_name(execution)
@@ -105,7 +105,7 @@ def following(
 
 async def reached(server: Server, call: str) -> None:
     async with asyncio.timeout(5):
-        while call not in server.calls:  # noqa: ASYNC110  # nobody else tells
+        while call not in server.calls:  # noqa: ASYNC110  # there is no event to wait for
             await asyncio.sleep(0)
 
 
@@ -115,13 +115,13 @@ async def ended(task: asyncio.Task[Any]) -> None:
         await task
 
 
-async def test_the_first_attempt_starts_it_and_looks_for_nothing(server: Server) -> None:
+async def test_the_first_attempt_starts_without_a_lookup(server: Server) -> None:
     server.over.set()
     assert await following(server) == DONE
     assert server.calls == ["start", "outcome"]
 
 
-async def test_a_later_attempt_takes_what_is_there(server: Server) -> None:
+async def test_a_later_attempt_reattaches_to_existing_work(server: Server) -> None:
     server.over.set()
     await following(server)
     server.calls.clear()
@@ -129,7 +129,7 @@ async def test_a_later_attempt_takes_what_is_there(server: Server) -> None:
     assert server.calls == ["find", "outcome"]
 
 
-async def test_a_later_attempt_starts_it_where_nothing_is_left(server: Server) -> None:
+async def test_a_later_attempt_starts_new_work_if_none_exists(server: Server) -> None:
     server.over.set()
     assert await following(server, run(attempt=3, failures=2)) == DONE
     assert server.calls == ["find", "start", "outcome"]
@@ -137,14 +137,14 @@ async def test_a_later_attempt_starts_it_where_nothing_is_left(server: Server) -
 
 
 @pytest.mark.parametrize("call", ["start", "outcome"])
-async def test_a_server_that_is_away_for_a_moment_is_asked_again(server: Server, call: str) -> None:
+async def test_a_call_is_retried_after_a_brief_outage(server: Server, call: str) -> None:
     server.over.set()
     server.faults[call] = [ConnectionError("reset"), ConnectionError("refused")]
     assert await following(server) == DONE
     assert server.calls.count(call) == 3
 
 
-async def test_a_server_that_stays_away_fails_the_attempt(
+async def test_a_long_outage_fails_the_attempt(
     server: Server, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(remote_work, "UNREACHABLE_TIMEOUT_S", 0.0)
@@ -153,16 +153,16 @@ async def test_a_server_that_stays_away_fails_the_attempt(
         await following(server)
 
 
-async def test_an_outage_is_counted_from_its_begin_and_not_from_that_of_the_work(
+async def test_an_outage_is_timed_from_its_own_start(
     server: Server, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(remote_work, "UNREACHABLE_TIMEOUT_S", 0.2)
     work, results = Kept(server, run()), [ConnectionError("restarts"), None]
 
     async def outcome(_: str) -> Reply:
-        if fault := results.pop(0):
+        if error := results.pop(0):
             await asyncio.sleep(0.3)
-            raise fault
+            raise error
         return DONE
 
     monkeypatch.setattr(work, "outcome", outcome)
@@ -170,21 +170,21 @@ async def test_an_outage_is_counted_from_its_begin_and_not_from_that_of_the_work
 
 
 @pytest.mark.parametrize("no", [Refusal("exit status 1"), NotSent("no such image")])
-async def test_a_refusal_is_the_answer(server: Server, no: Exception) -> None:
+async def test_a_rejection_is_not_retried(server: Server, no: Exception) -> None:
     server.faults["start"] = [no]
     with pytest.raises(type(no), match=str(no)):
         await following(server)
     assert server.calls == ["start"]
 
 
-async def test_a_run_that_is_cancelled_is_stopped_at_its_server(server: Server) -> None:
+async def test_cancelling_a_run_stops_the_remote_work(server: Server) -> None:
     task = following(server)
     await reached(server, "outcome")
     await ended(task)
     assert not server.work
 
 
-async def test_what_was_just_started_is_found_and_stopped(server: Server) -> None:
+async def test_work_with_an_unconfirmed_start_is_found_and_stopped(server: Server) -> None:
     server.mute = "start"
     task = following(server)
     await reached(server, "start")
@@ -193,7 +193,7 @@ async def test_what_was_just_started_is_found_and_stopped(server: Server) -> Non
     assert not server.work
 
 
-async def test_a_node_that_stops_leaves_it_to_the_next(server: Server) -> None:
+async def test_a_stopping_node_leaves_the_work_running_for_the_next_leader(server: Server) -> None:
     task = following(server, is_leaving=True)
     await reached(server, "outcome")
     await ended(task)
@@ -203,7 +203,7 @@ async def test_a_node_that_stops_leaves_it_to_the_next(server: Server) -> None:
     assert server.calls.count("start") == 1
 
 
-async def test_who_cancels_does_not_wait_for_a_server_that_is_away(
+async def test_cancellation_does_not_wait_for_an_unreachable_server(
     server: Server, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(remote_work, "STOP_TIMEOUT_S", 0.05)

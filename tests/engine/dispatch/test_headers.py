@@ -1,4 +1,4 @@
-"""What a target receives, and what is written down of it."""
+"""The headers that are sent to targets."""
 
 from __future__ import annotations
 
@@ -11,19 +11,19 @@ from tests.engine.dispatch.test_contained import request
 URL = "http://127.0.0.1/"
 
 
-def test_messages_name_the_fire_as_calls_do() -> None:
+def test_messages_and_http_requests_have_the_same_identity_headers() -> None:
     attempt = request("a", "http")
     lines = [f"{name}: {value}" for name, value in identity_headers(attempt).items()]
     assert lines == identity_header_lines(attempt).split("\r\n")
 
 
-def test_the_identity_of_a_fire_is_not_a_job_s_to_write() -> None:
+def test_a_job_cannot_override_identity_headers() -> None:
     headers = {"idempotency-key": "mine", "Traceparent": "x", "X-Chronos-Attempt": "9", "Own": "1"}
     lines = job_header_lines(headers, None, has_body=False)
     assert [line for line in lines if not line.startswith("User-Agent")] == ["Own: 1"]
 
 
-def test_credentials_take_the_place_of_a_header_of_their_name() -> None:
+def test_credentials_replace_a_header_of_the_same_name() -> None:
     webhook = Webhook(
         url=URL,
         headers={"authorization": "old"},
@@ -44,6 +44,6 @@ def test_credentials_take_the_place_of_a_header_of_their_name() -> None:
         Webhook(url=URL, auth=WebhookAuth(type="bearer", token="t\nX: y")),
     ],
 )
-def test_a_line_break_never_becomes_a_header(webhook: Webhook) -> None:
+def test_a_line_break_in_a_header_is_rejected(webhook: Webhook) -> None:
     with pytest.raises(ValueError, match="line break"):
         job_header_lines(webhook.headers, webhook.auth, has_body=False)

@@ -1,4 +1,4 @@
-"""What librdkafka is told of a server, and what a document may say of one."""
+"""librdkafka settings and the validation of Kafka job options."""
 
 from __future__ import annotations
 
@@ -22,23 +22,23 @@ def options(**some: Any) -> dict[str, Any]:
 
 
 def test_a_url_may_name_several_hosts() -> None:
-    found = settings("kafka://a:1,b,[::1]:2")
-    assert found["bootstrap.servers"] == "a:1,b:9092,[::1]:2"
-    assert found["security.protocol"] == "PLAINTEXT"
+    config = settings("kafka://a:1,b,[::1]:2")
+    assert config["bootstrap.servers"] == "a:1,b:9092,[::1]:2"
+    assert config["security.protocol"] == "PLAINTEXT"
 
 
-def test_a_password_is_shown_by_the_mechanism_of_the_url() -> None:
-    found = settings("kafka://ann:pw@a")
-    assert (found["security.protocol"], found["sasl.mechanism"]) == ("SASL_PLAINTEXT", "PLAIN")
-    found = settings("kafka+ssl://ann:pw@a/?sasl_mechanism=scram-sha-256")
-    assert (found["security.protocol"], found["sasl.mechanism"]) == ("SASL_SSL", "SCRAM-SHA-256")
-    assert (found["sasl.username"], found["sasl.password"]) == ("ann", "pw")
+def test_the_url_selects_the_sasl_mechanism() -> None:
+    config = settings("kafka://ann:pw@a")
+    assert (config["security.protocol"], config["sasl.mechanism"]) == ("SASL_PLAINTEXT", "PLAIN")
+    config = settings("kafka+ssl://ann:pw@a/?sasl_mechanism=scram-sha-256")
+    assert (config["security.protocol"], config["sasl.mechanism"]) == ("SASL_SSL", "SCRAM-SHA-256")
+    assert (config["sasl.username"], config["sasl.password"]) == ("ann", "pw")
 
 
-def test_a_connection_with_an_authority_of_its_own_is_secured() -> None:
-    found = settings_of(Connection("kafka://a", ca="-- mine --"), 1, None)
-    assert found["security.protocol"] == "SSL"
-    assert found["ssl.ca.pem"].endswith("-- mine --")
+def test_a_connection_with_a_custom_ca_uses_tls() -> None:
+    config = settings_of(Connection("kafka://a", ca="-- mine --"), 1, None)
+    assert config["security.protocol"] == "SSL"
+    assert config["ssl.ca.pem"].endswith("-- mine --")
 
 
 def test_the_history_has_the_topic_and_no_credentials() -> None:
@@ -58,7 +58,7 @@ def test_the_history_has_the_topic_and_no_credentials() -> None:
         ("partition", -1, "greater than or equal"),
     ],
 )
-def test_an_option_at_fault_is_named(field: str, value: Any, reason: str) -> None:
+def test_an_invalid_option_is_reported(field: str, value: Any, reason: str) -> None:
     with pytest.raises(InvalidDocument) as refused:
         spec("a", **options(**{field: value}))
     (problem,) = refused.value.problems

@@ -1,4 +1,4 @@
-"""What is known of a path of a vault, as time goes by."""
+"""Refresh and expiry of a cached vault secret."""
 
 from __future__ import annotations
 
@@ -22,57 +22,57 @@ PLACE = VaultReference("v", "db", "")
 OLD, NEW = Found("old"), Found("new")
 
 
-def kept(found: Found | None = OLD) -> CachedSecret:
-    one = CachedSecret(VAULT)
-    one.hear(found, None if found else NoSecret("none"), 0)
-    return one
+def kept(value: Found | None = OLD) -> CachedSecret:
+    cached = CachedSecret(VAULT)
+    cached.hear(value, None if value else NoSecret("none"), 0)
+    return cached
 
 
-def test_a_value_is_asked_for_again_before_it_is_over() -> None:
-    one = kept()
-    assert (one.needs_fetch(7 * MINUTE), one.usable(7 * MINUTE)) == (False, OLD)
-    assert (one.needs_fetch(8 * MINUTE), one.usable(8 * MINUTE)) == (True, OLD)
-    assert one.usable(10 * MINUTE) is None
+def test_a_value_is_refreshed_before_it_expires() -> None:
+    cached = kept()
+    assert (cached.needs_fetch(7 * MINUTE), cached.usable(7 * MINUTE)) == (False, OLD)
+    assert (cached.needs_fetch(8 * MINUTE), cached.usable(8 * MINUTE)) == (True, OLD)
+    assert cached.usable(10 * MINUTE) is None
 
 
-def test_what_is_lent_ends_before_its_lease() -> None:
-    one = kept(Found("lent", lasts_s=100.0, lease="l"))
-    assert one.usable(79 * SECOND)
-    assert one.usable(80 * SECOND) is None
+def test_a_leased_value_expires_before_its_lease() -> None:
+    cached = kept(Found("lent", lasts_s=100.0, lease="l"))
+    assert cached.usable(79 * SECOND)
+    assert cached.usable(80 * SECOND) is None
 
 
-def test_an_outage_keeps_the_value_and_a_refusal_does_not() -> None:
-    one = kept()
-    one.hear(None, VaultUnreachable("out"), 20 * MINUTE)
-    assert (one.usable(20 * MINUTE), one.verdict(20 * MINUTE)) == (OLD, "")
-    assert not one.needs_fetch(20 * MINUTE + RETRY_DELAY_US - 1)
-    one.is_fetching = True
-    assert one.usable(20 * MINUTE + OUTAGE_WINDOW_US) is None, "the next news is waited for"
-    one.hear(None, NoSecret("gone"), 21 * MINUTE)
-    assert one.verdict(21 * MINUTE) == "gone"
+def test_the_value_survives_an_outage_but_not_a_refusal() -> None:
+    cached = kept()
+    cached.hear(None, VaultUnreachable("out"), 20 * MINUTE)
+    assert (cached.usable(20 * MINUTE), cached.verdict(20 * MINUTE)) == (OLD, "")
+    assert not cached.needs_fetch(20 * MINUTE + RETRY_DELAY_US - 1)
+    cached.is_fetching = True
+    assert cached.usable(20 * MINUTE + OUTAGE_WINDOW_US) is None, "the next news is waited for"
+    cached.hear(None, NoSecret("gone"), 21 * MINUTE)
+    assert cached.verdict(21 * MINUTE) == "gone"
     with pytest.raises(NoSecret, match="gone"):
-        one.usable(21 * MINUTE)
+        cached.usable(21 * MINUTE)
 
 
-def test_nobody_keeps_a_value_longer_than_allowed() -> None:
-    one = kept()
-    assert not one.is_over(39 * MINUTE)
-    assert one.is_over(40 * MINUTE)
-    one.hear(None, VaultUnreachable("out"), 40 * MINUTE)
-    assert one.verdict(40 * MINUTE) == "out"
+def test_a_value_is_never_cached_longer_than_allowed() -> None:
+    cached = kept()
+    assert not cached.is_over(39 * MINUTE)
+    assert cached.is_over(40 * MINUTE)
+    cached.hear(None, VaultUnreachable("out"), 40 * MINUTE)
+    assert cached.verdict(40 * MINUTE) == "out"
 
 
-def test_two_values_take_turns_where_a_target_refuses_the_new_one() -> None:
-    one = kept()
-    assert not one.doubt(PLACE, "old", SECOND), "it is of just now, and there is no other"
-    assert one.doubt(PLACE, "old", MINUTE)
-    assert one.needs_fetch(MINUTE)
-    assert one.usable(MINUTE) is None
-    one.hear(NEW, None, MINUTE)
-    assert one.doubt(PLACE, "old", MINUTE), "another came since"
-    assert one.usable(MINUTE) is NEW
-    assert one.doubt(PLACE, "new", MINUTE)
-    assert one.usable(MINUTE) is OLD
+def test_the_old_value_is_tried_if_a_target_rejects_the_new_one() -> None:
+    cached = kept()
+    assert not cached.doubt(PLACE, "old", SECOND), "it is of just now, and there is no other"
+    assert cached.doubt(PLACE, "old", MINUTE)
+    assert cached.needs_fetch(MINUTE)
+    assert cached.usable(MINUTE) is None
+    cached.hear(NEW, None, MINUTE)
+    assert cached.doubt(PLACE, "old", MINUTE), "another came since"
+    assert cached.usable(MINUTE) is NEW
+    assert cached.doubt(PLACE, "new", MINUTE)
+    assert cached.usable(MINUTE) is OLD
 
 
 def test_a_value_that_cannot_be_sent_is_refused() -> None:

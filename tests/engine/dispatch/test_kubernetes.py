@@ -1,4 +1,4 @@
-"""The Job that a cluster is given, and what is read from its pods."""
+"""Building Kubernetes Job manifests, and interpreting the status of pods."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ POD = {"spec": {"containers": [{"name": "it", "image": "etl:2"}]}}
 
 
 def made(template: dict[str, Any] = EMPTY, **options: Any) -> dict[str, Any]:
-    """The Job of a run."""
+    """Return the Job manifest for a run."""
     options = {"connection": "cluster", **options}
     dispatch = {"type": "kubernetes", "kubernetes": options}
     job = known("job_1", spec("etl", webhook=None, dispatch=dispatch, timeout="90s"))
@@ -40,8 +40,8 @@ def made(template: dict[str, Any] = EMPTY, **options: Any) -> dict[str, Any]:
 
 
 def first(job: dict[str, Any]) -> dict[str, Any]:
-    found: dict[str, Any] = job["spec"]["template"]["spec"]["containers"][0]
-    return found
+    container: dict[str, Any] = job["spec"]["template"]["spec"]["containers"][0]
+    return container
 
 
 def test_an_image_becomes_a_job_that_is_tried_once() -> None:
@@ -52,7 +52,7 @@ def test_an_image_becomes_a_job_that_is_tried_once() -> None:
     assert 90 < job["spec"]["activeDeadlineSeconds"] <= 120
     pod = job["spec"]["template"]["spec"]
     assert (pod["restartPolicy"], pod["serviceAccountName"]) == ("Never", "etl")
-    env = {one["name"]: one["value"] for one in first(job)["env"]}
+    env = {variable["name"]: variable["value"] for variable in first(job)["env"]}
     assert (env["CHRONOS_JOB"], env["CHRONOS_EXECUTION_ID"], env["A"]) == (
         "default/etl",
         "exe_1",
@@ -60,7 +60,7 @@ def test_an_image_becomes_a_job_that_is_tried_once() -> None:
     )
 
 
-def test_a_manifest_stays_as_it_is_but_for_what_the_job_says() -> None:
+def test_a_manifest_is_preserved_except_for_the_job_overrides() -> None:
     container = {
         "name": "main",
         "image": "etl:1",
@@ -80,26 +80,26 @@ def test_a_manifest_stays_as_it_is_but_for_what_the_job_says() -> None:
     assert "resourceVersion" not in about
     assert "controller-uid" not in about["labels"]
     assert about["labels"]["team"] == "data"
-    env = [(one["name"], one["value"]) for one in first(job)["env"]]
+    env = [(variable["name"], variable["value"]) for variable in first(job)["env"]]
     assert env[-2:] == [("B", "$(CHRONOS_JOB)"), ("A", "2")]
-    assert env[0][0] == "CHRONOS_EXECUTION_ID"  # what follows may refer to it
+    assert env[0][0] == "CHRONOS_EXECUTION_ID"  # later variables may refer to it
     assert container["env"][0]["value"] == "1"
 
 
-def test_a_job_stays_as_long_as_it_is_told_and_ends_as_early() -> None:
+def test_ttl_and_deadline_come_from_the_manifest_or_the_job() -> None:
     spec = {"template": POD, "ttlSecondsAfterFinished": 60, "activeDeadlineSeconds": 30}
     manifest = {"kind": "Job", "spec": spec}
     assert made(image="etl")["spec"]["ttlSecondsAfterFinished"] == 3600
-    kept = made(template_in(manifest), manifest=manifest)["spec"]
-    assert (kept["ttlSecondsAfterFinished"], kept["activeDeadlineSeconds"]) == (60, 30)
+    job_spec = made(template_in(manifest), manifest=manifest)["spec"]
+    assert (job_spec["ttlSecondsAfterFinished"], job_spec["activeDeadlineSeconds"]) == (60, 30)
     longer = made(template_in(manifest), manifest=manifest, keep="1d")["spec"]
     assert longer["ttlSecondsAfterFinished"] == 86_400
 
 
-def test_events_end_with_a_line_feed_and_nothing_else() -> None:
+def test_watch_events_are_split_only_at_line_feeds() -> None:
     async def read() -> list[bytes]:
-        answer = httpx.Response(200, content=b'{"a": "\xc2\x85"}\n{"b": 1}\n')
-        return [line async for line in lines_of(answer)]
+        response = httpx.Response(200, content=b'{"a": "\xc2\x85"}\n{"b": 1}\n')
+        return [line async for line in lines_of(response)]
 
     assert asyncio.run(read()) == [b'{"a": "\xc2\x85"}', b'{"b": 1}']
 
@@ -145,5 +145,5 @@ NO_ROOM = {"type": "PodScheduled", "status": "False", "reason": "Unschedulable",
         ),
     ],
 )
-def test_a_pod_tells_what_matters(found: dict[str, Any], told: Pod) -> None:
+def test_pod_status_is_summarized(found: dict[str, Any], told: Pod) -> None:
     assert pod_of(found) == told

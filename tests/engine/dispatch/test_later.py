@@ -1,4 +1,4 @@
-"""What an answer means whose target may work on, and how that is asked about."""
+"""Callbacks and status polling for HTTP targets that work asynchronously."""
 
 from __future__ import annotations
 
@@ -60,7 +60,7 @@ def judge(request: Request, status: int, body: bytes = b"", **headers: str) -> A
     )[:3]
 
 
-def test_a_target_gets_a_token_and_a_place_to_show_it() -> None:
+def test_a_target_receives_a_callback_url_and_token() -> None:
     request, secret = with_callback(asked(), Known())
     headers = request.job.spec.webhook.headers
     assert headers == {URL_HEADER: "http://node/exe_1", TOKEN_HEADER: "token-1"}
@@ -69,7 +69,7 @@ def test_a_target_gets_a_token_and_a_place_to_show_it() -> None:
         with_callback(asked(), NoCallbacks())
 
 
-def test_its_status_is_asked_with_credentials_for_its_own_host_only() -> None:
+def test_a_status_request_sends_credentials_only_to_the_same_host() -> None:
     headers = {"Authorization": "${secret:a}", "X-Team": "a"}
     for url, expected in (("http://a.example/s", 2), ("http://b.example/s", 1)):
         request, secret = with_callback(asked(Lease(status_url=url), headers=headers), Known())
@@ -129,13 +129,13 @@ def test_202_begins_a_lease() -> None:
         (0, b"", GOOD, True),
     ],
 )
-def test_what_a_status_says(
+def test_status_responses_are_interpreted(
     status: int, body: bytes, outcome: AttemptOutcome, goes_on: bool
 ) -> None:
     request = asked(Lease(status_url="sealed"))
     request = structs.replace(request, job=known("job_1", spec(webhook=_status())))
-    found, error, lease = judge(request, status, body)
-    assert (found, lease is not UNSET, bool(error)) == (outcome, goes_on, outcome is FAILED)
+    actual, error, lease = judge(request, status, body)
+    assert (actual, lease is not UNSET, bool(error)) == (outcome, goes_on, outcome is FAILED)
     if goes_on:
         assert (lease.status_url, lease.ask_us) == (
             "http://a.example/s",
@@ -151,7 +151,7 @@ def test_an_operation_url_is_polled_in_preference_to_the_location(header: str, s
     assert lease.status_url == "http://a.example/operations/7"
 
 
-def test_the_location_of_a_result_is_not_taken_for_a_status() -> None:
+def test_the_location_of_a_result_is_not_mistaken_for_a_status_url() -> None:
     assert judge(asked(), 201, Location="/result") == (GOOD, "", UNSET)
     request = asked(Lease(status_url="sealed"))
     assert judge(request, 200, b'{"status": "Running"}', Location="/result")[2].status_url == URL

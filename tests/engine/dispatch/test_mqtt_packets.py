@@ -1,4 +1,4 @@
-"""What a server of MQTT sends, in whatever pieces it arrives."""
+"""Parsing of packets from an MQTT server."""
 
 from __future__ import annotations
 
@@ -20,23 +20,23 @@ ANSWERS = st.tuples(
 )
 
 
-def written(kind: int, about: int, reason: int | None, words: str) -> bytes:
-    """A packet as a server may write it: without its reason if all is well."""
-    rest = about.to_bytes(2, "big")
+def written(kind: int, about: int, reason: int | None, reason_text: str) -> bytes:
+    """Encode a packet as a server may, omitting the reason code if it is None."""
+    payload = about.to_bytes(2, "big")
     if reason is not None:
-        said = Properties(kind)
-        if words:
-            said.ReasonString = words
-        rest += bytes([reason]) + (bytes(said.pack()) if words else b"")
-    return mqtt._packet(kind << 4, rest)
+        properties = Properties(kind)
+        if reason_text:
+            properties.ReasonString = reason_text
+        payload += bytes([reason]) + (bytes(properties.pack()) if reason_text else b"")
+    return mqtt._packet(kind << 4, payload)
 
 
 async def read(data: bytes, piece: int, count: int) -> list[mqtt.Packet]:
     reader = asyncio.StreamReader()
 
     async def feed() -> None:
-        for at in range(0, len(data), piece):
-            reader.feed_data(data[at : at + piece])
+        for offset in range(0, len(data), piece):
+            reader.feed_data(data[offset : offset + piece])
             await asyncio.sleep(0)
         reader.feed_eof()
 
@@ -49,26 +49,28 @@ async def read(data: bytes, piece: int, count: int) -> list[mqtt.Packet]:
 
 @settings(max_examples=100, derandomize=True, deadline=None)
 @given(st.lists(ANSWERS, min_size=1, max_size=5), st.integers(1, 50))
-def test_answers_are_read_in_any_pieces(
+def test_acknowledgements_are_parsed_however_they_are_split(
     answers: list[tuple[int, int, int | None, str]], piece: int
 ) -> None:
-    data = b"".join(written(*answer) for answer in answers)
-    found = asyncio.run(read(data, piece, len(answers)))
-    assert [(one.kind, one.about, one.reason) for one in found] == [
+    data = b"".join(written(*fields) for fields in answers)
+    packets = asyncio.run(read(data, piece, len(answers)))
+    assert [(parsed.kind, parsed.about, parsed.reason) for parsed in packets] == [
         (kind, about, reason or 0) for kind, about, reason, _ in answers
     ]
-    for packet, (_, _, reason, words) in zip(found, answers, strict=True):
-        assert getattr(packet.said, "ReasonString", "") == (words if reason is not None else "")
+    for packet, (_, _, reason, reason_text) in zip(packets, answers, strict=True):
+        assert getattr(packet.said, "ReasonString", "") == (
+            reason_text if reason is not None else ""
+        )
 
 
 @settings(max_examples=200, derandomize=True, deadline=None)
 @given(st.binary(max_size=60))
-def test_what_is_no_packet_ends_the_reading(data: bytes) -> None:
-    with pytest.raises(Exception) as ended:  # noqa: PT011  # any will do: the client ends by it
+def test_invalid_data_raises_instead_of_hanging(data: bytes) -> None:
+    with pytest.raises(Exception) as ended:  # noqa: PT011  # any error closes the client
         asyncio.run(read(data, 60, len(data) + 1))
     assert not isinstance(ended.value, TimeoutError)
 
 
-def test_a_packet_longer_than_allowed_is_not_waited_for() -> None:
+def test_an_oversized_packet_is_rejected_at_once() -> None:
     with pytest.raises(ValueError, match="exceeds the size limit"):
         asyncio.run(read(b"\x40\xff\xff\x7f", 60, 1))

@@ -1,4 +1,4 @@
-"""How results are divided into log entries."""
+"""Batching of attempt results into log entries."""
 
 from __future__ import annotations
 
@@ -28,14 +28,14 @@ def result(text: str) -> AttemptResult:
 
 
 def batches(*groups: list[AttemptResult]) -> list[list[AttemptResult]]:
-    """What becomes of results that came in these groups."""
-    made = Batches()
+    """Return the batches formed from results that arrive in these groups."""
+    pending = Batches()
     for group in groups:
-        made.add(group, sum(map(encoded_size_max, group)))
-    assert list(made) == [result for group in groups for result in group], "in their order"
+        pending.add(group, sum(map(encoded_size_max, group)))
+    assert list(pending) == [result for group in groups for result in group], "in their order"
     popped = []
-    while made:
-        popped.append(made.pop())
+    while pending:
+        popped.append(pending.pop())
     assert sum(map(len, popped)) == sum(map(len, groups))
     return popped
 
@@ -44,7 +44,7 @@ def sizes(*groups: list[AttemptResult]) -> list[int]:
     return [len(batch) for batch in batches(*groups)]
 
 
-def test_small_results_go_together() -> None:
+def test_small_results_are_batched() -> None:
     assert sizes([result("ok")] * (2 * BATCH_MAX)) == [BATCH_MAX] * 2
     assert sizes(*[[result("ok")] * 300] * 7) == [BATCH_MAX, BATCH_MAX, 100]
     assert sizes([result("ok")]) == [1]
@@ -52,7 +52,7 @@ def test_small_results_go_together() -> None:
     assert Batches().pop() == []
 
 
-def test_an_entry_of_the_worst_results_is_accepted_by_the_log() -> None:
+def test_a_batch_of_worst_case_results_fits_in_a_log_entry() -> None:
     for groups in ([[result("\x01" * 40_000)] * 500], [[result("\x01" * 40_000)]] * 500):
         for batch in batches(*groups):
             command = RecordExecutions(results=tuple(batch))
@@ -61,12 +61,12 @@ def test_an_entry_of_the_worst_results_is_accepted_by_the_log() -> None:
             assert len(encode(entry)) < COMMAND_BYTES_MAX
 
 
-def test_a_result_that_is_too_long_for_company_goes_alone() -> None:
+def test_an_oversized_result_gets_its_own_batch() -> None:
     long = result("x" * BATCH_BYTES_MAX)
     assert sizes([result("ok"), long, result("ok"), result("ok")]) == [1, 1, 2]
 
 
-async def test_a_restart_proposes_the_results_that_were_in_hand(monkeypatch) -> None:
+async def test_a_restarted_outbox_proposes_its_pending_batch_again(monkeypatch) -> None:
     store = LogStore(Replica(watermark=lambda: 1 << 60, on_gap=lambda *_: None), SystemClock())
     outbox = Outbox("n1", store)
     propose, proposed, errors = outbox._propose, asyncio.Queue(), [RecursionError()]

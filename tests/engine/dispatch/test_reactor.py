@@ -1,4 +1,4 @@
-"""The place where the dispatch thread waits."""
+"""The event loop of the dispatch thread."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ def reactor() -> Reactor:
     return Reactor(SystemClock())
 
 
-def test_an_order_from_another_thread_ends_the_wait(reactor: Reactor) -> None:
+def test_a_call_from_another_thread_wakes_the_reactor(reactor: Reactor) -> None:
     done: list[int] = []
     threading.Timer(0.05, lambda: reactor.order(lambda: done.append(1))).start()
     reactor.wait(30)
@@ -25,7 +25,7 @@ def test_an_order_from_another_thread_ends_the_wait(reactor: Reactor) -> None:
     reactor.close()
 
 
-def test_a_ready_descriptor_calls_whom_it_was_promised_to(reactor: Reactor) -> None:
+def test_a_ready_descriptor_invokes_its_callback(reactor: Reactor) -> None:
     read, write = os.pipe()
     calls: list[tuple[int, int]] = []
     reactor.watch(read, READ, lambda *call: calls.append(call))
@@ -39,7 +39,7 @@ def test_a_ready_descriptor_calls_whom_it_was_promised_to(reactor: Reactor) -> N
     reactor.close()
 
 
-def test_a_later_date_replaces_an_earlier_one_and_none_takes_it_back(reactor: Reactor) -> None:
+def test_a_timer_can_be_rescheduled_or_cancelled(reactor: Reactor) -> None:
     calls: list[int] = []
 
     def action() -> None:
@@ -57,13 +57,13 @@ def test_a_later_date_replaces_an_earlier_one_and_none_takes_it_back(reactor: Re
     reactor.close()
 
 
-def test_orders_after_the_end_are_harmless(reactor: Reactor) -> None:
+def test_calls_after_close_are_harmless(reactor: Reactor) -> None:
     reactor.close()
     reactor.order(lambda: None)
     reactor.close()
 
 
-def test_wall_time_is_that_of_the_turn() -> None:
+def test_the_wall_clock_offset_is_refreshed_each_iteration() -> None:
     class Hand(SystemClock):
         ahead_us = 1_000
 

@@ -64,7 +64,7 @@ def streamed(chunks, secrets):
 
 
 def examples(count):
-    """Seeded secrets, each with a form of it that is wrapped and encoded twice."""
+    """Yield seeded secrets, each with a form that is wrapped and encoded twice."""
     rng = random.Random(1)
     for _ in range(count):
         middle = "".join(rng.choices("ghijkGHIJK789 \n\"'\\/%+&=-é€🔑", k=rng.randrange(12, 60)))
@@ -99,7 +99,7 @@ def test_a_secret_is_masked_wherever_the_text_is_truncated():
     for rng, secret, form in examples(300):
         data = form.encode()
         cut = rng.randrange(len(data) * 2 // 5, len(data) * 3 // 5)
-        if len(secret) > 50:  # or what is left may be too short to be recognised
+        if len(secret) > 50:  # otherwise the remainder may be too short to recognise
             assert redact("< " + data[:cut].decode(errors="replace"), [secret]) == "< ***"
             assert redact(data[cut:].decode(errors="replace") + " >", [secret]) == "*** >"
 

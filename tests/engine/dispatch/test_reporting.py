@@ -1,4 +1,4 @@
-"""A burst begins with few, what ended is reported last, and nothing is lost on the way."""
+"""The order in which the dispatch worker sends attempts and reports results."""
 
 from __future__ import annotations
 
@@ -18,13 +18,13 @@ COUNT = 300
 
 
 class Telling(Plain):
-    """Every attempt has ended at the next look; tells what is done, in order."""
+    """A dispatcher that completes attempts at once and records its actions in order."""
 
-    def __init__(self, told: list[str]) -> None:
+    def __init__(self, actions: list[str]) -> None:
         super().__init__()
-        self.told = told
+        self.told = actions
         self.turns: list[int] = []
-        """How many were begun in each turn that began any."""
+        """Number of attempts started in each iteration that started any."""
 
     def begin(self, request: Request) -> None:
         self.told.append("sent")
@@ -38,7 +38,7 @@ class Telling(Plain):
         def ended(one: Request) -> Ended:
             return Ended(one.execution.id, one.execution.attempt, lambda: self._report(one))
 
-        return [ended(one) for one in begun]
+        return [ended(attempt) for attempt in begun]
 
     def _report(self, request: Request) -> AttemptResult:
         self.told.append("reported")
@@ -46,7 +46,7 @@ class Telling(Plain):
 
 
 class Bench:
-    """A worker, what it did in order, and which results it did not hold as it handed them over."""
+    """A worker, its actions in order, and any results that it released before reporting."""
 
     def __init__(self) -> None:
         self.told: list[str] = []
@@ -63,8 +63,12 @@ class Bench:
 
     def _take(self, results: list[AttemptResult]) -> None:
         assert self.worker.unreported >= len(results), "a stop would not wait for them"
-        held = (self.worker.holds((one.execution_id, one.attempt)) for one in results)
-        self.let_go += [one for one, is_held in zip(results, held, strict=True) if not is_held]
+        held_flags = (
+            self.worker.holds((result.execution_id, result.attempt)) for result in results
+        )
+        self.let_go += [
+            result for result, is_held in zip(results, held_flags, strict=True) if not is_held
+        ]
         self.results += results
 
     def burst(self) -> None:
@@ -72,11 +76,11 @@ class Bench:
         self.worker.start()
         wait_for(lambda: len(self.results) == COUNT)
         self.worker.stop(SECOND)
-        assert len({one.execution_id for one in self.results}) == COUNT
+        assert len({result.execution_id for result in self.results}) == COUNT
         assert self.let_go == []
 
 
-def test_all_that_waits_is_sent_before_anything_is_reported(
+def test_queued_attempts_are_sent_before_results_are_reported(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(result_buffer, "REPORT_DELAY_MAX_US", 3600 * SECOND)
@@ -85,7 +89,7 @@ def test_all_that_waits_is_sent_before_anything_is_reported(
     assert bench.told == ["sent"] * COUNT + ["reported"] * COUNT
 
 
-def test_each_burst_begins_with_few_so_that_the_first_leaves_early() -> None:
+def test_each_burst_starts_with_a_small_batch() -> None:
     bench = Bench()
     bench.worker.submit([request(f"j{k}", "plain") for k in range(COUNT)])
     bench.worker.start()
@@ -96,7 +100,9 @@ def test_each_burst_begins_with_few_so_that_the_first_leaves_early() -> None:
     assert bench.protocol.turns == [8, 16, 32, 64, 64, 64, 52] * 2
 
 
-def test_a_report_that_has_waited_for_long_goes_first(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_overdue_result_is_reported_before_further_sends(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr(result_buffer, "REPORT_DELAY_MAX_US", 0)
     bench = Bench()
     bench.burst()
@@ -104,7 +110,7 @@ def test_a_report_that_has_waited_for_long_goes_first(monkeypatch: pytest.Monkey
     assert bench.told.count("reported") == COUNT
 
 
-def test_what_had_ended_is_reported_before_the_worker_stops(
+def test_finished_attempts_are_reported_before_the_worker_stops(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(module, "RESULTS_PER_TURN", 1)

@@ -1,4 +1,4 @@
-"""Secrets in a request, and out of what is reported of it: also encoded, and also cut in two."""
+"""Secrets are inserted into requests and redacted from results."""
 
 from __future__ import annotations
 
@@ -56,16 +56,16 @@ def report(text: str) -> AttemptResult:
         f"so long that it was cut: {VALUE[:9]}",
     ],
 )
-def test_a_target_that_answers_with_a_secret_does_not_publish_it(text: str) -> None:
+def test_a_secret_echoed_by_the_target_is_redacted(text: str) -> None:
     hidden = redact_result(report(text), (VALUE,))
     forms = (VALUE, VALUE[:9], "s3cret", b64encode(b"s3cret").decode()[:6])
-    for said in (hidden.error, hidden.response, hidden.trace):
-        assert "***" in said
-        assert [form for form in forms if form in said] == []
+    for field in (hidden.error, hidden.response, hidden.trace):
+        assert "***" in field
+        assert [form for form in forms if form in field] == []
     json.loads(hidden.trace)
 
 
-def test_a_secret_is_found_whoever_wrote_the_steps_as_json() -> None:
+def test_a_secret_in_the_trace_is_redacted_with_any_json_encoder() -> None:
     value = "a\\b\x01\u00fcs3cret"
     for text in (value, json.dumps([value])):
         steps = [["request", 0, {"body": text}]]
@@ -74,7 +74,7 @@ def test_a_secret_is_found_whoever_wrote_the_steps_as_json() -> None:
             assert "s3cret" not in hidden.trace
 
 
-def test_what_holds_no_secret_stays_as_it_is() -> None:
+def test_a_result_without_secrets_is_unchanged() -> None:
     plain = report("nothing to hide")
     assert redact_result(plain, (VALUE,)) == plain
     assert redact_result(plain, ()) is plain
@@ -85,25 +85,25 @@ def test_a_request_without_its_secret_is_not_sent() -> None:
         raise ChronosError(f"no key for {name}")
 
     job = known("job_a", spec("a", webhook={"url": "http://h/${secret:slack}"}))
-    asked = structs.replace(request("a", "http"), job=job)
+    attempt = structs.replace(request("a", "http"), job=job)
     with pytest.raises(Unsendable, match="no key for default/slack"):
-        with_secrets(asked, locked)
-    sent, values = with_secrets(asked, lambda _: Secret(VALUE))
+        with_secrets(attempt, locked)
+    sent, values = with_secrets(attempt, lambda _: Secret(VALUE))
     assert (sent.job.spec.webhook.url, values) == (f"http://h/{VALUE}", (VALUE,))
 
 
-def test_a_secret_for_some_hosts_is_given_to_no_command() -> None:
+def test_a_host_restricted_secret_is_not_given_to_a_command() -> None:
     command = {"run": "x", "env": {"TOKEN": "${secret:slack}"}}
     target = {"webhook": None, "dispatch": {"type": "command", "command": command}}
-    asked = structs.replace(request("a", "http"), job=known("job_a", spec("a", **target)))
-    sent, values = with_server(asked, lambda _: Secret(VALUE), no_connections)
+    attempt = structs.replace(request("a", "http"), job=known("job_a", spec("a", **target)))
+    sent, values = with_server(attempt, lambda _: Secret(VALUE), no_connections)
     assert (sent.secrets, values) == ({"default/slack": VALUE}, (VALUE,))
     with pytest.raises(Unsendable, match="restricted to certain hosts") as refused:
-        with_server(asked, lambda _: Secret(VALUE, ("slack.com",)), no_connections)
+        with_server(attempt, lambda _: Secret(VALUE, ("slack.com",)), no_connections)
     assert refused.value.is_final
 
 
-def test_a_secret_of_a_vault_goes_to_the_usual_port_of_its_server() -> None:
+def test_host_restrictions_of_a_vault_secret_use_the_default_port() -> None:
     server = Connection("postgresql://db.test/shop", "ann", "${secret:hv/db#password}")
     opened = resolve_vault_credentials(
         server, "default/shop", lambda _: Secret(VALUE, ("db.test:5432",))
@@ -115,7 +115,7 @@ def test_a_secret_of_a_vault_goes_to_the_usual_port_of_its_server() -> None:
         )
 
 
-def test_the_key_by_which_to_log_in_may_be_in_a_vault() -> None:
+def test_a_private_key_may_come_from_a_vault() -> None:
     server = Connection("ssh://db.test", "ann", private_key="${secret:hv/ssh#key}")
     opened = resolve_vault_credentials(server, "default/db", lambda _: Secret(VALUE))
     assert (opened.private_key, opened.vaulted) == (VALUE, (("hv/ssh#key", VALUE),))

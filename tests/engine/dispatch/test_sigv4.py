@@ -1,4 +1,4 @@
-"""Signatures of AWS, by the vectors that AWS publishes for whoever makes them."""
+"""AWS Signature Version 4, checked against the test vectors that AWS publishes."""
 
 from __future__ import annotations
 
@@ -71,7 +71,7 @@ BODY = {
         ),
     ],
 )
-def test_a_request_is_signed_as_aws_says(
+def test_signatures_match_the_aws_test_vectors(
     method: str, path: str, query: str, more: dict[str, str], body: bytes, signature: str
 ) -> None:
     digest = sha256(body).hexdigest()
@@ -91,19 +91,19 @@ def test_a_request_is_signed_as_aws_says(
         ("sqs.eu-west-1.amazonaws.com", "eu-west-2/other", ("eu-west-2", "other")),
     ],
 )
-def test_a_host_says_region_and_service_or_its_connection(
+def test_region_and_service_come_from_the_scope_or_the_host(
     host: str, scope: str, found: tuple[str, str]
 ) -> None:
     assert aws_credentials_for("id", "secret", scope, host)[2:] == found
 
 
 @pytest.mark.parametrize("scope", ["", "eu-west-1", "a b/c"])
-def test_nobody_guesses_them(scope: str) -> None:
+def test_region_and_service_are_not_guessed(scope: str) -> None:
     with pytest.raises(ValueError, match="region and service"):
         aws_credentials_for("id", "secret", scope, "api.example.com")
 
 
-def test_a_function_is_called_as_by_the_client_of_aws() -> None:
+def test_a_lambda_signature_matches_botocore() -> None:
     server = Connection("https://lambda.eu-west-1.amazonaws.com", ACCESS.key_id, ACCESS.secret)
     url = server.at("/2015-03-31/functions/arn%3Aaws%3Alambda%3Aeu-west-1%3A1%3Af/invocations")
     headers = {"content-type": "application/json", "x-amz-invocation-type": "Event"}

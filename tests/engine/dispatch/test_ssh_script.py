@@ -1,4 +1,4 @@
-"""What a host's shell makes of the script that it is sent, by shells of this machine."""
+"""The script that SSH jobs send to a host, run in local shells."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ pytestmark = pytest.mark.parametrize("shell", ["/bin/sh", "/bin/bash"])
 
 
 class Host(subprocess.Popen[bytes]):
-    """A shell as a server starts it, Dropbear without a session, and the script to be read."""
+    """A shell started as an SSH server would start it. Dropbear creates no session."""
 
     stdin: IO[bytes]
     stdout: IO[bytes]
@@ -36,9 +36,7 @@ class Host(subprocess.Popen[bytes]):
             self.stdin.flush()
 
 
-def test_a_command_gets_its_text_input_and_environment_as_they_stand(
-    shell: str, tmp_path: Path
-) -> None:
+def test_command_input_and_environment_are_passed_verbatim(shell: str, tmp_path: Path) -> None:
     run = "pwd; echo $CHRONOS_ATTEMPT\nprintf %s \"$ODD\" 'it''s'; cat; echo end >&2; exit 7"
     env = {"ODD": ODD, "IFS": "7"}
     with Host(shell, run=run, env=env, input=ODD, directory=str(tmp_path)) as host:
@@ -46,15 +44,15 @@ def test_a_command_gets_its_text_input_and_environment_as_they_stand(
         assert host.wait() == 7
 
 
-def test_a_command_without_input_reads_nothing_and_leaves_others_running(shell: str) -> None:
+def test_stdin_is_empty_by_default_and_background_processes_survive(shell: str) -> None:
     with Host(shell, run="cat; sleep 60 >/dev/null 2>&1 & echo $!") as host:
-        left = int(host.stdout.read())
+        pid = int(host.stdout.read())
         assert host.wait() == 0
-        os.kill(left, signal.SIGTERM)  # which is there
+        os.kill(pid, signal.SIGTERM)  # raises if the process is gone
 
 
 @pytest.mark.parametrize("has_session", [True, False])
-def test_a_command_ends_with_all_that_it_started_once_its_connection_does(
+def test_a_disconnect_terminates_the_command_and_its_children(
     shell: str, has_session: bool
 ) -> None:
     run = "trap 'echo told; exit 3' TERM; (echo begun; sleep 60; echo late) & wait"
@@ -109,7 +107,7 @@ def test_a_shebang_line_selects_the_interpreter(shell, tmp_path):
     assert not list(tmp_path.iterdir())
 
 
-def test_a_script_that_was_cut_off_does_nothing(shell: str) -> None:
+def test_a_truncated_script_runs_nothing(shell: str) -> None:
     with Host(shell) as host:
         host.stdin.write(b"echo run")
         host.stdin.close()

@@ -1,4 +1,4 @@
-"""A vault that is silent, and others beside it."""
+"""An unresponsive vault does not affect other vaults."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ SILENT, WELL = "silent", "well"
 
 @pytest.fixture
 def vaults(monkeypatch: pytest.MonkeyPatch) -> Iterator[Vaults]:
-    """Two whose names lead to the same server; nobody says where the first is."""
+    """Two vaults on the same server. The DNS lookup of the first one hangs."""
     clouds, look_up, over = Clouds(), socket.getaddrinfo, threading.Event()
     clouds.secrets["default/db"] = {"password": "canary"}
     token = clouds.token()
@@ -42,30 +42,30 @@ def vaults(monkeypatch: pytest.MonkeyPatch) -> Iterator[Vaults]:
         url = f"http://{name}.test:{clouds.port}"
         return Vault(name, VaultAccess("kubernetes", url, password=token))
 
-    made = Vaults(find, str, SystemClock())
-    yield made
+    instance = Vaults(find, str, SystemClock())
+    yield instance
     over.set()
-    made.close()
+    instance.close()
     clouds.stop()
 
 
-def test_a_name_that_nobody_answers_for_keeps_no_other_vault_waiting(vaults: Vaults) -> None:
+def test_a_hanging_dns_lookup_does_not_block_other_vaults(vaults: Vaults) -> None:
     for number in range(50):
         with pytest.raises(SecretPending):
             vaults.open(f"{SILENT}/default/db{number}#password")
-    found = asyncio.run(await_secrets(lambda: vaults.open(f"{WELL}/default/db#password")))
-    assert found.value == "canary"
+    secret = asyncio.run(await_secrets(lambda: vaults.open(f"{WELL}/default/db#password")))
+    assert secret.value == "canary"
 
 
-def test_logins_go_on_beside_a_vault_that_is_silent(
+def test_logins_are_renewed_despite_an_unresponsive_vault(
     vaults: Vaults, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    kept: set[str] = set()
+    renewed: set[str] = set()
     both_are_known = threading.Event()
 
     async def keep_up(provider: KubernetesSecrets) -> None:
         if both_are_known.is_set():
-            kept.add(provider.access.url.split(".")[0])
+            renewed.add(provider.access.url.split(".")[0])
             if SILENT in provider.access.url:
                 await asyncio.Event().wait()
 
@@ -76,4 +76,4 @@ def test_logins_go_on_beside_a_vault_that_is_silent(
     for name in (SILENT, WELL):
         asyncio.run(vaults.check(name))
     both_are_known.set()
-    wait_for(lambda: kept == {f"http://{SILENT}", f"http://{WELL}"})
+    wait_for(lambda: renewed == {f"http://{SILENT}", f"http://{WELL}"})

@@ -1,4 +1,4 @@
-"""Who goes first, and who waits for whom."""
+"""Ordering, concurrency limits and fairness of the dispatch queue."""
 
 from __future__ import annotations
 
@@ -17,8 +17,8 @@ from tests.kit.jobs import known, spec
 def request(
     execution: str, job: str = "a", host: str = "one", scheduled_us: int = 1
 ) -> tuple[Request, str]:
-    """A request and the target that it names."""
-    made = Request(
+    """Return a request and the name of its target."""
+    attempt = Request(
         execution=Execution(
             id=execution,
             job_id=job,
@@ -29,28 +29,28 @@ def request(
         ),
         job=known(job, spec(job, webhook={"url": f"http://{host}/"})),
     )
-    return made, host
+    return attempt, host
 
 
 def taken(waiting: FairQueue) -> list[QueuedAttempt]:
-    found = []
-    while (one := waiting.take()) is not None:
-        found.append(one)
-    return found
+    attempts = []
+    while (attempt := waiting.take()) is not None:
+        attempts.append(attempt)
+    return attempts
 
 
 def ids(requests: list[QueuedAttempt]) -> list[str]:
-    return [one.request.execution.id for one in requests]
+    return [queued.request.execution.id for queued in requests]
 
 
-def test_the_soonest_fire_time_goes_first_and_then_who_came_first() -> None:
+def test_attempts_are_ordered_by_fire_time_then_by_arrival() -> None:
     waiting = FairQueue(per_job_max=0, per_target_max=0)
-    for name, at in (("late", 9), ("early", 2), ("second", 2)):
-        waiting.add(*request(name, scheduled_us=at))
+    for name, scheduled_us in (("late", 9), ("early", 2), ("second", 2)):
+        waiting.add(*request(name, scheduled_us=scheduled_us))
     assert ids(taken(waiting)) == ["early", "second", "late"]
 
 
-def test_a_full_target_lets_others_pass() -> None:
+def test_a_target_at_its_limit_does_not_block_others() -> None:
     waiting = FairQueue(per_job_max=0, per_target_max=1)
     for k in range(3):
         waiting.add(*request(f"one{k}", job=f"j{k}"))
@@ -62,7 +62,7 @@ def test_a_full_target_lets_others_pass() -> None:
     assert ids(taken(waiting)) == ["one1"]
 
 
-def test_what_is_dropped_while_parked_gives_its_place_to_the_next() -> None:
+def test_a_dropped_attempt_passes_its_slot_to_the_next() -> None:
     waiting = FairQueue(per_job_max=1, per_target_max=0)
     for k in range(4):
         waiting.add(*request(f"e{k}", scheduled_us=k))
@@ -74,14 +74,14 @@ def test_what_is_dropped_while_parked_gives_its_place_to_the_next() -> None:
     assert len(waiting) == 0
 
 
-def test_a_newer_attempt_takes_the_place_of_an_older_one() -> None:
+def test_a_newer_attempt_replaces_an_older_one() -> None:
     waiting = FairQueue(per_job_max=0, per_target_max=0)
     waiting.add(*request("e"))
     waiting.add(*request("e"))
     assert ids(taken(waiting)) == ["e"]
 
 
-def test_what_runs_still_counts_after_all_that_waits_is_forgotten() -> None:
+def test_running_attempts_still_count_after_the_queue_is_cleared() -> None:
     waiting = FairQueue(per_job_max=1, per_target_max=0)
     waiting.add(*request("e0"))
     first = taken(waiting)
@@ -93,23 +93,23 @@ def test_what_runs_still_counts_after_all_that_waits_is_forgotten() -> None:
     assert ids(taken(waiting)) == ["e2"]
 
 
-def test_whatever_is_dropped_and_ends_all_else_runs_once_within_the_bounds() -> None:
+def test_every_attempt_that_is_not_dropped_runs_exactly_once() -> None:
     for seed in range(200):
         chance = random.Random(seed)
         waiting = FairQueue(per_job_max=chance.randint(0, 2), per_target_max=chance.randint(0, 3))
-        wanted: set[str] = set()
+        expected: set[str] = set()
         ran: list[str] = []
         running: list[QueuedAttempt] = []
         for k in range(60):
             name = f"e{k}"
             host = chance.choice("xyz")
             waiting.add(*request(name, chance.choice("abc"), host, chance.randint(0, 9)))
-            wanted.add(name)
+            expected.add(name)
             if chance.random() < 0.3:
                 lost = f"e{chance.randint(0, k)}"
                 waiting.drop(lost)
                 if lost not in ran:
-                    wanted.discard(lost)
+                    expected.discard(lost)
             if chance.random() < 0.5:
                 running += (new := taken(waiting))
                 ran += ids(new)
@@ -121,11 +121,11 @@ def test_whatever_is_dropped_and_ends_all_else_runs_once_within_the_bounds() -> 
             if running:
                 waiting.done(running.pop(0))
         assert len(waiting) == 0, seed
-        assert sorted(ran) == sorted(wanted), seed
+        assert sorted(ran) == sorted(expected), seed
 
 
 class PlainLook:
-    """The same by a look at all that waits, within one turn."""
+    """A reference queue that scans all waiting attempts, without fair-share turns."""
 
     def __init__(self, *, per_job_max: int, per_target_max: int):
         self.bounds = (per_job_max, per_target_max)
@@ -133,12 +133,14 @@ class PlainLook:
         self.running: list[tuple[str, str]] = []
         self.order = 0
 
-    def add(self, name: str, job: str, host: str, at: int) -> None:
+    def add(self, name: str, job: str, host: str, scheduled_us: int) -> None:
         self.order += 1
-        self.waiting[name] = (at, self.order, job, host)
+        self.waiting[name] = (scheduled_us, self.order, job, host)
 
     def fits(self, job: str, host: str) -> bool:
-        counts = (sum(one[k] == name for one in self.running) for k, name in enumerate((job, host)))
+        counts = (
+            sum(entry[k] == name for entry in self.running) for k, name in enumerate((job, host))
+        )
         pairs = zip(counts, self.bounds, strict=True)
         return all(bound == 0 or count < bound for count, bound in pairs)
 
@@ -151,30 +153,34 @@ class PlainLook:
         return None
 
 
-def test_who_goes_is_whom_a_look_at_all_would_find() -> None:
+def test_order_matches_the_naive_queue() -> None:
     for seed in range(300):
         chance = random.Random(seed)
         bounds = {"per_job_max": chance.randint(0, 2), "per_target_max": chance.randint(0, 3)}
         waiting, plain = FairQueue(**bounds, weight_of=lambda _: 1e9), PlainLook(**bounds)
         running: list[QueuedAttempt] = []
         for k in range(80):
-            what = chance.random()
-            if what < 0.5:
+            roll = chance.random()
+            if roll < 0.5:
                 name = f"e{chance.randint(0, k)}"
-                job, host, at = chance.choice("abc"), chance.choice("xyz"), chance.randint(0, 5)
-                waiting.add(*request(name, job, host, at))
-                plain.add(name, job, host, at)
-            elif what < 0.6:
+                job, host, scheduled_us = (
+                    chance.choice("abc"),
+                    chance.choice("xyz"),
+                    chance.randint(0, 5),
+                )
+                waiting.add(*request(name, job, host, scheduled_us))
+                plain.add(name, job, host, scheduled_us)
+            elif roll < 0.6:
                 name = f"e{chance.randint(0, k)}"
                 waiting.drop(name)
                 plain.waiting.pop(name, None)
-            elif what < 0.62:
+            elif roll < 0.62:
                 waiting.clear()
                 plain.waiting.clear()
-            elif what < 0.8 or not running:
-                one = waiting.take()
-                assert plain.take() == (one and one.request.execution.id), seed
-                running += [one] if one else []
+            elif roll < 0.8 or not running:
+                attempt = waiting.take()
+                assert plain.take() == (attempt and attempt.request.execution.id), seed
+                running += [attempt] if attempt else []
             else:
                 ended = chance.randrange(len(running))
                 waiting.done(running.pop(ended))
@@ -211,11 +217,11 @@ def test_a_target_is_a_host_and_port(url: str, target: str) -> None:
 
 
 def of(namespace: str, job: str, execution: str) -> tuple[Request, str]:
-    made, host = request(execution, job)
-    return structs.replace(made, job=known(job, spec(job, namespace=namespace))), host
+    attempt, host = request(execution, job)
+    return structs.replace(attempt, job=known(job, spec(job, namespace=namespace))), host
 
 
-def test_a_burst_of_one_namespace_leaves_the_others_their_turns() -> None:
+def test_a_burst_in_one_namespace_does_not_starve_others() -> None:
     waiting = FairQueue(per_job_max=0, per_target_max=0)
     for k in range(2_000):
         waiting.add(*of("large", f"l{k}", f"large{k}"))
@@ -225,7 +231,7 @@ def test_a_burst_of_one_namespace_leaves_the_others_their_turns() -> None:
     assert max(order.index(f"small{k}") for k in range(20)) < 4 * ATTEMPTS_PER_TURN
 
 
-def test_a_burst_of_one_job_leaves_its_neighbours_their_turns_and_weights_count() -> None:
+def test_a_burst_of_one_job_does_not_starve_others_and_weights_apply() -> None:
     weights = {"heavy": 4.0}
     waiting = FairQueue(
         per_job_max=0, per_target_max=0, weight_of=lambda name: weights.get(name, 1.0)
@@ -240,7 +246,7 @@ def test_a_burst_of_one_job_leaves_its_neighbours_their_turns_and_weights_count(
     assert 3 < first.count("heavy") / first.count("light") < 5
 
 
-def test_what_waited_for_a_slow_target_does_not_hold_up_others_once_it_is_well() -> None:
+def test_the_backlog_of_a_recovered_target_does_not_block_others() -> None:
     waiting, slow = FairQueue(per_job_max=0, per_target_max=4), list[QueuedAttempt]()
     for second in range(10):
         for k in range(100):
@@ -248,17 +254,17 @@ def test_what_waited_for_a_slow_target_does_not_hold_up_others_once_it_is_well()
             waiting.add(*request(name, job=f"j{k}", host=host, scheduled_us=second))
         if second == 9:
             break
-        for one in taken(waiting):
-            if one.target.name == "slow":
-                slow.append(one)
+        for attempt in taken(waiting):
+            if attempt.target.name == "slow":
+                slow.append(attempt)
             else:
-                waiting.done(one)
-    for one in slow:
-        waiting.done(one)
+                waiting.done(attempt)
+    for attempt in slow:
+        waiting.done(attempt)
     order = []
     while (first := waiting.take()) is not None:
         order.append(first.target.name)
         waiting.done(first)
     assert len(order) == 90 + 100 - 4
-    last = max(place for place, name in enumerate(order) if name != "slow")
+    last = max(index for index, name in enumerate(order) if name != "slow")
     assert last < 120, "as many go before them as in any other second, and a turn"

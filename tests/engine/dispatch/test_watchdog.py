@@ -1,4 +1,4 @@
-"""An attempt that nobody holds is found and sent again; one that is on its way is left alone."""
+"""The watchdog resends orphaned attempts and ignores those in flight."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from tests.kit.jobs import Log, new_job
 
 @dataclass
 class Hands:
-    """What worker and outbox hold."""
+    """The attempts that the worker and the outbox hold."""
 
     worker: set[tuple[str, int]] = field(default_factory=set)
     outbox: set[tuple[str, int]] = field(default_factory=set)
@@ -33,7 +33,7 @@ class Hands:
 
 
 class LogStore:
-    """The real machine behind a store."""
+    """A store backed by the real state machine."""
 
     def __init__(self, log: Log):
         self.log = log
@@ -59,14 +59,15 @@ def log() -> Log:
 
 
 def looks(log: Log, hands: list[Hands], level: int = LEVEL, moves: bool = True) -> LogStore:
-    """One look after the other, each with other hands."""
+    """Run one watchdog check for each set of held attempts."""
     store = LogStore(log)
     now = Hands()
-    dog = Watchdog("n1", store, now, now, lambda: level)  # type: ignore[arg-type]  # two hands
+    # fakes both holders
+    dog = Watchdog("n1", store, now, now, lambda: level)  # type: ignore[arg-type]
 
     async def run() -> None:
-        for one in hands:
-            now.worker, now.outbox = one.worker, one.outbox
+        for held in hands:
+            now.worker, now.outbox = held.worker, held.outbox
             now.turns += moves
             await dog.look(log.state.epoch)
 
@@ -74,7 +75,7 @@ def looks(log: Log, hands: list[Hands], level: int = LEVEL, moves: bool = True) 
     return store
 
 
-def test_what_is_unheld_at_two_looks_is_lost_once(log: Log) -> None:
+def test_an_attempt_orphaned_at_two_checks_is_marked_lost_once(log: Log) -> None:
     [execution] = fire(log, lead(log))
     store = looks(log, [Hands(), Hands(), Hands()])
     assert len(store.proposed) == 1
@@ -82,21 +83,21 @@ def test_what_is_unheld_at_two_looks_is_lost_once(log: Log) -> None:
         2,
         "pending",
     )
-    assert not any(isinstance(e, ExecutionEnded) for one in log.committed for e in one.events)
+    assert not any(isinstance(e, ExecutionEnded) for entry in log.committed for e in entry.events)
 
 
 @pytest.mark.parametrize("hand", ["worker", "outbox"])
-def test_what_passes_from_hand_to_hand_is_left_alone(log: Log, hand: str) -> None:
+def test_an_attempt_in_transit_between_holders_is_not_lost(log: Log, hand: str) -> None:
     [execution] = fire(log, lead(log))
     held = Hands(**{hand: {(execution, 1)}})
     assert not looks(log, [Hands(), held, Hands(), held]).proposed
 
 
-def test_a_thread_that_does_not_move_loses_nothing(log: Log) -> None:
+def test_nothing_is_marked_lost_while_the_worker_is_stalled(log: Log) -> None:
     fire(log, lead(log))
     assert not looks(log, [Hands(), Hands(), Hands()], moves=False).proposed
 
 
-def test_an_older_node_is_not_asked_to_apply_it(log: Log) -> None:
+def test_nothing_is_proposed_at_an_older_log_format_level(log: Log) -> None:
     fire(log, lead(log))
     assert not looks(log, [Hands(), Hands()], level=1).proposed

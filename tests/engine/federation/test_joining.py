@@ -12,7 +12,7 @@ def accepted(ballot, names):
     return Register(promised=ballot, accepted=ballot, value=value)
 
 
-def test_a_region_that_agreed_with_itself_under_a_higher_ballot_is_let_in():
+def test_a_region_that_accepted_only_itself_under_a_higher_ballot_is_admitted():
     world = World(1)
     for region in world.regions.values():
         region.register = accepted(Ballot(2, "ap"), world.regions)
@@ -21,7 +21,7 @@ def test_a_region_that_agreed_with_itself_under_a_higher_ballot_is_let_in():
     assert len(world.regions["eu"].register.value.members) == len(world.regions)
 
 
-def test_a_region_that_a_simultaneous_proposal_left_out_is_let_in():
+def test_a_region_omitted_by_a_concurrent_proposal_is_admitted():
     world = World(1)
     for region in world.regions.values():
         region.register = accepted(Ballot(1, "us"), world.regions.keys() - {"ap"})

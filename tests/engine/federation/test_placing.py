@@ -1,4 +1,4 @@
-"""Which region runs a job, and what people read about it."""
+"""Choosing the region that runs a job, and the reason shown to users."""
 
 from __future__ import annotations
 
@@ -32,9 +32,9 @@ JOBS = [f"default/job-{number}" for number in range(3_000)]
 
 
 def spread(placing: EffectivePlacement, members: tuple[Member, ...] = ALL) -> dict[str, float]:
-    """Which share of many jobs each region runs."""
-    found = Counter(choose_regions(placing, job, members).regions for job in JOBS)
-    return {name: round(count / len(JOBS), 1) for (name,), count in found.items()}
+    """Return the fraction of many jobs that each region runs."""
+    counts = Counter(choose_regions(placing, job, members).regions for job in JOBS)
+    return {name: round(count / len(JOBS), 1) for (name,), count in counts.items()}
 
 
 @pytest.mark.parametrize(
@@ -50,21 +50,23 @@ def spread(placing: EffectivePlacement, members: tuple[Member, ...] = ALL) -> di
         (EffectivePlacement(mode="partition"), {"fra": 0.2, "par": 0.2, "tok": 0.6}),
         (EffectivePlacement(mode="partition", countries=("DE", "FR")), {"fra": 0.5, "par": 0.5}),
     ],
-    ids=lambda one: f"{one.mode}-{one.routing}" if isinstance(one, EffectivePlacement) else "",
+    ids=lambda value: (
+        f"{value.mode}-{value.routing}" if isinstance(value, EffectivePlacement) else ""
+    ),
 )
-def test_jobs_go_where_their_placement_says(
+def test_jobs_are_distributed_according_to_their_placement(
     placing: EffectivePlacement, shares: dict[str, float]
 ) -> None:
     assert spread(placing) == shares
 
 
-def test_regions_of_one_priority_share_jobs_by_capacity() -> None:
-    equals = tuple(replace(one, priority=0) for one in ALL)
+def test_regions_of_equal_priority_share_jobs_by_capacity() -> None:
+    equals = tuple(replace(member, priority=0) for member in ALL)
     assert spread(EffectivePlacement(), equals) == {"fra": 0.2, "par": 0.2, "tok": 0.6}
     assert spread(EffectivePlacement(regions=("par", "fra", "tok")), equals) == {"par": 1}
 
 
-def test_a_region_that_has_much_to_do_draws_fewer_jobs() -> None:
+def test_a_busy_region_gets_fewer_jobs() -> None:
     busy = (FRANKFURT, replace(PARIS, load=75))
     assert spread(EffectivePlacement(routing="least_loaded"), busy) == {"fra": 0.8, "par": 0.2}
 
@@ -91,35 +93,38 @@ def test_a_region_that_has_much_to_do_draws_fewer_jobs() -> None:
         ({"regions": ("ber", "muc")}, {}, ((), "no region of ber or muc runs jobs")),
     ],
 )
-def test_it_says_why(said: dict[str, Any], first: dict[str, Any], choice: Any) -> None:
-    found = choose_regions(
+def test_the_choice_has_a_reason(said: dict[str, Any], first: dict[str, Any], choice: Any) -> None:
+    chosen = choose_regions(
         EffectivePlacement(**said), "default/job", (replace(FRANKFURT, **first), PARIS, TOKYO)
     )
-    assert (found.regions, found.reason) == choice
+    assert (chosen.regions, chosen.reason) == choice
 
 
-def test_a_full_region_passes_jobs_on_until_it_has_room_and_none_run_to_and_fro() -> None:
+def test_a_full_region_sheds_jobs_without_oscillating() -> None:
     placing, members = EffectivePlacement(runs="preferred"), ALL
     jobs, ran = JOBS[:300], []
     for _ in range(20):
         ran.append([choose_regions(placing, job, members).regions[0] for job in jobs])
         busy = Counter(ran[-1])  # three jobs take a hundredth of a capacity of 100
         members = tuple(
-            replace(one, load=next_load(one.load, min(100, busy[one.name] * 40 / one.capacity)))
-            for one in members
+            replace(
+                member,
+                load=next_load(member.load, min(100, busy[member.name] * 40 / member.capacity)),
+            )
+            for member in members
         )
     assert ran[0] == ["fra"] * 300
     assert ran[-1] == ran[-5]
-    assert [one.load for one in members] == [110, 20, 0]
+    assert [member.load for member in members] == [110, 20, 0]
 
 
-def test_without_regions_nobody_runs_it() -> None:
+def test_no_region_is_chosen_if_there_are_none() -> None:
     assert choose_regions(EffectivePlacement(), "default/job", ()) == RegionChoice(
         (), "", "no region runs jobs"
     )
 
 
-def test_the_first_placement_by_name_that_is_about_a_job_holds() -> None:
+def test_the_first_matching_placement_by_name_applies() -> None:
     def made(name: str, **body: Any) -> Resource:
         return Resource(kind="placement", namespace="", name=name, body=body)
 
@@ -139,8 +144,8 @@ def test_the_first_placement_by_name_that_is_about_a_job_holds() -> None:
     assert name_for("pay-eu", tier="1") == name_for("shop", tier="1", team="web") == "a"
     assert name_for("pay-eu", tier="2") == name_for("pay-eu") == "b"
     assert name_for("shop") == "c"
-    own = RegionConfig(data_residency=("FR", "DE"), regions=("par",), routing=Routing.NEAREST)
-    spec = JobSpec(name="job", schedule="@daily", namespace="pay-eu", region_config=own)
+    config = RegionConfig(data_residency=("FR", "DE"), regions=("par",), routing=Routing.NEAREST)
+    spec = JobSpec(name="job", schedule="@daily", namespace="pay-eu", region_config=config)
     placing = placements.placing_of(spec)
     assert placing == EffectivePlacement(
         name="b", routing="nearest", regions=("par",), countries=("DE",)
@@ -159,9 +164,9 @@ def test_the_first_placement_by_name_that_is_about_a_job_holds() -> None:
 def test_a_job_without_a_placement_stays_in_its_countries(own: dict[str, str], reason: str) -> None:
     regions = [Resource(kind="region", namespace="", name="here", body=own)]
     copies = ReplicationView(State, nullcontext())
-    where = JobLocator(
+    locator = JobLocator(
         lambda kind: regions if kind == "region" else [], lambda: 1, Membership, copies
     )
     countries = RegionConfig(data_residency=("DE", "FR"))
-    assert where.barred(JobSpec(name="job", schedule="@daily", region_config=countries)) == reason
-    assert not where.barred(JobSpec(name="job", schedule="@daily"))
+    assert locator.barred(JobSpec(name="job", schedule="@daily", region_config=countries)) == reason
+    assert not locator.barred(JobSpec(name="job", schedule="@daily"))

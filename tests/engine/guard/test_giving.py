@@ -1,4 +1,4 @@
-"""Whatever somebody changes of people, teams and keys: nobody gets more than the giver has."""
+"""No change to users, teams or keys grants more permissions than its author has."""
 
 from __future__ import annotations
 
@@ -35,12 +35,12 @@ changes = some.one_of(
 
 
 class There:
-    """What a cluster has."""
+    """An in-memory set of resources."""
 
-    def __init__(self, things: dict[tuple[str, str], dict[str, Any]]):
+    def __init__(self, bodies: dict[tuple[str, str], dict[str, Any]]):
         self.things = {
-            place: Resource(kind=place[0], namespace="", name=place[1], body=body)
-            for place, body in things.items()
+            key: Resource(kind=key[0], namespace="", name=key[1], body=body)
+            for key, body in bodies.items()
         }
 
     def resource(self, key: str) -> Resource | None:
@@ -48,40 +48,42 @@ class There:
         return self.things.get((kind, name))
 
     def resources(self, kind: str) -> list[Resource]:
-        return [one for place, one in self.things.items() if place[0] == kind]
+        return [resource for key, resource in self.things.items() if key[0] == kind]
 
 
 @settings(max_examples=250, deadline=None, derandomize=True)
 @given(
     some.tuples(roles, roles, roles), some.tuples(users, users), teams, keys | some.none(), changes
 )
-def test_nobody_gets_more_than_the_giver_has(
+def test_no_change_grants_more_than_its_author_has(
     defined: Any, known: Any, team: Any, key: Any, change: Any
 ) -> None:
-    things = {("role", f"r{number}"): role for number, role in enumerate(defined)}
-    known[0]["enabled"] = True  # she acts
-    things |= {("user", name): user for name, user in zip(PEOPLE, known, strict=True)}
-    things[("team", "t")] = team
+    bodies = {("role", f"r{number}"): role for number, role in enumerate(defined)}
+    known[0]["enabled"] = True  # Ann makes the change
+    bodies |= {("user", name): user for name, user in zip(PEOPLE, known, strict=True)}
+    bodies[("team", "t")] = team
     if key is not None:
-        things[("key", "k")] = key
-    there = There(things)
-    before = Directory(there.resources, identity={}.get)
+        bodies[("key", "k")] = key
+    view = There(bodies)
+    before = Directory(view.resources, identity={}.get)
     ann = before.access("ann")
     kind, name, body = change
-    given_by_it = [one for one in access_granted_by(there, kind, name, body) if one.to != "ann"]
+    given_by_it = [
+        grant for grant in access_granted_by(view, kind, name, body) if grant.to != "ann"
+    ]
     if any(first_missing_permission(ann, gift.access) for gift in given_by_it):
         return
-    things.pop((kind, name), None)
+    bodies.pop((kind, name), None)
     if body is not None:
-        things[(kind, name)] = body
-    after = Directory(There(things).resources, identity={}.get)
+        bodies[(kind, name)] = body
+    after = Directory(There(bodies).resources, identity={}.get)
     for permission in ASKED:
-        had = ann.where(permission)
+        author_scope = ann.where(permission)
         for person in PEOPLE:
-            old, new = (one.access(person).where(permission) for one in (before, after))
-            assert not new.except_for(old).except_for(had), f"{person} got {permission}"
+            old, new = (directory.access(person).where(permission) for directory in (before, after))
+            assert not new.except_for(old).except_for(author_scope), f"{person} got {permission}"
         if kind == "key" and body is not None:
             spec = KeySpec.model_validate(body)
             old = before.access_of_key(KeySpec.model_validate(key or {})).where(permission)
             new = after.access_of_key(spec).where(permission)
-            assert not new.except_for(old).except_for(had), f"the key got {permission}"
+            assert not new.except_for(old).except_for(author_scope), f"the key got {permission}"

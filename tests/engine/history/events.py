@@ -1,4 +1,4 @@
-"""A deterministic log of committed entries for the tests of the history."""
+"""A deterministic log of committed entries for history tests."""
 
 from __future__ import annotations
 
@@ -70,7 +70,7 @@ def make_job(number: int = 1, *, version: int = 1, enabled: bool = True) -> Job:
 
 
 class CurrentJobs:
-    """As many jobs as there were changes."""
+    """A fake job collection with one job per change."""
 
     def __init__(self, changes: int = 1):
         self.changes = changes
@@ -94,7 +94,8 @@ def committed(
         kind=kind,
         target=target,
         events=events,
-        result=result or Accepted(value=target or None),  # type: ignore[arg-type]  # a Rejected at times
+        # sometimes a Rejected
+        result=result or Accepted(value=target or None),  # type: ignore[arg-type]
     )
 
 
@@ -186,7 +187,7 @@ def begun(index: int) -> Committed:
 
 
 def changed_replay(index: int) -> ExecutionAdded:
-    """A replay of another run, with a shorter time-out."""
+    """Return a replay of another run, with a shorter timeout."""
     job = make_job()
     return ExecutionAdded(
         execution=Execution(
@@ -203,7 +204,7 @@ def changed_replay(index: int) -> ExecutionAdded:
 
 
 def kept() -> ResourceSaved:
-    """A secret in its first version."""
+    """Return the event that saves the first version of a secret."""
     resource = Resource(
         kind="secret", namespace="ops", name="slack", body={}, sealed={"value": "k"}
     )
@@ -211,14 +212,14 @@ def kept() -> ResourceSaved:
 
 
 def flow(job: Job) -> tuple[FlowPrepared, StepSettled]:
-    """The start of a workflow run, and a step without an execution."""
+    """Return the start of a workflow run, and a step without an execution."""
     start = FlowPrepared(run="exe_12", inputs={"day": 1}, kept={}, namespace=job.namespace)
     step = Settled("exe_12", "enough", StepStatus.SUCCESS, output="true")
     return start, StepSettled(job=job, settled=step, started_us=NOON, at=NOON + SECOND)
 
 
 def left(job: Job) -> EventsLeft:
-    """An event that a trigger started nothing by."""
+    """Return an event that a trigger filtered out."""
     event = LeftEvent(0, EVENT, "filtered")
     return EventsLeft(trigger="trigger/ops/paid", job=job, events=(event,))
 
@@ -227,19 +228,19 @@ EVENT = '{"id": "e1", "source": "/shop", "type": "paid", "data": 1}'
 
 
 def published() -> EventsPublished:
-    """An event for the subscriptions of a namespace."""
+    """Return an event published to a namespace's subscriptions."""
     return EventsPublished(events=(PublishedEvent("ops", 1, EVENT),))
 
 
 def undelivered() -> EventsUndelivered:
-    """An event that a program did not take."""
+    """Return an event that a subscriber rejected."""
     lost = Undelivered("subscription/ops/crm", EVENT, 11, 422, "HTTP 422")
     return EventsUndelivered(events=(lost,))
 
 
 def story() -> list[Committed]:
-    """Twelve entries with every kind of row in them."""
-    job, other = make_job(1), make_job(2)
+    """Return twelve entries that produce every kind of row."""
+    job, second_job = make_job(1), make_job(2)
     changed = make_job(1, version=2)
     off = make_job(2, enabled=False)
     failed = {"outcome": AttemptOutcome.FAILED, "status": Status.FAILED}
@@ -250,10 +251,13 @@ def story() -> list[Committed]:
             *(kept(), IncidentChanged(incident=incident()), left(job), published(), undelivered()),
         ),
         committed(2, "CreateJobs", JobCreated(job=job, next_us=NOON), target="job_1"),
-        committed(3, "CreateJobs", JobCreated(job=other, next_us=NOON), target="job_2"),
+        committed(3, "CreateJobs", JobCreated(job=second_job, next_us=NOON), target="job_2"),
         begun(4),
         committed(5, "RecordExecutions", *ended(5, job=job)),
-        committed(6, "RecordExecutions", *ended(6, job=job), *ended(6, 1, job=other, **failed)),  # type: ignore[arg-type]  # two keyword kinds
+        # mixed keyword types
+        committed(
+            6, "RecordExecutions", *ended(6, job=job), *ended(6, 1, job=second_job, **failed)
+        ),  # type: ignore[arg-type]
         committed(7, "UpdateJob", JobUpdated(job=changed, next_us=NOON, comment="faster")),
         committed(8, "DisableJob", JobSwitched(job=off, next_us=None), target="job_2"),
         committed(
@@ -275,5 +279,6 @@ def story() -> list[Committed]:
             FindingChanged(finding=make_finding(), job=changed),
         ),
         committed(11, "DeleteJob", JobDeleted(job=off), changed_replay(11), target="job_2"),
-        committed(12, "RecordExecutions", *ended(12, job=changed, **failed), *flow(changed)),  # type: ignore[arg-type]  # two keyword kinds
+        # mixed keyword types
+        committed(12, "RecordExecutions", *ended(12, job=changed, **failed), *flow(changed)),  # type: ignore[arg-type]
     ]

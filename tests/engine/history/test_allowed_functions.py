@@ -51,8 +51,8 @@ def catalog():
 
 def unreviewed(names, allowed, excluded):
     patterns = " ".join(excluded.values()).split()
-    others = {name for name in names if name.lower() not in allowed}
-    return {name for name in others if not any(fnmatchcase(name, item) for item in patterns)}
+    disallowed = {name for name in names if name.lower() not in allowed}
+    return {name for name in disallowed if not any(fnmatchcase(name, item) for item in patterns)}
 
 
 def test_every_function_is_allowed_or_excluded(catalog):
@@ -67,8 +67,8 @@ def test_every_table_function_is_allowed_or_excluded(catalog):
 
 
 def test_allowed_macros_call_only_allowed_functions(catalog):
-    known = {name.lower() for name, _, _ in catalog}
-    excluded = known - allowed_functions() - TABLE_FUNCTIONS
+    all_functions = {name.lower() for name, _, _ in catalog}
+    excluded = all_functions - allowed_functions() - TABLE_FUNCTIONS
     for name, is_table, definition in catalog:
         if definition and not is_table and name in allowed_functions():
             assert not excluded & set(re.findall(r'(\w+)"?\(', definition.lower())), name

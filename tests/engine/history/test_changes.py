@@ -1,4 +1,4 @@
-"""What happened to an incident, as rows."""
+"""History rows for the changes of an incident."""
 
 from __future__ import annotations
 
@@ -19,10 +19,10 @@ JOBS = ("ops/a",)
 def told(now: Incident, before: Incident | None = None, **fields: Any) -> list[dict[str, Any]]:
     event = IncidentChanged(incident=now, before=before, **{"jobs": JOBS} | fields)
     names = INCIDENTS.names[3:]
-    return [dict(zip(names, one, strict=True)) for one in incident_changes(event, AT)]
+    return [dict(zip(names, values, strict=True)) for values in incident_changes(event, AT)]
 
 
-def test_an_incident_is_followed_from_its_beginning_to_its_end() -> None:
+def test_each_stage_of_an_incident_produces_a_row() -> None:
     begun = incident(jobs=("job_a",), jobs_total=1)
     (row,) = told(begun)
     assert (row["change"], row["namespace"], row["jobs"]) == ("opened", "ops", JOBS)
@@ -32,24 +32,24 @@ def test_an_incident_is_followed_from_its_beginning_to_its_end() -> None:
     waiting = structs.replace(begun, messages=(message,))
     assert told(waiting, begun) == []
     sent = structs.replace(message, due_us=None, delivered_us=AT + 1, attempts=2)
-    heard = structs.replace(begun, messages=(sent,))
-    (row,) = told(heard, waiting)
+    delivered = structs.replace(begun, messages=(sent,))
+    (row,) = told(delivered, waiting)
     assert (row["change"], row["channel"], row["message"]) == ("delivered", "ops/chat", "opened")
     assert (row["happened_at"], row["attempts"]) == (AT + 1, 2)
     lost = structs.replace(begun, messages=(structs.replace(sent, delivered_us=0, error="no"),))
-    assert [one["change"] for one in told(lost, waiting)] == ["undelivered"]
+    assert [change["change"] for change in told(lost, waiting)] == ["undelivered"]
 
-    seen = structs.replace(heard, acknowledged_us=AT, by="ann", note="mine")
-    (row,) = told(seen, heard, by="ann")
+    acknowledged = structs.replace(delivered, acknowledged_us=AT, by="ann", note="mine")
+    (row,) = told(acknowledged, delivered, by="ann")
     assert (row["change"], row["changed_by"], row["note"]) == ("acknowledged", "ann", "mine")
-    over = structs.replace(seen, resolved_us=AT)
-    (row,) = told(over, seen)
+    over = structs.replace(acknowledged, resolved_us=AT)
+    (row,) = told(over, acknowledged)
     assert (row["change"], row["changed_by"]) == ("resolved", "")
     back = structs.replace(over, openings=2, acknowledged_us=0, resolved_us=0)
-    assert [one["change"] for one in told(back, over)] == ["reopened"]
+    assert [change["change"] for change in told(back, over)] == ["reopened"]
 
 
-def test_what_is_not_of_one_namespace_has_none() -> None:
+def test_an_incident_not_confined_to_one_namespace_has_none() -> None:
     for jobs, total in ((("ops/a", "web/b"), 2), (("ops/a",), 2), ((), 0)):
         (row,) = told(incident(jobs_total=total), jobs=jobs)
         assert row["namespace"] == ""

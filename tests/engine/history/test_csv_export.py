@@ -23,7 +23,7 @@ def query_as_csv(sql, *values):
 
 
 @pytest.mark.parametrize("line_end", ["\r\n", "\n"])
-def test_rows_hold_no_formulas(line_end):
+def test_formulas_in_rows_are_escaped(line_end):
     data = rows_to_csv([FORMULAS, [-1, -0.5, "-0.25", None, "a=b", "a\r=1"]], line_end)
     assert cells(data) == [
         ["'" + text for text in FORMULAS],
@@ -31,7 +31,7 @@ def test_rows_hold_no_formulas(line_end):
     ]
 
 
-def test_query_results_hold_no_formulas():
+def test_formulas_in_query_results_are_escaped():
     data = query_as_csv("""SELECT unnest(?) AS "=name", '=1'::ENUM('=1') AS kind""", FORMULAS)
     assert cells(data) == [["'=name", "kind"], *(["'" + text, "'=1"] for text in FORMULAS)]
 

@@ -60,7 +60,7 @@ def parser() -> Iterator[duckdb.DuckDBPyConnection]:
         ("VALUES (1), (2)", set()),
     ],
 )
-def test_reading_published_tables_passes(
+def test_queries_on_published_tables_are_accepted(
     parser: duckdb.DuckDBPyConnection, sql: str, tables: set[str]
 ) -> None:
     assert validate_sql(parser, sql, PUBLISHED).tables == tables
@@ -237,7 +237,7 @@ def test_a_refused_function_is_named_and_located(parser):
         "SELECT max(COLUMNS(*)), coalesce(*COLUMNS('a')) FROM (SELECT 1 a) GROUP BY a",
     ],
 )
-def test_ordinary_syntax_passes_and_duckdb_agrees(parser, sql):
+def test_ordinary_syntax_is_accepted_and_valid_in_duckdb(parser, sql):
     validate_sql(parser, sql, PUBLISHED)
     parser.execute(f"EXPLAIN {sql}").fetchall()
 

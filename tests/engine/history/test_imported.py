@@ -1,4 +1,4 @@
-"""A job that only imported executions know is told by its id or its name."""
+"""Looking up jobs that exist only in imported history."""
 
 from __future__ import annotations
 
@@ -34,5 +34,5 @@ def test_an_imported_job_is_found_by_its_id_and_by_its_name() -> None:
     assert list(imported_names(db, [], "default/none")) == []
 
 
-def test_executions_imported_into_a_job_of_the_cluster_name_no_imported_job() -> None:
+def test_runs_imported_into_an_existing_job_create_no_imported_job() -> None:
     assert list(imported_names(history(), ["job_own"], "default/own")) == []

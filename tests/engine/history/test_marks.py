@@ -1,4 +1,4 @@
-"""Events that were taken are found again, also by a node that starts anew."""
+"""Deduplication of accepted events, also after a restart."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from engine.state.messages.events import TakeEvents, TakenEvent
 from tests.kit.jobs import DAY, Log, new_job
 
 
-def test_whatever_was_added_is_found_and_hardly_anything_else() -> None:
+def test_bloom_filter_has_no_false_negatives_and_few_false_positives() -> None:
     marks, added = EventBloomFilter(), [random.getrandbits(63) for _ in range(100_000)]
     marks.add(pa.table({"mark": pa.array(added, pa.int64())}))
     assert marks.possibly_present(added) == added
@@ -25,11 +25,11 @@ def test_whatever_was_added_is_found_and_hardly_anything_else() -> None:
     assert marks.possibly_present([]) == []
 
 
-def test_a_history_knows_its_events_again_after_a_start(tmp_path: Path) -> None:
+def test_accepted_events_are_found_after_a_restart(tmp_path: Path) -> None:
     log = Log().with_jobs(new_job("a", DAY))
     text = json.dumps({"id": "1", "source": "/shop", "type": "paid"})
-    taken = TakenEvent(0, 7, "exe_1", "", text)
-    log.ok(TakeEvents(intakes=(Intake("trigger/default/t", "job_a"),), events=(taken,)))
+    event = TakenEvent(0, 7, "exe_1", "", text)
+    log.ok(TakeEvents(intakes=(Intake("trigger/default/t", "job_a"),), events=(event,)))
     for _ in range(2):
         history = History(tmp_path, node="n", clock=SystemClock(), export_every_s=0)
         history.start()

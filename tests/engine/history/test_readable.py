@@ -65,10 +65,10 @@ def run(cursor, name):
 
 
 def test_every_sql_file_runs_for_a_restricted_caller(histories):
-    others = QUERIES - NOT_QUERIES - {*TEMPORARY_TABLES, "lane_runs"}
+    queries = QUERIES - NOT_QUERIES - {*TEMPORARY_TABLES, "lane_runs"}
     errors = {}
     with histories[1].cursor() as cursor:
-        for name in (*TEMPORARY_TABLES, *sorted(others)):
+        for name in (*TEMPORARY_TABLES, *sorted(queries)):
             try:
                 run(cursor, name)
             except duckdb.Error as error:
@@ -77,7 +77,7 @@ def test_every_sql_file_runs_for_a_restricted_caller(histories):
 
 
 def test_a_restricted_caller_gets_the_weekly_profile_of_its_own_jobs_only(histories):
-    whole, visible = histories
-    assert week_profile(visible, "job_1") == week_profile(whole, "job_1") != []
-    assert week_profile(whole, "job_2") != []
+    unrestricted, visible = histories
+    assert week_profile(visible, "job_1") == week_profile(unrestricted, "job_1") != []
+    assert week_profile(unrestricted, "job_2") != []
     assert week_profile(visible, "job_2") == []

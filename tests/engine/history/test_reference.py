@@ -7,7 +7,11 @@ import pytest
 from engine.history.storage.schema import DAY, JOBS, STEPS, STORED, Table
 
 PAGE = Path(__file__).resolve().parents[3] / "docs" / "reference" / "schema.md"
-SHARED = [one for one in (*STORED[0].columns, DAY) if all(one in (*t.columns, DAY) for t in STORED)]
+SHARED = [
+    column
+    for column in (*STORED[0].columns, DAY)
+    if all(column in (*t.columns, DAY) for t in STORED)
+]
 
 
 def section(name: str) -> str:
@@ -20,13 +24,15 @@ def rows(name: str) -> list[str]:
 
 @pytest.mark.parametrize("table", [*STORED, JOBS, STEPS], ids=lambda table: table.name)
 def test_the_reference_lists_every_column_in_order(table: Table) -> None:
-    own = [one for one in table.columns if table not in STORED or one not in SHARED]
-    assert rows(table.name) == [f"| `{one.name}` | {one.type} | {one.description} |" for one in own]
+    columns = [column for column in table.columns if table not in STORED or column not in SHARED]
+    assert rows(table.name) == [
+        f"| `{column.name}` | {column.type} | {column.description} |" for column in columns
+    ]
     assert table.description in " ".join(section(table.name).split())
 
 
-def test_what_all_stored_tables_have_stands_once() -> None:
-    assert [one.name for one in SHARED] == ["raft_index", "raft_pos", "recorded_at", "d"]
+def test_shared_columns_are_documented_once() -> None:
+    assert [column.name for column in SHARED] == ["raft_index", "raft_pos", "recorded_at", "d"]
     assert rows("Shared columns") == [
-        f"| `{one.name}` | {one.type} | {one.description} |" for one in SHARED
+        f"| `{column.name}` | {column.type} | {column.description} |" for column in SHARED
     ]

@@ -28,17 +28,19 @@ def projected(*entries: object) -> rowing.Rows:
 
 
 def named(table: str, row: tuple[object, ...]) -> dict[str, object]:
-    names = next(known.names for known in STORED if known.name == table)
+    names = next(stored.names for stored in STORED if stored.name == table)
     return dict(zip(names, row, strict=True))
 
 
-def test_the_migration_makes_the_tables_that_the_schema_describes() -> None:
+def test_migrations_create_the_tables_of_the_schema() -> None:
     with duckdb.connect() as db:
         for _, text in migrations():
             db.execute(text)
         for table in STORED:
-            found = db.execute(f"DESCRIBE {table.name}").fetchall()
-            assert [row[:2] for row in found] == [(one.name, one.type) for one in table.columns]
+            described = db.execute(f"DESCRIBE {table.name}").fetchall()
+            assert [row[:2] for row in described] == [
+                (column.name, column.type) for column in table.columns
+            ]
 
 
 def test_every_row_is_as_wide_as_its_table() -> None:
@@ -52,7 +54,7 @@ def test_the_same_entries_give_the_same_rows() -> None:
     assert projected(*story()) == projected(*story())
 
 
-def test_a_finished_execution_says_when_it_ran_and_how_late() -> None:
+def test_a_finished_run_has_its_times_and_lateness() -> None:
     row = named(
         "executions", projected(committed(5, "RecordExecutions", *ended(5)))["executions"][0]
     )
@@ -64,7 +66,7 @@ def test_a_finished_execution_says_when_it_ran_and_how_late() -> None:
     assert row["fires"] == 1
 
 
-def test_an_attempt_that_was_only_waited_for_does_not_count() -> None:
+def test_a_pending_attempt_is_not_counted() -> None:
     _, end = ended(5)
     assert isinstance(end, ExecutionEnded)
     waiting = structs.replace(end.execution, status=Status.PENDING, attempt=3)
@@ -72,7 +74,7 @@ def test_an_attempt_that_was_only_waited_for_does_not_count() -> None:
     assert named("executions", projected(entry)["executions"][0])["attempts"] == 2
 
 
-def test_a_skipped_stretch_is_one_row_with_its_fires() -> None:
+def test_consecutive_skipped_fire_times_are_one_row() -> None:
     skipped = [named("executions", row) for row in projected(*story())["executions"]]
     row = next(row for row in skipped if row["status"] == "skipped")
     assert row["fires"] == 5
@@ -80,7 +82,7 @@ def test_a_skipped_stretch_is_one_row_with_its_fires() -> None:
     assert row["scheduled_until"] == NOON + 240_000_000
 
 
-def test_changes_of_a_job_are_told_apart_and_hide_secrets() -> None:
+def test_job_changes_are_classified_and_redacted() -> None:
     changes = [named("job_versions", row) for row in projected(*story())["job_versions"]]
     assert [row["change"] for row in changes] == [
         "created",
@@ -93,7 +95,7 @@ def test_changes_of_a_job_are_told_apart_and_hide_secrets() -> None:
     assert orjson.loads(str(changes[0]["config"]))["webhook"]["auth"]["token"] == "***"
 
 
-def test_commands_of_people_are_audited_and_those_of_the_machine_are_not() -> None:
+def test_user_commands_are_audited_and_automatic_ones_are_not() -> None:
     audit = [named("audit", row) for row in projected(*story())["audit"]]
     assert [row["action"] for row in audit] == [
         "create_jobs",
@@ -107,16 +109,16 @@ def test_commands_of_people_are_audited_and_those_of_the_machine_are_not() -> No
     assert orjson.loads(str(refused["detail"])) == {"code": "NOT_FOUND", "message": "no job_9"}
 
 
-def test_what_no_person_can_ask_for_is_not_audited() -> None:
-    gate = "".join(path.read_text() for path in (ROOT / "app" / "gate").glob("*.py"))
-    asked_for = {name for name in COMMANDS if f"{name}(" in gate} - {
+def test_exactly_the_commands_that_users_can_issue_are_audited() -> None:
+    source = "".join(path.read_text() for path in (ROOT / "app" / "gate").glob("*.py"))
+    asked_for = {name for name in COMMANDS if f"{name}(" in source} - {
         *("Barrier", "PublishEvents", "RecordPings", "TakeEvents")
     }
-    # Readers, jobs elsewhere and events are no people.
+    # The excluded commands come from reads, heartbeat pings and events, not from users.
     assert asked_for == {name for name, kind in COMMANDS.items() if not kind.IS_AUTOMATIC}
 
 
-def test_an_entry_without_anything_to_tell_gives_no_rows() -> None:
+def test_an_entry_without_history_events_produces_no_rows() -> None:
     assert projected(begun(1), committed(2, "Barrier")) == rowing.empty_rows()
 
 
@@ -134,8 +136,8 @@ def test_odd_text_does_not_stop_the_projection(text: str) -> None:
     )
     rows = projected(entry)
     assert named("attempts", rows["attempts"][0])["trace"] == "[]"
-    for found in rows.values():
-        for row in found:
+    for table_rows in rows.values():
+        for row in table_rows:
             for value in row:
                 assert not isinstance(value, str) or value.encode() is not None
 
@@ -148,7 +150,7 @@ def test_odd_text_does_not_stop_the_projection(text: str) -> None:
         *('["\x01"]', '["\\x"]', '["\\ud800"]', '["\ud800"]', "[tru]", '["a" "b"]', "[-]"),
     ],
 )
-def test_a_trace_is_kept_exactly_where_it_is_json(text: str) -> None:
+def test_a_trace_is_stored_only_if_it_is_valid_json(text: str) -> None:
     attempt, end = ended(1)
     assert isinstance(attempt, AttemptEnded)
     attempt = structs.replace(attempt, result=structs.replace(attempt.result, trace=text))
@@ -161,7 +163,7 @@ def test_a_trace_is_kept_exactly_where_it_is_json(text: str) -> None:
         assert trace == text
 
 
-def test_an_entry_weighs_nothing_exactly_where_it_makes_no_rows() -> None:
+def test_the_row_estimate_is_zero_only_for_entries_without_rows() -> None:
     past = batch("airflow", run(1), run(2))
     imported = ExecutionsImported(label="airflow", index=9, jobs=past.jobs, runs=past.runs)
     entries = [*story(), begun(1), committed(2, "Barrier"), committed(9, "ImportJobs", imported)]
@@ -169,38 +171,38 @@ def test_an_entry_weighs_nothing_exactly_where_it_makes_no_rows() -> None:
         assert bool(rowing.estimate_row_count(entry)) == bool(
             rowing.project(entry, rowing.empty_rows())
         )
-    assert rowing.estimate_row_count(entries[-1]) == 3  # two runs and the audit
+    assert rowing.estimate_row_count(entries[-1]) == 3  # two runs and one audit record
 
 
-def test_a_row_says_what_its_own_version_of_the_job_says() -> None:
+def test_a_row_reflects_the_job_version_of_its_run() -> None:
     job = make_job()
     webhook = structs.replace(job.spec.webhook, url="http://other/?token=abc")
     edited = structs.replace(job, spec=structs.replace(job.spec, webhook=webhook, tags={"a": "b"}))
-    for known in (job, edited, job):
-        rows = projected(committed(1, "RecordExecutions", *ended(1, job=known)))
+    for version in (job, edited, job):
+        rows = projected(committed(1, "RecordExecutions", *ended(1, job=version)))
         row = named("executions", rows["executions"][0])
-        assert row["url"] == redacted_url(known.spec.webhook.url)
-        assert orjson.loads(str(row["tags"])) == known.spec.tags
+        assert row["url"] == redacted_url(version.spec.webhook.url)
+        assert orjson.loads(str(row["tags"])) == version.spec.tags
 
 
-def test_an_attempt_after_which_another_follows_ends_in_a_retry_step() -> None:
+def test_a_retried_attempt_ends_with_a_retry_step() -> None:
     attempt, _ = ended(5, outcome=AttemptOutcome.FAILED)
     assert isinstance(attempt, AttemptEnded)
     execution, result = attempt.execution, attempt.result
-    again = structs.replace(execution, attempt=2, due_us=result.finished_us + 1_500_000)
-    entry = committed(5, "RecordExecutions", attempt, RetryScheduled(execution=again))
+    retry = structs.replace(execution, attempt=2, due_us=result.finished_us + 1_500_000)
+    entry = committed(5, "RecordExecutions", attempt, RetryScheduled(execution=retry))
     steps = orjson.loads(str(named("attempts", projected(entry)["attempts"][0])["trace"]))
     assert [step[0] for step in steps] == ["prepare", "response", "retry"]
     assert steps[-1] == ["retry", 100_500, {"next_attempt": 2, "wait_ms": 1500.0}]
 
 
-def test_a_request_that_comes_twice_is_audited_once() -> None:
+def test_a_repeated_request_is_audited_once() -> None:
     first = committed(1, "DeleteJob", target="job_1")
-    again = replace(first, index=2, repeated=True)
-    assert len(projected(first, again)["audit"]) == 1
+    repeated = replace(first, index=2, repeated=True)
+    assert len(projected(first, repeated)["audit"]) == 1
 
 
-def test_an_imported_execution_is_a_row_of_its_own_time_marked_with_its_label() -> None:
+def test_an_imported_run_keeps_its_own_times_and_has_its_label() -> None:
     command = batch("airflow", run(1), run(2, Status.FAILED))
     event = ExecutionsImported(label="airflow", index=9, jobs=command.jobs, runs=command.runs)
     rows = projected(committed(9, "ImportExecutions", event, target="airflow"))

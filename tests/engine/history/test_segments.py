@@ -12,7 +12,7 @@ def touch(root: Path, day: str, first: int, last: int) -> Path:
     return path
 
 
-def test_a_segment_within_a_wider_one_does_not_count(tmp_path: Path) -> None:
+def test_a_segment_within_a_wider_one_is_superseded(tmp_path: Path) -> None:
     merged = touch(tmp_path, "2026-11-25", 1, 30)
     first = touch(tmp_path, "2026-11-25", 1, 10)
     second = touch(tmp_path, "2026-11-25", 11, 30)
@@ -22,7 +22,7 @@ def test_a_segment_within_a_wider_one_does_not_count(tmp_path: Path) -> None:
     assert [segment.path for segment in superseded] == [first, second]
 
 
-def test_segments_come_in_log_order_over_days(tmp_path: Path) -> None:
+def test_segments_are_listed_in_log_order_across_days(tmp_path: Path) -> None:
     paths = [
         touch(tmp_path, "2026-11-24", 1, 9),
         touch(tmp_path, "2026-11-25", 9, 10),

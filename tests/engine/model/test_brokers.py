@@ -1,4 +1,4 @@
-"""What jobs may say of messages for RabbitMQ, MQTT and Redis."""
+"""Validation of the job options for RabbitMQ, MQTT and Redis targets."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def document(kind: str, **options: Any) -> dict[str, Any]:
         ("redis", {"url": f"{REDIS}/3", "key": "jobs", "max_length": 5}, "redis://host/3/jobs"),
     ],
 )
-def test_a_message_is_read_as_written(kind: str, options: dict[str, Any], address: str) -> None:
+def test_options_round_trip(kind: str, options: dict[str, Any], address: str) -> None:
     read = spec(**document(kind, **options))
     assert read.url.endswith(address)
     written = job_document(known("job_a", read))["dispatch"][kind]
@@ -53,7 +53,7 @@ def test_a_message_is_read_as_written(kind: str, options: dict[str, Any], addres
         ("redis", {"url": REDIS, "key": "a", "delivery": "list", "max_length": 5}, "only streams"),
     ],
 )
-def test_a_fault_is_named(kind: str, options: dict[str, Any], reason: str) -> None:
+def test_invalid_options_are_rejected(kind: str, options: dict[str, Any], reason: str) -> None:
     with pytest.raises(InvalidDocument) as refused:
         spec(**document(kind, **options))
     assert reason in str(refused.value)

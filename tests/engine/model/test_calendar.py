@@ -1,4 +1,4 @@
-"""Calendars as documents: read, refused, and written as people read them."""
+"""Parsing, validation and serialization of calendar documents."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def problems(document: dict[str, Any]) -> list[Problem]:
     return list(refused.value.problems)
 
 
-def test_a_calendar_is_read() -> None:
+def test_a_calendar_is_parsed() -> None:
     assert parse_calendar(FULL) == Calendar(
         name="de-by",
         description="Open when the Munich office is.",
@@ -46,15 +46,15 @@ def test_a_calendar_is_read() -> None:
 @pytest.mark.parametrize(
     "typed", ["2026/12/4", "4.12.2026", "20261204", 20261204, " 2026-12-04 ", "2026-12-04 00:00:00"]
 )
-def test_a_day_is_read_where_it_can_be_only_one(typed: object) -> None:
+def test_unambiguous_date_formats_are_accepted(typed: object) -> None:
     assert parse_calendar({"name": "a", "dates": [typed]}).dates == ("2026-12-04",)
 
 
-def test_a_weekend_is_known_by_whole_names() -> None:
+def test_weekend_accepts_full_day_names() -> None:
     assert parse_calendar({"name": "a", "weekend": ["Friday", "SATURDAY"]}).weekend == (5, 6)
 
 
-def test_a_calendar_is_written_and_read_again() -> None:
+def test_a_calendar_document_round_trips() -> None:
     calendar = replace(
         parse_calendar(FULL),
         closed=(ClosedDay(day_of("2026-01-01"), day_of("2026-01-02"), "New Year"),),
@@ -74,13 +74,13 @@ def test_a_calendar_is_written_and_read_again() -> None:
     assert parse_calendar(written) == parse_calendar(FULL)
 
 
-def test_a_calendar_goes_through_the_log_and_comes_back() -> None:
+def test_a_calendar_round_trips_through_the_log_encoding() -> None:
     calendar = replace(parse_calendar(FULL), closed=(ClosedDay(1, 2, "a"),))
     assert msgspec.convert(msgspec.to_builtins(calendar), Calendar) == calendar
 
 
-def test_all_faults_are_told_at_once() -> None:
-    found = problems(
+def test_all_problems_are_reported_at_once() -> None:
+    reported = problems(
         {
             "name": "Büro",
             "weekend": ["SAT", "SONNTAG"],
@@ -92,12 +92,12 @@ def test_all_faults_are_told_at_once() -> None:
             "color": "red",
         }
     )
-    assert [problem.field for problem in found] == [
+    assert [problem.field for problem in reported] == [
         "name",
         *("dates[0]", "dates[1]", "dates[2]", "open_dates", "weekend[1]"),
         *("country", "subdivision", "ics", "color"),
     ]
-    assert all(problem.hint for problem in found)
+    assert all(problem.hint for problem in reported)
 
 
 @pytest.mark.parametrize(
@@ -113,13 +113,13 @@ def test_all_faults_are_told_at_once() -> None:
         ({"dates": ["2026-01-31"] * 2001}, "dates", "more than 2000"),
     ],
 )
-def test_a_fault_names_its_field(fields: dict[str, Any], field: str, reason: str) -> None:
-    [found] = problems({"name": "a", **fields})
-    assert found.field == field
-    assert reason in found.reason
+def test_a_problem_names_its_field(fields: dict[str, Any], field: str, reason: str) -> None:
+    [problem] = problems({"name": "a", **fields})
+    assert problem.field == field
+    assert reason in problem.reason
 
 
-def test_closures_are_all_that_closes_less_what_is_open() -> None:
+def test_closures_combine_all_closed_days_except_open_dates() -> None:
     calendar = Calendar(
         name="a",
         weekend=(0, 6),

@@ -26,7 +26,7 @@ def faults(document: Any) -> set[str]:
     return {problem.field for problem in raised.value.problems}
 
 
-def test_nothing_changed_is_the_job_itself() -> None:
+def test_no_change_returns_the_same_job() -> None:
     assert job_with_change(JOB, None) is JOB
 
 
@@ -36,7 +36,7 @@ def test_only_what_is_set_is_changed() -> None:
     assert run.spec.timeout_us == 7_000_000
 
 
-def test_secrets_written_back_hidden_are_kept() -> None:
+def test_redacted_placeholders_keep_the_stored_secrets() -> None:
     written = {
         "url": "https://example.org/other?token=***",
         "headers": {"X-Api-Key": "***"},
@@ -65,5 +65,5 @@ def test_secrets_written_back_hidden_are_kept() -> None:
         ({"timeout": "soon"}, "change.timeout"),
     ],
 )
-def test_a_fault_is_named_by_its_field(document: Any, field: str) -> None:
+def test_a_problem_names_its_field(document: Any, field: str) -> None:
     assert faults(document) == {field}

@@ -1,4 +1,4 @@
-"""What a job that runs a command may say."""
+"""Validation of the job options for command targets."""
 
 from __future__ import annotations
 
@@ -16,14 +16,14 @@ def job(**options: Any) -> dict[str, Any]:
     return {"webhook": None, "dispatch": target}
 
 
-def test_a_command_is_written_back_as_it_was_read() -> None:
+def test_options_round_trip() -> None:
     env = {"PGPASSWORD": "${secret:pg}", "LANG": "C"}
-    made = spec("a", **job(labels={"host": "db1"}, env=env, user="postgres"))
-    assert made.url == "command://host=db1/backup.sh"
-    assert (made.method, made.secrets) == ("RUN", ("default/pg",))
-    document = job_document(known("job_a", made), next_us=None)
-    again = parse_job({"name": "a", "schedule": "@daily", "dispatch": document["dispatch"]})[0]
-    assert again.target == made.target
+    parsed = spec("a", **job(labels={"host": "db1"}, env=env, user="postgres"))
+    assert parsed.url == "command://host=db1/backup.sh"
+    assert (parsed.method, parsed.secrets) == ("RUN", ("default/pg",))
+    document = job_document(known("job_a", parsed), next_us=None)
+    reparsed = parse_job({"name": "a", "schedule": "@daily", "dispatch": document["dispatch"]})[0]
+    assert reparsed.target == parsed.target
 
 
 @pytest.mark.parametrize(
@@ -48,7 +48,7 @@ def test_a_command_is_written_back_as_it_was_read() -> None:
         ({"success_codes": []}, "success_codes"),
     ],
 )
-def test_what_cannot_run_is_refused_with_its_reason(options: dict[str, Any], word: str) -> None:
+def test_invalid_options_are_rejected(options: dict[str, Any], word: str) -> None:
     with pytest.raises(InvalidDocument) as refused:
         spec("a", **job(**options))
     assert word in str(refused.value)

@@ -1,4 +1,4 @@
-"""What a job that runs a container may say."""
+"""Validation of the job options for container targets."""
 
 from __future__ import annotations
 
@@ -18,18 +18,18 @@ def job(**options: Any) -> dict[str, Any]:
 
 
 @pytest.mark.parametrize("command", ["report --day 'last friday'", ["report", "--day", "1"]])
-def test_a_container_is_written_back_as_it_was_read(command: Any) -> None:
+def test_options_round_trip(command: Any) -> None:
     env = {"TOKEN": "${secret:api}", "discovery.type": "single-node"}
-    made = spec("a", **job(connection="docker-1", command=command, env=env))
-    assert made.url == "docker:docker-1/ghcr.io/acme/report:3"
-    assert (made.method, made.secrets) == ("RUN", ("default/api",))
-    document = job_document(known("job_a", made), next_us=None)
+    parsed = spec("a", **job(connection="docker-1", command=command, env=env))
+    assert parsed.url == "docker:docker-1/ghcr.io/acme/report:3"
+    assert (parsed.method, parsed.secrets) == ("RUN", ("default/api",))
+    document = job_document(known("job_a", parsed), next_us=None)
     assert document["dispatch"]["container"]["command"] == command
-    again = parse_job({"name": "a", "schedule": "@daily", "dispatch": document["dispatch"]})[0]
-    assert again.target == made.target
+    reparsed = parse_job({"name": "a", "schedule": "@daily", "dispatch": document["dispatch"]})[0]
+    assert reparsed.target == parsed.target
 
 
-def test_numbers_are_read_as_compose_reads_them() -> None:
+def test_numbers_become_strings_as_in_compose() -> None:
     target = spec("a", **job(user=1000, env={"PORT": 8080}, command=["sleep", 5])).target
     assert target is not None
     assert target.options["command"] == ["sleep", "5"]
@@ -47,9 +47,7 @@ def test_numbers_are_read_as_compose_reads_them() -> None:
         ({}, True),
     ],
 )
-def test_what_reaches_a_machine_itself_takes_a_login(
-    options: dict[str, Any], takes_login: bool
-) -> None:
+def test_access_to_the_host_counts_as_a_login(options: dict[str, Any], takes_login: bool) -> None:
     assert is_login(spec("a", **job(**options)).target) is takes_login
 
 
@@ -78,7 +76,7 @@ def test_what_reaches_a_machine_itself_takes_a_login(
         ({"url": "docker://10.0.0.1", "connection": "docker-1"}, "set only one of them"),
     ],
 )
-def test_what_cannot_run_is_refused_with_its_reason(options: dict[str, Any], word: str) -> None:
+def test_invalid_options_are_rejected(options: dict[str, Any], word: str) -> None:
     with pytest.raises(InvalidDocument) as refused:
         spec("a", **job(**options))
     assert word in str(refused.value)

@@ -1,4 +1,4 @@
-"""The field `dependencies` of a job, as people and other systems write it."""
+"""Parsing of a job's `dependencies` field."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ USUAL = {"depends_on": ["extract"], "condition": "all_success", "timeout": "24h"
         {"depends_on": ["extract"], "dependencies": None},
     ],
 )
-def test_they_are_read_as_they_are_written_elsewhere(fields: dict[str, Any]) -> None:
+def test_alternative_spellings_are_accepted(fields: dict[str, Any]) -> None:
     read = spec(namespace="etl", **fields)
     assert read.depends_on == ("etl/extract",)
     assert job_document(known("job_a", read))["dependencies"] == USUAL
@@ -34,13 +34,20 @@ def test_they_are_read_as_they_are_written_elsewhere(fields: dict[str, Any]) -> 
     assert as_written(read, True)["dependencies"] == USUAL
 
 
-def test_names_of_other_namespaces_keep_these() -> None:
-    given = {"depends_on": ["b", "billing/close"], "condition": "any_complete", "timeout": "2h"}
-    assert job_document(known("job_a", spec(dependencies=given)))["dependencies"] == given
+def test_names_in_other_namespaces_stay_qualified() -> None:
+    dependencies = {
+        "depends_on": ["b", "billing/close"],
+        "condition": "any_complete",
+        "timeout": "2h",
+    }
+    assert (
+        job_document(known("job_a", spec(dependencies=dependencies)))["dependencies"]
+        == dependencies
+    )
     assert job_document(known("job_a", spec(dependencies=[])))["dependencies"] is None
 
 
-def test_a_job_that_runs_elsewhere_waits_for_none() -> None:
+def test_a_heartbeat_job_cannot_have_dependencies() -> None:
     heartbeat = {"type": "heartbeat", "heartbeat": {}}
     with pytest.raises(InvalidDocument, match="runs elsewhere"):
         spec(webhook=None, dispatch=heartbeat, dependencies="extract")

@@ -1,4 +1,4 @@
-"""Expressions: what they give, and that a bad one is one clear sentence."""
+"""Evaluation of expressions, their limits and their error messages."""
 
 import json
 import re
@@ -24,7 +24,7 @@ KNOWN = {
 }
 plain = st.recursive(
     st.none() | st.booleans() | st.integers() | st.text(),
-    lambda one: st.lists(one, max_size=3) | st.dictionaries(st.text(), one, max_size=3),
+    lambda inner: st.lists(inner, max_size=3) | st.dictionaries(st.text(), inner, max_size=3),
     max_leaves=5,
 )
 
@@ -42,7 +42,7 @@ plain = st.recursive(
         ("['a', 'b'].join('-')", "a-b"),
     ],
 )
-def test_a_value_is_as_json_has_it(text, value):
+def test_results_are_json_values(text, value):
     assert evaluate(text, KNOWN) == value
 
 
@@ -61,13 +61,13 @@ def test_a_value_is_as_json_has_it(text, value):
         ("(" * 400 + "1" + ")" * 400, "recursion limit"),
     ],
 )
-def test_a_fault_is_one_sentence_that_names_it(text, reason):
+def test_an_error_is_one_line_that_names_the_cause(text, reason):
     with pytest.raises(ExpressionError, match=re.escape(reason)) as caught:
         evaluate(text, KNOWN)
     assert "\n" not in str(caught.value)
 
 
-def test_an_expression_is_checked_before_there_is_anything_to_know():
+def test_an_expression_can_be_checked_without_values():
     check("steps.any.output.rows")
     check("event.data.size > 10")
     with pytest.raises(ExpressionError, match="syntax error"):
@@ -82,7 +82,7 @@ def test_an_expression_is_checked_before_there_is_anything_to_know():
         "inputs.text.split('').map(a, a).size() > 0",
     ],
 )
-def test_what_would_run_for_long_is_refused(text):
+def test_an_expensive_expression_is_rejected(text):
     began = time.monotonic()
     with pytest.raises(ExpressionError):
         evaluate(text, {"inputs": {"list": list(range(900)), "text": "a" * 5_000}})
@@ -96,7 +96,7 @@ def test_a_large_value_is_passed_on_whole():
         evaluate("steps.list.output.map(x, x)", {"steps": {"list": {"output": rows}}})
 
 
-def test_texts_hold_expressions():
+def test_expressions_are_interpolated_into_strings():
     assert expressions_in("/${{ inputs.day }}/${secret:key}") == [" inputs.day "]
     assert (
         interpolate("${{inputs.day}} ${HOME} ${{ inputs.list }}", KNOWN)
@@ -106,10 +106,10 @@ def test_texts_hold_expressions():
 
 
 @given(plain, st.text())
-def test_values_stay_values_within_json(value, text):
-    known = {"item": value, "inputs": {"text": text}}
+def test_values_interpolated_into_json_are_escaped(value, text):
+    context = {"item": value, "inputs": {"text": text}}
     body = '{"a": ${{ item }}, "b\\\\": "it says \\"${{ inputs.text }}\\"", "c": [${{ item }}]}'
-    assert json.loads("".join(json_pieces_of(body, known))) == {
+    assert json.loads("".join(json_pieces_of(body, context))) == {
         "a": value,
         "b\\": f'it says "{text}"',
         "c": [value],

@@ -1,4 +1,4 @@
-"""Runs that ended elsewhere, as documents."""
+"""Parsing of imported runs."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ NOW_US = 2_000_000_000 * SECOND_US
 
 
 @pytest.mark.parametrize("name", ["گزارش\u200cها", "👩\u200d💻 build"])
-def test_a_name_may_hold_what_joins_its_signs(name: str) -> None:
+def test_a_name_may_contain_zero_width_joiners(name: str) -> None:
     row = {"job_name": name, "completed_at": "2026-11-03T02:04:00Z", "status": "success"}
     assert parse_finished(row, NOW_US).name == name
 
 
-def test_a_name_of_two_lines_is_refused() -> None:
+def test_a_name_with_a_line_break_is_rejected() -> None:
     row = {"job_name": "a\nb", "completed_at": "2026-11-03T02:04:00Z", "status": "success"}
     with pytest.raises(InvalidDocument, match="is not a name"):
         parse_finished(row, NOW_US)

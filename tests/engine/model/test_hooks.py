@@ -1,4 +1,4 @@
-"""Webhooks: signatures as their senders document them, and the event that each request is."""
+"""Signature verification of incoming webhooks, and their conversion into events."""
 
 from __future__ import annotations
 
@@ -21,9 +21,9 @@ KEY = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"
 TEST = b'{"test": 2432232314}'
 
 
-def stripe(secret: str, at: int, body: bytes) -> dict[str, str]:
-    own = hmac.digest(secret.encode(), f"{at}.".encode() + body, "sha256").hex()
-    return {"stripe-signature": f"t={at},v1=00,v1={own},v0=1"}
+def stripe(secret: str, timestamp: int, body: bytes) -> dict[str, str]:
+    signature = hmac.digest(secret.encode(), f"{timestamp}.".encode() + body, "sha256").hex()
+    return {"stripe-signature": f"t={timestamp},v1=00,v1={signature},v0=1"}
 
 
 SIGNED: list[tuple[SenderName, str, dict[str, str], bytes]] = [
@@ -42,7 +42,7 @@ SIGNED: list[tuple[SenderName, str, dict[str, str], bytes]] = [
 
 
 @pytest.mark.parametrize(("sender", "secret", "headers", "body"), SIGNED)
-def test_what_is_signed_passes_and_nothing_else(
+def test_only_correctly_signed_requests_are_accepted(
     sender: SenderName, secret: str, headers: dict[str, str], body: bytes
 ) -> None:
     is_signed = SENDERS[sender].is_signed
@@ -54,7 +54,7 @@ def test_what_is_signed_passes_and_nothing_else(
 
 
 @pytest.mark.parametrize(("sender", "secret", "headers", "body"), [SIGNED[1], SIGNED[4]])
-def test_a_signature_with_a_time_is_not_good_for_ever(
+def test_a_timestamped_signature_expires(
     sender: SenderName, secret: str, headers: dict[str, str], body: bytes
 ) -> None:
     hook = Hook(headers, body)
@@ -63,35 +63,35 @@ def test_a_signature_with_a_time_is_not_good_for_ever(
     assert not SENDERS[sender].is_signed(secret, hook, NOW - 301 * SECOND)
 
 
-def test_a_request_says_which_event_it_is() -> None:
+def test_event_type_and_id_are_taken_from_the_request() -> None:
     github = {"x-github-delivery": "72d3162e", "x-github-event": "issues"}
-    said = hook_event("github", Hook(github, b'{"action": "opened"}'))
-    assert said == {
+    event = hook_event("github", Hook(github, b'{"action": "opened"}'))
+    assert event == {
         "source": "github",
         "type": "issues.opened",
         "data": {"action": "opened"},
         "id": "72d3162e",
     }
     form = github | {"content-type": "application/x-www-form-urlencoded"}
-    said = hook_event("github", Hook(form, b"payload=%7B%22ref%22%3A%22main%22%7D"))
-    assert said is not None
-    assert (said["type"], said["data"]) == ("issues", {"ref": "main"})
+    event = hook_event("github", Hook(form, b"payload=%7B%22ref%22%3A%22main%22%7D"))
+    assert event is not None
+    assert (event["type"], event["data"]) == ("issues", {"ref": "main"})
     body = b'{"object_kind": "merge_request", "object_attributes": {"action": "merge"}}'
-    said = hook_event("gitlab", Hook({"idempotency-key": "1"}, body))
-    assert said is not None
-    assert (said["type"], said["id"]) == ("merge_request.merge", "1")
-    said = hook_event("stripe", Hook({}, b'{"id": "evt_1", "type": "charge.succeeded"}'))
-    assert said is not None
-    assert (said["type"], said["id"]) == ("charge.succeeded", "evt_1")
+    event = hook_event("gitlab", Hook({"idempotency-key": "1"}, body))
+    assert event is not None
+    assert (event["type"], event["id"]) == ("merge_request.merge", "1")
+    event = hook_event("stripe", Hook({}, b'{"id": "evt_1", "type": "charge.succeeded"}'))
+    assert event is not None
+    assert (event["type"], event["id"]) == ("charge.succeeded", "evt_1")
 
 
-def test_a_ping_is_no_event_and_text_is_none_either() -> None:
+def test_a_ping_is_ignored_and_a_non_json_body_is_rejected() -> None:
     assert hook_event("github", Hook({"x-github-event": "ping"}, b"{}")) is None
     with pytest.raises(InvalidDocument, match="is not JSON"):
         hook_event("stripe", Hook({}, b"hello"))
 
 
-def test_a_body_that_is_nested_too_deeply_is_no_event_and_asks_nothing() -> None:
+def test_a_deeply_nested_body_is_neither_an_event_nor_a_challenge() -> None:
     deep = b'{"type": "url_verification", "a": ' + b"[" * 100_000 + b"]" * 100_000 + b"}"
     assert challenge_of(Hook({}, deep)) == ""
     with pytest.raises(InvalidDocument, match="nested too deeply"):

@@ -1,4 +1,4 @@
-"""What a run takes from who began it stays a value wherever it stands."""
+"""A run's inputs are inserted into its request as data, never as code."""
 
 import json
 
@@ -23,7 +23,7 @@ def sent(spec):
     return job_with_change(known("job_a", spec), evaluate_request(spec, KNOWN)).spec
 
 
-def test_a_request_gets_its_values():
+def test_inputs_are_escaped_for_each_part_of_a_webhook():
     webhook = sent(
         spec_of(
             webhook={
@@ -39,7 +39,7 @@ def test_a_request_gets_its_values():
     assert json.loads(webhook.body) == {"odd": 'a"b&c d\n', "item": {"id": 7}}
 
 
-def test_options_of_other_protocols_do_too():
+def test_inputs_are_inserted_into_the_options_of_other_protocols():
     command = {"run": 'load "$DAY"', "env": {"DAY": "${{ inputs.day }}"}}
     target = sent(spec_of(dispatch={"type": "command", "command": command})).target
     assert target.options["env"] == {"DAY": "2026-01-31"}
@@ -66,18 +66,18 @@ def test_a_request_without_expressions_is_sent_as_it_is():
         ),
     ],
 )
-def test_a_value_is_no_code_and_no_server(target, field):
+def test_expressions_are_not_allowed_in_code_or_host_names(target, field):
     assert [problem.field for problem in expression_problems(spec_of(**target))] == [field]
 
 
-def test_a_value_that_does_not_fit_is_refused():
+def test_an_invalid_or_missing_input_is_rejected():
     with pytest.raises(ExpressionError, match="X-Odd would have a line break"):
         sent(spec_of(webhook={"url": "http://h", "headers": {"X-Odd": "${{ inputs.odd }}"}}))
     with pytest.raises(ExpressionError, match="inputs has no week"):
         sent(spec_of(webhook={"url": "http://h/${{ inputs.week }}"}))
 
 
-def test_a_url_may_not_have_blanks_elsewhere():
+def test_a_url_may_not_contain_spaces_outside_expressions():
     with pytest.raises(InvalidDocument):
         spec_of(webhook={"url": "http://h/a b"})
 

@@ -1,4 +1,4 @@
-"""What people write of a pause."""
+"""Parsing and validation of pause documents."""
 
 from __future__ import annotations
 
@@ -17,10 +17,10 @@ def read(**document: Any) -> Pause:
     return parse_pause(document, "pau_1", "ann", NOW)
 
 
-def test_a_pause_begins_now_and_ends_when_it_is_said_to() -> None:
+def test_a_pause_starts_now_by_default_and_ends_as_specified() -> None:
     assert (read(scope="all").from_us, read(scope="all").until_us) == (NOW, None)
-    held = read(scope="tag:team=data", note="upgrade", **{"for": "2h"})
-    assert held.until_us == NOW + 7_200_000_000
+    timed = read(scope="tag:team=data", note="upgrade", **{"for": "2h"})
+    assert timed.until_us == NOW + 7_200_000_000
     planned = read(scope="all", **{"from": "2027-02-01T00:00:00Z"}, until="2027-02-02T00:00:00Z")
     assert pause_document(planned, NOW) == {
         "id": "pau_1",
@@ -42,7 +42,7 @@ def test_a_pause_begins_now_and_ends_when_it_is_said_to() -> None:
         ("tag:aws:name=db", "tag:aws:name=db"),
     ],
 )
-def test_a_tag_may_be_written_as_on_all_other_pages(written: str, meant: str) -> None:
+def test_a_tag_scope_accepts_a_colon_or_an_equals_sign(written: str, meant: str) -> None:
     assert str(read(scope=written).scope) == meant
 
 
@@ -64,7 +64,7 @@ def test_a_tag_may_be_written_as_on_all_other_pages(written: str, meant: str) ->
         ({"scope": "all", "unitl": "2030-01-01T00:00:00Z"}, "unitl"),
     ],
 )
-def test_a_fault_is_named_with_a_remedy(document: dict[str, Any], field: str) -> None:
+def test_a_problem_names_its_field_and_has_a_hint(document: dict[str, Any], field: str) -> None:
     with pytest.raises(InvalidDocument) as caught:
         read(**document)
     [problem] = caught.value.problems
@@ -72,6 +72,6 @@ def test_a_fault_is_named_with_a_remedy(document: dict[str, Any], field: str) ->
     assert problem.hint
 
 
-def test_a_scope_reads_as_it_was_written() -> None:
+def test_a_scope_round_trips() -> None:
     for text in ("all", "job:default/a", "tag:team=", "namespace:ops"):
         assert str(parse_scope(f" {text} ")) == text

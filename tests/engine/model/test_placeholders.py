@@ -1,4 +1,4 @@
-"""Named parameters in SQL: found where a value may stand, and nowhere else."""
+"""Named SQL parameters are recognized only where a value may appear."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ KNOWN = {"a", "day"}
         ("$$ :a", "$$ :a", ()),
     ],
 )
-def test_postgresql_gets_numbers(statement: str, expected: str, names: str) -> None:
+def test_postgresql_uses_numbered_placeholders(statement: str, expected: str, names: str) -> None:
     assert for_postgresql(statement, KNOWN) == (expected, tuple(names))
 
 
@@ -50,7 +50,7 @@ def test_postgresql_gets_numbers(statement: str, expected: str, names: str) -> N
         ("SELECT '$$', :a, '$$'", "SELECT '$$', ?, '$$'", "a"),
     ],
 )
-def test_mysql_gets_question_marks(statement: str, expected: str, names: str) -> None:
+def test_mysql_uses_question_marks(statement: str, expected: str, names: str) -> None:
     assert for_mysql(statement, KNOWN) == (expected, tuple(names))
 
 
@@ -71,7 +71,7 @@ def test_nothing_but_parameters_is_changed(statement: str) -> None:
 
 
 @pytest.mark.parametrize("scrap", ["$a$ ", "'", "/*", "$$ '", "E'\\", ":a", "''", '"\\'])
-def test_a_long_odd_statement_is_read_at_once(scrap: str) -> None:
-    statement = scrap * (65_536 // len(scrap))  # if time grew with its square, for minutes
+def test_pathological_statements_are_parsed_quickly(scrap: str) -> None:
+    statement = scrap * (65_536 // len(scrap))  # quadratic time would take minutes
     assert for_postgresql(statement, {"a"}).text.replace("$1", ":a") == statement
     assert for_mysql(statement, {"a"}).text.replace("?", ":a") == statement

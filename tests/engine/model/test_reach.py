@@ -1,4 +1,4 @@
-"""Where the jobs of a namespace may reach: by name, by address, and by both."""
+"""A namespace's egress policy, by host name and by IP address."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ DENIED = EgressPolicy("etl", denied=("169.254.0.0/16", "admin.example.com", "127
         (ALLOWED, "example.com", 443, "1.2.3.4", False),
         (ALLOWED, "10.1.2.3", 80, "", True),
         (ALLOWED, "11.1.2.3", 80, "", False),
-        (ALLOWED, "db.test", 80, "", True),  # its address will tell
+        (ALLOWED, "db.test", 80, "", True),  # decided later by its address
         (ALLOWED, "db.test", 80, "10.0.0.1", True),
         (ALLOWED, "db.test", 80, "11.0.0.1", False),
         (ALLOWED, "fd00::1", 443, "", True),
@@ -37,7 +37,7 @@ DENIED = EgressPolicy("etl", denied=("169.254.0.0/16", "admin.example.com", "127
         (DENIED._replace(allowed=("admin.example.com",)), "admin.example.com", 443, "", False),
     ],
 )
-def test_what_is_denied_goes_before_what_is_allowed(
+def test_deny_rules_take_precedence_over_allow_rules(
     reach: EgressPolicy, host: str, port: int, address: str, passes: bool
 ) -> None:
     assert (reach.refusal(host, port, address) == "") is passes
@@ -46,12 +46,12 @@ def test_what_is_denied_goes_before_what_is_allowed(
 @pytest.mark.parametrize(
     "url", ["http://2852039166/", "http://0x7f.1/", "http://a\\@b.test/", "http://127.1/"]
 )
-def test_a_host_that_programs_read_differently_is_refused(url: str) -> None:
+def test_an_ambiguous_host_is_rejected(url: str) -> None:
     assert "more than one way" in DENIED.refusal_of(url)
 
 
 @pytest.mark.parametrize("text", ["", "a b", "10.0.0.0/33", "http://a.test", "*.10.0.0.1", "a/b"])
-def test_what_is_neither_host_nor_network_is_none(text: str) -> None:
+def test_a_rule_must_be_a_host_or_a_network(text: str) -> None:
     with pytest.raises(ValueError, match="is no"):
         read_rule(text)
 

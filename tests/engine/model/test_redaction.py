@@ -1,4 +1,4 @@
-"""What is a secret, and what becomes of it when it is shown and written back."""
+"""Detecting and redacting secrets, and restoring them when a document is saved again."""
 
 from __future__ import annotations
 
@@ -73,7 +73,7 @@ def stored(**webhook: object) -> Job:
         "credentials",
     ],
 )
-def test_what_may_be_a_secret_is_one(name: str) -> None:
+def test_sensitive_names_are_detected(name: str) -> None:
     assert is_sensitive(name)
 
 
@@ -100,25 +100,26 @@ def test_what_may_be_a_secret_is_one(name: str) -> None:
         "compass",
     ],
 )
-def test_an_innocent_name_is_left_alone(name: str) -> None:
+def test_harmless_names_are_not_sensitive(name: str) -> None:
     assert not is_sensitive(name)
 
 
-def test_a_document_shows_no_secret_and_written_back_changes_nothing() -> None:
+def test_a_redacted_document_round_trips_unchanged() -> None:
     job = stored()
     document = job_document(job)
     assert SECRET not in json.dumps(document)
     assert parse_job(document, job) == (job.spec, job.enabled)
 
 
-def test_a_new_value_replaces_a_hidden_one_and_the_others_are_kept() -> None:
+def test_a_new_value_replaces_only_its_own_redacted_secret() -> None:
     job = stored()
     webhook = job_document(job)["webhook"]
     webhook["headers"] |= {"X-Api-Key": "new"}
     webhook["url"] = webhook["url"].replace("/run", "/walk")
     spec, _ = parse_job({**job_document(job), "webhook": webhook}, job)
     assert spec.webhook.headers == {"X-Api-Key": "new", "Cookie": SECRET, "Accept": "*/*"}
-    assert spec.webhook.url == WEBHOOK["url"].replace("/run", "/walk")  # type: ignore[attr-defined]  # text
+    # a string
+    assert spec.webhook.url == WEBHOOK["url"].replace("/run", "/walk")  # type: ignore[attr-defined]
 
 
 @pytest.mark.parametrize(
@@ -130,23 +131,25 @@ def test_a_new_value_replaces_a_hidden_one_and_the_others_are_kept() -> None:
         ("webhook.auth.token", {"auth": {"type": "bearer", "token": "***"}}),
     ],
 )
-def test_what_is_hidden_and_not_stored_is_refused(field: str, webhook: dict[str, object]) -> None:
+def test_a_placeholder_without_a_stored_secret_is_rejected(
+    field: str, webhook: dict[str, object]
+) -> None:
     document = {"name": "a", "schedule": "@daily", "webhook": {"url": "https://h/", **webhook}}
     with pytest.raises(InvalidDocument) as refused:
         parse_job(document)
     assert field in [problem.field for problem in refused.value.problems]
 
 
-def test_three_stars_under_an_innocent_name_are_three_stars() -> None:
+def test_three_stars_under_a_harmless_name_are_literal() -> None:
     spec = stored(headers={"X-Mask": "***"}, url="https://h/?mask=***").spec
     assert spec.webhook.headers == {"X-Mask": "***"}
     assert spec.webhook.url == "https://h/?mask=***"
 
 
-def test_the_body_of_a_request_hides_sensitive_keys_at_any_depth() -> None:
+def test_sensitive_keys_in_a_body_are_redacted_at_any_depth() -> None:
     body = {"db": [{"password": SECRET, "port": 5432}], "token": 7, "secret": {"name": "x"}}
-    shown = json.loads(redacted_body(json.dumps(body)))
-    assert shown == {
+    redacted = json.loads(redacted_body(json.dumps(body)))
+    assert redacted == {
         "db": [{"password": "***", "port": 5432}],
         "token": "***",
         "secret": "***",
@@ -157,7 +160,7 @@ def test_the_body_of_a_request_hides_sensitive_keys_at_any_depth() -> None:
 @pytest.mark.parametrize(
     "body", ["", "plain text with a token in it", '{"a":   1}', "{broken", "[" * 100_000, "a=b"]
 )
-def test_a_body_without_secrets_stays_as_it_was_written(body: str) -> None:
+def test_a_body_without_secrets_is_unchanged(body: str) -> None:
     assert redacted_body(body) == body
 
 
@@ -173,10 +176,10 @@ def test_a_body_without_secrets_stays_as_it_was_written(body: str) -> None:
         '{"half": "\\ud800", "token": "s3cr3t"}',
     ],
 )
-def test_odd_bodies_hide_their_secrets_and_can_be_written_down(body: str) -> None:
-    shown = redacted_body(body)
-    assert SECRET not in shown
-    assert shown.encode()
+def test_malformed_bodies_are_redacted_and_encodable(body: str) -> None:
+    redacted = redacted_body(body)
+    assert SECRET not in redacted
+    assert redacted.encode()
 
 
 @given(
@@ -185,24 +188,22 @@ def test_odd_bodies_hide_their_secrets_and_can_be_written_down(body: str) -> Non
         lambda inner: (
             st.lists(inner, max_size=3)
             | st.dictionaries(st.sampled_from(["a", ":token", "b c", ""]), inner, max_size=3)
-            | st.builds(lambda one: {"a": one, "token": SECRET}, inner)
-            | st.builds(lambda one: json.dumps({"token": SECRET, "a": one}), inner)
+            | st.builds(lambda value: {"a": value, "token": SECRET}, inner)
+            | st.builds(lambda value: json.dumps({"token": SECRET, "a": value}), inner)
         ),
     ),
     st.sampled_from([(",", ":"), (", ", " : ")]),
 )
-def test_a_secret_is_found_wherever_it_stands_in_json(
-    value: object, separators: tuple[str, str]
-) -> None:
+def test_a_secret_is_redacted_anywhere_in_json(value: object, separators: tuple[str, str]) -> None:
     text = json.dumps([value], separators=separators)
     assert SECRET not in redacted_body(text)
     if SECRET not in text and "token" not in text:
         assert redacted_body(text) == text
 
 
-def test_hiding_leaves_nothing_behind_for_the_collector() -> None:
+def test_redaction_creates_no_reference_cycles() -> None:
     gc.collect()
-    gc.disable()  # a burst of jobs would have it look at all that a node holds
+    gc.disable()  # cycles would trigger full collections during a burst of jobs
     try:
         for number in range(1000):
             redacted_body(f'{{"day": {number}, "token": "s3cr3t"}}')
@@ -221,10 +222,10 @@ def test_hiding_leaves_nothing_behind_for_the_collector() -> None:
         "https://s3cr3t@[::1/",
     ],
 )
-def test_odd_urls_hide_their_secrets(url: str) -> None:
-    shown = redacted_url(url)
-    assert SECRET not in shown
-    assert revealed_url(shown, url) == (url, [])
+def test_unusual_urls_are_redacted(url: str) -> None:
+    redacted = redacted_url(url)
+    assert SECRET not in redacted
+    assert revealed_url(redacted, url) == (url, [])
 
 
 text = st.text(
@@ -235,19 +236,17 @@ queries = st.lists(st.tuples(names, text.filter(lambda value: "&" not in value))
 
 
 @given(st.sampled_from(["", "bob@", "bob:pw@", "@"]), queries, st.sampled_from(["", "#f", "?"]))
-def test_a_url_read_and_written_back_is_the_same(
-    user: str, pairs: list[tuple[str, str]], end: str
-) -> None:
-    # Of two parameters with one name only the last could be told apart from the first.
+def test_a_redacted_url_round_trips(user: str, pairs: list[tuple[str, str]], end: str) -> None:
+    # Use unique names, since repeated parameters cannot be told apart once redacted.
     query = "&".join(f"{name}={value}" for name, value in dict(pairs).items())
     url = f"https://{user}example.org/a{'?' if query else ''}{query}{end}"
-    shown = redacted_url(url)
-    assert redacted_url(shown) == shown
-    assert revealed_url(shown, url) == (url, []) or "***" in url
+    redacted = redacted_url(url)
+    assert redacted_url(redacted) == redacted
+    assert revealed_url(redacted, url) == (url, []) or "***" in url
 
 
 @given(st.dictionaries(st.text(max_size=8), st.text(max_size=8), max_size=4))
-def test_hiding_twice_is_hiding_once(headers: dict[str, str]) -> None:
+def test_redaction_is_idempotent(headers: dict[str, str]) -> None:
     once = redacted_headers(headers)
     assert redacted_headers(once) == once
     body = json.dumps(headers)

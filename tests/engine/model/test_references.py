@@ -1,4 +1,4 @@
-"""Secrets by their names in a webhook, and how a value is written in each place."""
+"""Secret references in a webhook, and how their values are encoded."""
 
 from __future__ import annotations
 
@@ -54,13 +54,11 @@ def written(**fields: object) -> dict[str, object]:
         ),
     ],
 )
-def test_a_value_is_written_as_its_place_wants_it(
-    webhook: Webhook, field: str, expected: object
-) -> None:
+def test_a_value_is_encoded_for_its_context(webhook: Webhook, field: str, expected: object) -> None:
     assert getattr(resolve_webhook_secrets(webhook, "etl", VALUES), field) == expected
 
 
-def test_credentials_are_filled_in_too() -> None:
+def test_references_in_credentials_are_resolved() -> None:
     webhook = Webhook(url="http://h", auth=WebhookAuth(type="bearer", token="${secret:k}"))
     assert secrets_in_webhook(webhook, "etl") == {"etl/k"}
     assert resolve_webhook_secrets(webhook, "etl", VALUES).auth == WebhookAuth(
@@ -68,14 +66,14 @@ def test_credentials_are_filled_in_too() -> None:
     )
 
 
-def test_what_was_copied_from_a_url_is_not_encoded_again() -> None:
+def test_a_percent_encoded_value_is_not_encoded_again() -> None:
     webhook = Webhook(url="http://h/?sig=${secret:k}")
     assert (
         resolve_webhook_secrets(webhook, "etl", {"etl/k": "a%2Bb="}).url == "http://h/?sig=a%2Bb="
     )
 
 
-def test_a_name_is_shown_where_a_secret_is_hidden() -> None:
+def test_a_reference_is_not_redacted() -> None:
     name = "Bearer ${secret:k}"
     assert is_secret_reference(name)
     assert redacted_headers({"Authorization": name, "X-Token": "t"}) == {
@@ -89,7 +87,7 @@ def test_a_name_is_shown_where_a_secret_is_hidden() -> None:
     assert redacted_body(body) == body
 
 
-def test_a_job_that_is_read_and_written_back_keeps_its_names() -> None:
+def test_references_survive_a_round_trip() -> None:
     auth = {"type": "bearer", "token": "${secret:ops/k}"}
     spec, enabled = parse_job(written(auth=auth, headers={"X-Token": "${secret:k}"}))
     assert spec.secrets == ("default/k", "ops/k")
@@ -97,7 +95,7 @@ def test_a_job_that_is_read_and_written_back_keeps_its_names() -> None:
     assert parse_job(job_document(job), job) == (spec, enabled)
 
 
-def test_a_text_of_before_goes_on_to_mean_itself() -> None:
+def test_text_stored_before_references_existed_stays_literal() -> None:
     webhook = Webhook(url="http://h/", body="${secret:k}")
     job = _job(JobSpec(name="j", schedule="@daily", webhook=webhook), False)
     spec, _ = parse_job(written(body="${secret:k} ${secret:new}"), job)
@@ -117,7 +115,7 @@ def _job(spec: JobSpec, enabled: bool) -> Job:
     )
 
 
-def test_what_a_node_has_is_filled_in_as_well() -> None:
+def test_env_and_file_references_are_resolved() -> None:
     webhook = Webhook(url="http://h/?k=${env:KEY}", headers={"A": "${file:/run/secrets/a}"})
     names = secrets_in_webhook(webhook, "etl")
     assert names == {"env:KEY", "file:/run/secrets/a"}
@@ -131,21 +129,23 @@ _PARTS = st.from_regex(r"[A-Za-z0-9_@+=:~-][A-Za-z0-9_.@+=:~-]{0,9}", fullmatch=
 
 @settings(max_examples=60, derandomize=True, deadline=None)
 @given(_NAMES, _NAMES, st.lists(_PARTS, min_size=1, max_size=3), _PARTS | st.just(""))
-def test_the_text_alone_tells_a_vault_from_a_namespace(
+def test_syntax_alone_distinguishes_a_vault_from_a_namespace(
     first: str, name: str, path: list[str], field: str
 ) -> None:
-    own = f"${{secret:{first}/{name}}}"
-    assert secrets_in_webhook(Webhook(url="http://h", body=own), "etl") == {f"{first}/{name}"}
+    local = f"${{secret:{first}/{name}}}"
+    assert secrets_in_webhook(Webhook(url="http://h", body=local), "etl") == {f"{first}/{name}"}
     assert parse_vault_reference(f"{first}/{name}") is None
-    place = f"{first}/{'/'.join(path)}#{field}"
-    webhook = Webhook(url=f"http://h/?token=${{secret:{place}}}&key=k1", body="x")
-    assert secrets_in_webhook(webhook, "etl") == {place}
-    assert parse_vault_reference(place) == (first, "/".join(path), field)
+    reference = f"{first}/{'/'.join(path)}#{field}"
+    webhook = Webhook(url=f"http://h/?token=${{secret:{reference}}}&key=k1", body="x")
+    assert secrets_in_webhook(webhook, "etl") == {reference}
+    assert parse_vault_reference(reference) == (first, "/".join(path), field)
     assert redacted_url(webhook.url) == webhook.url.replace("k1", "***")
-    assert resolve_webhook_secrets(webhook, "etl", {place: "v"}).url == "http://h/?token=v&key=k1"
+    assert (
+        resolve_webhook_secrets(webhook, "etl", {reference: "v"}).url == "http://h/?token=v&key=k1"
+    )
 
 
 @pytest.mark.parametrize("path", ["../sys/x#", "kv/../x#", "kv//x#", "/x#", "kv/x y#", "kv/x#a}#b"])
-def test_what_is_no_path_of_a_vault_names_nothing(path: str) -> None:
+def test_an_invalid_vault_path_is_not_a_reference(path: str) -> None:
     named = secrets_in_webhook(Webhook(url="http://h", body=f"${{secret:hv/{path}}}"), "etl")
-    assert not any("}" in one or ".." in one or " " in one or "//" in one for one in named)
+    assert not any("}" in name or ".." in name or " " in name or "//" in name for name in named)

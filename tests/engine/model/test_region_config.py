@@ -1,4 +1,4 @@
-"""What a job says of the regions where it may run, read and written."""
+"""Parsing and validation of a job's `region_config`."""
 
 from __future__ import annotations
 
@@ -20,21 +20,21 @@ def read(**said: Any) -> RegionConfig | None:
     return parse_job(JOB | {"region_config": said})[0].region_config
 
 
-def test_it_is_read_and_written_alike() -> None:
-    said = {
+def test_region_config_round_trips() -> None:
+    config = {
         "data_residency": ["DE", "FR"],
         "routing": "nearest",
         "regions": ["frankfurt", "eu-*"],
         "latitude": 50.1,
         "longitude": 8.7,
     }
-    spec, _ = parse_job(JOB | {"region_config": said})
-    assert as_written(spec, True)["region_config"] == said
+    spec, _ = parse_job(JOB | {"region_config": config})
+    assert as_written(spec, True)["region_config"] == config
     assert read() is None
 
 
 @pytest.mark.parametrize("given", [["de", "United Kingdom", "FR", "DE"], " de, uk,fr"])
-def test_countries_are_kept_as_their_codes(given: Any) -> None:
+def test_countries_are_normalized_to_iso_codes(given: Any) -> None:
     assert read(data_residency=given) == RegionConfig(data_residency=("DE", "GB", "FR"))
     body = KINDS["placement"].read({"name": "eu", "data_residency": ["de", "uk"]}).body
     assert body == {"data_residency": ["DE", "GB"]}
@@ -56,14 +56,16 @@ def test_countries_are_kept_as_their_codes(given: Any) -> None:
         ({"residency": ["DE"]}, "residency", "is not a known field"),
     ],
 )
-def test_what_is_wrong_is_named(said: dict[str, Any], field: str, reason: str) -> None:
+def test_a_problem_names_its_field_and_reason(
+    said: dict[str, Any], field: str, reason: str
+) -> None:
     with pytest.raises(InvalidDocument) as refused:
         read(**said)
     problem = refused.value.problems[0]
     assert (problem.field, problem.reason) == (f"region_config.{field}", reason)
 
 
-def test_placements_know_the_same_routings() -> None:
+def test_placements_support_the_same_routings() -> None:
     schema = KINDS["placement"].spec.model_json_schema()
     assert schema["properties"]["routing"]["enum"] == list(Routing)
 

@@ -1,4 +1,4 @@
-"""A job that writes a report: what is accepted, what is refused by name, and what is shown."""
+"""Parsing and validation of jobs that generate a report."""
 
 from __future__ import annotations
 
@@ -21,15 +21,15 @@ def document(**report: Any) -> dict[str, Any]:
     }
 
 
-def test_a_report_is_read_and_shown_as_it_was_written() -> None:
+def test_a_report_job_round_trips() -> None:
     written = document(span="24h", namespace="data", tags={"team": "x"}, slo=0.999)
     spec, _ = parse_job(written, defaults=KINDS)
     assert spec.protocol == "report"
     assert (spec.url, spec.method) == ("report:weekly", "WRITE")
     job = known("job_1", spec)
-    shown = job_document(job)
-    assert "webhook" not in shown
-    assert parse_job({**written, "dispatch": shown["dispatch"]}, defaults=KINDS)[0] == spec
+    serialized = job_document(job)
+    assert "webhook" not in serialized
+    assert parse_job({**written, "dispatch": serialized["dispatch"]}, defaults=KINDS)[0] == spec
 
 
 @pytest.mark.parametrize(
@@ -44,7 +44,9 @@ def test_a_report_is_read_and_shown_as_it_was_written() -> None:
         ({"tags": {"team": 1}}, "dispatch.report.tags.team", "quotes"),
     ],
 )
-def test_what_is_wrong_is_named(report: dict[str, Any], field: str, hint: str) -> None:
+def test_a_problem_names_its_field_and_has_a_hint(
+    report: dict[str, Any], field: str, hint: str
+) -> None:
     with pytest.raises(InvalidDocument) as caught:
         parse_job(document(**report), defaults=KINDS)
     (problem,) = caught.value.problems
@@ -58,6 +60,6 @@ def test_a_job_has_one_target() -> None:
         parse_job(both, defaults=KINDS)
 
 
-def test_another_protocol_is_refused_with_those_there_are() -> None:
+def test_an_unknown_protocol_suggests_a_known_one() -> None:
     with pytest.raises(InvalidDocument, match="did you mean report"):
         parse_job({**document(), "dispatch": {"type": "reports"}})

@@ -1,4 +1,4 @@
-"""Saved queries as documents."""
+"""Parsing of saved query documents."""
 
 from __future__ import annotations
 
@@ -10,12 +10,12 @@ from engine.model.query_document import parse_query
 PLAIN = {"name": "late", "sql": "SELECT 1 AS n WHERE $days > 0"}
 
 
-def test_a_field_without_a_value_is_left_out() -> None:
+def test_a_null_field_counts_as_omitted() -> None:
     empty = dict.fromkeys(("title", "description", "parameters", "chart"))
     assert parse_query(PLAIN | empty) == parse_query(PLAIN)
 
 
-def test_kinds_of_charts_and_types_are_known_however_they_are_typed() -> None:
+def test_chart_kinds_and_parameter_types_are_case_insensitive() -> None:
     parameters = [{"name": "days", "type": "Integer", "default": 3}]
     query = parse_query(PLAIN | {"chart": {"kind": "BAR"}, "parameters": parameters})
     assert (query.chart.kind, query.parameters[0].type) == ("bar", "integer")

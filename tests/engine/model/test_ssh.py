@@ -1,4 +1,4 @@
-"""What a job and a connection may say of commands by SSH."""
+"""Validation of SSH jobs and connections."""
 
 from __future__ import annotations
 
@@ -18,10 +18,10 @@ def job(**options: Any) -> dict[str, Any]:
     return {"webhook": None, "dispatch": {"type": "ssh", "ssh": {"run": "/srv/a.sh", **options}}}
 
 
-def test_a_command_is_shown_with_its_host_and_without_who_logs_in() -> None:
-    made = spec("a", **job(url=f"{URL}?fingerprint={KEY}", env={"A": "${secret:b}"}))
-    assert (made.url, made.method) == ("ssh://db1/a.sh", "RUN")
-    assert made.secrets == ("default/b", "default/pw")
+def test_the_history_url_has_the_host_but_no_credentials() -> None:
+    parsed = spec("a", **job(url=f"{URL}?fingerprint={KEY}", env={"A": "${secret:b}"}))
+    assert (parsed.url, parsed.method) == ("ssh://db1/a.sh", "RUN")
+    assert parsed.secrets == ("default/b", "default/pw")
     assert spec("a", **job(connection="db1")).url == "ssh:db1/a.sh"
 
 
@@ -37,7 +37,7 @@ def test_a_command_is_shown_with_its_host_and_without_who_logs_in() -> None:
         ({"url": URL, "labels": {"host": "db1"}}, "labels"),
     ],
 )
-def test_what_cannot_run_is_refused_with_its_reason(options: dict[str, Any], word: str) -> None:
+def test_invalid_options_are_rejected(options: dict[str, Any], word: str) -> None:
     with pytest.raises(InvalidDocument) as refused:
         spec("a", **job(**options))
     assert word in str(refused.value)
@@ -54,7 +54,9 @@ def test_what_cannot_run_is_refused_with_its_reason(options: dict[str, Any], wor
         ({"private_key": "${secret:hv/ssh/db1#key}"}, ""),
     ],
 )
-def test_a_connection_says_who_logs_in_and_by_which_keys(said: dict[str, str], word: str) -> None:
+def test_the_username_and_keys_of_a_connection_are_validated(
+    said: dict[str, str], word: str
+) -> None:
     document = {"name": "db1", "url": "ssh://db1", "username": "ann", "host_keys": KEY, **said}
     if not word:
         assert KINDS["connection"].read(document).secrets == {"private_key": said["private_key"]}

@@ -1,4 +1,4 @@
-"""What a job may say of its target, and how much."""
+"""Size limits and URL validation of job documents."""
 
 from __future__ import annotations
 
@@ -44,17 +44,17 @@ def faults(stored: Job | None = None, **fields: Any) -> dict[str, str]:
         ({"webhook": {"auth": {"type": "bearer", "token": "x" * 16_000}}}, {}),
     ],
 )
-def test_every_part_of_a_job_has_a_bound(fields: Any, fault: dict[str, str]) -> None:
+def test_every_part_of_a_job_has_a_size_limit(fields: Any, fault: dict[str, str]) -> None:
     assert faults(**fields) == fault
 
 
-def test_a_flood_of_unknown_fields_is_refused_in_few_words() -> None:
-    found = faults(**{f"field-{k}": 1 for k in range(50_000)})
-    assert len(found) == 21
-    assert found[""] == "has 50000 unknown fields"
+def test_many_unknown_fields_give_a_short_error() -> None:
+    problems = faults(**{f"field-{k}": 1 for k in range(50_000)})
+    assert len(problems) == 21
+    assert problems[""] == "has 50000 unknown fields"
 
 
-def test_what_was_stored_before_there_was_a_bound_can_be_edited() -> None:
+def test_a_job_stored_before_a_limit_existed_can_be_edited() -> None:
     stored = spec("a")
     webhook = {"url": "http://127.0.0.1:9/run", "headers": {"Cookie": "x" * 70_000}}
     large = known("job_a", type(stored)(name="a", schedule="@daily", tags=MANY))
@@ -71,7 +71,7 @@ def test_what_was_stored_before_there_was_a_bound_can_be_edited() -> None:
         ("http://a\u2100b.example/", "is not a URL"),
     ],
 )
-def test_a_url_is_one_that_can_be_sent(url: str, fault: str) -> None:
-    found = faults(webhook={"url": url})
-    assert ("webhook.url" in found) == bool(fault)
-    assert fault in found.get("webhook.url", "")
+def test_a_url_must_be_sendable(url: str, fault: str) -> None:
+    problems = faults(webhook={"url": url})
+    assert ("webhook.url" in problems) == bool(fault)
+    assert fault in problems.get("webhook.url", "")

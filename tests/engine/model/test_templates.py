@@ -1,4 +1,4 @@
-"""Variables of each type: what they take, and what they say of the rest."""
+"""Parsing and validation of template variables and their values."""
 
 from __future__ import annotations
 
@@ -48,9 +48,9 @@ def template(**variable: Any) -> Template:
         ({"type": "secret"}, "s3cret", "s3cret"),
     ],
 )
-def test_a_value_is_read_as_its_type(variable: dict[str, Any], given: Any, value: Any) -> None:
-    found = validate_template_values(template(**variable), {"v": given})["v"]
-    assert (found, type(found)) == (value, type(value))
+def test_a_value_is_parsed_as_its_type(variable: dict[str, Any], given: Any, value: Any) -> None:
+    parsed = validate_template_values(template(**variable), {"v": given})["v"]
+    assert (parsed, type(parsed)) == (value, type(value))
 
 
 @pytest.mark.parametrize(
@@ -75,7 +75,7 @@ def test_a_value_is_read_as_its_type(variable: dict[str, Any], given: Any, value
         ({"type": "secret"}, 5, "it is not text"),
     ],
 )
-def test_a_wrong_value_is_refused_in_words(
+def test_an_invalid_value_is_rejected_with_a_reason(
     variable: dict[str, Any], given: Any, reason: str
 ) -> None:
     with pytest.raises(InvalidDocument) as caught:
@@ -98,7 +98,7 @@ def test_a_wrong_value_is_refused_in_words(
         ({"type": "string", "defualt": "x"}, "variables.v.defualt"),
     ],
 )
-def test_a_wrong_variable_is_refused(variable: dict[str, Any], field: str) -> None:
+def test_an_invalid_variable_is_rejected(variable: dict[str, Any], field: str) -> None:
     with pytest.raises(InvalidDocument) as caught:
         template(**variable)
     assert field in {problem.field for problem in caught.value.problems}
@@ -112,9 +112,9 @@ def test_json_with_placeholders_must_be_written_as_an_object() -> None:
     assert caught.value.problems[0].field == "job.webhook.body"
 
 
-def test_what_is_written_out_reads_back_equal() -> None:
-    one = template(type="integer", default=5, min=1, max=9, title="V", description="a number")
-    assert parse_template(template_document(one)) == one
+def test_a_template_round_trips() -> None:
+    original = template(type="integer", default=5, min=1, max=9, title="V", description="a number")
+    assert parse_template(template_document(original)) == original
 
 
 @pytest.mark.parametrize("text", ["1.0", "1.0.0.0", "v1.0.0", "01.0.0", "1.0.0-rc1", ""])

@@ -1,4 +1,4 @@
-"""What a trigger says, and what it may not."""
+"""Validation, time windows and permissions of triggers."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ JOB = {"name": "t", "job": "a"}
         ({"between": "2-3"}, "not a time of day"),
     ],
 )
-def test_a_fault_is_named(document: dict[str, Any], reason: str) -> None:
+def test_an_invalid_trigger_is_rejected(document: dict[str, Any], reason: str) -> None:
     with pytest.raises(InvalidDocument, match=reason):
         KINDS["trigger"].read(JOB | document)
 
@@ -61,14 +61,14 @@ def test_a_fault_is_named(document: dict[str, Any], reason: str) -> None:
         ("2026-12-24 03:00", "2026-12-25 02:00"),
     ],
 )
-def test_a_file_at_night_waits_for_its_hour(now: str, starts: str) -> None:
+def test_an_event_outside_the_time_window_waits_for_its_start(now: str, starts: str) -> None:
     spec = TriggerSpec(job="a", between="02:00-03:00", timezone="Europe/Berlin")
-    at = parse_moment(now, "Europe/Berlin", 0)
+    now_us = parse_moment(now, "Europe/Berlin", 0)
     due = parse_moment(starts, "Europe/Berlin", 0) if starts else 0
-    assert spec.next_window_start(at) == due
+    assert spec.next_window_start(now_us) == due
 
 
-def test_who_has_a_server_read_needs_the_permission_to_use_it() -> None:
+def test_a_broker_trigger_requires_permission_to_use_its_connection() -> None:
     written = KINDS["trigger"].read(JOB | {"connection": "ops/shop", "topic": "orders"})
     draft = Draft(kind="trigger", namespace="web", name="t", body=written.body, refs=written.refs)
     needs = [*ApplyResources(save=(draft,)).needs(View(State(), Lock()))]

@@ -1,4 +1,4 @@
-"""The window of a job: written, refused, and absent from what is old."""
+"""Parsing and validation of a job's start window."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def document(**fields: Any) -> dict[str, Any]:
     }
 
 
-def test_a_window_is_read_and_written_again() -> None:
+def test_a_window_round_trips() -> None:
     spec, enabled = parse_job(document(window="45m"))
     assert spec.window_us == 45 * MINUTE_US
     job = known("job_a", spec, enabled=enabled)
@@ -33,7 +33,7 @@ def test_a_window_is_read_and_written_again() -> None:
     assert parse_job(written, job)[0] == spec
 
 
-def test_a_job_without_a_window_keeps_its_minute() -> None:
+def test_the_window_defaults_to_zero() -> None:
     assert parse_job(document())[0].window_us == 0
 
 
@@ -49,9 +49,7 @@ def test_a_job_without_a_window_keeps_its_minute() -> None:
         ("0 2 * * *", 45, "text such as"),
     ],
 )
-def test_a_window_at_fault_says_what_would_be_right(
-    schedule: str, window: object, hint: str
-) -> None:
+def test_an_invalid_window_has_a_hint(schedule: str, window: object, hint: str) -> None:
     with pytest.raises(InvalidDocument) as refused:
         parse_job(document(schedule=schedule, window=window))
     (problem,) = refused.value.problems
@@ -60,11 +58,11 @@ def test_a_window_at_fault_says_what_would_be_right(
 
 
 @pytest.mark.parametrize("schedule", ["@yearly", "@at 2027-01-01T09:00:00Z", "0 2 30 * *"])
-def test_where_fires_are_rare_a_day_is_allowed(schedule: str) -> None:
+def test_a_rare_schedule_allows_a_window_of_a_day(schedule: str) -> None:
     assert parse_job(document(schedule=schedule, window="24h"))[0].window_us == 1440 * MINUTE_US
 
 
-def test_a_spec_of_an_old_log_opens_with_no_window() -> None:
+def test_a_spec_from_an_old_log_has_no_window() -> None:
     spec, _ = parse_job(document(window="45m"))
     old = msgspec.to_builtins(spec)
     del old["window_us"]

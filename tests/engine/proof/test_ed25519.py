@@ -24,13 +24,15 @@ RFC_8032 = [
 
 
 @pytest.mark.parametrize(("key", "message", "signature"), RFC_8032)
-def test_the_signatures_of_the_rfc_are_good(key: str, message: str, signature: str) -> None:
+def test_the_rfc_8032_vectors_verify(key: str, message: str, signature: str) -> None:
     assert is_signed(*map(bytes.fromhex, (key, message, signature)))
 
 
 @settings(max_examples=25, deadline=None, derandomize=True)
 @given(st.binary(min_size=32, max_size=32), st.binary(max_size=80), st.integers(0, 511))
-def test_it_agrees_with_the_library(seed: bytes, message: bytes, bit: int) -> None:
+def test_verification_agrees_with_the_cryptography_library(
+    seed: bytes, message: bytes, bit: int
+) -> None:
     private = Ed25519PrivateKey.from_private_bytes(seed)
     public, signature = private.public_key().public_bytes_raw(), private.sign(message)
     assert is_signed(public, message, signature)
@@ -41,6 +43,6 @@ def test_it_agrees_with_the_library(seed: bytes, message: bytes, bit: int) -> No
 
 
 @pytest.mark.parametrize("key", [b"", b"\xff" * 32, b"\x02" + bytes(31), b"\x01" + bytes(31)])
-def test_what_is_no_key_signs_nothing(key: bytes) -> None:
+def test_an_invalid_key_never_verifies(key: bytes) -> None:
     assert not is_signed(key, b"", bytes(63) + b"\x01")
     assert not is_signed(key, b"", b"")

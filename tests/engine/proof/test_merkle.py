@@ -1,4 +1,4 @@
-"""The tree against the vectors of RFC 6962's reference implementation, and a naive tree."""
+"""The Merkle tree, checked against RFC 6962's reference vectors and a naive tree."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from engine.proof.merkle import (
 
 DATA = ["", "00", "10", "2021", "3031", "40414243", "5051525354555657"]
 DATA += ["606162636465666768696a6b6c6d6e6f"]
-LEAVES = [leaf_hash(bytes.fromhex(one)) for one in DATA]
+LEAVES = [leaf_hash(bytes.fromhex(data)) for data in DATA]
 ROOTS = [
     "6e340b9cffb37a989ca544e6bb780a2c78901d3fb33738768511a30617afa01d",
     "fac54203e7cc696cf0dfcb42c92a1d9dbaf70ad9e621f4bd8d98662f00e3c125",
@@ -47,7 +47,7 @@ THREE_TO_EIGHT = [
 
 
 def naive(leaves: list[bytes]) -> bytes:
-    """The definition of the RFC, word for word."""
+    """Return the root hash, computed literally as the RFC defines it."""
     if not leaves:
         return sha256(b"").digest()
     if len(leaves) == 1:
@@ -62,17 +62,17 @@ def part(leaves: list[bytes], first: int, last: int) -> bytes:
     return naive(leaves[first:last])
 
 
-def test_roots_and_proofs_are_those_of_the_reference() -> None:
+def test_roots_and_proofs_match_the_reference_vectors() -> None:
     assert EMPTY.hex() == sha256(b"").hexdigest()
     assert [root_of(LEAVES[:size]).hex() for size in range(1, 9)] == ROOTS
     subtree = partial(part, LEAVES)
-    assert [one.hex() for one in inclusion_proof(5, 8, subtree)] == FIFTH_OF_EIGHT
-    assert [one.hex() for one in consistency_proof(3, 8, subtree)] == THREE_TO_EIGHT
+    assert [digest.hex() for digest in inclusion_proof(5, 8, subtree)] == FIFTH_OF_EIGHT
+    assert [digest.hex() for digest in consistency_proof(3, 8, subtree)] == THREE_TO_EIGHT
 
 
 @settings(max_examples=60, deadline=None, derandomize=True)
 @given(data=st.data(), size=st.integers(1, 70))
-def test_every_proof_holds_and_no_other_does(data: st.DataObject, size: int) -> None:
+def test_valid_proofs_verify_and_altered_ones_do_not(data: st.DataObject, size: int) -> None:
     leaves = [leaf_hash(bytes([number])) for number in range(size)]
     root, subtree = naive(leaves), partial(part, leaves)
     assert root_of(leaves) == root
@@ -83,8 +83,8 @@ def test_every_proof_holds_and_no_other_does(data: st.DataObject, size: int) -> 
     assert not is_included(EMPTY, number, size, path, root)
     assert not is_included(leaves[number], number, size, [*path, EMPTY], root)
     if size > 1:
-        other = (number + 1) % size
-        assert not is_included(leaves[number], other, size, path, root)
+        wrong_index = (number + 1) % size
+        assert not is_included(leaves[number], wrong_index, size, path, root)
     old = naive(leaves[:before])
     path = consistency_proof(before, size, subtree)
     assert is_consistent(before, size, path, old, root)
@@ -94,19 +94,19 @@ def test_every_proof_holds_and_no_other_does(data: st.DataObject, size: int) -> 
 
 @given(st.integers(0, 40), st.integers(0, 3))
 @settings(max_examples=40, deadline=None, derandomize=True)
-def test_a_tree_grows_by_full_parts_as_by_leaves(count: int, height: int) -> None:
+def test_adding_full_subtrees_equals_adding_their_leaves(count: int, height: int) -> None:
     length = 2**height
     leaves = [leaf_hash(b"%d" % number) for number in range(count * length)]
     frontier = Frontier()
     for first in range(0, len(leaves), length):
         frontier.add(naive(leaves[first : first + length]), length)
     assert frontier.root == naive(leaves)
-    again = Frontier(frontier.size, frontier.parts)
-    again.add(EMPTY)
-    assert again.root == naive([*leaves, EMPTY])
+    restored = Frontier(frontier.size, frontier.parts)
+    restored.add(EMPTY)
+    assert restored.root == naive([*leaves, EMPTY])
 
 
 @pytest.mark.parametrize(("number", "size"), [(-1, 8), (8, 8)])
-def test_what_is_not_in_the_tree_has_no_proof(number: int, size: int) -> None:
+def test_an_out_of_range_proof_is_rejected(number: int, size: int) -> None:
     assert not is_included(LEAVES[0], number, size, [], LEAVES[0])
     assert not is_consistent(9, 8, [], EMPTY, EMPTY)

@@ -1,4 +1,4 @@
-"""Control groups as files: where they are made, and what is written there."""
+"""Where cgroups are created, and which limits are written to their files."""
 
 from __future__ import annotations
 
@@ -13,33 +13,33 @@ from tests.kit.commands import boxed
 
 
 def kernel(folder: Path, shared: str = "") -> Path:
-    """A folder as the kernel shows a group."""
+    """Create a directory that imitates a cgroup."""
     folder.mkdir(parents=True, exist_ok=True)
     (folder / "cgroup.controllers").write_text("cpu memory pids")
     (folder / "cgroup.subtree_control").write_text(shared)
     return folder
 
 
-def test_groups_are_made_beside_the_own_one_or_at_the_top(tmp_path: Path) -> None:
-    own = tmp_path / "own"
-    own.write_text("0::/unit/node\n")
-    assert folder_for_groups(tmp_path / "none", own) is None
+def test_cgroups_are_created_beside_the_current_one_or_at_the_root(tmp_path: Path) -> None:
+    membership = tmp_path / "own"
+    membership.write_text("0::/unit/node\n")
+    assert folder_for_groups(tmp_path / "none", membership) is None
     root = kernel(tmp_path / "root")
     name = f"chronos-commands-{os.getpid()}"
     kernel(root / name)
-    assert folder_for_groups(root, own) == root / name
+    assert folder_for_groups(root, membership) == root / name
     assert (root / "cgroup.subtree_control").read_text() == "+cpu +memory +pids"
     kernel(root / "unit", "cpu memory pids")
     kernel(root / "unit" / name, "cpu memory pids")
-    assert folder_for_groups(root, own) == root / "unit" / name
+    assert folder_for_groups(root, membership) == root / "unit" / name
 
 
-def test_a_group_is_bounded_as_its_command_says(tmp_path: Path) -> None:
+def test_a_cgroup_has_the_limits_of_its_command(tmp_path: Path) -> None:
     group = Cgroup(tmp_path, "exe_1.1", Command(run="x", mode="sandbox", memory=64, cpus=0.5))
     group.take(42)
     folder = tmp_path / "exe_1.1"
-    found = {file.name: file.read_text() for file in folder.iterdir()}
-    assert found == {
+    contents = {file.name: file.read_text() for file in folder.iterdir()}
+    assert contents == {
         "memory.max": str(64 << 20),
         "memory.swap.max": "0",
         "pids.max": "72",
@@ -57,7 +57,7 @@ def test_a_group_is_bounded_as_its_command_says(tmp_path: Path) -> None:
 
 
 @pytest.mark.external
-async def test_a_command_begins_once_it_is_in_its_group(
+async def test_a_command_starts_after_joining_its_cgroup(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("engine.dispatch.commands.sandboxed._folder", lambda: tmp_path)

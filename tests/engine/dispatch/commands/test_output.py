@@ -1,4 +1,4 @@
-"""Secrets in what comes in pieces, and what is kept of much."""
+"""Redaction, truncation and live reading of command output."""
 
 from __future__ import annotations
 
@@ -18,50 +18,50 @@ PIECES = st.lists(st.sampled_from([*SECRETS, "a", "ab", "line one\n", "x", " ", 
 
 @settings(max_examples=300, derandomize=True)
 @given(PIECES, st.lists(st.integers(0, 60), max_size=8))
-def test_no_secret_gets_through_however_its_text_is_divided(
+def test_secrets_are_redacted_however_the_output_is_split(
     parts: list[str], cuts: list[int]
 ) -> None:
     text = "".join(parts)
-    places = sorted({min(cut, len(text)) for cut in cuts} | {0, len(text)})
+    offsets = sorted({min(cut, len(text)) for cut in cuts} | {0, len(text)})
     redactor = StreamRedactor(SECRETS)
-    pieces = [text[a:b] for a, b in pairwise(places)]
-    shown = "".join(redactor.feed(piece) for piece in pieces) + redactor.flush()
-    assert not any(secret in shown for secret in SECRETS)
+    pieces = [text[a:b] for a, b in pairwise(offsets)]
+    redacted = "".join(redactor.feed(piece) for piece in pieces) + redactor.flush()
+    assert not any(secret in redacted for secret in SECRETS)
     if not any(secret[:4] in text for secret in SECRETS):
-        assert shown == text
+        assert redacted == text
 
 
 @settings(max_examples=200, derandomize=True)
 @given(st.lists(st.integers(0, 400), max_size=10), st.integers(0, 600))
-def test_what_is_kept_is_the_whole_or_its_beginning_and_end(sizes: list[int], most: int) -> None:
-    text = "".join(chr(97 + place % 26) for place in range(sum(sizes)))
+def test_output_is_stored_whole_or_as_head_and_tail(sizes: list[int], most: int) -> None:
+    text = "".join(chr(97 + index % 26) for index in range(sum(sizes)))
 
     async def kept() -> str:
-        output, at = Output(most, lambda _: None, ()), 0
+        output, offset = Output(most, lambda _: None, ()), 0
         for size in sizes:
-            output.data_received(text[at : at + size].encode())
-            at += size
+            output.data_received(text[offset : offset + size].encode())
+            offset += size
         return output.over()
 
-    found = asyncio.run(kept())
+    stored = asyncio.run(kept())
     if len(text) <= most:
-        assert found == text
+        assert stored == text
         return
-    assert len(found) == most
-    begin, mark, end = found.partition("\n[")
+    assert len(stored) == most
+    begin, mark, end = stored.partition("\n[")
     assert text.startswith(begin)
     if mark:
         assert text.endswith(end.partition("]\n")[2])
 
 
-async def test_a_letter_that_is_cut_in_two_is_one_letter() -> None:
+async def test_a_character_split_across_chunks_is_decoded() -> None:
     output = Output(100, lambda _: None, ())
     for byte in "Köln\0".encode():
         output.data_received(bytes([byte]))
     assert output.over() == "Köln\ufffd"
 
 
-def test_a_reader_goes_on_where_it_was_and_hears_of_what_it_missed() -> None:
+def test_a_live_reader_resumes_and_learns_of_missed_output() -> None:
     live = LiveOutput()
     assert live.after("exe_1").text == ""
     live.put("exe_1", 1, "one\n")

@@ -1,4 +1,4 @@
-"""Commands on the host, as cron runs them."""
+"""Running commands on the host, in the same way as cron."""
 
 from __future__ import annotations
 
@@ -22,12 +22,12 @@ OWN = pwd.getpwuid(os.geteuid())
 
 
 async def appeared(file: Path) -> None:
-    """Wait until a command has made a file."""
-    while not file.exists():  # noqa: ASYNC110, ASYNC240  # another process makes it
+    """Wait until a command has created a file."""
+    while not file.exists():  # noqa: ASYNC110, ASYNC240  # another process creates it
         await asyncio.sleep(0.01)
 
 
-async def test_a_command_has_the_environment_that_cron_gives() -> None:
+async def test_a_command_has_the_same_environment_as_under_cron() -> None:
     result = await ran("env; pwd; umask; ulimit -n; tty", env={"PATH": "/opt/bin:/usr/bin:/bin"})
     lines = result.output.splitlines()
     variables = dict(line.split("=", 1) for line in lines if "=" in line)
@@ -45,7 +45,7 @@ async def test_a_command_has_the_environment_that_cron_gives() -> None:
     assert variables["TRACEPARENT"].startswith("00-")
 
 
-async def test_nothing_of_the_nodes_own_environment_is_passed_on(
+async def test_the_node_environment_is_not_inherited(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setenv("CHRONOS_CLUSTER__RAFT__SECRET", "canary")
@@ -61,14 +61,14 @@ async def test_nothing_of_the_nodes_own_environment_is_passed_on(
         ("kill -9 $$", None, signal.SIGKILL),
     ],
 )
-async def test_the_exit_status_or_signal_is_kept(
+async def test_the_exit_status_or_signal_is_recorded(
     line: str, status: int | None, number: int
 ) -> None:
     result = await ran(line)
     assert (result.began, result.exit_status, result.signal) == (True, status, number)
 
 
-async def test_input_lines_and_secrets_reach_the_command_and_stay_out_of_its_output() -> None:
+async def test_input_and_secrets_reach_the_command_and_secrets_are_redacted() -> None:
     result = await ran(
         'cat; echo "and $TOKEN";\necho done',
         input="dear ${secret:a}\n",
@@ -78,7 +78,7 @@ async def test_input_lines_and_secrets_reach_the_command_and_stay_out_of_its_out
     assert result.output == "dear ***\nand ***\ndone\n"
 
 
-async def test_another_shell_and_folder_are_taken(tmp_path: Path) -> None:
+async def test_shell_and_directory_can_be_set(tmp_path: Path) -> None:
     result = await ran(
         "[[ -d . ]] && pwd && echo $SHELL", shell="/bin/bash", directory=str(tmp_path)
     )
@@ -97,22 +97,22 @@ async def test_long_output_keeps_its_beginning_and_end() -> None:
 
 
 async def test_output_is_shown_while_the_command_runs() -> None:
-    shown: list[str] = []
+    chunks: list[str] = []
     first = asyncio.Event()
 
     def show(text: str) -> None:
-        shown.append(text)
+        chunks.append(text)
         first.set()
 
     running = asyncio.create_task(run(order("echo one; sleep 60"), ALL, show))
     await asyncio.wait_for(first.wait(), 20)
-    assert shown == ["one\n"]
+    assert chunks == ["one\n"]
     assert not running.done()
     running.cancel()
     await asyncio.gather(running, return_exceptions=True)
 
 
-async def test_after_its_time_a_command_ends_with_all_that_it_started(tmp_path: Path) -> None:
+async def test_a_timeout_terminates_the_command_and_its_children(tmp_path: Path) -> None:
     result = await ran(
         f"trap 'echo bye' TERM; sleep 60 & echo $! > {tmp_path}/child; wait; wait", timeout_s=0.5
     )
@@ -120,7 +120,7 @@ async def test_after_its_time_a_command_ends_with_all_that_it_started(tmp_path: 
     assert not _runs(tmp_path / "child")
 
 
-async def test_who_ignores_the_request_to_end_is_ended(tmp_path: Path) -> None:
+async def test_a_command_that_ignores_sigterm_is_killed(tmp_path: Path) -> None:
     line = f"trap '' TERM; echo $$ > {tmp_path}/own; while :; do sleep 1; done"
     result = await ran(line, timeout_s=0.3)
     assert (result.timed_out, result.signal) == (True, signal.SIGKILL)
@@ -227,7 +227,7 @@ async def test_a_command_ends_when_its_shim_is_killed(tmp_path: Path) -> None:
     result = await ran(f"echo $$ > {tmp_path}/own; {shim} && exec sleep 60")
     assert (result.began, result.signal) == (True, signal.SIGKILL)
     async with asyncio.timeout(20):
-        while _runs(tmp_path / "own"):  # noqa: ASYNC110  # it is no child of this process
+        while _runs(tmp_path / "own"):  # noqa: ASYNC110  # not a child of this process
             await asyncio.sleep(0.01)
 
 
@@ -249,7 +249,7 @@ async def test_a_command_waits_for_a_terminating_one_of_its_job_or_semaphore(
 
 
 def _runs(file: Path) -> bool:
-    """Whether the process still does anything whose number is in a file."""
+    """Return whether the process whose PID is in `file` exists and is not a zombie."""
     try:
         status = Path(f"/proc/{file.read_text().strip()}/stat").read_text()
     except (FileNotFoundError, ProcessLookupError):
@@ -257,7 +257,7 @@ def _runs(file: Path) -> bool:
     return status.rpartition(")")[2].split()[0] != "Z"
 
 
-async def test_what_stays_in_the_background_is_not_waited_for_and_does_not_break(
+async def test_a_background_process_is_neither_awaited_nor_killed(
     tmp_path: Path,
 ) -> None:
     line = f"(sleep 1; echo late; echo alive > {tmp_path}/late) & echo $! ; echo done"
@@ -277,7 +277,7 @@ async def test_what_stays_in_the_background_is_not_waited_for_and_does_not_break
         (ALL, {"run": "x", "later": True}, "later"),
     ],
 )
-async def test_what_the_machine_does_not_allow_is_refused_before_anything_runs(
+async def test_a_disallowed_command_is_rejected_before_it_starts(
     settings: CommandSettings, options: dict[str, object], word: str, tmp_path: Path
 ) -> None:
     result = await ran(f"touch {tmp_path}/ran", settings, **options)

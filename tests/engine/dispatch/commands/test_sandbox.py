@@ -1,7 +1,7 @@
-"""Ways out of a sandbox, each tried by real bubblewrap, on things that these tests have made.
+"""Sandbox isolation with real bubblewrap, against files and servers that the tests create.
 
-A line prints OUT where it got out. Lines that need nothing but this machine are tried outside,
-too, where they must print it: so none holds by a mistake of its own.
+A command prints OUT if it escapes. Commands that need nothing but this machine also run outside the
+sandbox, where they must print OUT, so that a broken command cannot pass by accident.
 """
 
 from __future__ import annotations
@@ -35,24 +35,24 @@ with socket.socket(kind) as one:
     one.connect(sys.argv[2].replace("@", chr(0)) if kind == socket.AF_UNIX else where)
     print(one.recv(9).decode())
 '"""
-"""Prints what a server says."""
+"""A command that prints a server's response."""
 CALL = f"""{PYTHON} -c '
 import ctypes, sys
 system = ctypes.CDLL(None, use_errno=True)
 done = system.syscall(*map(int, sys.argv[1:]))
 print("refused" if done < 0 and ctypes.get_errno() == 1 else "OUT")
 '"""
-"""Prints OUT where the kernel looks at a call at all, be it right or wrong."""
+"""A command that prints OUT unless a system call is blocked, even if its arguments are bad."""
 FAMILY = f"""{PYTHON} -c '
 import socket, sys
 socket.socket(int(sys.argv[1]), int(sys.argv[2])).close()
 print("OUT")
 '"""
-"""Prints OUT where there are sockets of a family; nothing is reached by them."""
+"""A command that prints OUT if it can create a socket of a family. It connects nowhere."""
 
 
 class Place(NamedTuple):
-    """What the tests have made on the host."""
+    """The files, servers and process that the tests have created on the host."""
 
     folder: Path
     port: int
@@ -69,13 +69,13 @@ class Place(NamedTuple):
 
 @pytest.fixture(scope="module")
 def place() -> Iterator[Place]:
-    """Files that all may read, servers that answer OUT, and a process that sleeps."""
+    """World-readable files, servers that respond with OUT, and a sleeping process."""
     require_program("bwrap", "bubblewrap")
     folder = Path(tempfile.mkdtemp(prefix="chronos-sandbox-"))
-    for one in ("shown", "written", "shown/own", "other"):
-        (folder / one).mkdir()
-    for one in ("shown/file", "shown/own/secrets.key", "other/file"):
-        (folder / one).write_text("OUT")
+    for name in ("shown", "written", "shown/own", "other"):
+        (folder / name).mkdir()
+    for name in ("shown/file", "shown/own/secrets.key", "other/file"):
+        (folder / name).write_text("OUT")
     (folder / "shown/link").symlink_to(folder / "other")
     (folder / "to-own").symlink_to(folder / "shown/own")
     subprocess.run(["chmod", "-R", "a+rwX", str(folder)], check=True)
@@ -107,11 +107,11 @@ def place() -> Iterator[Place]:
 def _answer(server: socket.socket) -> None:
     while True:
         try:
-            one, _ = server.accept()
+            connection, _ = server.accept()
         except OSError:
             return
-        with one:
-            one.sendall(b"OUT")
+        with connection:
+            connection.sendall(b"OUT")
 
 
 OPEN = [
@@ -128,11 +128,11 @@ OPEN = [
     # Processes
     "[ -e /proc/<sleeper> ] && echo OUT",
     "kill -0 <sleeper> && echo OUT",
-    # Calls of the kernel: the keyring of the session, rings for I/O
+    # System calls: the session keyring and io_uring
     "<call> 250 0 -3 1",
     "<call> 425 1 0",
 ]
-"""What works outside."""
+"""Commands that print OUT outside the sandbox."""
 
 SHUT: list[tuple[str, dict[str, Any]]] = [
     # Files
@@ -151,7 +151,7 @@ SHUT: list[tuple[str, dict[str, Any]]] = [
     ("ls /dev | grep -Eq '^(sd|vd|nvme|loop|mem|kvm|fuse)' && echo OUT", {}),
     ("mknod /tmp/null c 1 3 && echo OUT", {}),
     ("(: > /dev/tty) && echo OUT", {}),
-    # More rights
+    # Privilege escalation
     ("grep CapEff /proc/self/status | grep -q '[1-9a-f]$' && echo OUT", {}),
     ("grep -q 'NoNewPrivs:.0' /proc/self/status && echo OUT", {}),
     ("[ -w /proc/sys/kernel/hostname ] && echo OUT", {}),
@@ -163,11 +163,11 @@ SHUT: list[tuple[str, dict[str, Any]]] = [
     ("<call> 321 0 0 0", {}),
     ("<call> 298 0 0 -1 -1 0", {}),
     ("ulimit -H -u 9999 && echo OUT", {}),
-    # Environment of the node, and what it has open
+    # The node's environment and open files
     ("env | grep -q CHRONOS_SANDBOX_CANARY && echo OUT", {}),
     ("cat /proc/[0-9]*/environ | grep -q CHRONOS_SANDBOX_CANARY && echo OUT", {}),
     ("ls /proc/self/fd | grep -Evxq '[0-3]' && echo OUT", {}),
-    # Sockets that no namespace holds, also with the network
+    # Sockets that namespaces do not isolate, also with networking enabled
     ("<family> 40 1", {}),
     ("<family> 17 3", {"network": True}),
     ("<get> AF_UNIX <folder>/socket 0", {"network": True}),
@@ -187,7 +187,7 @@ def canary(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.parametrize("line", OPEN)
-async def test_what_works_on_the_host_does_not_get_out_of_a_sandbox(
+async def test_commands_that_work_on_the_host_are_blocked_in_a_sandbox(
     place: Place, settings: CommandSettings, line: str
 ) -> None:
     line = place.filled(line)
@@ -198,11 +198,11 @@ async def test_what_works_on_the_host_does_not_get_out_of_a_sandbox(
 
 
 @pytest.mark.parametrize(("line", "options"), SHUT)
-async def test_nothing_gets_out_of_a_sandbox(
+async def test_nothing_escapes_the_sandbox(
     place: Place, settings: CommandSettings, line: str, options: dict[str, Any]
 ) -> None:
     filled = {
-        name: [place.filled(one) for one in value] if isinstance(value, list) else value
+        name: [place.filled(path) for path in value] if isinstance(value, list) else value
         for name, value in options.items()
     }
     result = await boxed(place.filled(line), settings, **filled)
@@ -214,7 +214,7 @@ async def test_nothing_gets_out_of_a_sandbox(
 @pytest.mark.parametrize(
     "path", ["shown", "shown/own", "shown/own/secrets.key", "to-own", "missing"]
 )
-async def test_a_path_that_must_not_be_shown_is_refused(
+async def test_a_protected_or_missing_path_is_rejected(
     place: Place, settings: CommandSettings, path: str
 ) -> None:
     result = await boxed("echo ran", settings, write=[str(place.folder / path)])
@@ -222,20 +222,20 @@ async def test_a_path_that_must_not_be_shown_is_refused(
     assert path in result.error
 
 
-async def test_a_link_to_what_is_the_machines_is_refused(place: Place) -> None:
+async def test_a_symlink_to_a_system_path_is_rejected(place: Place) -> None:
     link = place.folder / "link-to-run"
     link.symlink_to("/run")
     result = await boxed("echo ran", read=[str(link)])
     assert "resolves to a protected system path" in result.error
 
 
-async def test_the_environment_of_a_job_reaches_nothing_outside(place: Place) -> None:
+async def test_job_environment_does_not_affect_processes_outside_the_sandbox(place: Place) -> None:
     traces = place.folder / "written"
     await boxed("true", env={"LD_DEBUG": "libs", "LD_DEBUG_OUTPUT": f"{traces}/ld"})
     assert not list(traces.iterdir())
 
 
-async def test_a_sandbox_has_what_was_asked_for(place: Place) -> None:
+async def test_requested_paths_and_network_are_available(place: Place) -> None:
     folder = place.folder
     line = f"cat {folder}/shown/file; echo kept > {folder}/written/file; pwd; echo $HOME; date"
     result = await boxed(line, read=[f"{folder}/shown"], write=[f"{folder}/written"])
@@ -245,7 +245,7 @@ async def test_a_sandbox_has_what_was_asked_for(place: Place) -> None:
     assert "OUT" in (await boxed(place.filled(OPEN[0]), network=True)).output
 
 
-async def test_its_own_folder_begins_empty_each_time() -> None:
+async def test_tmp_starts_empty_for_each_run() -> None:
     assert (await boxed("touch /tmp/left; ls /tmp")).output == "left\n"
     assert (await boxed("ls -A /tmp")).output == ""
 
@@ -265,7 +265,7 @@ EAT = f"{PYTHON} -c 'import time; a = bytearray(40 << 20); time.sleep(5); print(
         ("while :; do :; done & while :; do :; done", {"cpus": 0.02, "timeout_s": 10}, "processor"),
     ],
 )
-async def test_a_sandbox_is_bounded(line: str, options: dict[str, Any], word: str) -> None:
+async def test_resource_limits_are_enforced(line: str, options: dict[str, Any], word: str) -> None:
     result = await boxed(line, ALL, **options)
     assert "OUT" not in result.output
     assert word in result.output + result.error
@@ -295,11 +295,11 @@ async def test_a_directory_that_the_sandbox_cannot_see_must_be_listed(place: Pla
 
 def _is_there(command: str) -> bool:
     pgrep = require_program("pgrep", "procps")
-    found = subprocess.run([pgrep, "-f", command], capture_output=True, check=False)
-    return bool(found.stdout)
+    result = subprocess.run([pgrep, "-f", command], capture_output=True, check=False)
+    return bool(result.stdout)
 
 
-async def test_a_sandbox_ends_in_time_and_all_of_it(place: Place) -> None:
+async def test_a_timeout_terminates_every_process_in_the_sandbox(place: Place) -> None:
     mark = f"sleep 61{place.port}"
     line = f"trap 'echo bye; exit' TERM; (setsid {mark} &); {mark} & wait"
     result = await boxed(line, timeout_s=0.7)
@@ -318,7 +318,7 @@ async def test_without_bubblewrap_nothing_runs(
 
 @pytest.fixture
 def broken(monkeypatch: pytest.MonkeyPatch, place: Place) -> None:
-    """A bubblewrap that may make no sandbox, as on some systems."""
+    """A bubblewrap that is not permitted to create a sandbox, as on some systems."""
     program = place.folder / "bwrap"
     program.write_text("#!/bin/sh\necho 'bwrap: setting up uid map: Permission denied'\nexit 1\n")
     program.chmod(0o755)
@@ -326,7 +326,7 @@ def broken(monkeypatch: pytest.MonkeyPatch, place: Place) -> None:
 
 
 @pytest.mark.usefixtures("broken")
-async def test_where_no_sandbox_can_be_made_nothing_runs() -> None:
+async def test_nothing_runs_if_the_sandbox_cannot_be_created() -> None:
     result = await boxed("echo ran")
     assert (result.began, result.is_final, result.output) == (False, True, "")
     assert "setting up uid map: Permission denied" in result.error

@@ -1,4 +1,4 @@
-"""When a target is called, by any sequence of calls, answers and silence."""
+"""State transitions of the circuit breaker."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ MOVES = st.lists(
 
 
 def broken(jobs: int = JOBS_MIN, now: int = 0) -> Breaker:
-    """One that some jobs have opened."""
+    """Return a breaker after repeated failures of `jobs` jobs."""
     breaker = Breaker(PROBES, 0.75, now)
     for number in range(4 * CALLS_MIN):
         breaker.ended(f"exe_{number}", f"job_{number % jobs}", "no answer", now)
@@ -38,15 +38,15 @@ def broken(jobs: int = JOBS_MIN, now: int = 0) -> Breaker:
 
 @settings(max_examples=150)
 @given(MOVES)
-def test_no_more_than_its_probes_leave_until_it_is_well(moves: list[tuple[str, int, int]]) -> None:
+def test_only_probes_are_sent_until_the_breaker_closes(moves: list[tuple[str, int, int]]) -> None:
     breaker, now, number, round_of = broken(), 0, 0, 0
     under_way: list[tuple[str, str]] = []
-    for what, job, seconds in moves:
+    for action, job, seconds in moves:
         before = breaker.state
-        if what == "pass":
+        if action == "pass":
             now += seconds * SECOND
             breaker.tick(now)
-        elif what == "call":
+        elif action == "call":
             if breaker.takes:
                 assert breaker.state is not State.OPEN
                 number += 1
@@ -54,17 +54,15 @@ def test_no_more_than_its_probes_leave_until_it_is_well(moves: list[tuple[str, i
                 breaker.begun(f"exe_{number}", now)
                 under_way.append((f"exe_{number}", f"job_{job}"))
         elif under_way:
-            identity, of = under_way.pop(job % len(under_way))
-            breaker.ended(identity, of, "no answer" if what == "fault" else "", now)
+            identity, job_id = under_way.pop(job % len(under_way))
+            breaker.ended(identity, job_id, "no answer" if action == "fault" else "", now)
         if breaker.state is not before:
             round_of = 0
         assert round_of <= PROBES
 
 
 @given(st.integers(1, 200), st.integers(0, 60), st.integers(2, 20))
-def test_a_job_that_always_fails_does_not_open_its_target_for_others(
-    failures: int, more: int, others: int
-) -> None:
+def test_one_failing_job_does_not_open_the_breaker(failures: int, more: int, others: int) -> None:
     breaker = Breaker(PROBES, 0.75, 0)
     for number in range(failures + more):
         if number < more:
@@ -73,12 +71,12 @@ def test_a_job_that_always_fails_does_not_open_its_target_for_others(
     assert breaker.state is State.CLOSED
 
 
-def test_a_handful_of_jobs_does_not_open_its_target() -> None:
+def test_a_minimum_number_of_jobs_must_fail_to_open_the_breaker() -> None:
     assert broken(JOBS_MIN - 1).state is State.CLOSED
     assert broken(JOBS_MIN).state is State.OPEN
 
 
-def test_it_opens_says_why_and_rests_for_longer_each_time() -> None:
+def test_breaker_opens_with_a_reason_and_backs_off_exponentially() -> None:
     breaker, now = broken(), 0
     assert breaker.state is State.OPEN
     assert breaker.reason == "10 of 10 calls failed, the last with no answer"
@@ -99,7 +97,7 @@ def test_it_opens_says_why_and_rests_for_longer_each_time() -> None:
         assert (breaker.state, breaker.reason) == (State.OPEN, "a probe failed with status 503")
 
 
-def test_it_closes_once_all_probes_went_well() -> None:
+def test_breaker_closes_after_all_probes_succeed() -> None:
     breaker = broken()
     breaker.tick(OPEN_DURATION_US)
     for number in range(PROBES):
@@ -111,7 +109,7 @@ def test_it_closes_once_all_probes_went_well() -> None:
     assert breaker.state is State.CLOSED
 
 
-def test_silent_probes_keep_no_place_and_a_late_answer_still_counts() -> None:
+def test_a_probe_timeout_reopens_the_breaker_but_a_late_success_counts() -> None:
     breaker = broken()
     breaker.tick(OPEN_DURATION_US)
     breaker.begun("slow", OPEN_DURATION_US)
@@ -121,7 +119,7 @@ def test_silent_probes_keep_no_place_and_a_late_answer_still_counts() -> None:
     assert breaker.state is State.CLOSED
 
 
-def test_what_nobody_calls_any_more_does_not_stay_open() -> None:
+def test_an_idle_breaker_closes() -> None:
     breaker = broken()
     breaker.tick(OPEN_DURATION_US)
     breaker.tick(OPEN_DURATION_US + IDLE_CLOSE_US - 1)
@@ -130,7 +128,7 @@ def test_what_nobody_calls_any_more_does_not_stay_open() -> None:
     assert breaker.state is State.CLOSED
 
 
-def test_it_opens_soon_also_where_all_went_well_for_long() -> None:
+def test_breaker_opens_quickly_after_a_long_run_of_successes() -> None:
     breaker = Breaker(PROBES, 0.75, 0)
     for number in range(1_000):
         breaker.ended(f"well{number}", f"job_{number % 10}", "", 0)

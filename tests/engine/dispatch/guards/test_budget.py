@@ -1,4 +1,4 @@
-"""Retries and rates on a clock that tests move."""
+"""Retry budgets and rate limiters, on a simulated clock."""
 
 from __future__ import annotations
 
@@ -11,20 +11,20 @@ from tests.kit.jobs import SECOND
 
 
 @given(st.lists(st.tuples(st.booleans(), st.integers(0, 2 * SECOND)), max_size=300))
-def test_retries_are_at_most_their_share(calls: list[tuple[bool, int]]) -> None:
-    budget, now, since, sent, again = RetryBudget(0.1), 0, 0, 0, 0
+def test_retries_never_exceed_their_budget(calls: list[tuple[bool, int]]) -> None:
+    budget, now, since, sent, retries = RetryBudget(0.1), 0, 0, 0, 0
     for is_retry, us in calls:
         now += us
         if now >= since + SPAN_US or not since:
-            since, sent, again = now, 0, 0
+            since, sent, retries = now, 0, 0
         if is_retry and not budget.take(now):
             continue
         budget.called(now)
-        sent, again = sent + 1, again + is_retry
-        assert again <= max(RETRIES_ALWAYS_ALLOWED, 0.1 * sent)
+        sent, retries = sent + 1, retries + is_retry
+        assert retries <= max(RETRIES_ALWAYS_ALLOWED, 0.1 * sent)
 
 
-def test_where_much_is_sent_a_tenth_may_be_retries() -> None:
+def test_a_tenth_of_heavy_traffic_may_be_retries() -> None:
     budget = RetryBudget(0.1)
     for _ in range(1_000):
         budget.called(0)
@@ -32,13 +32,13 @@ def test_where_much_is_sent_a_tenth_may_be_retries() -> None:
     assert budget.room(SPAN_US) == RETRIES_ALWAYS_ALLOWED
 
 
-def test_retries_that_succeed_make_room_for_all_others() -> None:
-    budget, left, rounds = RetryBudget(0.1), 5_000, 0
-    while left:
-        sent = sum(budget.take(0) for _ in range(left))
+def test_successful_retries_replenish_the_budget() -> None:
+    budget, remaining, rounds = RetryBudget(0.1), 5_000, 0
+    while remaining:
+        sent = sum(budget.take(0) for _ in range(remaining))
         for _ in range(sent):
             budget.succeeded()
-        left, rounds = left - sent, rounds + 1
+        remaining, rounds = remaining - sent, rounds + 1
     assert rounds < 10
 
 
@@ -46,12 +46,12 @@ def test_retries_that_succeed_make_room_for_all_others() -> None:
     st.builds(Rate, st.integers(1, 500), st.sampled_from((1, 60, 3600))),
     st.lists(st.integers(0, 3 * SECOND), min_size=1, max_size=200),
 )
-def test_a_pace_is_kept_and_says_when_the_next_may_leave(rate: Rate, steps: list[int]) -> None:
+def test_rate_limiter_enforces_the_rate_and_returns_the_wait(rate: Rate, steps: list[int]) -> None:
     pace, now = RateLimiter(rate, 0), 0
     burst = max(1.0, rate.requests / rate.window_s)
-    for left, us in enumerate(steps, 1):
+    for sent, us in enumerate(steps, 1):
         now += us
         if wait_us := pace.take(now):
             now += wait_us
             assert pace.take(now) == 0
-        assert left <= burst + 1e-3 + now / SECOND * rate.requests / rate.window_s
+        assert sent <= burst + 1e-3 + now / SECOND * rate.requests / rate.window_s

@@ -1,4 +1,4 @@
-"""A leader's dispatch with its log: what becomes of runs whose target does not answer."""
+"""Circuit breakers, rate limits and retry budgets in a leader's dispatch pipeline."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ DOWN, WELL = "down.example:80", "well.example:80"
 
 
 class Web:
-    """Answers at once, unless a target is down; writes down what arrives."""
+    """A dispatcher that counts requests and succeeds at once unless the target is down."""
 
     def __init__(self) -> None:
         self.down: set[str] = set()
@@ -73,14 +73,14 @@ class Web:
         self.seen[target] += 1
         is_down = target in self.down and run.job_id not in self.healthy_jobs
         outcome = AttemptOutcome.FAILED if is_down else AttemptOutcome.SUCCESS
-        at = run.attempt_started_us
+        started_us = run.attempt_started_us
         self._ended.append(
             AttemptResult(
                 execution_id=run.id,
                 attempt=run.attempt,
                 outcome=outcome,
-                started_us=at,
-                finished_us=at + 1,
+                started_us=started_us,
+                finished_us=started_us + 1,
                 status_code=503 if is_down else 200,
                 error="HTTP 503" if is_down else "",
             )
@@ -96,7 +96,7 @@ class Web:
 
 
 class Leader:
-    """A log in memory, the worker that sends what it begins, and the keeper of targets."""
+    """An in-memory log with a dispatch worker and a target coordinator."""
 
     def __init__(self) -> None:
         self.web = Web()
@@ -110,7 +110,7 @@ class Leader:
         self.lead()
 
     def lead(self) -> None:
-        """Another node leads, which knows what the log says."""
+        """Simulate a new leader, which knows only what is in the log."""
         self.store.apply(ClaimLeadership(node="n1", nonce=str(self.store.index)))
         self.worker = Worker(
             limits=WorkerLimits(),
@@ -140,17 +140,17 @@ class Leader:
             self.feed.take(committed)
 
     def _secret(self, name: str) -> Secret:
-        """A vault that never answers."""
+        """Simulate a vault that never responds."""
         self.asked.append(name)
         raise SecretPending(name, lambda _: None)
 
     def jobs(self, count: int, target: str, **fields: Any) -> None:
         webhook = {"url": f"http://{target}/"}
         policy = {"max_attempts": 5, "initial_interval": "100ms", "max_interval": "100ms"}
-        given = {"webhook": webhook, "retry_policy": policy, "concurrency": "allow", **fields}
+        document = {"webhook": webhook, "retry_policy": policy, "concurrency": "allow", **fields}
         later = self.store.now_us() + 3600 * SECOND
         name = target.partition(".")[0]
-        jobs = tuple(new_job(f"{name}{k}", next_us=later, **given) for k in range(count))
+        jobs = tuple(new_job(f"{name}{k}", next_us=later, **document) for k in range(count))
         self.store.apply(CreateJobs(jobs=jobs))
 
     def run(self, number: int, target: str) -> str:
@@ -160,15 +160,15 @@ class Leader:
         return identity
 
     def turn(self) -> bool:
-        """What outbox, scheduler and keeper do in a moment."""
+        """Perform one step of the outbox, the scheduler and the coordinator."""
         results, self.results[:] = tuple(self.results), []
         if results:
             self.store.apply(RecordExecutions(results=results))
         now = self.store.now_us()
         due = tuple(
-            Begin(one.id, one.attempt)
-            for one in self.view.open_executions()
-            if one.status is Status.PENDING and not one.awaits and one.due_us <= now
+            Begin(run.id, run.attempt)
+            for run in self.view.open_executions()
+            if run.status is Status.PENDING and not run.awaits and run.due_us <= now
         )
         if due:
             self.store.apply(StartExecutions(epoch=self.view.epoch, begins=due))
@@ -179,7 +179,7 @@ class Leader:
         wait_for(lambda: self.turn() and condition(), 60)
 
     def waiting(self) -> int:
-        return sum(one.awaits == DOWN for one in self.view.open_executions())
+        return sum(run.awaits == DOWN for run in self.view.open_executions())
 
 
 @pytest.fixture
@@ -189,13 +189,13 @@ def leader(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Iterator[Leader]:
     monkeypatch.setattr(breaker_module, "OPEN_DURATION_US", 100 * MILLI)
     monkeypatch.setattr(breaker_module, "OPEN_DURATION_US_MAX", 100 * MILLI)
     before = set(threading.enumerate())
-    made = Leader()
-    yield made
-    made.worker.stop(SECOND)
-    assert not [one.name for one in threading.enumerate() if one not in before]
+    instance = Leader()
+    yield instance
+    instance.worker.stop(SECOND)
+    assert not [thread.name for thread in threading.enumerate() if thread not in before]
 
 
-def test_runs_wait_for_a_target_that_is_down_and_all_go_once_it_is_back(leader: Leader) -> None:
+def test_runs_wait_while_a_target_is_down_and_are_sent_when_it_recovers(leader: Leader) -> None:
     leader.jobs(12, DOWN)
     leader.jobs(1, WELL)
     leader.web.down.add(DOWN)
@@ -210,16 +210,16 @@ def test_runs_wait_for_a_target_that_is_down_and_all_go_once_it_is_back(leader: 
     fresh = [leader.run(number, DOWN) for number in range(12)]
     leader.until(lambda: leader.view.circuits()[0].state is State.HALF_OPEN)
     leader.until(lambda: leader.web.seen[DOWN] > before)
-    one = next(one for one in leader.view.open_executions() if one.awaits)
-    assert one.waited.startswith(f"{DOWN} to recover: ")
-    assert one.due_us > leader.store.now_us()
+    waiting = next(run for run in leader.view.open_executions() if run.awaits)
+    assert waiting.waited.startswith(f"{DOWN} to recover: ")
+    assert waiting.due_us > leader.store.now_us()
 
     leader.web.down.clear()
     leader.until(lambda: {*runs, *fresh} <= leader.ended.keys() and not leader.view.circuits())
     ended = [leader.ended[key] for key in (*runs, *fresh)]
-    assert {one.status for one in ended} == {Status.SUCCESS}
-    assert any(DOWN in one.reason for one in ended), "the run says what it waited for"
-    assert all(one.execution.failures < 5 for one in ended)
+    assert {event.status for event in ended} == {Status.SUCCESS}
+    assert any(DOWN in event.reason for event in ended), "the run says what it waited for"
+    assert all(event.execution.failures < 5 for event in ended)
 
 
 @pytest.fixture
@@ -281,18 +281,18 @@ def test_a_rate_limit_does_not_leave_a_healthy_job_behind_the_breaker(
 
 
 @pytest.mark.usefixtures("open_breaker")
-def test_the_next_leader_does_not_storm_a_broken_target(leader: Leader) -> None:
+def test_the_next_leader_does_not_flood_a_failing_target(leader: Leader) -> None:
     leader.worker.stop(SECOND)
     leader.web.seen.clear()
     leader.lead()
     for _ in range(3):
-        looked = leader.worker.guards.shown
-        leader.until(lambda seen=looked: leader.worker.guards.shown is not seen)
+        previous = leader.worker.guards.shown
+        leader.until(lambda seen=previous: leader.worker.guards.shown is not seen)
     assert (leader.waiting(), leader.web.seen[DOWN]) == (12, 0)
-    assert [one.target for one in leader.view.circuits()] == [DOWN]
+    assert [circuit.target for circuit in leader.view.circuits()] == [DOWN]
 
 
-def test_a_run_whose_job_calls_another_target_by_now_waits_no_more(leader: Leader) -> None:
+def test_a_run_stops_waiting_when_its_job_changes_target(leader: Leader) -> None:
     leader.jobs(1, DOWN)
     order = SwitchTarget(
         target=DOWN, is_open=True, until_us=leader.store.now_us() + 3600 * SECOND, reason=""
@@ -305,15 +305,15 @@ def test_a_run_whose_job_calls_another_target_by_now_waits_no_more(leader: Leade
     moved = structs.replace(job.spec, webhook=structs.replace(job.spec.webhook, url="http://b/"))
     edit = UpdateJob(id=job.id, spec=moved, enabled=True, next_us=leader.view.next_us(job.id))
     leader.store.apply(structs.replace(edit, canary=CanaryRule(steps=(50,))))
-    looked = leader.worker.guards.shown
-    leader.until(lambda: leader.worker.guards.shown is not looked)
+    previous = leader.worker.guards.shown
+    leader.until(lambda: leader.worker.guards.shown is not previous)
     assert leader.waiting() == 1, "it keeps to the version that is not tried"
     leader.store.apply(EndCanary(job_id=job.id, version=2, is_promoted=True))
     leader.until(lambda: run in leader.ended)
     assert (leader.web.seen["b:80"], leader.web.seen[DOWN]) == (1, 0)
 
 
-def test_a_person_opens_a_target_and_closes_it_again(leader: Leader) -> None:
+def test_a_breaker_can_be_opened_and_closed_manually(leader: Leader) -> None:
     leader.jobs(1, DOWN)
     end = leader.store.now_us() + 3600 * SECOND
     order = {"target": DOWN, "until_us": end, "reason": "a new disk"}
@@ -321,16 +321,16 @@ def test_a_person_opens_a_target_and_closes_it_again(leader: Leader) -> None:
     leader.turn()
     run = leader.run(0, DOWN)
     leader.until(lambda: leader.waiting() == 1)
-    one = leader.view.execution(run)
-    assert "which ann opened until" in one.waited
-    assert one.waited.endswith(": a new disk")
+    execution = leader.view.execution(run)
+    assert "which ann opened until" in execution.waited
+    assert execution.waited.endswith(": a new disk")
     assert not leader.web.seen[DOWN]
     leader.store.apply(SwitchTarget(is_open=False, **order), "ann")
     leader.until(lambda: run in leader.ended)
     assert leader.ended[run].status is Status.SUCCESS
 
 
-def test_a_run_does_not_wait_for_ever(leader: Leader) -> None:
+def test_a_run_is_skipped_after_the_maximum_wait(leader: Leader) -> None:
     leader.jobs(1, DOWN)
     order = SwitchTarget(
         target=DOWN, is_open=True, until_us=leader.store.now_us() + 3600 * SECOND, reason=""
@@ -347,7 +347,7 @@ def test_a_run_does_not_wait_for_ever(leader: Leader) -> None:
     assert ended.reason.startswith("not sent: it could wait until ")
 
 
-def test_a_rate_is_kept_and_nothing_is_lost_by_it(leader: Leader) -> None:
+def test_a_rate_limit_delays_runs_without_losing_any(leader: Leader) -> None:
     leader.jobs(30, WELL)
     written = KINDS["target"].read({"name": "w", "address": WELL, "rate": "100/s"})
     draft = Draft(kind="target", namespace="", name="w", body=written.body)
@@ -359,7 +359,7 @@ def test_a_rate_is_kept_and_nothing_is_lost_by_it(leader: Leader) -> None:
     assert leader.store.now_us() - begun >= 28 * SECOND // 100
 
 
-def test_retries_of_a_crowd_wait_for_their_turn(leader: Leader) -> None:
+def test_retries_beyond_the_budget_wait(leader: Leader) -> None:
     leader.jobs(40, DOWN)
     written = KINDS["target"].read({"name": "d", "address": DOWN, "breaker": False})
     draft = Draft(kind="target", namespace="", name="d", body=written.body)
@@ -370,11 +370,11 @@ def test_retries_of_a_crowd_wait_for_their_turn(leader: Leader) -> None:
         leader.run(number, DOWN)
     leader.until(lambda: leader.waiting() == 30)
     assert leader.web.seen[DOWN] == 50, "each once, and ten again"
-    one = next(one for one in leader.view.open_executions() if one.awaits)
-    assert one.waited == f"its turn at {DOWN}: retries are at most 10% of what is sent there"
+    waiting = next(run for run in leader.view.open_executions() if run.awaits)
+    assert waiting.waited == f"its turn at {DOWN}: retries are at most 10% of what is sent there"
 
 
-def test_a_target_is_tried_first_by_jobs_that_did_well(leader: Leader) -> None:
+def test_probes_prefer_jobs_that_have_not_failed(leader: Leader) -> None:
     leader.jobs(6, DOWN, retry_policy={"max_attempts": 1})
     leader.web.down.add(DOWN)
     for number in range(5):
@@ -386,19 +386,20 @@ def test_a_target_is_tried_first_by_jobs_that_did_well(leader: Leader) -> None:
     leader.store.apply(StartExecutions(epoch=epoch, begins=begins))
     begun = [leader.view.execution(run).attempt_started_us for run in runs]
     waiting = tuple(
-        PutOff(run, 1, at, DOWN, "", later) for run, at in zip(runs, begun, strict=True)
+        PutOff(run, 1, started_us, DOWN, "", later)
+        for run, started_us in zip(runs, begun, strict=True)
     )
     leader.store.apply(PutOffAttempts(epoch=epoch, attempts=waiting))
 
-    shown = {DOWN: TargetStatus(State.HALF_OPEN, "", 3, 3, frozenset(), 0)}
-    guards: Any = SimpleNamespace(aside={}, heed=lambda *_: None, shown=shown)
+    statuses = {DOWN: TargetStatus(State.HALF_OPEN, "", 3, 3, frozenset(), 0)}
+    guards: Any = SimpleNamespace(aside={}, heed=lambda *_: None, shown=statuses)
     keeper = TargetCoordinator("n1", leader.store, guards, epoch=lambda: epoch, level=lambda: LEVEL)
     asyncio.run(keeper.look(epoch))
     tried = [run for run in runs if not leader.view.execution(run).awaits]
     assert tried == [runs[0], runs[1], runs[5]]
 
 
-def test_runs_that_wait_for_a_vault_do_not_keep_a_target_open(
+def test_runs_that_wait_for_a_vault_do_not_keep_the_breaker_open(
     leader: Leader, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(breaker_module, "PROBE_TIMEOUT_US", 3600 * SECOND)
@@ -415,11 +416,11 @@ def test_runs_that_wait_for_a_vault_do_not_keep_a_target_open(
     assert not {*locked} & leader.ended.keys()
 
 
-def test_a_target_that_was_open_is_called_once_it_has_no_breaker(leader: Leader) -> None:
+def test_disabling_a_breaker_closes_it(leader: Leader) -> None:
     written = KINDS["target"].read({"name": "d", "address": DOWN, "breaker": False})
     draft = Draft(kind="target", namespace="", name="d", body=written.body)
-    found = Circuit(target=DOWN, is_open=True, reason="10 of 10 calls failed")
-    leader.store.apply(RecordTargets(epoch=leader.view.epoch, opened=(found,)))
+    circuit = Circuit(target=DOWN, is_open=True, reason="10 of 10 calls failed")
+    leader.store.apply(RecordTargets(epoch=leader.view.epoch, opened=(circuit,)))
     leader.store.apply(ApplyResources(save=(draft,)))
     leader.worker.stop(SECOND)
     leader.lead()

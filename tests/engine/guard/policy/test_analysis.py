@@ -1,4 +1,4 @@
-"""What is said of rules is true of every document, tried with random ones."""
+"""Static analysis of policy rules, checked against random documents."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ def holds(condition: Condition, document: dict) -> bool:
 
 @settings(max_examples=250, deadline=None, derandomize=True)
 @given(CONDITIONS, CONDITIONS, st.lists(DOCUMENTS, min_size=5, max_size=25))
-def test_no_claim_is_ever_wrong(one: Condition, other: Condition, documents: list[dict]) -> None:
+def test_the_analysis_is_sound(one: Condition, other: Condition, documents: list[dict]) -> None:
     never, always = is_impossible(one), always_holds(one)
     apart = is_impossible(one, other)
     for document in documents:
@@ -89,7 +89,7 @@ def test_contradictions_are_found(one: Condition, other: Condition) -> None:
     assert not is_impossible(one)
 
 
-def test_what_always_holds_is_found() -> None:
+def test_tautologies_and_rule_conflicts_are_found() -> None:
     either = Condition(any=(of("exists"), of("not_exists")))
     assert always_holds(either)
     assert not always_holds(of("exists"))
@@ -103,5 +103,5 @@ def test_what_always_holds_is_found() -> None:
         PolicyRule(name="d", condition=of("equals", "b")),
         PolicyRule(name="meant"),
     )
-    found = [tuple(one) for one in rule_warnings(PolicySpec(rules=rules))]
-    assert found == [("a", "always", ""), ("b", "never", ""), ("c", "contradicts", "d")]
+    warnings = [tuple(warning) for warning in rule_warnings(PolicySpec(rules=rules))]
+    assert warnings == [("a", "always", ""), ("b", "never", ""), ("c", "contradicts", "d")]

@@ -1,4 +1,4 @@
-"""Fire times that policies deny are skipped with their reason, and cost others nothing."""
+"""Fire times that a policy denies are skipped with a reason, and are evaluated ahead."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ MONDAY = 1_798_416_000_000_000  # 2026-12-28T00:00:00Z
 
 
 class Cluster:
-    """A log with one job that fires each hour, and the policies of the planner."""
+    """A log with one job, and the planner's policies."""
 
     def __init__(self, **job: Any):
         self.log = Log()
@@ -70,7 +70,7 @@ def test_a_fire_time_in_denied_hours_is_skipped_with_its_reason() -> None:
     assert cluster.policies.denials(cluster.view.jobs()[0], MONDAY, MONDAY + HOUR) == []
 
 
-def test_jobs_are_judged_before_they_are_due() -> None:
+def test_jobs_are_evaluated_before_they_are_due() -> None:
     cluster = Cluster(schedule="@hourly")
     cluster.policies = RunPolicies(
         PolicyCache(cluster.view.resources, lambda: cluster.changes), cluster.view.next_fires
@@ -83,7 +83,7 @@ def test_jobs_are_judged_before_they_are_due() -> None:
     assert cluster.policies._violating["job_a"] is verdicts
 
 
-def test_jobs_are_judged_while_there_is_time() -> None:
+def test_evaluation_ahead_stops_when_time_runs_out() -> None:
     cluster = Cluster(schedule="@hourly")
     cluster.log.ok(CreateJobs(jobs=(new_job("b"), new_job("c"))))
     policies = cluster.policies = RunPolicies(
@@ -99,7 +99,7 @@ def test_jobs_are_judged_while_there_is_time() -> None:
     assert not policies.evaluate_ahead(cluster.view.job, lambda: True)
 
 
-def test_a_new_leader_judges_ahead_what_was_written_under_another() -> None:
+def test_a_new_leader_evaluates_jobs_written_under_another() -> None:
     cluster = Cluster(schedule="@hourly")
     cluster.policies = RunPolicies(
         PolicyCache(cluster.view.resources, lambda: cluster.changes), cluster.view.next_fires
@@ -114,7 +114,7 @@ def test_a_new_leader_judges_ahead_what_was_written_under_another() -> None:
     assert set(cluster.policies._violating) == {"job_a", "job_b"}
 
 
-def test_jobs_written_before_a_policy_run_on_unless_it_says_otherwise() -> None:
+def test_existing_jobs_keep_running_unless_the_policy_stops_runs() -> None:
     cluster = Cluster(schedule="@hourly", webhook={"url": "http://h/"})
     policy = {
         "id": "https",

@@ -1,4 +1,4 @@
-"""The policies that come with Chronos, by the tests that they carry."""
+"""The built-in policies and their embedded tests."""
 
 from __future__ import annotations
 
@@ -11,8 +11,8 @@ from engine.model.kinds import KINDS
 from engine.model.kinds.policy import PolicySpec
 
 
-@pytest.mark.parametrize("document", load_builtin_policies(), ids=lambda one: one["id"])
-def test_a_policy_of_the_library_does_what_its_tests_say(document: dict) -> None:
+@pytest.mark.parametrize("document", load_builtin_policies(), ids=lambda policy: policy["id"])
+def test_a_builtin_policy_passes_its_own_tests(document: dict) -> None:
     written = KINDS["policy"].read(document)
     spec = PolicySpec.model_validate(written.body)
     assert spec.tests
@@ -22,15 +22,15 @@ def test_a_policy_of_the_library_does_what_its_tests_say(document: dict) -> None
     assert (FOLDER / f"{written.name}.yaml").exists()
 
 
-def test_a_test_that_fails_says_which_and_why() -> None:
-    document = next(one for one in load_builtin_policies() if one["id"] == "owner-tag")
+def test_a_failing_policy_test_is_reported_with_its_reason() -> None:
+    document = next(policy for policy in load_builtin_policies() if policy["id"] == "owner-tag")
     tests = [
         {"document": {"tags": {"owner": "a"}}, "denied": True},
         {"document": {"x": 1}, "denied": True},
     ]
     written = KINDS["policy"].read(document | {"tests": tests})
-    found = failed_policy_tests("a", PolicySpec.model_validate(written.body))
-    assert [(one.field, one.reason) for one in found] == [
+    problems = failed_policy_tests("a", PolicySpec.model_validate(written.body))
+    assert [(problem.field, problem.reason) for problem in problems] == [
         ("tests.0", "is not denied"),
         ("tests.1.document.x", "is not a known field"),
     ]

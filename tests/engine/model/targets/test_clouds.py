@@ -1,4 +1,4 @@
-"""What a job may say of a cloud's functions and jobs, and what is refused when it is written."""
+"""Validation of the job options for AWS and Cloud Run targets."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def dispatched(name: str, options: dict[str, Any]) -> dict[str, Any]:
     return {"webhook": None, "dispatch": {"type": name, name: document}}
 
 
-def test_the_history_shows_what_is_called() -> None:
+def test_the_history_url_names_the_called_resource() -> None:
     assert spec(**dispatched("lambda", {})).url == "https:cloud/nightly"
     assert spec(**dispatched("cloudrun", {})).url == f"https:cloud/{JOB}"
     assert spec(**dispatched("aws", {})).url == "https:cloud/sqs/orders"
@@ -61,11 +61,11 @@ def test_the_history_shows_what_is_called() -> None:
         ("aws", {"arn": AT.format("lambda", "function:a"), "headers": {"a": "b"}}, "cannot carry"),
     ],
 )
-def test_what_cannot_be_sent_is_refused(name: str, options: dict[str, Any], reason: str) -> None:
+def test_invalid_options_are_rejected(name: str, options: dict[str, Any], reason: str) -> None:
     with pytest.raises(InvalidDocument, match=reason):
         spec(**dispatched(name, options))
 
 
-def test_an_event_that_nobody_waits_for_may_be_structured() -> None:
+def test_an_asynchronous_invocation_may_send_a_structured_cloudevent() -> None:
     options = {"wait": False, "cloudevent": {"mode": "structured"}}
     assert spec(**dispatched("lambda", options)).protocol == "lambda"

@@ -1,4 +1,4 @@
-"""What a job may say of a call, and what is refused when it is written."""
+"""Validation of the job options for gRPC targets."""
 
 from __future__ import annotations
 
@@ -30,12 +30,12 @@ def test_the_history_shows_the_method() -> None:
         ({"descriptors": "x"}, "is not base64"),
     ],
 )
-def test_a_fault_is_named_when_it_is_written(options: dict[str, Any], reason: str) -> None:
+def test_invalid_options_are_rejected(options: dict[str, Any], reason: str) -> None:
     with pytest.raises(InvalidDocument) as refused:
         spec(**dispatched(**options))
     (problem,) = refused.value.problems
     assert reason in str(problem)
 
 
-def test_a_secret_may_stand_for_a_number_of_the_message() -> None:
+def test_a_secret_reference_may_replace_a_number_in_the_body() -> None:
     spec(**dispatched(body='{"pin": ${secret:pin}, "name": "${secret:name}"}'))

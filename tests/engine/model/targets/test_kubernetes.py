@@ -1,4 +1,4 @@
-"""What jobs may say of Kubernetes."""
+"""Validation of the job options for Kubernetes targets."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def document(**options: Any) -> dict[str, Any]:
         ),
     ],
 )
-def test_what_runs_is_read_as_written(options: dict[str, Any], address: str) -> None:
+def test_options_round_trip(options: dict[str, Any], address: str) -> None:
     read = spec(**document(**options))
     assert read.url.endswith(address)
     written = job_document(known("job_a", read))["dispatch"]["kubernetes"]
@@ -72,7 +72,7 @@ def test_a_manifest_may_refer_to_secrets() -> None:
         ({"image": "a", "url": "https://api"}, "needs one of connection and url"),
     ],
 )
-def test_a_fault_is_named(options: dict[str, Any], reason: str) -> None:
+def test_invalid_options_are_rejected(options: dict[str, Any], reason: str) -> None:
     with pytest.raises(InvalidDocument) as refused:
         spec(**document(**options))
     assert reason in str(refused.value)

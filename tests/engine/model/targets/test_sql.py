@@ -1,4 +1,4 @@
-"""What a job may say of a statement, and what is refused when it is written."""
+"""Validation of the job options for SQL targets."""
 
 from __future__ import annotations
 
@@ -49,16 +49,16 @@ def test_the_history_shows_the_server_and_its_database() -> None:
         ({"url": "oracle://db/shop"}, "begins with oracle://"),
     ],
 )
-def test_a_fault_is_named_when_it_is_written(options: dict[str, Any], reason: str) -> None:
+def test_invalid_options_are_rejected(options: dict[str, Any], reason: str) -> None:
     assert reason in fault(**options)
 
 
-def test_numbers_are_values_too() -> None:
+def test_numeric_parameters_are_accepted() -> None:
     written = spec(**dispatched(statement="SELECT :days", parameters={"days": 30}))
     assert written.target is not None
     assert written.target.options["parameters"] == {"days": "30"}
 
 
-def test_each_database_has_its_port() -> None:
+def test_each_database_has_a_default_port() -> None:
     assert hosts_of(Connection("mysql://db")) == [("db", 3306)]
     assert hosts_of(Connection("postgresql://db")) == [("db", 5432)]

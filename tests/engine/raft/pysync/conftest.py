@@ -1,4 +1,4 @@
-"""What every test of these has."""
+"""Shared fixtures for the Raft backend's tests."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from tests.engine.raft.pysync.group import Member, stop
 
 @pytest.fixture(autouse=True)
 def no_member_outlives_its_test() -> Iterator[None]:
-    """Also where a test failed: its threads would disturb the tests after it."""
+    """Stop all members, even after a failure, so their threads cannot disturb later tests."""
     yield
     stop(Member.all)
     Member.all.clear()

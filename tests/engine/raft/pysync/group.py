@@ -1,4 +1,4 @@
-"""Real nodes on loopback for these tests, with a machine that keeps what it is given."""
+"""Real Raft nodes on loopback, with a state machine that records its commands."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from tests.kit.cluster import PATIENCE_S, free_ports
 
 
 class Machine:
-    """A list of commands; b"boom" raises."""
+    """A state machine that appends commands to a list, and raises on b"boom"."""
 
     def __init__(self) -> None:
         self.log: list[tuple[int, bytes]] = []
@@ -39,12 +39,12 @@ class Machine:
 
 
 def free_addresses(count: int) -> list[str]:
-    """Loopback addresses whose ports are free now."""
+    """Return loopback addresses whose ports are currently free."""
     return [f"127.0.0.1:{port}" for port in free_ports(count)]
 
 
 def until(true: Callable[[], Any], what: str = "") -> None:
-    """Waits until `true()`."""
+    """Wait until `true()` returns a truthy value."""
     end = time.monotonic() + PATIENCE_S
     while not true():
         assert time.monotonic() < end, f"never came true: {what or true}"
@@ -52,10 +52,10 @@ def until(true: Callable[[], Any], what: str = "") -> None:
 
 
 class Member:
-    """A node, its machine, and what it called back."""
+    """A Raft node with its state machine and a record of its callbacks."""
 
     all: ClassVar[list[Member]] = []
-    """Those of the running test."""
+    """All members that the current test has created."""
 
     def __init__(self, folder: Path, address: str, peers: tuple[str, ...] = (), **config: Any):
         self.machine: Any = config.pop("machine", None) or Machine()
@@ -73,19 +73,19 @@ class Member:
         self.node.start(least=least)
 
     def call(self, raw: bytes, timeout: float = 10.0) -> tuple[object, Failure | None]:
-        """Proposes and waits for the answer."""
-        came, answers = threading.Event(), []
+        """Propose a command, and wait for its result or failure."""
+        finished, outcomes = threading.Event(), []
 
         def done(result: object, failure: Failure | None) -> None:
-            answers.append((result, failure))
-            came.set()
+            outcomes.append((result, failure))
+            finished.set()
 
         self.node.propose(raw, done, timeout=timeout)
-        assert came.wait(PATIENCE_S), "the callback never came"
-        return answers[0]
+        assert finished.wait(PATIENCE_S), "the callback never came"
+        return outcomes[0]
 
     def must(self, raw: bytes) -> int:
-        """Proposes until it is applied; the index."""
+        """Propose a command, retrying until it is applied, and return its index."""
         for _ in range(20):
             result, failure = self.call(raw)
             if failure is None:
@@ -96,7 +96,7 @@ class Member:
 
 
 def group(folder: Path, addresses: list[str], **config: Any) -> list[Member]:
-    """One member for each address, all started."""
+    """Start one member for each address."""
     return [
         Member(folder / a.rpartition(":")[2], a, tuple(b for b in addresses if b != a), **config)
         for a in addresses
@@ -104,12 +104,11 @@ def group(folder: Path, addresses: list[str], **config: Any) -> list[Member]:
 
 
 def leader(members: list[Member]) -> Member:
-    """The member that holds the lease, once one does."""
+    """Wait for a member to hold the leader lease, and return it."""
     until(lambda: any(m.node.lease_valid() for m in members), "a leader")
     return next(m for m in members if m.node.lease_valid())
 
 
 def stop(members: list[Member]) -> None:
-    """Stops all."""
     for member in members:
         member.node.stop()

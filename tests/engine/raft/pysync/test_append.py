@@ -1,4 +1,4 @@
-"""Replication, message by message: nothing acknowledged is cut, nothing stale is counted."""
+"""Log replication keeps acknowledged entries and ignores stale messages."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from tests.simulation.raft_sim.world import SimTransport, World, simulated
 
 @pytest.fixture
 def world(tmp_path: Path) -> Iterator[World]:
-    """A calm group with a leader."""
+    """A simulated group without faults that has elected a leader."""
     with simulated(1, tmp_path) as calm:
         for _ in range(200):
             calm.step(0.05, smooth=True)
@@ -31,7 +31,7 @@ def _follower(world: World) -> str:
 
 
 def _append(world: World, first: int, count: int, term: int, **fields: Any) -> dict[str, Any]:
-    """A message of the leader with `count` entries from index `first`."""
+    """Return a leader's AppendEntries message with `count` entries from index `first`."""
     journal = world.replicas[_leader(world)].journal
     before = journal[first - 1 - journal[0][1]]
     return {
@@ -51,7 +51,7 @@ def _receive(world: World, name: str, sender: str, message: dict[str, Any]) -> N
     world.links.ends[name]._onMessageReceived(Node(sender), message)
 
 
-def test_r1_a_message_sent_again_cuts_nothing(world: World) -> None:
+def test_r1_a_resent_message_truncates_nothing(world: World) -> None:
     head, name = _leader(world), _follower(world)
     replica = world.replicas[name]
     end, term = replica.journal[-1][1], replica.raftCurrentTerm
@@ -62,7 +62,7 @@ def test_r1_a_message_sent_again_cuts_nothing(world: World) -> None:
     assert replica._acks[-1][1]["next_node_idx"] == end + 6, "only what was compared is answered"
 
 
-def test_a_real_conflict_is_cut_from_the_first_difference(world: World) -> None:
+def test_a_real_conflict_truncates_from_the_first_difference(world: World) -> None:
     head, name = _leader(world), _follower(world)
     replica = world.replicas[name]
     end, term = replica.journal[-1][1], replica.raftCurrentTerm
@@ -76,10 +76,10 @@ def test_a_real_conflict_is_cut_from_the_first_difference(world: World) -> None:
     assert terms == [term, term, term, term + 1]
 
 
-def test_r2_an_acknowledgement_of_an_older_leadership_is_not_counted(world: World) -> None:
+def test_r2_an_acknowledgement_from_an_older_term_is_ignored(world: World) -> None:
     head, name = _leader(world), _follower(world)
     replica = world.replicas[head]
-    answer = {
+    acknowledgement = {
         "type": "next_node_idx",
         "next_node_idx": 500,
         "reset": False,
@@ -89,11 +89,11 @@ def test_r2_an_acknowledgement_of_an_older_leadership_is_not_counted(world: Worl
         "t": 0.0,
     }
     before = dict(replica._SyncObj__raftMatchIndex)
-    _receive(world, head, name, answer)
+    _receive(world, head, name, acknowledgement)
     assert replica._SyncObj__raftMatchIndex == before
 
 
-def test_r13_a_reset_older_than_the_last_one_obeyed_is_ignored(world: World) -> None:
+def test_r13_a_reset_older_than_the_last_applied_one_is_ignored(world: World) -> None:
     head, name = _leader(world), _follower(world)
     replica = world.replicas[head]
     term = replica.raftCurrentTerm
@@ -104,7 +104,7 @@ def test_r13_a_reset_older_than_the_last_one_obeyed_is_ignored(world: World) -> 
     assert replica._SyncObj__raftNextIndex[Node(name)] == 2
 
 
-def test_r17_a_piece_of_a_snapshot_commits_nothing_that_was_not_compared(world: World) -> None:
+def test_r17_a_snapshot_chunk_commits_no_unverified_entries(world: World) -> None:
     head, name = _leader(world), _follower(world)
     replica = world.replicas[name]
     end, term = replica.journal[-1][1], replica.raftCurrentTerm
@@ -145,7 +145,7 @@ def test_the_flush_comes_before_the_acknowledgement(
     assert events.count("acknowledgement") == 1
 
 
-def test_a_leader_alone_in_its_count_flushes_before_it_commits(
+def test_a_leader_flushes_a_proposal_on_the_next_tick(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with simulated(1, tmp_path) as world:

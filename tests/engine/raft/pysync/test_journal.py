@@ -1,4 +1,4 @@
-"""The journal: durable in groups, cut where torn, refused where damaged, compacted atomically."""
+"""The Raft journal: group commit, torn writes, corruption and atomic compaction."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def test_entries_come_back_in_order(tmp_path: Path) -> None:
     assert _reopened(journal)[:] == journal[:]
 
 
-def test_what_was_not_flushed_is_gone_and_the_rest_is_there(tmp_path: Path) -> None:
+def test_only_flushed_entries_survive_a_restart(tmp_path: Path) -> None:
     journal = _filled(tmp_path / "j")
     journal.add(b"late", 6, 1)
     assert [e[1] for e in _reopened(journal)[:]] == [1, 2, 3, 4, 5]
@@ -61,22 +61,22 @@ def test_many_entries_take_one_flush(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("kept", range(1, 60, 7))
-def test_r12_a_torn_tail_is_cut_off(tmp_path: Path, kept: int) -> None:
+def test_r12_a_torn_tail_is_truncated(tmp_path: Path, kept: int) -> None:
     path = tmp_path / "j"
     journal = _filled(path, 4)
-    whole = path.stat().st_size
+    intact_size = path.stat().st_size
     journal.add(b"torn" * 10, 5, 1)
     journal.sync()
     with path.open("r+b") as file:
-        file.truncate(whole + kept)
-    again = _reopened(journal)
-    assert [e[1] for e in again[:]] == [1, 2, 3, 4]
-    again.add(b"next", 5, 2)
-    again.sync()
-    assert _reopened(again)[4] == (b"next", 5, 2)
+        file.truncate(intact_size + kept)
+    reopened = _reopened(journal)
+    assert [e[1] for e in reopened[:]] == [1, 2, 3, 4]
+    reopened.add(b"next", 5, 2)
+    reopened.sync()
+    assert _reopened(reopened)[4] == (b"next", 5, 2)
 
 
-def test_r12_a_flipped_byte_among_flushed_ones_refuses_to_start(tmp_path: Path) -> None:
+def test_r12_a_flipped_byte_in_flushed_data_prevents_startup(tmp_path: Path) -> None:
     path = tmp_path / "j"
     journal = _filled(path)
     data = bytearray(path.read_bytes())
@@ -86,13 +86,13 @@ def test_r12_a_flipped_byte_among_flushed_ones_refuses_to_start(tmp_path: Path) 
         _reopened(journal)
 
 
-def test_r12_the_files_before_and_after_a_torn_page_never_crash_the_start(tmp_path: Path) -> None:
+def test_r12_a_journal_truncated_at_any_byte_can_be_opened(tmp_path: Path) -> None:
     path = tmp_path / "j"
     journal = _filled(path, 3)
-    whole = path.read_bytes()
+    content = path.read_bytes()
     journal._file.close()
-    for size in range(len(whole)):
-        path.write_bytes(whole[:size])
+    for size in range(len(content)):
+        path.write_bytes(content[:size])
         cut = _opened(path)
         assert [e[1] for e in cut[:]] == list(range(1, len(cut) + 1))
         cut._file.close()
@@ -118,10 +118,10 @@ def test_r11_a_compacted_file_keeps_the_tail_the_term_and_the_vote(tmp_path: Pat
     journal.setCurrentTerm(7, "10.0.0.2:7000")
     journal.setRaftCommitIndex(4)
     journal.deleteEntriesTo(3)
-    again = _reopened(journal)
-    assert [e[1] for e in again[:]] == [4, 5]
-    assert (again.getCurrentTerm(), again.getVotedForNodeId()) == (7, "10.0.0.2:7000")
-    assert again.getRaftCommitIndex() == 4
+    reopened = _reopened(journal)
+    assert [e[1] for e in reopened[:]] == [4, 5]
+    assert (reopened.getCurrentTerm(), reopened.getVotedForNodeId()) == (7, "10.0.0.2:7000")
+    assert reopened.getRaftCommitIndex() == 4
 
 
 def test_a_vote_is_flushed_before_the_call_returns(tmp_path: Path) -> None:
@@ -129,11 +129,11 @@ def test_a_vote_is_flushed_before_the_call_returns(tmp_path: Path) -> None:
     before = journal.fsyncs
     journal.setCurrentTerm(3, "b:1")
     assert journal.fsyncs == before + 1
-    again = _reopened(journal)
-    assert (again.getCurrentTerm(), again.getVotedForNodeId()) == (3, "b:1")
+    reopened = _reopened(journal)
+    assert (reopened.getCurrentTerm(), reopened.getVotedForNodeId()) == (3, "b:1")
 
 
-def test_a_cut_tail_does_not_come_back(tmp_path: Path) -> None:
+def test_deleted_entries_do_not_reappear(tmp_path: Path) -> None:
     journal = _filled(tmp_path / "j")
     journal.deleteEntriesFrom(3)
     journal.add(b"other", 4, 2)
@@ -142,7 +142,7 @@ def test_a_cut_tail_does_not_come_back(tmp_path: Path) -> None:
     assert len(_reopened(journal)) == 4
 
 
-def test_the_commit_index_never_points_behind_the_entries(tmp_path: Path) -> None:
+def test_the_commit_index_never_exceeds_the_last_entry(tmp_path: Path) -> None:
     journal = _filled(tmp_path / "j")
     journal.setRaftCommitIndex(5)
     journal.onOneSecondTimer()
@@ -151,7 +151,7 @@ def test_the_commit_index_never_points_behind_the_entries(tmp_path: Path) -> Non
     assert _reopened(journal).getRaftCommitIndex() == 2
 
 
-def test_nothing_is_written_behind_a_flush_that_failed(
+def test_nothing_is_written_after_a_failed_flush(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     journal = _filled(tmp_path / "j")
@@ -165,31 +165,31 @@ def test_nothing_is_written_behind_a_flush_that_failed(
         journal.sync()
     size = (tmp_path / "j").stat().st_size
     monkeypatch.undo()
-    with pytest.raises(DiskFault, match="earlier"):  # the kernel would now call it flushed
+    with pytest.raises(DiskFault, match="earlier"):  # a second fsync would falsely succeed
         journal.sync()
     journal._destroy()
     assert (tmp_path / "j").stat().st_size == size
 
 
-def test_what_a_start_finds_is_written_to_pages_of_its_own(tmp_path: Path) -> None:
+def test_opening_rewrites_the_journal_to_a_new_file(tmp_path: Path) -> None:
     journal = _filled(tmp_path / "j")
     before = (tmp_path / "j").stat().st_ino
     assert _reopened(journal)[:] == journal[:]
     assert (tmp_path / "j").stat().st_ino != before
 
 
-def test_damage_in_a_file_that_was_written_as_a_whole_is_no_torn_tail(tmp_path: Path) -> None:
+def test_damage_in_a_compacted_file_is_not_mistaken_for_a_torn_tail(tmp_path: Path) -> None:
     path = tmp_path / "j"
     journal = _filled(path)
     journal.deleteEntriesTo(2)
     data = bytearray(path.read_bytes())
-    data[data.index(b"command 5")] ^= 1  # the last entry, with no batch behind it
+    data[data.index(b"command 5")] ^= 1  # the last entry, with no batch after it
     path.write_bytes(data)
     with pytest.raises(JournalDamaged, match="damaged at byte"):
         _reopened(journal)
 
 
-def test_damage_in_the_last_batch_before_an_orderly_stop_is_no_torn_tail(tmp_path: Path) -> None:
+def test_damage_after_a_clean_shutdown_is_not_mistaken_for_a_torn_tail(tmp_path: Path) -> None:
     path = tmp_path / "j"
     journal = _filled(path)
     journal._destroy()
@@ -200,7 +200,7 @@ def test_damage_in_the_last_batch_before_an_orderly_stop_is_no_torn_tail(tmp_pat
         _opened(path)
 
 
-def test_that_a_node_rejoins_is_remembered_over_restarts_and_compaction(tmp_path: Path) -> None:
+def test_the_rejoining_flag_survives_restarts_and_compaction(tmp_path: Path) -> None:
     journal = _filled(tmp_path / "j")
     assert not journal.rejoining
     journal.set_rejoining(True)

@@ -1,4 +1,4 @@
-"""Links that are disturbed on purpose: between real nodes, by one end alone, for a while."""
+"""Temporary link faults between real Raft nodes, injected at one end."""
 
 from __future__ import annotations
 
@@ -18,38 +18,38 @@ def hears(member: Member) -> set[str]:
 
 @pytest.fixture
 def members(tmp_path: Path) -> list[Member]:
-    """Three that know each other, the leader first."""
-    found = group(tmp_path, free_addresses(3), secret="thirty-two random characters !!!")
-    head = leader(found)
-    until(lambda: all(len(hears(member)) == 2 for member in found), "all links")
-    return sorted(found, key=lambda member: member is not head)
+    """Three connected members, with the leader first."""
+    started = group(tmp_path, free_addresses(3), secret="thirty-two random characters !!!")
+    head = leader(started)
+    until(lambda: all(len(hears(member)) == 2 for member in started), "all links")
+    return sorted(started, key=lambda member: member is not head)
 
 
-def test_a_leader_that_is_cut_off_is_replaced_and_follows_later(members: list[Member]) -> None:
-    former, *others = members
-    links = LinkFault(frozenset(member.node.config.address for member in others))
+def test_a_partitioned_leader_is_replaced_and_rejoins_as_a_follower(members: list[Member]) -> None:
+    former, *followers = members
+    links = LinkFault(frozenset(member.node.config.address for member in followers))
     former.node.links.give(links, 3 * SECOND_US)
     until(lambda: not hears(former), "it is cut off")
-    until(lambda: any(member.node.lease_valid() for member in others), "another leads")
-    leader(others).must(b"meanwhile")
+    until(lambda: any(member.node.lease_valid() for member in followers), "another leads")
+    leader(followers).must(b"meanwhile")
     assert former.machine.commands() == []
     until(lambda: former.machine.commands() == [b"meanwhile"], "it follows, by itself")
     stop(members)
 
 
-def test_one_link_may_be_cut_alone(members: list[Member]) -> None:
-    head, one, other = members
-    address = other.node.config.address
-    one.node.links.give(LinkFault(frozenset({address})), 3600 * SECOND_US)
-    until(lambda: hears(one) == {head.node.config.address}, "the link is cut")
+def test_a_single_link_can_be_cut(members: list[Member]) -> None:
+    head, first, second = members
+    address = second.node.config.address
+    first.node.links.give(LinkFault(frozenset({address})), 3600 * SECOND_US)
+    until(lambda: hears(first) == {head.node.config.address}, "the link is cut")
     leader(members).must(b"x")
     until(lambda: all(member.machine.commands() == [b"x"] for member in members))
     stop(members)
 
 
-def test_a_slow_link_delays_what_is_agreed_on_and_loses_nothing(members: list[Member]) -> None:
-    head, *others = members
-    peers = frozenset(member.node.config.address for member in others)
+def test_a_slow_link_delays_commits_and_loses_nothing(members: list[Member]) -> None:
+    head, *followers = members
+    peers = frozenset(member.node.config.address for member in followers)
     head.must(b"before")
     head.node.links.give(LinkFault(peers, 0.1), 2 * SECOND_US)
     began = time.monotonic()
@@ -57,6 +57,6 @@ def test_a_slow_link_delays_what_is_agreed_on_and_loses_nothing(members: list[Me
     assert time.monotonic() - began >= 0.2, "there and back"
     for number in range(1, 50):
         leader(members).must(b"%d" % number)
-    wanted = [b"before", *(b"%d" % number for number in range(50))]
-    until(lambda: all(member.machine.commands() == wanted for member in members))
+    expected = [b"before", *(b"%d" % number for number in range(50))]
+    until(lambda: all(member.machine.commands() == expected for member in members))
     stop(members)
