@@ -1,4 +1,4 @@
-"""Which time a cluster goes by, and who is off it."""
+"""Tests for how a cluster agrees on the time and detects nodes with clock skew."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ MILLI = 1_000
 
 
 class Nodes:
-    """Nodes that talk to each other as leader and followers do; the first leads."""
+    """Simulated nodes that exchange timestamps in heartbeats. The first is the leader."""
 
     def __init__(self, names: str = "abc", silent: str = ""):
         self.names, self.silent = names, silent
@@ -26,7 +26,7 @@ class Nodes:
             self.start(name)
 
     def start(self, name: str) -> None:
-        """A process that knows nothing yet."""
+        """Start or restart a node, with no knowledge of the other clocks."""
         peers = [other for other in self.names if other != name]
         self.times[name] = ClusterTime(self.clocks[name], name, peers)
 
@@ -39,7 +39,7 @@ class Nodes:
             clock.pass_(us)
 
     def talk(self, rounds: int = 3, there_us: int = MILLI, back_us: int = MILLI) -> None:
-        """Heartbeats of the leader to who is not silent, and their answers."""
+        """Exchange heartbeats between the leader and every node that is not silent."""
         head = self.times[self.leader]
         for _ in range(rounds):
             for name in self.names:
@@ -48,18 +48,18 @@ class Nodes:
                 beat = head.stamp(name)
                 self.wait(there_us)
                 self.times[name].hear(self.leader, beat)
-                answer = self.times[name].stamp(self.leader)
+                response = self.times[name].stamp(self.leader)
                 self.wait(back_us)
-                head.hear(name, answer)
+                head.hear(name, response)
             self.wait(100 * MILLI)
             for time in self.times.values():
                 time.look(self.leader)
 
     def wrong(self) -> dict[str, float]:
-        """By how many seconds each node goes wrong, where it does by more than 10 ms."""
+        """Return each node's time error in seconds, for errors above 10 ms."""
         true = EPOCH + next(iter(self.clocks.values())).monotonic
-        found = {name: (time.now_us() - true) / SECOND for name, time in self.times.items()}
-        return {name: round(apart, 2) for name, apart in found.items() if abs(apart) > 0.01}
+        errors = {name: (time.now_us() - true) / SECOND for name, time in self.times.items()}
+        return {name: round(apart, 2) for name, apart in errors.items() if abs(apart) > 0.01}
 
     def off(self) -> str:
         return "".join(name for name in self.names if self.times[name].is_off)
@@ -67,14 +67,14 @@ class Nodes:
 
 @pytest.fixture
 def nodes() -> Nodes:
-    """Three that agree."""
-    found = Nodes()
-    found.talk()
-    assert all(time.is_confirmed for time in found.times.values())
-    return found
+    """Three nodes whose clocks agree."""
+    cluster = Nodes()
+    cluster.talk()
+    assert all(time.is_confirmed for time in cluster.times.values())
+    return cluster
 
 
-def test_what_another_clock_showed_once_confirms_none_that_is_set_later(nodes: Nodes) -> None:
+def test_stale_peer_reading_does_not_confirm_a_later_clock_step(nodes: Nodes) -> None:
     nodes.leader = "c"
     nodes.step(3_600, "c")
     nodes.talk()
@@ -82,14 +82,14 @@ def test_what_another_clock_showed_once_confirms_none_that_is_set_later(nodes: N
     nodes.step(-3_600, "c")
     nodes.talk()
     assert not nodes.off()
-    nodes.step(3_600, "b")  # which hears nothing of c while a leads
+    nodes.step(3_600, "b")  # b gets no messages from c while a leads
     nodes.talk(rounds=1)
     assert (nodes.wrong(), nodes.off()) == ({}, "b")
 
 
 @pytest.mark.parametrize("seconds", [2, -2, 90, -90, 3_600])
 @pytest.mark.parametrize("who", ["a", "b"])
-def test_a_clock_that_is_set_is_not_followed_and_its_node_is_off(
+def test_stepped_clock_is_ignored_and_its_node_is_marked_as_skewed(
     nodes: Nodes, who: str, seconds: int
 ) -> None:
     nodes.step(seconds, who)
@@ -112,14 +112,16 @@ def test_small_differences_are_followed(nodes: Nodes) -> None:
 
 
 @pytest.mark.parametrize("seconds", [90, -90])
-def test_where_a_majority_is_set_alike_its_time_is_the_clusters(nodes: Nodes, seconds: int) -> None:
+def test_clock_step_shared_by_a_majority_becomes_the_cluster_time(
+    nodes: Nodes, seconds: int
+) -> None:
     nodes.step(seconds, "a", "b")
     nodes.talk()
     assert nodes.off() == "c"
     assert nodes.wrong() == {"a": seconds, "b": seconds, "c": seconds}
 
 
-def test_all_that_are_set_alike_are_followed_as_after_a_suspended_machine(nodes: Nodes) -> None:
+def test_clock_step_on_all_nodes_is_followed_as_after_a_suspend(nodes: Nodes) -> None:
     nodes.step(3_600, "a", "b", "c")
     assert nodes.wrong() == {}
     nodes.talk()
@@ -127,7 +129,7 @@ def test_all_that_are_set_alike_are_followed_as_after_a_suspended_machine(nodes:
     assert nodes.off() == ""
 
 
-def test_where_no_majority_agrees_all_go_on_by_their_monotonic_clocks(nodes: Nodes) -> None:
+def test_nodes_use_their_monotonic_clocks_when_no_majority_agrees(nodes: Nodes) -> None:
     nodes.step(90, "a")
     nodes.step(-40, "b")
     nodes.talk(100)
@@ -135,7 +137,7 @@ def test_where_no_majority_agrees_all_go_on_by_their_monotonic_clocks(nodes: Nod
     assert nodes.off() == "ab"
 
 
-def test_a_node_that_starts_with_a_wrong_clock_learns_before_it_speaks(nodes: Nodes) -> None:
+def test_node_that_starts_with_a_wrong_clock_learns_the_cluster_time_first(nodes: Nodes) -> None:
     nodes.step(90, "c")
     nodes.start("c")
     assert not nodes.times["c"].is_known
@@ -144,14 +146,14 @@ def test_a_node_that_starts_with_a_wrong_clock_learns_before_it_speaks(nodes: No
     assert (nodes.off(), nodes.wrong()) == ("c", {})
 
 
-def test_a_leader_that_starts_with_a_wrong_clock_is_off_once_it_hears_two_that_agree() -> None:
+def test_leader_that_starts_with_a_wrong_clock_is_outvoted_by_two_followers() -> None:
     nodes = Nodes()
     nodes.step(90, "a")
     nodes.talk()
     assert (nodes.off(), nodes.wrong()) == ("a", {})
 
 
-def test_of_two_that_started_apart_neither_stands_willingly_and_the_follower_follows() -> None:
+def test_two_nodes_that_start_with_different_clocks_use_the_leaders_time() -> None:
     nodes = Nodes(silent="c")
     nodes.step(90, "b")
     nodes.talk()
@@ -160,8 +162,8 @@ def test_of_two_that_started_apart_neither_stands_willingly_and_the_follower_fol
     assert (nodes.off(), nodes.wrong()) == ("b", {})
 
 
-def test_who_was_confirmed_is_believed_where_two_are_left(nodes: Nodes) -> None:
-    """The leader was started anew with a wrong clock; its only follower has known the time."""
+def test_confirmed_clock_wins_when_only_two_nodes_remain(nodes: Nodes) -> None:
+    """The leader restarts with a wrong clock, and its only follower has the right time."""
     nodes.silent = "c"
     nodes.step(90, "a")
     nodes.start("a")
@@ -170,7 +172,7 @@ def test_who_was_confirmed_is_believed_where_two_are_left(nodes: Nodes) -> None:
     assert nodes.wrong() == {}
 
 
-def test_one_node_alone_goes_by_its_own_clock() -> None:
+def test_single_node_uses_its_own_clock() -> None:
     nodes = Nodes("a")
     assert nodes.times["a"].is_known
     nodes.step(90, "a")
@@ -179,7 +181,7 @@ def test_one_node_alone_goes_by_its_own_clock() -> None:
     assert nodes.off() == ""
 
 
-def test_nodes_that_stamp_nothing_leave_the_others_to_their_own_clocks() -> None:
+def test_node_uses_its_own_clock_when_peers_send_no_timestamps() -> None:
     nodes = Nodes(silent="bc")
     nodes.times["b"].do_without()
     assert nodes.times["b"].is_known
@@ -189,14 +191,14 @@ def test_nodes_that_stamp_nothing_leave_the_others_to_their_own_clocks() -> None
 
 
 @pytest.mark.parametrize("there_ms", [1, 200, 399])
-def test_a_lopsided_way_moves_nobody(nodes: Nodes, there_ms: int) -> None:
+def test_asymmetric_latency_does_not_shift_the_time(nodes: Nodes, there_ms: int) -> None:
     nodes.step(90, "b")
     nodes.talk(20, there_us=there_ms * MILLI, back_us=MILLI)
     assert (nodes.off(), nodes.wrong()) == ("b", {})
 
 
 @pytest.mark.parametrize("pair", list(combinations("abcde", 2)))
-def test_of_five_two_may_be_wrong(pair: tuple[str, str]) -> None:
+def test_five_nodes_tolerate_two_wrong_clocks(pair: tuple[str, str]) -> None:
     nodes = Nodes("abcde")
     nodes.talk()
     nodes.step(90, *pair)
@@ -204,7 +206,7 @@ def test_of_five_two_may_be_wrong(pair: tuple[str, str]) -> None:
     assert (nodes.off(), nodes.wrong()) == ("".join(pair), {})
 
 
-def test_a_clock_near_the_bound_does_not_go_to_and_fro(nodes: Nodes) -> None:
+def test_skew_status_does_not_flap_near_the_threshold(nodes: Nodes) -> None:
     nodes.step(0.6, "b")
     nodes.talk()
     assert nodes.off() == "b"
@@ -216,7 +218,7 @@ def test_a_clock_near_the_bound_does_not_go_to_and_fro(nodes: Nodes) -> None:
     assert nodes.off() == ""
 
 
-def test_what_was_not_heard_for_long_is_not_known(nodes: Nodes) -> None:
+def test_peer_offset_expires_without_new_samples(nodes: Nodes) -> None:
     instant: Instant = nodes.times["a"].now_us()
     assert nodes.times["a"].agrees("b")
     nodes.wait(6 * SECOND)

@@ -1,4 +1,4 @@
-"""The log's time never turns back and never stands still."""
+"""Tests that log time never goes backwards and never stops."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from tests.kit.jobs import SECOND
 
 
 class Log:
-    """What entries carried, and the time of the next."""
+    """Fake log that tracks the latest timestamp of its entries."""
 
     def __init__(self) -> None:
         self.clock = SetClock()
@@ -21,14 +21,14 @@ class Log:
         return self.reached
 
 
-def test_it_is_the_clocks_time_as_long_as_that_goes_on() -> None:
+def test_log_time_follows_an_advancing_clock() -> None:
     log = Log()
     for _ in range(3):
         log.clock.pass_(SECOND)
         assert log.propose() == log.clock.wall
 
 
-def test_after_a_clock_was_set_back_it_goes_on_at_half_the_pace() -> None:
+def test_log_time_advances_at_half_speed_after_the_clock_is_set_back() -> None:
     log = Log()
     log.propose()
     log.clock.step(-60 * SECOND)
@@ -37,7 +37,7 @@ def test_after_a_clock_was_set_back_it_goes_on_at_half_the_pace() -> None:
     assert log.time.now_us() == EPOCH + 5 * SECOND
 
 
-def test_entries_do_not_change_its_pace_and_the_clock_catches_up() -> None:
+def test_entries_do_not_change_the_speed_and_the_clock_catches_up() -> None:
     log = Log()
     log.propose()
     log.clock.step(-60 * SECOND)
@@ -50,7 +50,7 @@ def test_entries_do_not_change_its_pace_and_the_clock_catches_up() -> None:
     assert log.time.now_us() == log.clock.wall == EPOCH + 60 * SECOND
 
 
-def test_what_others_proposed_is_never_undercut() -> None:
+def test_log_time_is_never_before_an_entry_from_another_node() -> None:
     log = Log()
     log.propose()
     log.reached += 7 * SECOND  # by a node whose clock is ahead

@@ -1,4 +1,4 @@
-"""What is known of another clock: the best round trip, until it is contradicted or forgotten."""
+"""Tests for estimating a peer's clock offset from round trips."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ SECOND = 1_000_000
 AHEAD = 5 * SECOND
 
 
-def test_nothing_is_known_before_a_round_trip() -> None:
+def test_offset_is_unknown_before_a_round_trip() -> None:
     assert PeerClock().lead(0) is None
 
 
@@ -22,13 +22,13 @@ def test_the_error_is_half_the_round_trip() -> None:
 def test_a_slow_round_trip_does_not_replace_a_quick_one() -> None:
     clock = PeerClock()
     clock.take(AHEAD, round_us=2 * MILLI, now_us=MILLI)
-    clock.take(AHEAD + SECOND, round_us=1_900 * MILLI, now_us=SECOND)  # the way there took it all
+    clock.take(AHEAD + SECOND, round_us=1_900 * MILLI, now_us=SECOND)  # all the delay was outbound
     lead, error = clock.lead(SECOND) or (0, 0)
     assert lead == AHEAD
     assert error < 3 * MILLI
 
 
-def test_a_round_trip_that_contradicts_what_is_known_says_that_the_clock_was_set() -> None:
+def test_contradicting_round_trip_is_treated_as_a_clock_step() -> None:
     clock = PeerClock()
     clock.take(AHEAD, round_us=2 * MILLI, now_us=MILLI)
     clock.take(AHEAD + 90 * SECOND, round_us=400 * MILLI, now_us=SECOND)
@@ -37,7 +37,7 @@ def test_a_round_trip_that_contradicts_what_is_known_says_that_the_clock_was_set
     assert error == 200 * MILLI
 
 
-def test_what_is_old_is_known_less_well_and_what_is_not_heard_again_is_forgotten() -> None:
+def test_estimate_loses_precision_with_age_and_then_expires() -> None:
     clock = PeerClock()
     clock.take(AHEAD, round_us=0, now_us=0)
     assert clock.lead(4 * SECOND) == (AHEAD, 4 * MILLI)

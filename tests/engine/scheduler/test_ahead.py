@@ -21,12 +21,12 @@ def committed(*events: Event) -> Committed:
 
 @pytest.fixture
 def ahead() -> AdvancePlans:
-    made = AdvancePlans()
-    made.add(AT, ["job_1"], PLAN)
-    return made
+    plans = AdvancePlans()
+    plans.add(AT, ["job_1"], PLAN)
+    return plans
 
 
-def test_only_what_is_near_is_planned_and_one_moment_at_a_time(ahead: AdvancePlans) -> None:
+def test_only_one_upcoming_fire_time_is_planned_at_a_time(ahead: AdvancePlans) -> None:
     assert not AdvancePlans().takes(AT, AT - AHEAD_US - 1)
     assert AdvancePlans().takes(AT, AT - AHEAD_US)
     assert not AdvancePlans().takes(AT, AT)
@@ -34,14 +34,14 @@ def test_only_what_is_near_is_planned_and_one_moment_at_a_time(ahead: AdvancePla
     assert not ahead.takes(AT + 1, AT - 1)
 
 
-def test_a_plan_is_handed_out_once_when_its_moment_has_come(ahead: AdvancePlans) -> None:
+def test_plan_is_returned_once_when_it_is_due(ahead: AdvancePlans) -> None:
     assert ahead.pop(AT - 1) == []
     assert ahead.pop(AT) == [(["job_1"], PLAN)]
     assert ahead.pop(AT) == []
     assert ahead.at is None
 
 
-def test_the_first_plan_of_several_is_handed_out_alone(ahead: AdvancePlans) -> None:
+def test_first_of_several_plans_is_returned_alone(ahead: AdvancePlans) -> None:
     ahead.add(AT, ["job_2"], PLAN)
     ahead.add(AT, ["job_3"], PLAN)
     assert ahead.pop(AT) == [(["job_1"], PLAN)]
@@ -50,7 +50,7 @@ def test_the_first_plan_of_several_is_handed_out_alone(ahead: AdvancePlans) -> N
     assert not ahead.is_due(AT)
 
 
-def test_a_change_of_what_a_plan_rests_on_ends_it(ahead: AdvancePlans) -> None:
+def test_change_to_a_plans_inputs_invalidates_it(ahead: AdvancePlans) -> None:
     assert not ahead.is_changed_by(committed(FindingsForgotten(before_us=1)))
     assert ahead.is_changed_by(committed(CalendarDeleted(name="bank")))
     ahead.drop()

@@ -38,7 +38,7 @@ def injector(monkeypatch):
 
 
 def ended_runs(leader: Led) -> dict[str, ExecutionEnded]:
-    """A live mapping of the runs that end from now on."""
+    """Return a live mapping of the runs that end from now on."""
     ended = {}
     leader.store.subscribe(
         lambda entry: ended.update(

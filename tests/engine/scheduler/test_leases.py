@@ -1,4 +1,4 @@
-"""The leader asks targets that work on, and gives up what is overdue."""
+"""Tests that the leader polls asynchronous targets and ends overdue attempts."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from tests.kit.jobs import new_job
 
 
 class Hands:
-    """A clock that tests move, and what was asked."""
+    """Lease monitor with a manual clock and a record of the runs that it polled."""
 
     def __init__(self, door: Door):
         self.door = door
@@ -33,7 +33,7 @@ class Hands:
         return self.ahead_us
 
     def ask(self, executions: list[Execution]) -> None:
-        self.asked += [one.id for one in executions]
+        self.asked += [execution.id for execution in executions]
 
 
 @pytest.fixture
@@ -60,7 +60,7 @@ def accept(door: Door, **lease: int | str) -> None:
     door.store.apply(RecordExecutions(results=(result,)))
 
 
-async def test_a_status_is_asked_when_it_is_due_and_once(door: Door) -> None:
+async def test_status_is_polled_once_when_due(door: Door) -> None:
     hands = Hands(door)
     await hands.leases.look()
     assert hands.asked == [], "its dispatcher has it"
@@ -79,13 +79,13 @@ async def test_a_status_is_asked_when_it_is_due_and_once(door: Door) -> None:
     assert hands.asked == ["exe_1"] * 3
 
 
-async def test_what_is_overdue_is_ended(door: Door) -> None:
+async def test_attempt_with_an_expired_lease_is_ended(door: Door) -> None:
     accept(door, until_us=1)
     await Hands(door).leases.look()
     assert door.store.view.execution("exe_1") is None
 
 
-async def test_a_run_elsewhere_whose_end_nobody_reports_is_ended(door: Door) -> None:
+async def test_heartbeat_run_without_a_final_ping_is_ended(door: Door) -> None:
     dispatch = {"type": "heartbeat", "heartbeat": {"longest": "1m"}}
     door.store.apply(CreateJobs(jobs=(new_job("b", webhook=None, dispatch=dispatch),)))
     now = door.store.now_us()
@@ -96,4 +96,4 @@ async def test_a_run_elsewhere_whose_end_nobody_reports_is_ended(door: Door) -> 
         door.store.apply(RecordPings(pings=(start,)))
     await Hands(door).leases.look()
     view = door.store.view
-    assert [one.id for one in view.open_executions("job_b")] == ["exe_2"]
+    assert [execution.id for execution in view.open_executions("job_b")] == ["exe_2"]

@@ -1,4 +1,4 @@
-"""Fire times that are run one after the other, since all are wanted and none may overlap."""
+"""Tests for backlogs: missed fire times that run in sequence because none may overlap."""
 
 from __future__ import annotations
 
@@ -30,17 +30,17 @@ JOB = "job_backup"
 
 
 class Leader:
-    """Plans and proposes for one job, and runs it: each run takes `run_us`."""
+    """Simulated leader that plans and runs one job. Each run takes `run_us`."""
 
     def __init__(self, run_us: int = SECOND, **fields: object):
-        wanted = {"schedule": "*/10 * * * * *", "missed_run_policy": "execute_all", **fields}
-        self.log = Log().with_jobs(new_job(**wanted))  # type: ignore[arg-type]
+        job_fields = {"schedule": "*/10 * * * * *", "missed_run_policy": "execute_all", **fields}
+        self.log = Log().with_jobs(new_job(**job_fields))  # type: ignore[arg-type]
         lead(self.log)
         self.lines: dict[str, Backlog] = {}
         self.since = 0
         self.run_us = run_us
         self.starts: list[tuple[int, int]] = []
-        """When runs began, and of which fire time; seconds."""
+        """Start time and fire time of each run, in seconds."""
 
     def plan(self, now: Instant) -> Plan:
         self.log.now = now
@@ -61,13 +61,13 @@ class Leader:
         return planned
 
     def take_over(self, now: Instant) -> None:
-        """Nobody led until now."""
+        """Become leader at `now`, after a period without a leader."""
         self.since, self.log.now = now, now
         self.lines.clear()
         lead(self.log)
 
     def work(self, start: Instant, end: Instant) -> None:
-        """A leader looks when something comes due, and when a run is over."""
+        """Simulate the leader, which plans when a fire time is due and when a run ends."""
         ends: Instant | None = None
         for now in range(start, end, SECOND // 2):
             if ends is not None and ends <= now:
@@ -77,7 +77,7 @@ class Leader:
                 assert isinstance(ended, ExecutionEnded)
                 if self.lines:
                     self.lines[JOB] = backlog_after_run(self.lines[JOB], ended.execution, now)
-            for _ in range(3):  # what follows a skip, and finds its job busy
+            for _ in range(3):  # also plan the fire time after a skip, which finds its job busy
                 self.log.ok(self.plan(now).command)
             if ends is None and self.log.state.executions:
                 (run,) = self.log.state.executions.values()
@@ -86,7 +86,7 @@ class Leader:
 
     @property
     def skipped(self) -> list[tuple[int, str]]:
-        events = [event for one in self.log.committed for event in one.events]
+        events = [event for entry in self.log.committed for event in entry.events]
         return [
             (event.first_us // SECOND, event.reason)
             for event in events
@@ -95,7 +95,7 @@ class Leader:
 
 
 @pytest.mark.parametrize("policy", ["forbid", "replace"])
-def test_all_that_was_missed_runs_one_after_the_other(policy: str) -> None:
+def test_missed_fire_times_run_in_sequence(policy: str) -> None:
     """A node was down for 45 s."""
     leader = Leader(concurrency=policy)
     leader.take_over(55 * SECOND)
@@ -104,7 +104,7 @@ def test_all_that_was_missed_runs_one_after_the_other(policy: str) -> None:
     assert leader.skipped == []
 
 
-def test_what_comes_due_meanwhile_gets_in_line() -> None:
+def test_fire_times_due_during_catch_up_join_the_backlog() -> None:
     leader = Leader(run_us=6 * SECOND)
     leader.take_over(55 * SECOND)
     leader.work(55 * SECOND, 140 * SECOND)
@@ -113,20 +113,20 @@ def test_what_comes_due_meanwhile_gets_in_line() -> None:
     assert leader.skipped == []
 
 
-def test_a_job_that_takes_longer_than_its_period_is_not_late_for_ever() -> None:
-    """It runs what it missed, and then what it would have run without an outage."""
+def test_job_slower_than_its_period_does_not_stay_late_forever() -> None:
+    """The job runs the missed fire times, then those it would run without an outage."""
     leader = Leader(run_us=15 * SECOND)
     leader.take_over(55 * SECOND)
     leader.work(55 * SECOND, 500 * SECOND)
     assert [fire for _, fire in leader.starts[:5]] == [10, 20, 30, 40, 50]
-    late = [at - fire for at, fire in leader.starts]
+    late = [started - fire for started, fire in leader.starts]
     assert max(late) < 75
     assert late[-1] == 0
     assert all(reason.startswith("concurrency") for _, reason in leader.skipped)
 
 
-def test_a_job_that_was_late_before_makes_up_for_the_next_delay_too() -> None:
-    """The machine slept, woke, and slept again: it led all the time."""
+def test_job_catches_up_again_after_a_second_delay() -> None:
+    """The machine is suspended twice, and stays leader throughout."""
     leader = Leader()
     leader.work(25 * SECOND, 29 * SECOND)
     leader.work(75 * SECOND, 95 * SECOND)
@@ -134,7 +134,7 @@ def test_a_job_that_was_late_before_makes_up_for_the_next_delay_too() -> None:
     assert leader.skipped == []
 
 
-def test_a_new_leader_goes_on_where_the_old_one_stopped() -> None:
+def test_new_leader_continues_the_backlog() -> None:
     leader = Leader()
     leader.take_over(55 * SECOND)
     leader.work(55 * SECOND, 57 * SECOND)
@@ -145,7 +145,7 @@ def test_a_new_leader_goes_on_where_the_old_one_stopped() -> None:
     assert leader.skipped == []
 
 
-def test_an_outage_is_no_part_of_the_run_that_it_cut_short() -> None:
+def test_outage_does_not_count_towards_the_interrupted_runs_duration() -> None:
     leader = Leader()
     leader.work(10 * SECOND, 11 * SECOND)
     (run,) = leader.log.state.executions
@@ -158,7 +158,7 @@ def test_an_outage_is_no_part_of_the_run_that_it_cut_short() -> None:
     assert leader.skipped == []
 
 
-def test_what_is_due_within_a_short_failover_is_in_line_too() -> None:
+def test_fire_times_due_during_a_short_failover_join_the_backlog() -> None:
     leader = Leader(schedule="*/2 * * * * *")
     leader.log.state.next_us[JOB] = 12 * SECOND
     leader.take_over(18 * SECOND)
@@ -167,14 +167,14 @@ def test_what_is_due_within_a_short_failover_is_in_line_too() -> None:
     assert leader.skipped == []
 
 
-def test_on_time_a_job_that_is_busy_is_passed_by_as_ever() -> None:
+def test_busy_job_without_a_backlog_skips_fire_times() -> None:
     leader = Leader(run_us=15 * SECOND)
     leader.work(10 * SECOND, 50 * SECOND)
     assert leader.starts == [(10, 10), (30, 30)]
     assert [fire for fire, _ in leader.skipped] == [20, 40]
 
 
-def test_a_pause_holds_up_the_line() -> None:
+def test_pause_delays_the_backlog() -> None:
     leader = Leader()
     leader.take_over(55 * SECOND)
     leader.work(55 * SECOND, 57 * SECOND)
@@ -188,15 +188,15 @@ def test_a_pause_holds_up_the_line() -> None:
     )
     leader.log.ok(PauseJobs(pause=pause))
     leader.log.ok(CancelExecution(id=next(iter(leader.log.state.executions))))
-    held = leader.plan(58 * SECOND)
-    assert held.command == StartExecutions(epoch=leader.log.state.epoch)
-    assert held.later == ((65 * SECOND, JOB, 30 * SECOND),)
+    paused_plan = leader.plan(58 * SECOND)
+    assert paused_plan.command == StartExecutions(epoch=leader.log.state.epoch)
+    assert paused_plan.later == ((65 * SECOND, JOB, 30 * SECOND),)
     leader.work(65 * SECOND, 75 * SECOND)
     assert [fire for _, fire in leader.starts] == [10, 20, 30, 40, 50, 70]
     assert leader.skipped == [(60, "paused by ann (all) until 1970-01-01T00:01:05Z")]
 
 
-def test_an_open_pause_is_looked_at_now_and_then() -> None:
+def test_indefinite_pause_is_rechecked_periodically() -> None:
     leader = Leader()
     pause = Pause(
         id="pau_1", scope=parse_scope("all"), from_us=52 * SECOND, until_us=None, note="", by="ann"
@@ -214,7 +214,7 @@ def test_the_catch_up_window_counts_from_the_takeover() -> None:
     assert [fire for fire, _ in leader.skipped] == [10]
 
 
-def test_a_run_by_hand_that_comes_first_costs_no_fire_time() -> None:
+def test_earlier_manual_run_does_not_consume_a_fire_time() -> None:
     leader = Leader()
     leader.take_over(55 * SECOND)
     command = leader.plan(55 * SECOND).command
@@ -224,8 +224,8 @@ def test_a_run_by_hand_that_comes_first_costs_no_fire_time() -> None:
     assert leader.lines, "it is looked at again when that run is over"
 
 
-def test_an_old_node_that_is_gone_keeps_nothing_from_its_line() -> None:
-    """It stays in the address book; who plans knows the members."""
+def test_removed_old_node_does_not_disable_the_backlog() -> None:
+    """The node stays in the address book, but the planner uses the current members."""
     leader = Leader()
     leader.log.ok(RegisterNode(node="gone", raft_address="gone:7000", http_address="", version=""))
     leader.take_over(55 * SECOND)

@@ -1,4 +1,4 @@
-"""The leader's loop: what it plans ahead, and when its clock is set."""
+"""Tests for the scheduler loop: planning in advance, and clock steps."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ HOUR = 3_600 * SECOND
 
 
 class Led:
-    """A scheduler at work, and what came of it."""
+    """A scheduler with a manual clock, and a record of what it planned, fired and skipped."""
 
     def __init__(self, policy: str):
         self.clock = SetClock()
@@ -77,11 +77,11 @@ class Led:
 
 @asynccontextmanager
 async def led(policy: str) -> AsyncIterator[Led]:
-    it = Led(policy)
-    task = asyncio.create_task(it.scheduler.run(it.store.view.epoch))
+    leader = Led(policy)
+    task = asyncio.create_task(leader.scheduler.run(leader.store.view.epoch))
     try:
         await asyncio.sleep(0.01)
-        yield it
+        yield leader
     finally:
         task.cancel()
         with suppress(asyncio.CancelledError):
@@ -89,72 +89,74 @@ async def led(policy: str) -> AsyncIterator[Led]:
 
 
 @pytest.mark.parametrize(("policy", "made_up"), [("ignore", 0), ("execute_one", 1)])
-async def test_what_a_clock_leaps_over_is_missed_and_the_policy_decides(
+async def test_fire_times_skipped_by_a_clock_jump_follow_the_missed_run_policy(
     policy: str, made_up: int
 ) -> None:
-    async with led(policy) as it:
-        it.clock.pass_(2 * SECOND)
-        await it.until(lambda: len(it.fired) == 2)
-        it.clock.step(HOUR)
-        await it.until(lambda: it.skipped > 0)
-        await it.until(lambda: it.store.view.next_us("job_backup") == it.clock.wall + SECOND)
-        on_time = 11  # within ten seconds of the leap a fire time is late at worst
-        assert len(it.fired) == 2 + made_up + on_time
-        assert it.skipped == 3_600 - made_up - on_time
-        assert [step for _, step in it.scheduler.steps] == [HOUR]
+    async with led(policy) as leader:
+        leader.clock.pass_(2 * SECOND)
+        await leader.until(lambda: len(leader.fired) == 2)
+        leader.clock.step(HOUR)
+        await leader.until(lambda: leader.skipped > 0)
+        await leader.until(
+            lambda: leader.store.view.next_us("job_backup") == leader.clock.wall + SECOND
+        )
+        on_time = 11  # fire times within 10 seconds of the jump are late, not missed
+        assert len(leader.fired) == 2 + made_up + on_time
+        assert leader.skipped == 3_600 - made_up - on_time
+        assert [step for _, step in leader.scheduler.steps] == [HOUR]
 
 
-async def test_time_that_passed_is_late_and_never_missed() -> None:
-    async with led("ignore") as it:
-        it.clock.pass_(HOUR // 60)
-        await it.until(lambda: len(it.fired) == 60)
-        assert (it.skipped, len(it.scheduler.steps)) == (0, 0)
+async def test_fire_times_in_elapsed_time_are_late_but_not_missed() -> None:
+    async with led("ignore") as leader:
+        leader.clock.pass_(HOUR // 60)
+        await leader.until(lambda: len(leader.fired) == 60)
+        assert (leader.skipped, len(leader.scheduler.steps)) == (0, 0)
 
 
 async def test_a_restart_within_an_epoch_neither_skips_nor_repeats_fires() -> None:
-    it = Led("ignore")
+    leader = Led("ignore")
     for fires in (60, 120):
-        work = asyncio.create_task(it.scheduler.run(it.store.view.epoch))
+        work = asyncio.create_task(leader.scheduler.run(leader.store.view.epoch))
         await asyncio.sleep(0)
         if fires == 60:
-            it.clock.pass_(60 * SECOND)
-        await it.until(lambda fires=fires: len(it.fired) + it.skipped == fires)
+            leader.clock.pass_(60 * SECOND)
+        await leader.until(lambda fires=fires: len(leader.fired) + leader.skipped == fires)
         work.cancel()
         await asyncio.wait([work])
-        it.clock.pass_(60 * SECOND)
-    assert it.fired == [START + SECOND * number for number in range(1, 121)]
+        leader.clock.pass_(60 * SECOND)
+    assert leader.fired == [START + SECOND * number for number in range(1, 121)]
 
 
 async def test_a_clock_that_is_set_back_repeats_nothing() -> None:
-    async with led("execute_all") as it:
-        it.clock.pass_(30 * SECOND)
-        await it.until(lambda: len(it.fired) == 30)
-        it.clock.step(-20 * SECOND)
-        await it.until(lambda: len(it.scheduler.steps) == 1)
-        it.clock.pass_(22 * SECOND)
-        await it.until(lambda: len(it.fired) == 32)
-        assert it.fired == [START + SECOND * number for number in range(1, 33)]
+    async with led("execute_all") as leader:
+        leader.clock.pass_(30 * SECOND)
+        await leader.until(lambda: len(leader.fired) == 30)
+        leader.clock.step(-20 * SECOND)
+        await leader.until(lambda: len(leader.scheduler.steps) == 1)
+        leader.clock.pass_(22 * SECOND)
+        await leader.until(lambda: len(leader.fired) == 32)
+        assert leader.fired == [START + SECOND * number for number in range(1, 33)]
 
 
-async def test_what_is_due_soon_is_planned_ahead_and_claimed_at_its_moment() -> None:
-    async with led("ignore") as it:
-        it.clock.pass_(700_000)
-        await it.until(lambda: it.planned == ["job_backup"])
+async def test_upcoming_fire_is_planned_in_advance_and_claimed_on_time() -> None:
+    async with led("ignore") as leader:
+        leader.clock.pass_(700_000)
+        await leader.until(lambda: leader.planned == ["job_backup"])
         await asyncio.sleep(0.05)
-        assert not it.fired
-        it.clock.pass_(300_000)
-        await it.until(lambda: bool(it.fired))
-        assert it.fired == [START + SECOND]
-        assert it.store.view.next_us("job_backup") == START + 2 * SECOND
+        assert not leader.fired
+        leader.clock.pass_(300_000)
+        await leader.until(lambda: bool(leader.fired))
+        assert leader.fired == [START + SECOND]
+        assert leader.store.view.next_us("job_backup") == START + 2 * SECOND
 
 
 @pytest.mark.parametrize("is_planned_ahead", [True, False])
 async def test_the_first_runs_of_a_burst_are_sent_before_others_are_claimed(
     is_planned_ahead: bool,
 ) -> None:
-    async with led("ignore") as it:
+    async with led("ignore") as leader:
         names = [f"b{number}" for number in range(FIRST_BATCH_MAX)]
-        it.store.apply(
+        leader.store.apply(
             CreateJobs(
                 jobs=tuple(new_job(k, next_us=START + SECOND, namespace="etl") for k in names)
             )
@@ -162,101 +164,101 @@ async def test_the_first_runs_of_a_burst_are_sent_before_others_are_claimed(
         claimed: list[int] = []
 
         def is_sending() -> bool:
-            claimed.append(len(it.fired))
+            claimed.append(len(leader.fired))
             return len(claimed) < 3
 
-        it.scheduler._is_sending = is_sending
+        leader.scheduler._is_sending = is_sending
         if is_planned_ahead:
-            it.clock.pass_(SECOND // 2)
-            await it.until(lambda: len(it.planned) == FIRST_BATCH_MAX + 1)
-        it.clock.pass_(SECOND // 2 if is_planned_ahead else SECOND)
-        await it.until(lambda: len(it.fired) == FIRST_BATCH_MAX + 1)
+            leader.clock.pass_(SECOND // 2)
+            await leader.until(lambda: len(leader.planned) == FIRST_BATCH_MAX + 1)
+        leader.clock.pass_(SECOND // 2 if is_planned_ahead else SECOND)
+        await leader.until(lambda: len(leader.fired) == FIRST_BATCH_MAX + 1)
         assert claimed == [FIRST_BATCH_MAX] * 3
 
 
 async def test_a_job_that_is_disabled_after_it_was_planned_does_not_fire() -> None:
-    async with led("ignore") as it:
-        it.clock.pass_(700_000)
-        await it.until(lambda: bool(it.planned))
-        it.store.apply(DisableJob(id="job_backup"))
-        it.clock.pass_(5 * SECOND)
+    async with led("ignore") as leader:
+        leader.clock.pass_(700_000)
+        await leader.until(lambda: bool(leader.planned))
+        leader.store.apply(DisableJob(id="job_backup"))
+        leader.clock.pass_(5 * SECOND)
         await asyncio.sleep(0.05)
-        assert not it.fired
-        it.store.apply(EnableJob(id="job_backup", next_us=it.clock.wall + SECOND))
-        it.clock.pass_(SECOND)
-        await it.until(lambda: bool(it.fired))
-        assert it.fired == [START + 6_700_000]
+        assert not leader.fired
+        leader.store.apply(EnableJob(id="job_backup", next_us=leader.clock.wall + SECOND))
+        leader.clock.pass_(SECOND)
+        await leader.until(lambda: bool(leader.fired))
+        assert leader.fired == [START + 6_700_000]
 
 
-async def test_an_edit_after_a_job_was_planned_decides_what_follows() -> None:
-    async with led("ignore") as it:
-        it.clock.pass_(700_000)
-        await it.until(lambda: bool(it.planned))
-        job = it.store.view.job("job_backup")
+async def test_edit_after_planning_replaces_the_plan() -> None:
+    async with led("ignore") as leader:
+        leader.clock.pass_(700_000)
+        await leader.until(lambda: bool(leader.planned))
+        job = leader.store.view.job("job_backup")
         assert job is not None
         spec = structs.replace(job.spec, schedule="*/5 * * * * *")
         edit = UpdateJob(id=job.id, spec=spec, enabled=True, next_us=START + 5 * SECOND)
-        it.store.apply(edit)
-        it.clock.pass_(10 * SECOND)
-        await it.until(lambda: len(it.fired) == 2)
-        assert it.fired == [START + 5 * SECOND, START + 10 * SECOND]
+        leader.store.apply(edit)
+        leader.clock.pass_(10 * SECOND)
+        await leader.until(lambda: len(leader.fired) == 2)
+        assert leader.fired == [START + 5 * SECOND, START + 10 * SECOND]
 
 
 async def test_a_pause_after_a_job_was_planned_skips_its_fire() -> None:
-    async with led("ignore") as it:
-        it.clock.pass_(700_000)
-        await it.until(lambda: bool(it.planned))
-        scope, now = Scope(kind=ScopeKind.ALL), it.clock.wall
+    async with led("ignore") as leader:
+        leader.clock.pass_(700_000)
+        await leader.until(lambda: bool(leader.planned))
+        scope, now = Scope(kind=ScopeKind.ALL), leader.clock.wall
         pause = Pause(id="p", scope=scope, from_us=now, until_us=None, note="", by="alice")
-        it.store.apply(PauseJobs(pause=pause))
-        it.clock.pass_(300_000)
-        await it.until(lambda: it.skipped == 1)
-        assert not it.fired
+        leader.store.apply(PauseJobs(pause=pause))
+        leader.clock.pass_(300_000)
+        await leader.until(lambda: leader.skipped == 1)
+        assert not leader.fired
 
 
-async def test_a_leap_after_a_job_was_planned_leaves_its_fire_to_the_policy() -> None:
-    async with led("ignore") as it:
-        it.clock.pass_(700_000)
-        await it.until(lambda: bool(it.planned))
-        it.clock.step(HOUR)
-        await it.until(lambda: it.skipped > 0)
-        await it.until(lambda: len(it.fired) == 10)
-        assert min(it.fired) > START + HOUR - 10 * SECOND
+async def test_clock_jump_after_planning_applies_the_missed_run_policy() -> None:
+    async with led("ignore") as leader:
+        leader.clock.pass_(700_000)
+        await leader.until(lambda: bool(leader.planned))
+        leader.clock.step(HOUR)
+        await leader.until(lambda: leader.skipped > 0)
+        await leader.until(lambda: len(leader.fired) == 10)
+        assert min(leader.fired) > START + HOUR - 10 * SECOND
 
 
-async def test_a_paused_job_that_was_planned_ahead_is_not_forgotten_when_the_plan_is_dropped() -> (
-    None
-):
-    async with led("execute_all") as it:
+async def test_paused_job_is_rescheduled_when_its_advance_plan_is_dropped() -> None:
+    async with led("execute_all") as leader:
         scope = Scope(kind=ScopeKind.ALL)
         pause = Pause(id="p", scope=scope, from_us=START, until_us=None, note="", by="alice")
-        it.store.apply(PauseJobs(pause=pause))
-        it.clock.pass_(SECOND)
-        await it.until(lambda: it.skipped == 1)
-        it.planned.clear()
-        it.clock.pass_(60 * SECOND + 700_000)  # soon its fire times are looked at together
-        await it.until(lambda: bool(it.planned))
-        it.store.apply(ResumeJobs(id="p"))
-        it.clock.pass_(SECOND)
-        await it.until(lambda: bool(it.fired))
+        leader.store.apply(PauseJobs(pause=pause))
+        leader.clock.pass_(SECOND)
+        await leader.until(lambda: leader.skipped == 1)
+        leader.planned.clear()
+        leader.clock.pass_(
+            60 * SECOND + 700_000
+        )  # its fire times are about to be checked as a batch
+        await leader.until(lambda: bool(leader.planned))
+        leader.store.apply(ResumeJobs(id="p"))
+        leader.clock.pass_(SECOND)
+        await leader.until(lambda: bool(leader.fired))
 
 
-async def test_a_leader_with_nothing_to_do_notices_that_another_claimed_leadership() -> None:
-    it = Led("ignore")
-    it.store.apply(DisableJob(id="job_backup"))
-    work = asyncio.create_task(it.scheduler.run(it.store.view.epoch))
+async def test_idle_leader_stops_when_another_node_claims_leadership() -> None:
+    leader = Led("ignore")
+    leader.store.apply(DisableJob(id="job_backup"))
+    work = asyncio.create_task(leader.scheduler.run(leader.store.view.epoch))
     await asyncio.sleep(0.01)
     assert not work.done()
-    it.store.apply(ClaimLeadership(node="n2", nonce="m"))
+    leader.store.apply(ClaimLeadership(node="n2", nonce="m"))
     async with asyncio.timeout(30):
         await work
 
 
-async def test_a_clock_that_is_set_back_holds_up_no_manual_run() -> None:
-    async with led("execute_all") as it:
-        it.clock.pass_(5 * SECOND)
-        await it.until(lambda: len(it.fired) == 5)
-        it.clock.step(-HOUR)
-        it.store.apply(TriggerJob(job_id="job_backup", execution_id="exe_by_hand"))
-        await it.until(lambda: it.running("exe_by_hand"))
-        assert len(it.fired) == 5
+async def test_setting_the_clock_back_does_not_delay_manual_runs() -> None:
+    async with led("execute_all") as leader:
+        leader.clock.pass_(5 * SECOND)
+        await leader.until(lambda: len(leader.fired) == 5)
+        leader.clock.step(-HOUR)
+        leader.store.apply(TriggerJob(job_id="job_backup", execution_id="exe_by_hand"))
+        await leader.until(lambda: leader.running("exe_by_hand"))
+        assert len(leader.fired) == 5

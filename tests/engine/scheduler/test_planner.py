@@ -1,4 +1,4 @@
-"""What a leader proposes for jobs that are due, late, missed or paused."""
+"""Tests for what the leader proposes for jobs that are due, late, missed or paused."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ def log() -> Log:
 
 
 @pytest.mark.parametrize("policy", ["ignore", "execute_one", "execute_all"])
-def test_a_job_of_which_all_fires_were_missed_and_none_is_due_now_is_planned(policy: str) -> None:
+def test_job_with_only_missed_fire_times_is_planned(policy: str) -> None:
     log = Log().with_jobs(
         new_job(
             next_us=3_600 * SECOND,
@@ -64,14 +64,14 @@ def test_a_job_of_which_all_fires_were_missed_and_none_is_due_now_is_planned(pol
     lead(log)
     now = 3 * 3_600 * SECOND + 30 * MINUTE
     command = planned(log, now, since=now).command
-    kept = {"ignore": 0, "execute_one": 1, "execute_all": 3}[policy]
-    assert len(command.fires) == kept
-    assert sum(skip.fires for skip in command.skips) == 3 - kept
+    expected_fires = {"ignore": 0, "execute_one": 1, "execute_all": 3}[policy]
+    assert len(command.fires) == expected_fires
+    assert sum(skip.fires for skip in command.skips) == 3 - expected_fires
     log.ok(command)
     assert log.state.next_us[JOB] == 4 * 3_600 * SECOND
 
 
-def test_the_first_fire_of_a_pause_is_skipped_at_once_and_the_rest_in_stretches(log: Log) -> None:
+def test_pause_skips_the_first_fire_immediately_and_the_rest_in_batches(log: Log) -> None:
     pausing(log, 10 * SECOND)
     first = planned(log, 10 * SECOND)
     [skip] = first.command.skips
@@ -85,16 +85,16 @@ def test_the_first_fire_of_a_pause_is_skipped_at_once_and_the_rest_in_stretches(
     assert gathered.command.skips[0].fires == 61
 
 
-def test_fire_times_of_a_pause_are_decided_one_by_one_while_others_wait(log: Log) -> None:
+def test_paused_fire_times_are_skipped_individually_if_jobs_depend_on_them(log: Log) -> None:
     log.with_jobs(new_job("report", dependencies="backup"))
     pausing(log, 10 * SECOND)
-    for at in (10, 11, 12):
-        command = planned(log, at * SECOND).command
+    for second in (10, 11, 12):
+        command = planned(log, second * SECOND).command
         assert [skip.fires for skip in command.skips] == [1]
         log.ok(command)
 
 
-def test_a_resumption_decides_what_was_gathered_and_runs_what_follows(log: Log) -> None:
+def test_resuming_skips_the_paused_fire_times_and_runs_later_ones(log: Log) -> None:
     pausing(log, 10 * SECOND)
     log.ok(planned(log, 10 * SECOND).command)
     log.now = 15 * SECOND + 1
@@ -115,14 +115,16 @@ def test_late_fires_before_a_pause_run(log: Log) -> None:
     assert not command.skips
 
 
-def test_of_the_stretches_around_a_pause_the_latest_is_made_up_for(
+def test_only_fire_times_missed_after_a_pause_are_caught_up(
     log: Log,
 ) -> None:
     pausing(log, 20 * SECOND, 30 * SECOND)
     now = 3_600 * SECOND
     log.ok(planned(log, now, since=now).command)
     log.ok(planned(log, now, since=now).command)
-    skips = [event for one in log.committed for event in one.events if type(event) is FiresSkipped]
+    skips = [
+        event for entry in log.committed for event in entry.events if type(event) is FiresSkipped
+    ]
     assert [(skip.first_us, skip.last_us, skip.fires) for skip in skips] == [
         (10 * SECOND, 19 * SECOND, 10),
         (20 * SECOND, 29 * SECOND, 10),
@@ -143,14 +145,14 @@ def test_a_claim_that_was_proposed_before_a_pause_was_known_is_skipped(log: Log)
     assert log.state.next_us[JOB] == 11 * SECOND
 
 
-def test_a_takeover_misses_nothing_that_is_younger_than_the_grace(log: Log) -> None:
+def test_takeover_runs_fire_times_within_the_grace_period(log: Log) -> None:
     now = 10 * SECOND + GRACE_US
     command = planned(log, now, since=now).command
     assert len(command.fires) == 11
     assert not command.skips
 
 
-def test_what_was_missed_longer_ago_than_the_catch_up_window_is_not_made_up_for() -> None:
+def test_fire_times_older_than_the_catch_up_window_are_skipped() -> None:
     hourly = {"schedule": "0 * * * *", "missed_run_policy": "execute_all", "concurrency": "allow"}
     log = Log().with_jobs(new_job(next_us=3_600 * SECOND, catch_up_window="2h", **hourly))
     lead(log)
@@ -176,17 +178,17 @@ def test_a_job_that_cannot_be_planned_does_not_stop_the_others(
     log: Log, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     log.with_jobs(new_job("other", **EACH_SECOND))
-    whole = View.fires
+    original_fires = View.fires
 
     def broken(view: View, job: Job) -> Schedule:
         if job.id == JOB:
             raise ZeroDivisionError("a fault of ours")
-        return whole(view, job)
+        return original_fires(view, job)
 
     monkeypatch.setattr(View, "fires", broken)
     log.now = 10 * SECOND
     view = View(log.state, threading.Lock())
-    found = plan(
+    result = plan(
         view,
         epoch=1,
         now=log.now,
@@ -195,16 +197,14 @@ def test_a_job_that_cannot_be_planned_does_not_stop_the_others(
         jobs=[JOB, "job_other"],
         executions=[],
     )
-    assert [fire.job_id for fire in found.command.fires] == ["job_other"]
-    assert [job for job, _ in found.faults] == [JOB]
-    assert found.later == ((10 * SECOND + FAULT_PAUSE_US, JOB, 10 * SECOND),)
+    assert [fire.job_id for fire in result.command.fires] == ["job_other"]
+    assert [job for job, _ in result.faults] == [JOB]
+    assert result.later == ((10 * SECOND + FAULT_PAUSE_US, JOB, 10 * SECOND),)
 
 
 @pytest.mark.parametrize("is_missed", [False, True])
-def test_a_fire_time_that_is_not_in_the_schedule_any_more_is_decided_by_itself(
-    log: Log, is_missed: bool
-) -> None:
-    log.state.next_us[JOB] = odd = 10 * SECOND + 500_000  # as read by other zone data
+def test_fire_time_no_longer_in_the_schedule_is_decided_alone(log: Log, is_missed: bool) -> None:
+    log.state.next_us[JOB] = odd = 10 * SECOND + 500_000  # as if computed with other time zone data
     now = 3_600 * SECOND
     command = planned(log, now, since=now if is_missed else 0).command
     decided = [*command.fires, *command.skips]
@@ -228,7 +228,7 @@ def test_the_catch_up_window_reaches_back_from_now_not_from_a_pause() -> None:
     assert made_up == [9, 10]
 
 
-def test_a_job_elsewhere_is_missed_when_its_grace_is_over() -> None:
+def test_heartbeat_is_missed_when_its_grace_period_ends() -> None:
     dispatch = {"type": "heartbeat", "heartbeat": {"grace": "2m"}}
     job = new_job(next_us=60 * MINUTE, schedule="0 * * * *", webhook=None, dispatch=dispatch)
     log = Log().with_jobs(job)
@@ -241,7 +241,7 @@ def test_a_job_elsewhere_is_missed_when_its_grace_is_over() -> None:
     assert skip.reason == "missed: no ping came within 2m"
 
 
-def test_after_silence_a_period_goes_on_from_the_missed_moment() -> None:
+def test_heartbeat_interval_continues_from_the_missed_fire_time() -> None:
     dispatch = {"type": "heartbeat", "heartbeat": {"grace": "2m"}}
     job = new_job(next_us=7 * MINUTE, schedule="@every 10m", webhook=None, dispatch=dispatch)
     log = Log().with_jobs(job)
@@ -251,7 +251,7 @@ def test_after_silence_a_period_goes_on_from_the_missed_moment() -> None:
 
 
 def heartbeat(schedule: str, grace: str) -> Log:
-    """A heartbeat job whose next ping is due at 01:00."""
+    """Return a log with a heartbeat job whose next ping is due at 01:00."""
     dispatch = {"type": "heartbeat", "heartbeat": {"grace": grace}}
     job = new_job(next_us=60 * MINUTE, schedule=schedule, webhook=None, dispatch=dispatch)
     log = Log().with_jobs(job)

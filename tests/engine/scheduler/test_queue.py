@@ -1,4 +1,4 @@
-"""What comes due, in its order, whether it is near or not."""
+"""Tests that the due queue returns near and distant fire times in order."""
 
 from __future__ import annotations
 
@@ -25,42 +25,44 @@ def queue_of(log: Log) -> DueQueue:
 
 
 def drained(queue: DueQueue, until: Instant) -> list[JobId]:
-    """What is handed out as time goes by, a moment at a time."""
-    found: list[JobId] = []
+    """Advance the time to `until`, and return the jobs in the order they were popped."""
+    popped: list[JobId] = []
     now = NOW
-    while (at := queue.next_fire(now)) is not None and at <= until:
-        now = max(now, at)
-        found += queue.pop_fires(now, 1)
-    return found
+    while (fire_us := queue.next_fire(now)) is not None and fire_us <= until:
+        now = max(now, fire_us)
+        popped += queue.pop_fires(now, 1)
+    return popped
 
 
 @pytest.fixture
 def log() -> Log:
-    """A hundred jobs within twenty seconds, some of them at one moment."""
+    """100 jobs due within 20 seconds, some at the same time."""
     drawn = random.Random(1)
     times = [NOW + drawn.randrange(100) * SECOND // 5 for _ in range(100)]
-    return Log().with_jobs(*(new_job(f"{n:02}", next_us=at) for n, at in enumerate(times)))
+    return Log().with_jobs(
+        *(new_job(f"{n:02}", next_us=fire_us) for n, fire_us in enumerate(times))
+    )
 
 
 def in_order(log: Log) -> list[JobId]:
-    return [job for _, job in sorted((at, job) for job, at in log.state.next_us.items())]
+    return [job for _, job in sorted((fire_us, job) for job, fire_us in log.state.next_us.items())]
 
 
-def test_jobs_come_out_by_their_moment_and_then_by_their_id(log: Log) -> None:
+def test_jobs_are_ordered_by_fire_time_and_then_id(log: Log) -> None:
     queue = queue_of(log)
     queue.rebuild()
     assert drained(queue, NOW + 60 * SECOND) == in_order(log)
 
 
-def test_what_is_heard_of_comes_out_as_what_was_there(log: Log) -> None:
+def test_queue_built_from_events_matches_a_rebuilt_one(log: Log) -> None:
     queue = queue_of(log)
     assert queue.pop_fires(NOW + 5 * SECOND, 100) == []
-    for one in log.committed:
-        queue.take(one)
+    for entry in log.committed:
+        queue.take(entry)
     assert drained(queue, NOW + 60 * SECOND) == in_order(log)
 
 
-def test_what_is_not_near_is_told_by_its_second(log: Log) -> None:
+def test_distant_fire_time_is_rounded_down_to_the_second(log: Log) -> None:
     queue = queue_of(Log().with_jobs(new_job(next_us=NOW + SECOND // 4)))
     queue.rebuild()
     assert queue.next_fire(NOW - SECOND) == NOW
@@ -70,19 +72,19 @@ def test_what_is_not_near_is_told_by_its_second(log: Log) -> None:
     assert queue.pop_fires(NOW + SECOND // 4, 10) == ["job_backup"]
 
 
-def test_a_job_that_moved_comes_out_once_and_at_its_new_moment(log: Log) -> None:
+def test_rescheduled_job_is_popped_once_at_its_new_time(log: Log) -> None:
     queue = queue_of(log)
     queue.rebuild()
     for moment in (NOW + 30 * SECOND, NOW + 7, NOW + 5 * SECOND, NOW + 5 * SECOND):
         queue.take(log.do(DisableJob(id="job_00")))
         queue.take(log.do(EnableJob(id="job_00", next_us=moment)))
     queue.take(log.do(DeleteJob(id="job_01")))
-    found = drained(queue, NOW + 60 * SECOND)
-    assert found == in_order(log)
-    assert len(found) == 99
+    popped = drained(queue, NOW + 60 * SECOND)
+    assert popped == in_order(log)
+    assert len(popped) == 99
 
 
-def test_what_was_put_off_waits_until_then_or_until_a_pause_ends() -> None:
+def test_postponed_job_waits_until_its_time_or_the_end_of_a_pause() -> None:
     log = Log().with_jobs(new_job(next_us=NOW))
     queue = queue_of(log)
     queue.postpone([(NOW + 60 * SECOND, "job_backup", NOW)])
@@ -94,10 +96,10 @@ def test_what_was_put_off_waits_until_then_or_until_a_pause_ends() -> None:
     assert queue.pop_fires(NOW + SECOND, 10) == ["job_backup"]
 
 
-def test_all_are_listed_with_those_first_that_come_due_first(log: Log) -> None:
+def test_all_jobs_are_listed_soonest_first(log: Log) -> None:
     queue = queue_of(log)
     queue.rebuild()
-    queue.next_fire(NOW)  # some are near by now
+    queue.next_fire(NOW)  # moves some jobs into the near queue
     listed = [log.state.next_us[job] // SECOND for job in queue.soonest_first()]
     assert listed == sorted(listed)
     assert len(listed) == 100

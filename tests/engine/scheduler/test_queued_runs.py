@@ -1,4 +1,4 @@
-"""Runs of a job with `concurrency: queue`, as the leader starts them."""
+"""Tests for how the leader starts the runs of a job with `concurrency: queue`."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from tests.kit.jobs import Log, new_job, spec
 
 
 class Leader:
-    """Proposes the runs that its due queue hands out."""
+    """Simulated leader that starts the runs that its due queue returns."""
 
     def __init__(self, **fields: Any):
         self.log = Log()

@@ -1,4 +1,4 @@
-"""`@reboot` jobs run once for each start of the cluster."""
+"""Tests that `@reboot` jobs run once for each start of the cluster."""
 
 import threading
 

@@ -53,7 +53,7 @@ def started_steps(flows):
 
 
 class FlowsWithOutput(Flows):
-    """Every step that captures its output reports the same one."""
+    """Workflow harness in which every step that captures output reports the same value."""
 
     def __init__(self, output):
         super().__init__()
@@ -141,7 +141,7 @@ def test_a_slow_fan_out_yields_to_other_runs():
 async def test_jobs_fire_while_an_expression_is_being_evaluated(monkeypatch):
     is_evaluating, may_finish = threading.Event(), threading.Event()
 
-    def slow_expression(_text, _known):
+    def slow_expression(_text, _variables):
         is_evaluating.set()
         return may_finish.wait(30)
 

@@ -1,4 +1,4 @@
-"""What a target asks for after a failure, as the cluster agrees on it."""
+"""Tests for how the state machine handles a target's Retry-After delay."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from tests.kit.jobs import SECOND, Log, new_job
 def after(
     retry_after_us: int | None, level: int = 3, **fields: object
 ) -> tuple[list[Execution], tuple[Event, ...]]:
-    """The open executions after a failed attempt, and what came of it."""
+    """Fail an attempt, and return the open runs and the resulting events."""
     log = Log().with_jobs(new_job(**fields))
     [execution] = fire(log, lead(log))
     refused: AttemptResult = result(execution, AttemptOutcome.FAILED)
@@ -40,7 +40,7 @@ def after(
         (0, {}, 0.5),
     ],
 )
-def test_the_next_attempt_waits_as_its_target_asks_within_the_job_s_time(
+def test_next_attempt_honours_retry_after_up_to_the_jobs_limit(
     asked_s: int, fields: dict[str, object], least_s: float
 ) -> None:
     [[execution], _] = after(asked_s * SECOND, **fields)
@@ -48,15 +48,15 @@ def test_the_next_attempt_waits_as_its_target_asks_within_the_job_s_time(
     assert least_s * SECOND <= waits_us <= max(1.1 * least_s, 1) * SECOND
 
 
-def test_a_waiting_execution_says_until_when() -> None:
+def test_waiting_run_reports_when_its_retry_is_due() -> None:
     [[execution], _] = after(8 * SECOND)
     reason = execution_document(execution, None)["reason"]
     assert reason == "waits for its next attempt, due at 1970-01-01T00:00:19Z"
 
 
-def test_an_answer_that_will_not_change_is_the_last_one() -> None:
-    left, events = after(None)
-    assert not left
+def test_permanent_failure_is_not_retried() -> None:
+    open_runs, events = after(None)
+    assert not open_runs
     end = events[-1]
     assert isinstance(end, ExecutionEnded)
     assert end.status == "failed"
@@ -64,6 +64,6 @@ def test_an_answer_that_will_not_change_is_the_last_one() -> None:
 
 
 @pytest.mark.parametrize("asked_us", [None, 60 * SECOND])
-def test_entries_of_older_logs_are_decided_as_they_were(asked_us: int | None) -> None:
+def test_old_log_entries_ignore_retry_after(asked_us: int | None) -> None:
     [[execution], _] = after(asked_us, level=1)
     assert execution.due_us - 11 * SECOND < SECOND

@@ -1,4 +1,4 @@
-"""Runs that wait for those of other jobs, by the fire time that they belong to."""
+"""Tests for job dependencies, which match runs by fire time."""
 
 from __future__ import annotations
 
@@ -36,12 +36,12 @@ T = 7200 * SECOND
 HOUR = 3600 * SECOND
 
 
-def started(depends: Any, *others: str, **fields: Any) -> Log:
-    """`report` depends on others, and all fire each hour, next at 02:00."""
+def started(depends: Any, *other_jobs: str, **fields: Any) -> Log:
+    """Return a log in which `report` depends on other jobs. All fire hourly from 02:00."""
     log = Log()
     log.now = T - HOUR
     log.ok(ApplyResources(save=(semaphore("db"),)))
-    jobs = [new_job(name, T, concurrency="allow") for name in others]
+    jobs = [new_job(name, T, concurrency="allow") for name in other_jobs]
     log.with_jobs(new_job("report", T, dependencies=depends, **fields), *jobs)
     lead(log)
     log.now = T
@@ -49,7 +49,7 @@ def started(depends: Any, *others: str, **fields: Any) -> Log:
 
 
 def fire(log: Log, *jobs: str, at: int = T) -> list[str]:
-    """Claim the fire time of each, in one entry."""
+    """Claim each job's fire time in one log entry."""
     claims = tuple(
         Fire(f"job_{name}", log.state.jobs[f"job_{name}"].generation, at, at + HOUR)
         for name in jobs
@@ -58,12 +58,12 @@ def fire(log: Log, *jobs: str, at: int = T) -> list[str]:
 
 
 def skip(log: Log, job: str, reason: str = "paused by ann") -> None:
-    given = Skip(f"job_{job}", 1, T, T, 1, T + HOUR, reason)
-    log.ok(StartExecutions(epoch=log.state.epoch, skips=(given,)))
+    skipped = Skip(f"job_{job}", 1, T, T, 1, T + HOUR, reason)
+    log.ok(StartExecutions(epoch=log.state.epoch, skips=(skipped,)))
 
 
 def end(log: Log, run: str, outcome: AttemptOutcome = AttemptOutcome.SUCCESS) -> None:
-    """The run is over, without another attempt."""
+    """End a run without a retry."""
     final = result(run, outcome, log.state.executions[run].attempt)
     if outcome is not AttemptOutcome.SUCCESS:
         log.ok(CancelExecution(id=run))
@@ -72,8 +72,8 @@ def end(log: Log, run: str, outcome: AttemptOutcome = AttemptOutcome.SUCCESS) ->
 
 
 def ask(log: Log) -> Committed:
-    """What the leader does once something was decided."""
-    begins = tuple(Begin(one.id, one.attempt) for one in runs_to_recheck(log.state, 100))
+    """Recheck waiting runs, as the leader does after a dependency is decided."""
+    begins = tuple(Begin(run.id, run.attempt) for run in runs_to_recheck(log.state, 100))
     log.ok(StartExecutions(epoch=log.state.epoch, begins=begins))
     assert not log.state.awaited.ready
     return log.committed[-1]
@@ -91,7 +91,7 @@ def fate(committed: Committed) -> tuple[Status, str]:
 
 
 @pytest.mark.parametrize("order", [("report", "extract"), ("extract", "report")])
-def test_it_waits_for_the_run_of_the_same_moment_whichever_is_claimed_first(
+def test_run_waits_for_the_same_fire_time_in_either_claim_order(
     order: Sequence[str],
 ) -> None:
     log = started("extract", "extract")
@@ -107,14 +107,14 @@ def test_it_waits_for_the_run_of_the_same_moment_whichever_is_claimed_first(
     assert (begun.status, begun.started_us - begun.planned_us) == (Status.RUNNING, 0)
 
 
-def test_it_begins_with_its_claim_where_all_is_over() -> None:
+def test_run_starts_when_claimed_if_its_dependencies_are_done() -> None:
     log = started("extract", "extract")
     (extract,) = fire(log, "extract")
     end(log, extract)
     assert len(fire(log, "report")) == 1
 
 
-def test_a_run_of_an_earlier_fire_time_is_the_one_where_it_is_the_latest() -> None:
+def test_run_waits_for_the_latest_earlier_fire_time() -> None:
     log = started("extract", "extract")
     (extract,) = fire(log, "extract")
     log.now = T + HOUR // 2
@@ -139,12 +139,12 @@ def test_a_run_of_an_earlier_fire_time_is_the_one_where_it_is_the_latest() -> No
         ("any_complete", "skipped", "success", (False, True)),
     ],
 )
-def test_conditions_hold_as_soon_as_they_can(
+def test_condition_is_met_as_early_as_possible(
     condition: str, first: str, second: str, begins: tuple[bool, bool]
 ) -> None:
     log = started({"depends_on": ["a", "b"], "condition": condition}, "a", "b")
     fire(log, "report")
-    seen = []
+    was_running = []
     for job, becomes in (("a", first), ("b", second)):
         if becomes == "skipped":
             skip(log, job)
@@ -154,8 +154,8 @@ def test_conditions_hold_as_soon_as_they_can(
                 is_well = becomes == "success"
                 end(log, run, AttemptOutcome.SUCCESS if is_well else AttemptOutcome.CANCELLED)
         ask(log)
-        seen.append(run_of(log).status is Status.RUNNING)
-    assert tuple(seen) == begins
+        was_running.append(run_of(log).status is Status.RUNNING)
+    assert tuple(was_running) == begins
 
 
 @pytest.mark.parametrize(
@@ -169,7 +169,7 @@ def test_conditions_hold_as_soon_as_they_can(
         ),
     ],
 )
-def test_what_cannot_hold_any_more_ends_the_run_and_says_why(condition: str, reason: str) -> None:
+def test_unsatisfiable_condition_skips_the_run_with_a_reason(condition: str, reason: str) -> None:
     log = started({"depends_on": ["a", "b"], "condition": condition}, "a", "b")
     fire(log, "report")
     if condition == "any_success":
@@ -182,7 +182,7 @@ def test_what_cannot_hold_any_more_ends_the_run_and_says_why(condition: str, rea
     assert (late.status, late.failures) == (Status.SKIPPED, 0)
 
 
-def test_a_fire_time_is_skipped_at_once_where_it_is_decided() -> None:
+def test_fire_time_is_skipped_immediately_if_its_dependency_was_skipped() -> None:
     log = started("extract", "extract")
     skip(log, "extract")
     fire(log, "report")
@@ -193,7 +193,7 @@ def test_a_fire_time_is_skipped_at_once_where_it_is_decided() -> None:
     )
 
 
-def test_it_waits_no_longer_than_it_may() -> None:
+def test_waiting_run_is_skipped_at_its_timeout() -> None:
     log = started({"dependsOn": ["extract"], "timeout": "2h"}, "extract")
     fire(log, "extract", "report")
     waits = run_of(log)
@@ -210,7 +210,7 @@ def test_it_waits_no_longer_than_it_may() -> None:
     assert not log.state.awaited.waiting
 
 
-def test_a_disabled_job_ran_until_it_was_and_not_since() -> None:
+def test_disabled_dependency_counts_only_runs_from_before_it_was_disabled() -> None:
     log = started("extract", "extract")
     (extract,) = fire(log, "extract")
     log.ok(DisableJob(id="job_extract"))
@@ -225,7 +225,7 @@ def test_a_disabled_job_ran_until_it_was_and_not_since() -> None:
     assert "1970-01-01T03:00:00Z was not run (the job is disabled)" in event.reason
 
 
-def test_a_job_that_was_off_between_two_fire_times_missed_none() -> None:
+def test_dependency_disabled_between_fire_times_misses_none() -> None:
     log = started("extract", "extract")
     (extract,) = fire(log, "extract")
     end(log, extract)
@@ -236,7 +236,7 @@ def test_a_job_that_was_off_between_two_fire_times_missed_none() -> None:
     assert len(fire(log, "report", at=log.now)) == 1
 
 
-def test_a_job_that_never_fired_has_not_run() -> None:
+def test_dependency_that_never_fired_counts_as_not_run() -> None:
     log = started("extract", "extract")
     log.state.next_us["job_extract"] = T + HOUR
     fire(log, "report")
@@ -245,7 +245,7 @@ def test_a_job_that_never_fired_has_not_run() -> None:
     assert "default/extract was not run (it had no fire time)" in event.reason
 
 
-def test_what_a_person_runs_waits_for_nobody() -> None:
+def test_manual_run_ignores_dependencies() -> None:
     log = started("extract", "extract")
     fire(log, "extract")
     log.ok(TriggerJob(job_id="job_report", execution_id="exe_hand"))
@@ -253,7 +253,7 @@ def test_what_a_person_runs_waits_for_nobody() -> None:
     assert log.state.executions["exe_hand"].status is Status.RUNNING
 
 
-def test_a_run_that_is_run_again_counts_for_those_that_wait() -> None:
+def test_replayed_run_counts_for_its_dependents() -> None:
     log = started({"depends_on": ["a", "b"], "condition": "any_success"}, "a", "b")
     (
         first,
@@ -261,10 +261,10 @@ def test_a_run_that_is_run_again_counts_for_those_that_wait() -> None:
     ) = fire(log, "a", "b", "report")
     end(log, first, AttemptOutcome.CANCELLED)
     ask(log)
-    again = TriggerJob(
+    replay = TriggerJob(
         job_id="job_a", execution_id="exe_again", trigger=Trigger.REPLAY, replay_of=first
     )
-    log.ok(again)
+    log.ok(replay)
     end(log, second, AttemptOutcome.CANCELLED)
     ask(log)
     assert run_of(log).waits_for.startswith("default/a of 1970")
@@ -312,10 +312,12 @@ def test_a_manual_run_in_an_old_log_does_not_count() -> None:
     log.index += 1
     command = TriggerJob(job_id="job_extract", execution_id="exe_hand")
     apply(log.state, log.index, Entry(at=T, actor="ann", request_id="", command=command, level=3))
-    assert [one.status for one in log.state.awaited.fates["job_extract"]] == [Status.CANCELLED]
+    assert [outcome.status for outcome in log.state.awaited.fates["job_extract"]] == [
+        Status.CANCELLED
+    ]
 
 
-def test_it_asks_for_its_places_once_the_others_are_over() -> None:
+def test_run_acquires_slots_only_after_its_dependencies_finish() -> None:
     log = started("extract", "extract", semaphores=["db"])
     log.ok(ApplyResources(save=(namespace(max_executions_per_minute=100),)))
     log.ok(TriggerJob(job_id="job_extract", execution_id="exe_x"))
@@ -327,7 +329,7 @@ def test_it_asks_for_its_places_once_the_others_are_over() -> None:
     assert log.state.shares.minutes["default"] == (T, 3)
 
 
-def test_an_edit_has_waiting_runs_asked_anew() -> None:
+def test_editing_dependencies_rechecks_waiting_runs() -> None:
     log = started("extract", "extract", "other")
     fire(log, "extract", "other", "report")
     for names, waits in (("other", "default/other of 1970-01-01T02:00:00Z"), ([], "")):
@@ -342,7 +344,7 @@ def test_an_edit_has_waiting_runs_asked_anew() -> None:
 # ---- jobs ----------------------------------------------------------------------------------------
 
 
-def test_a_job_that_others_wait_for_stays_and_keeps_its_name() -> None:
+def test_job_with_dependents_cannot_be_deleted_or_renamed() -> None:
     log = started("extract", "extract")
     assert "default/report waits for extract" in log.refused(DeleteJob(id="job_extract")).message
     renamed = UpdateJob(id="job_extract", spec=spec("load"), enabled=True, next_us=T)
@@ -351,7 +353,7 @@ def test_a_job_that_others_wait_for_stays_and_keeps_its_name() -> None:
     log.ok(DeleteJob(id="job_extract"))
 
 
-def test_a_job_does_not_wait_for_itself_under_its_last_name() -> None:
+def test_job_cannot_depend_on_its_own_previous_name() -> None:
     log = started("extract", "extract")
     edit = UpdateJob(
         id="job_report", spec=spec("weekly", dependencies="report"), enabled=True, next_us=T
@@ -359,7 +361,7 @@ def test_a_job_does_not_wait_for_itself_under_its_last_name() -> None:
     assert "for ever" in log.refused(edit).message
 
 
-def test_an_edit_may_give_a_run_more_time() -> None:
+def test_edit_can_extend_the_dependency_timeout() -> None:
     log = started({"depends_on": "extract", "timeout": "1h"}, "extract")
     fire(log, "extract", "report")
     longer = spec("report", dependencies={"depends_on": "extract", "timeout": "3h"})
@@ -367,27 +369,27 @@ def test_an_edit_may_give_a_run_more_time() -> None:
     assert (run_of(log).due_us, log.state.awaited.ready) == (T + 3 * HOUR, {})
 
 
-def test_nobody_waits_for_what_is_not_there_or_waits_for_them() -> None:
+def test_missing_and_circular_dependencies_are_rejected() -> None:
     log = started("b", "b", "c")
     nowhere = new_job("d", dependencies="ops/else")
     assert "no job ops/else" in log.refused(CreateJobs(jobs=(nowhere,))).message
-    for name, other in (("b", "c"), ("c", "report")):
+    for name, dependency in (("b", "c"), ("c", "report")):
         edit = UpdateJob(
-            id=f"job_{name}", spec=spec(name, dependencies=other), enabled=True, next_us=T
+            id=f"job_{name}", spec=spec(name, dependencies=dependency), enabled=True, next_us=T
         )
-        answer = log.do(edit).result
-    assert "default/c -> default/report -> default/b -> default/c" in str(answer)
+        response = log.do(edit).result
+    assert "default/c -> default/report -> default/b -> default/c" in str(response)
     pair = (new_job("x", dependencies="y"), new_job("y", dependencies="x"))
     assert "for ever" in log.refused(CreateJobs(jobs=pair)).message
 
 
-# ---- whatever happens ----------------------------------------------------------------------------
+# ---- randomized tests ----
 
 CONDITIONS = ("all_success", "all_complete", "any_success", "any_complete")
 
 
 class World:
-    """Jobs that fire at periods of their own, and all that became of their fire times."""
+    """Random jobs with different periods, and the outcome of each of their fire times."""
 
     def __init__(self, rng: random.Random):
         self.rng, self.log = rng, Log()
@@ -395,10 +397,10 @@ class World:
         names = "abcdef"
         self.periods = {name: rng.randint(1, 7) * SECOND for name in names}
         self.waits: dict[str, dict[str, Any]] = {}
-        for place, name in enumerate(names):
-            others = rng.sample(names[:place], min(place, rng.randint(0, 3)))
-            if others:
-                self.waits[name] = {"depends_on": others, "condition": rng.choice(CONDITIONS)}
+        for index, name in enumerate(names):
+            dependencies = rng.sample(names[:index], min(index, rng.randint(0, 3)))
+            if dependencies:
+                self.waits[name] = {"depends_on": dependencies, "condition": rng.choice(CONDITIONS)}
         jobs = [
             new_job(name, 101 * SECOND, concurrency="allow", dependencies=self.waits.get(name))
             for name in names
@@ -420,24 +422,24 @@ class World:
                 assert (run.id in self.began) is (event.status is not Status.SKIPPED)
             elif isinstance(event, FiresSkipped):
                 period = self.periods[event.job.name]
-                for at in range(event.first_us, event.last_us + 1, period):
-                    self.became[event.job.name][at] = Status.SKIPPED
+                for fire_us in range(event.first_us, event.last_us + 1, period):
+                    self.became[event.job.name][fire_us] = Status.SKIPPED
                     if event.reason == "missed":
-                        self.missed.add((event.job.name, at))
+                        self.missed.add((event.job.name, fire_us))
 
     def decide(self) -> None:
-        """Claim or skip some of what is due, in any order."""
+        """Claim or skip a random subset of the due fire times, in random order."""
         skips, fires, state = [], [], self.log.state
-        due = [key for key, at in state.next_us.items() if at <= self.log.now]
+        due = [key for key, fire_us in state.next_us.items() if fire_us <= self.log.now]
         for key in self.rng.sample(due, self.rng.randint(0, len(due))):
-            at, period = state.next_us[key], self.periods[key.removeprefix("job_")]
+            fire_us, period = state.next_us[key], self.periods[key.removeprefix("job_")]
             if self.rng.random() < 0.2:
-                count = self.rng.randint(1, (self.log.now - at) // period + 1)
-                end = at + (count - 1) * period
-                skips.append(Skip(key, 1, at, end, count, end + period, "missed"))
+                count = self.rng.randint(1, (self.log.now - fire_us) // period + 1)
+                end = fire_us + (count - 1) * period
+                skips.append(Skip(key, 1, fire_us, end, count, end + period, "missed"))
             else:
-                fires.append(Fire(key, 1, at, at + period))
-        begins = tuple(Begin(one.id, one.attempt) for one in runs_to_recheck(state, 100))
+                fires.append(Fire(key, 1, fire_us, fire_us + period))
+        begins = tuple(Begin(run.id, run.attempt) for run in runs_to_recheck(state, 100))
         self.log.ok(
             StartExecutions(epoch=self.epoch, skips=tuple(skips), fires=tuple(fires), begins=begins)
         )
@@ -450,23 +452,25 @@ class World:
                 end(self.log, run.id, AttemptOutcome.SUCCESS if is_well else AttemptOutcome.LOST)
                 self.note()
 
-    def should_run(self, name: str, at: int) -> bool:
-        """What the whole history says of a fire time that nobody skipped."""
-        given = self.waits[name]
-        found = []
-        for other in given["depends_on"]:
-            before = [fire for fire in self.became[other] if fire <= at]
-            found.append(self.became[other][max(before)] if before else Status.SKIPPED)
-        condition = given["condition"]
+    def should_run(self, name: str, fire_us: int) -> bool:
+        """Return whether a claimed fire time should have run, given the complete history."""
+        dependencies = self.waits[name]
+        statuses = []
+        for dependency in dependencies["depends_on"]:
+            before = [fire for fire in self.became[dependency] if fire <= fire_us]
+            statuses.append(self.became[dependency][max(before)] if before else Status.SKIPPED)
+        condition = dependencies["condition"]
         if condition == "all_complete":
             return True
         if condition == "any_complete":
-            return any(one is not Status.SKIPPED for one in found)
-        return (all if condition == "all_success" else any)(one is Status.SUCCESS for one in found)
+            return any(status is not Status.SKIPPED for status in statuses)
+        return (all if condition == "all_success" else any)(
+            status is Status.SUCCESS for status in statuses
+        )
 
 
 @pytest.mark.parametrize("seed", range(15))
-def test_each_run_is_decided_as_the_whole_history_says(seed: int) -> None:
+def test_every_decision_agrees_with_the_complete_history(seed: int) -> None:
     world = World(random.Random(seed))
     log = world.log
     for turn in range(120):
@@ -476,11 +480,14 @@ def test_each_run_is_decided_as_the_whole_history_says(seed: int) -> None:
         if turn % 20 == 0:
             log.state = decode_state(encode_state(log.state))
         assert all(len(fates) < 100 for fates in log.state.awaited.fates.values())
-    while log.state.executions or any(at <= log.now for at in log.state.next_us.values()):
+    while log.state.executions or any(fire_us <= log.now for fire_us in log.state.next_us.values()):
         world.decide()
         world.end_some(1)
     assert not log.state.awaited.waiting
     for name in world.waits:
-        for at, status in world.became[name].items():
-            if (name, at) not in world.missed:
-                assert (status is not Status.SKIPPED) is world.should_run(name, at), (name, at)
+        for fire_us, status in world.became[name].items():
+            if (name, fire_us) not in world.missed:
+                assert (status is not Status.SKIPPED) is world.should_run(name, fire_us), (
+                    name,
+                    fire_us,
+                )

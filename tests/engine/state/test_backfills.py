@@ -1,4 +1,4 @@
-"""Backfills: begun under a fence, by a cursor, within the job's concurrency, and counted."""
+"""Tests for backfills: epoch fencing, progress, concurrency limits and counts."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ EACH = {"schedule": "*/10 * * * * *", "retry_policy": {"max_attempts": 1}}
 
 
 def asked(parallel: int = 1) -> Backfill:
-    """20 s to 60 s, without 40 s."""
+    """Return a backfill of the fire times from 20 s to 60 s, excluding 40 s."""
     spans = ((20 * SECOND, 40 * SECOND), (50 * SECOND, 60 * SECOND + 1))
     return Backfill(
         id="bfl_1",
@@ -52,47 +52,47 @@ def log_of(concurrency: str = "allow", parallel: int = 1) -> Log:
 
 def planned(log: Log) -> list[BeginBackfill]:
     view = View(log.state, threading.Lock())
-    commands, faults = plan_backfills(view, epoch=log.state.epoch, now=log.now)
-    assert not faults
+    commands, errors = plan_backfills(view, epoch=log.state.epoch, now=log.now)
+    assert not errors
     return commands
 
 
 def begin_all(log: Log) -> list[Instant]:
-    """Begin what there is room for, and return the fire times of what is open."""
+    """Start as many runs as allowed, and return the fire times of the open runs."""
     for command in planned(log):
         log.ok(command)
     return [execution.scheduled_us for execution in log.state.executions.values()]
 
 
 def finish(log: Log, outcome: AttemptOutcome = AttemptOutcome.SUCCESS) -> None:
-    """Run what waits to its end."""
+    """Start and finish every pending run."""
     for execution in list(log.state.executions.values()):
         begin = Begin(execution.id, execution.attempt)
         log.ok(StartExecutions(epoch=log.state.epoch, begins=(begin,)))
         log.ok(RecordExecutions(results=(result(execution.id, outcome),)))
 
 
-def test_a_backfill_walks_through_its_stretches_and_ends() -> None:
+def test_backfill_runs_every_span_and_finishes() -> None:
     log = log_of()
-    seen = []
+    fire_times = []
     while fires := begin_all(log):
-        seen += fires
-        finish(log, AttemptOutcome.FAILED if len(seen) == 2 else AttemptOutcome.SUCCESS)
-    assert seen == [20 * SECOND, 30 * SECOND, 50 * SECOND, 60 * SECOND]
+        fire_times += fires
+        finish(log, AttemptOutcome.FAILED if len(fire_times) == 2 else AttemptOutcome.SUCCESS)
+    assert fire_times == [20 * SECOND, 30 * SECOND, 50 * SECOND, 60 * SECOND]
     backfill = log.state.backfills["bfl_1"]
     assert (backfill.state, backfill.succeeded, backfill.failed) == (BackfillState.DONE, 3, 1)
     assert log.state.last_runs == {}, "the job's own last run is another matter"
 
 
-def test_as_many_run_at_once_as_were_asked_for() -> None:
+def test_backfill_respects_its_parallel_limit() -> None:
     log = log_of(parallel=3)
     assert begin_all(log) == [20 * SECOND, 30 * SECOND, 50 * SECOND]
     assert begin_all(log) == [20 * SECOND, 30 * SECOND, 50 * SECOND]
-    assert {one.trigger for one in log.state.executions.values()} == {Trigger.BACKFILL}
+    assert {run.trigger for run in log.state.executions.values()} == {Trigger.BACKFILL}
 
 
 @pytest.mark.parametrize("concurrency", ["forbid", "replace"])
-def test_a_job_that_does_not_overlap_has_one_at_a_time(concurrency: str) -> None:
+def test_non_overlapping_job_is_backfilled_one_run_at_a_time(concurrency: str) -> None:
     log = log_of(concurrency, parallel=3)
     assert begin_all(log) == [20 * SECOND]
     assert planned(log) == []
@@ -100,7 +100,7 @@ def test_a_job_that_does_not_overlap_has_one_at_a_time(concurrency: str) -> None
     assert log.ok(forced) == 0
 
 
-def test_a_proposal_that_lost_its_race_or_its_epoch_begins_nothing() -> None:
+def test_duplicate_or_stale_proposal_starts_nothing() -> None:
     log = log_of(parallel=3)
     [command] = planned(log)
     assert log.ok(command) == 3
@@ -109,7 +109,7 @@ def test_a_proposal_that_lost_its_race_or_its_epoch_begins_nothing() -> None:
     assert log.refused(command).code == "NO_LEADER"
 
 
-def test_a_cancelled_backfill_lets_what_runs_go_on() -> None:
+def test_cancelling_a_backfill_lets_running_runs_finish() -> None:
     log = log_of()
     begin_all(log)
     [run] = log.state.executions.values()
@@ -140,7 +140,7 @@ def test_cancelling_a_backfill_cancels_its_runs_that_have_not_started(
     assert {first.id, "exe_manual"} <= log.state.executions.keys()
 
 
-def test_an_edit_of_the_schedule_ends_it_and_another_edit_does_not() -> None:
+def test_only_a_schedule_edit_ends_a_backfill() -> None:
     log = log_of()
     timeout = spec(concurrency="allow", timeout="1m", **EACH)
     log.ok(UpdateJob(id="job_backup", spec=timeout, enabled=True, next_us=NOW))
@@ -150,7 +150,7 @@ def test_an_edit_of_the_schedule_ends_it_and_another_edit_does_not() -> None:
     assert log.state.backfills["bfl_1"].reason == "the schedule was edited"
 
 
-def test_a_backfill_of_a_deleted_job_is_over() -> None:
+def test_deleting_the_job_ends_its_backfill() -> None:
     log = log_of()
     begin_all(log)
     log.ok(DeleteJob(id="job_backup"))
@@ -158,7 +158,7 @@ def test_a_backfill_of_a_deleted_job_is_over() -> None:
     assert log.refused(StartBackfill(backfill=asked())).code == "NOT_FOUND"
 
 
-def test_a_pause_holds_a_backfill_up() -> None:
+def test_pause_delays_a_backfill() -> None:
     log = log_of()
     pause = Pause(
         id="pau_1", scope=parse_scope("all"), from_us=0, until_us=NOW + 1, note="", by="ann"
@@ -174,24 +174,24 @@ def test_a_backfill_that_cannot_be_planned_does_not_stop_the_others(
 ) -> None:
     log = log_of().with_jobs(new_job("other", next_us=NOW, **EACH))
     log.ok(StartBackfill(backfill=replace(asked(), id="bfl_2", job_id="job_other")))
-    whole = View.fires
+    original_fires = View.fires
 
     def broken(view: View, job: Job) -> Schedule:
         if job.id == "job_backup":
             raise ZeroDivisionError("a fault of ours")
-        return whole(view, job)
+        return original_fires(view, job)
 
     monkeypatch.setattr(View, "fires", broken)
     view = View(log.state, threading.Lock())
-    commands, faults = plan_backfills(view, epoch=log.state.epoch, now=log.now)
+    commands, errors = plan_backfills(view, epoch=log.state.epoch, now=log.now)
     assert [command.id for command in commands] == ["bfl_2"]
-    assert [job for job, _ in faults] == ["job_backup"]
+    assert [job for job, _ in errors] == ["job_backup"]
 
 
-def test_a_backfill_is_not_started_by_a_schedule_that_the_job_no_longer_has() -> None:
+def test_backfill_planned_from_an_outdated_schedule_is_rejected() -> None:
     log = log_of()
-    other = spec(**EACH | {"schedule": "*/7 * * * * *"})
-    log.ok(UpdateJob(id="job_backup", spec=other, enabled=True, next_us=NOW + SECOND))
-    again = replace(asked(), id="bfl_2")
-    assert log.refused(StartBackfill(backfill=again, generation=1)).code == "CONFLICT"
-    log.ok(StartBackfill(backfill=again, generation=2))
+    edited = spec(**EACH | {"schedule": "*/7 * * * * *"})
+    log.ok(UpdateJob(id="job_backup", spec=edited, enabled=True, next_us=NOW + SECOND))
+    second = replace(asked(), id="bfl_2")
+    assert log.refused(StartBackfill(backfill=second, generation=1)).code == "CONFLICT"
+    log.ok(StartBackfill(backfill=second, generation=2))

@@ -1,4 +1,4 @@
-"""Calendars: kept with versions, and never out of step with the jobs that observe them."""
+"""Tests that calendars are versioned and stay consistent with the jobs that use them."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def log() -> Log:
     return log.with_jobs(observer, new_job("mail"))
 
 
-def test_an_edit_moves_its_observers_into_a_generation_of_their_own(log: Log) -> None:
+def test_calendar_edit_starts_a_new_generation_for_its_jobs(log: Log) -> None:
     before = log.state.jobs["job_backup"].generation
     edit = SaveCalendar(
         calendar=calendar(weekend=["SUN"]), moved=(("job_backup", before, 77 * SECOND),)
@@ -46,22 +46,20 @@ def test_an_edit_moves_its_observers_into_a_generation_of_their_own(log: Log) ->
     "moved",
     [(), (("job_backup", 9, None),), (("job_backup", 1, None), ("job_mail", 1, None))],
 )
-def test_an_edit_that_does_not_know_its_observers_changes_nothing(
-    log: Log, moved: tuple[Any, ...]
-) -> None:
+def test_calendar_edit_with_a_stale_job_list_is_rejected(log: Log, moved: tuple[Any, ...]) -> None:
     refusal = log.refused(SaveCalendar(calendar=calendar(), moved=moved))
     assert (refusal.code, refusal.field) == ("CONFLICT", "moved")
     assert log.state.calendars[OFFICE].version == 1
 
 
 @pytest.mark.parametrize(("if_version", "is_taken"), [(0, False), (1, True), (2, False)])
-def test_an_edit_of_another_version_is_refused(log: Log, if_version: int, is_taken: bool) -> None:
+def test_edit_of_a_stale_version_is_rejected(log: Log, if_version: int, is_taken: bool) -> None:
     log.ok(DeleteJob(id="job_backup"))
     result = log.do(SaveCalendar(calendar=calendar(), if_version=if_version)).result
     assert (getattr(result, "field", "") == "") is is_taken
 
 
-def test_a_job_needs_the_calendar_that_it_observes(log: Log) -> None:
+def test_job_with_an_unknown_calendar_is_rejected(log: Log) -> None:
     lost = new_job("lost", calendar="nowhere")
     assert log.refused(CreateJobs(jobs=(lost,))).field == "calendar"
     edited = spec("mail", calendar="nowhere")
@@ -69,24 +67,26 @@ def test_a_job_needs_the_calendar_that_it_observes(log: Log) -> None:
     assert log.refused(command).field == "calendar"
 
 
-def test_a_calendar_that_is_observed_stays(log: Log) -> None:
+def test_calendar_in_use_cannot_be_deleted(log: Log) -> None:
     assert "the calendar is used by backup" in log.refused(DeleteCalendar(name=OFFICE)).message
     log.ok(DeleteJob(id="job_backup"))
     log.ok(DeleteCalendar(name=OFFICE))
     assert log.refused(DeleteCalendar(name=OFFICE)).code == "NOT_FOUND"
 
 
-def test_the_rule_is_part_of_the_timing_only_where_a_calendar_is_observed(log: Log) -> None:
+def test_on_closed_changes_the_generation_only_for_jobs_with_a_calendar(log: Log) -> None:
     for name, generation in (("backup", 2), ("mail", 1)):
         fields = {"calendar": OFFICE, "schedule": "0 12 * * *"} if name == "backup" else {}
         edited = spec(name, on_closed="next", **fields)
-        by = 1 if name == "backup" else 0
-        edit = UpdateJob(id=f"job_{name}", spec=edited, enabled=True, next_us=None, by_calendar=by)
+        calendar_version = 1 if name == "backup" else 0
+        edit = UpdateJob(
+            id=f"job_{name}", spec=edited, enabled=True, next_us=None, by_calendar=calendar_version
+        )
         log.ok(edit)
         assert log.state.jobs[f"job_{name}"].generation == generation
 
 
-def test_a_view_follows_each_edit(log: Log) -> None:
+def test_view_reflects_each_calendar_edit(log: Log) -> None:
     view = View(log.state, threading.Lock())
     job = view.job("default/backup")
     assert job is not None
@@ -109,19 +109,19 @@ def superseding(log: Log, *, next_us: int, skip: Skip | None) -> SaveCalendar:
 def test_an_exact_edit_leaves_no_fire_time_undecided_and_decides_none_twice(log: Log) -> None:
     due = log.state.next_us["job_backup"]
     log.now = due + 5 * SECOND
-    left = superseding(log, next_us=due + 60 * SECOND, skip=None)
-    assert "came due during the edit" in log.refused(left).message
+    without_skip = superseding(log, next_us=due + 60 * SECOND, skip=None)
+    assert "came due during the edit" in log.refused(without_skip).message
     skip = Skip("job_backup", 1, due, due, 1, due + SECOND, "superseded: by an edit")
     assert (
         "came due during the edit"
         in log.refused(superseding(log, next_us=due + 60 * SECOND, skip=skip)).message
     ), "the skip leads to a time that is due as well"
-    whole = Skip("job_backup", 1, due, due, 1, due + 60 * SECOND, "superseded: by an edit")
+    full_skip = Skip("job_backup", 1, due, due, 1, due + 60 * SECOND, "superseded: by an edit")
     assert (
         "came due during the edit"
-        in log.refused(superseding(log, next_us=due + 2 * SECOND, skip=whole)).message
+        in log.refused(superseding(log, next_us=due + 2 * SECOND, skip=full_skip)).message
     ), "the new schedule begins at a time that was decided"
-    log.ok(superseding(log, next_us=due + 60 * SECOND, skip=whole))
+    log.ok(superseding(log, next_us=due + 60 * SECOND, skip=full_skip))
     assert log.state.next_us["job_backup"] == due + 60 * SECOND
 
 

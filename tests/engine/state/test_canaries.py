@@ -1,4 +1,4 @@
-"""A new version that takes a share of a job's runs: what it may change, and how that ends."""
+"""Tests for canaries: splitting runs, allowed changes, promotion and rollback."""
 
 from __future__ import annotations
 
@@ -18,8 +18,8 @@ ELSEWHERE = {"url": "http://127.0.0.1:9/new"}
 
 
 def trying(*steps: int, **fields: Any) -> UpdateJob:
-    given: dict[str, Any] = {"concurrency": "allow", "webhook": ELSEWHERE, **fields}
-    changed = spec(**given)
+    job_fields: dict[str, Any] = {"concurrency": "allow", "webhook": ELSEWHERE, **fields}
+    changed = spec(**job_fields)
     return UpdateJob(
         id=JOB, spec=changed, enabled=True, next_us=None, canary=CanaryRule(steps=steps or (50,))
     )
@@ -33,7 +33,7 @@ def log() -> Log:
 
 
 def urls(log: Log) -> list[str]:
-    """What each open run is sent to, in the order in which they began."""
+    """Return the last URL segment of each open run, in start order."""
     runs = log.state.executions.values()
     return [log.state.sent_by(run).spec.url.rpartition("/")[2] for run in runs]
 
@@ -46,7 +46,7 @@ def fire(log: Log, times: int) -> None:
         log.ok(StartExecutions(epoch=log.state.epoch, fires=(claim,)))
 
 
-def test_fires_are_shared_out_and_other_runs_are_not(log: Log) -> None:
+def test_only_scheduled_runs_are_split_between_versions(log: Log) -> None:
     log.ok(trying())
     fire(log, 6)
     assert urls(log) == ["new", "run", "new", "run", "new", "new"]
@@ -55,7 +55,7 @@ def test_fires_are_shared_out_and_other_runs_are_not(log: Log) -> None:
     assert urls(log)[-2:] == ["run", "new"]
 
 
-def test_the_share_rises_by_one_step_whoever_asks_twice(log: Log) -> None:
+def test_duplicate_request_raises_the_share_only_once(log: Log) -> None:
     log.ok(trying(1, 99))
     fire(log, 4)
     assert urls(log) == ["new", "run", "run", "run"]
@@ -76,7 +76,7 @@ def test_a_promoted_version_takes_all_runs(log: Log) -> None:
     assert not log.state.former
 
 
-def test_a_version_that_is_taken_back_leaves_a_new_one_like_the_old(log: Log) -> None:
+def test_rollback_creates_a_new_version_equal_to_the_old_one(log: Log) -> None:
     log.ok(trying())
     fire(log, 1)
     ended = log.do(EndCanary(job_id=JOB, version=2, is_promoted=False, reason="it fails"))
@@ -97,7 +97,7 @@ def test_a_version_that_is_taken_back_leaves_a_new_one_like_the_old(log: Log) ->
         ({"dispatch": {"type": "heartbeat"}, "webhook": None}, "dispatch"),
     ],
 )
-def test_what_both_versions_share_cannot_be_tried(
+def test_canary_cannot_change_fields_that_both_versions_share(
     log: Log, fields: dict[str, object], named: str
 ) -> None:
     refusal = log.refused(trying(**fields))
@@ -105,7 +105,7 @@ def test_what_both_versions_share_cannot_be_tried(
     assert not log.state.canaries
 
 
-def test_one_version_is_tried_at_a_time_and_only_it_can_be_ended(log: Log) -> None:
+def test_job_has_one_canary_and_only_its_version_can_be_ended(log: Log) -> None:
     log.ok(trying())
     assert log.refused(trying(timeout="7s")).field == "canary"
     assert log.refused(EndCanary(job_id=JOB, version=1, is_promoted=True)).field == "version"

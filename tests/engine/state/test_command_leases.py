@@ -24,7 +24,7 @@ from tests.kit.jobs import SECOND, Log, new_job
 
 
 def running(**fields):
-    """A log in which the run `old` of a command holds a mutex that job_b needs too."""
+    """Return a log in which the command run `old` holds a mutex that job_b also needs."""
     log = Log()
     log.ok(ApplyResources(save=(Draft(kind="semaphore", namespace="default", name="m", body={}),)))
     dispatch = {"type": "command", "command": {"run": "true"}}

@@ -1,4 +1,4 @@
-"""An entry is decided by the rules of the level that it names."""
+"""Tests that a log entry is applied by the rules of its log format level."""
 
 from __future__ import annotations
 
@@ -15,20 +15,20 @@ from engine.state.messages.cluster import Barrier
 ENTRY = Entry(at=1, actor="alice", request_id="r", command=Barrier())
 
 
-def test_an_entry_says_by_which_level_it_is_decided() -> None:
+def test_entry_records_its_level() -> None:
     assert decode(encode(ENTRY)) == ENTRY
     assert ENTRY.level == LEVEL
 
 
 @pytest.mark.parametrize("level", [0, 1, 2])
-def test_older_nodes_read_what_is_decided_by_their_rules(level: int) -> None:
+def test_old_levels_are_encoded_for_older_nodes(level: int) -> None:
     raw = encode(replace(ENTRY, level=level))
     assert json.loads(raw)["v"] == 1, "the only version that they know"
     assert decode(raw).level < 3
 
 
-def test_what_was_sent_counts_where_all_nodes_know_of_it() -> None:
-    """Nodes that leave it out of their state would differ from those that remember it."""
+def test_request_digest_is_kept_only_when_all_nodes_support_it() -> None:
+    """Otherwise, nodes that ignore the digest would diverge from nodes that store it."""
     entry = replace(ENTRY, sent="digest")
     assert decode(encode(entry)).sent == "digest"
     raw = encode(replace(entry, level=2))
@@ -37,7 +37,7 @@ def test_what_was_sent_counts_where_all_nodes_know_of_it() -> None:
 
 
 @pytest.mark.parametrize("version", [0, 2, LEVEL + 1])
-def test_a_node_stops_at_rules_that_it_does_not_know(version: int) -> None:
+def test_entry_with_an_unknown_version_is_incompatible(version: int) -> None:
     document = json.loads(encode(ENTRY)) | {"v": version}
     with pytest.raises(Incompatible):
         decode(json.dumps(document).encode())

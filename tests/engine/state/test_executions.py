@@ -1,4 +1,4 @@
-"""Claims, retries, losses and overlaps, as the cluster agrees on them."""
+"""Tests for runs in the state machine: claims, retries, lost attempts and overlaps."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ def test_a_stale_epoch_claims_nothing() -> None:
     assert not log.state.executions
 
 
-def test_forbid_skips_a_fire_while_one_is_open_and_says_why() -> None:
+def test_forbid_skips_a_fire_with_a_reason_while_a_run_is_open() -> None:
     log = Log().with_jobs(new_job(concurrency="forbid"))
     epoch = lead(log)
     (first,) = fire(log, epoch)
@@ -92,7 +92,7 @@ def test_allow_lets_executions_overlap() -> None:
     assert len(log.state.executions) == 2
 
 
-def test_a_failed_attempt_is_tried_again_until_the_policy_is_used_up() -> None:
+def test_failed_attempt_is_retried_until_attempts_are_exhausted() -> None:
     log = Log().with_jobs(new_job(retry_policy={"max_attempts": 2}))
     epoch = lead(log)
     (execution,) = fire(log, epoch)
@@ -109,7 +109,7 @@ def test_a_failed_attempt_is_tried_again_until_the_policy_is_used_up() -> None:
     assert log.state.last_runs[JOB].failures == 1
 
 
-def test_a_result_that_comes_too_late_changes_nothing() -> None:
+def test_stale_result_is_ignored() -> None:
     log = Log().with_jobs(new_job())
     (execution,) = fire(log, lead(log))
     late = RecordExecutions(results=(result(execution, AttemptOutcome.SUCCESS, attempt=7),))
@@ -117,7 +117,7 @@ def test_a_result_that_comes_too_late_changes_nothing() -> None:
     assert log.state.executions[execution].status is Status.RUNNING
 
 
-def test_a_new_leader_tries_lost_attempts_again_under_the_same_id() -> None:
+def test_new_leader_retries_lost_attempts_under_the_same_run_id() -> None:
     log = Log().with_jobs(new_job(retry_policy={"max_attempts": 1}))
     (execution,) = fire(log, lead(log, "n1"))
     epoch = lead(log, "n2")
@@ -142,7 +142,7 @@ def test_an_execution_whose_dispatchers_keep_dying_ends_as_unknown() -> None:
     assert ended.status is Status.UNKNOWN
 
 
-def test_skipped_fire_times_move_the_job_on() -> None:
+def test_skipping_fire_times_advances_the_job() -> None:
     log = Log().with_jobs(new_job())
     skip = Skip(JOB, 1, 10 * SECOND, 40 * SECOND, 4, 50 * SECOND, "missed")
     log.ok(StartExecutions(epoch=lead(log), skips=(skip,)))
@@ -161,7 +161,7 @@ def test_a_manual_run_respects_the_concurrency_policy(policy: str, refused: bool
         assert log.ok(manual) == "exe_manual"
 
 
-def test_deleting_a_job_cancels_what_it_has_open() -> None:
+def test_deleting_a_job_cancels_its_open_runs() -> None:
     log = Log().with_jobs(new_job())
     fire(log, lead(log))
     log.ok(DeleteJob(id=JOB))
@@ -170,7 +170,7 @@ def test_deleting_a_job_cancels_what_it_has_open() -> None:
     assert not log.state.next_us
 
 
-def test_cancelling_twice_says_that_it_is_over() -> None:
+def test_cancelling_twice_is_a_conflict() -> None:
     log = Log().with_jobs(new_job())
     (execution,) = fire(log, lead(log))
     log.ok(CancelExecution(id=execution))

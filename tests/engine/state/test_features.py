@@ -1,4 +1,4 @@
-"""What needs which level of the log, and which level a cluster has."""
+"""Tests for the log format level that features require and that a cluster supports."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ LEVEL_0 = {
     *("name", "namespace", "description", "schedule", "timezone", "webhook", "report"),
     *("retry_policy", "timeout_us", "concurrency", "missed_run_policy", "tags", "window_us"),
 }
-"""Fields of a job that were there before levels were counted."""
+"""Job fields that predate log format levels."""
 
 
 @pytest.mark.parametrize(
@@ -41,7 +41,7 @@ LEVEL_0 = {
         ({"webhook": {"url": "http://h/", "body": "${file:/a!b} ${!name} ${!file:-x}"}}, 3),
     ],
 )
-def test_a_job_needs_what_its_fields_need(written: dict[str, str], level: int) -> None:
+def test_job_requires_the_level_of_its_fields(written: dict[str, str], level: int) -> None:
     created = CreateJobs(jobs=(new_job("a"), new_job("b", **written)))
     assert created.needed()[0] == level
     edited = UpdateJob(id="job_a", spec=spec(**written), enabled=True, next_us=None)
@@ -50,17 +50,17 @@ def test_a_job_needs_what_its_fields_need(written: dict[str, str], level: int) -
 
 
 def test_every_field_of_a_job_has_a_level() -> None:
-    known = set(JobSpec.__struct_fields__)
+    fields = set(JobSpec.__struct_fields__)
     from engine.state import features
 
-    assert known == LEVEL_0 | set(features._FIELD_LEVELS) | {
+    assert fields == LEVEL_0 | set(features._FIELD_LEVELS) | {
         "window_start",
         "on_closed",
         "has_escapes",
     }
 
 
-def test_commands_need_what_they_need() -> None:
+def test_commands_report_their_required_level() -> None:
     assert ResumeJobs(id="pau_1").needed() == (1, "pauses")
     assert DisableJob(id="job_a").needed() == (0, "")
     assert EnableJob(id="job_a", next_us=1).needed() == (0, "")
@@ -88,8 +88,8 @@ def test_a_cluster_is_at_the_level_of_its_oldest_node() -> None:
     assert view.level() == LEVEL
 
 
-def test_a_member_that_nobody_heard_of_may_be_of_the_first_release() -> None:
-    """A node on an empty data directory has no address book, and proposes its own entry first."""
+def test_unregistered_member_is_assumed_to_run_the_first_release() -> None:
+    """A node with an empty data directory has no address book, and registers itself first."""
     log = Log()
     view = View(log.state, threading.Lock())
     members = ["n1:7000", "n2:7000"]

@@ -1,4 +1,4 @@
-"""What becomes of an attempt of which nobody knows whether it had its effect."""
+"""Tests for how delivery guarantees handle an attempt whose outcome is unknown."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def the_open_one(log: Log) -> Execution:
 
 
 def the_end(log: Log) -> ExecutionEnded:
-    [event] = [e for one in log.committed for e in one.events if isinstance(e, ExecutionEnded)]
+    [event] = [e for entry in log.committed for e in entry.events if isinstance(e, ExecutionEnded)]
     return event
 
 
@@ -47,7 +47,7 @@ def timed_out(execution: str, attempt: int = 1) -> AttemptResult:
 
 
 @pytest.mark.parametrize(("guarantee", "asks"), [("at_least_once", False), ("effect_once", True)])
-def test_a_lost_attempt_is_tried_again_and_asked_about_where_effects_count(
+def test_lost_attempt_is_retried_and_effect_once_checks_the_status_first(
     guarantee: str, asks: bool
 ) -> None:
     log, _ = begun(guarantee)
@@ -55,7 +55,7 @@ def test_a_lost_attempt_is_tried_again_and_asked_about_where_effects_count(
     assert (the_open_one(log).attempt, the_open_one(log).asks_first) == (2, asks)
 
 
-def test_a_lost_attempt_is_not_sent_again_where_once_is_the_most() -> None:
+def test_at_most_once_does_not_retry_a_lost_attempt() -> None:
     log, _ = begun("at_most_once")
     log.ok(RecoverExecutions(epoch=lead(log, "n2")))
     end = the_end(log)
@@ -64,18 +64,18 @@ def test_a_lost_attempt_is_not_sent_again_where_once_is_the_most() -> None:
     assert not log.state.open_by_job, "nothing blocks the next fire"
 
 
-def test_what_a_living_dispatcher_lost_is_treated_alike_and_blocks_nothing() -> None:
+def test_attempt_lost_by_a_live_dispatcher_is_retried_once() -> None:
     job = new_job(guarantee="at_least_once", concurrency="forbid", retry_policy=THREE)
     log = Log().with_jobs(job)
     epoch = lead(log)
     [execution] = fire(log, epoch)
-    gone = [Lost(execution, 2), Lost("exe_other", 1), Lost(execution, 1), Lost(execution, 1)]
-    assert log.ok(LoseAttempts(epoch=epoch, attempts=tuple(gone))) == 1
+    lost = [Lost(execution, 2), Lost("exe_other", 1), Lost(execution, 1), Lost(execution, 1)]
+    assert log.ok(LoseAttempts(epoch=epoch, attempts=tuple(lost))) == 1
     assert (the_open_one(log).attempt, the_open_one(log).status) == (2, "pending")
     assert log.ok(RecordExecutions(results=(timed_out(execution),))) == 0, "it comes too late"
 
 
-def test_a_former_leader_loses_nothing() -> None:
+def test_former_leader_cannot_mark_attempts_as_lost() -> None:
     log, execution = begun("at_least_once")
     former = log.state.epoch
     lead(log, "n2")
@@ -88,9 +88,7 @@ def test_a_former_leader_loses_nothing() -> None:
     ("guarantee", "fate"),
     [("at_least_once", (2, False)), ("effect_once", (2, True)), ("at_most_once", None)],
 )
-def test_a_time_out_leaves_it_open_whether_it_was_seen(
-    guarantee: str, fate: tuple[int, bool] | None
-) -> None:
+def test_timeout_leaves_the_outcome_in_doubt(guarantee: str, fate: tuple[int, bool] | None) -> None:
     log, execution = begun(guarantee)
     log.ok(RecordExecutions(results=(timed_out(execution),)))
     if fate is None:
@@ -101,14 +99,16 @@ def test_a_time_out_leaves_it_open_whether_it_was_seen(
 
 @pytest.mark.parametrize("guarantee", ["at_least_once", "effect_once", "at_most_once"])
 @pytest.mark.parametrize("known", [{"status_code": 503}, {"reached": False}])
-def test_what_is_known_to_have_failed_is_tried_again(guarantee: str, known: dict[str, int]) -> None:
+def test_definite_failure_is_retried_under_every_guarantee(
+    guarantee: str, known: dict[str, int]
+) -> None:
     log, execution = begun(guarantee)
     failed = structs.replace(result(execution, AttemptOutcome.FAILED), **known)
     log.ok(RecordExecutions(results=(failed,)))
     assert (the_open_one(log).attempt, the_open_one(log).asks_first) == (2, False)
 
 
-def test_a_doubt_stays_until_the_target_was_asked() -> None:
+def test_attempt_stays_in_doubt_until_a_status_check_succeeds() -> None:
     log, execution = begun("effect_once")
     log.ok(RecordExecutions(results=(timed_out(execution),)))
     begin = Begin(execution, 2)
@@ -127,10 +127,10 @@ def test_a_doubt_stays_until_the_target_was_asked() -> None:
         ({"status_url": "https://h/{execution_id}?token=abc"}, "webhook.status_url"),
     ],
 )
-def test_a_target_that_cannot_be_asked_is_refused(webhook: dict[str, str], field: str) -> None:
+def test_effect_once_requires_a_valid_status_url(webhook: dict[str, str], field: str) -> None:
     with pytest.raises(InvalidDocument) as caught:
         spec(guarantee="effect_once", webhook={"url": "http://127.0.0.1:9/run", **webhook})
-    assert [fault.field for fault in caught.value.problems] == [field]
+    assert [problem.field for problem in caught.value.problems] == [field]
 
 
 @pytest.mark.parametrize(

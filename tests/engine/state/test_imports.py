@@ -14,7 +14,7 @@ from tests.kit.jobs import SECOND, Log
 from tests.kit.runs_of_the_past import batch, run
 
 
-def test_an_import_is_one_fact_and_says_how_many() -> None:
+def test_import_is_one_event_and_returns_the_run_count() -> None:
     log = Log()
     assert log.ok(batch("a", run(1), run(2))) == 2
     (event,) = log.committed[-1].events
@@ -23,7 +23,7 @@ def test_an_import_is_one_fact_and_says_how_many() -> None:
     assert log.committed[-1].target == "a"
 
 
-def test_an_import_that_looked_before_the_latest_of_its_label_is_refused() -> None:
+def test_import_with_a_stale_view_of_its_label_is_rejected() -> None:
     log = Log()
     log.ok(batch("a", run(1)))
     refusal = log.refused(batch("a", run(1)))
@@ -32,13 +32,13 @@ def test_an_import_that_looked_before_the_latest_of_its_label_is_refused() -> No
     assert log.ok(replace(batch("a", run(2)), known_upto=1)) == 1
 
 
-def test_another_label_does_not_have_to_look_again() -> None:
+def test_imports_with_different_labels_do_not_conflict() -> None:
     log = Log()
     log.ok(batch("a", run(1)))
     assert log.ok(batch("b", run(1))) == 1
 
 
-def test_a_forgotten_label_is_answered_for_by_the_floor() -> None:
+def test_evicted_label_is_checked_against_the_lower_bound() -> None:
     log = Log()
     for number in range(IMPORT_LABELS_MAX + 1):
         log.ok(batch(f"label-{number}", run(1)))
@@ -60,7 +60,7 @@ def test_a_forgotten_label_is_answered_for_by_the_floor() -> None:
         run(1)._replace(status_code=-1),
     ],
 )
-def test_what_no_row_can_hold_is_refused_and_changes_nothing(bad: ImportedRun) -> None:
+def test_invalid_run_rejects_the_whole_import(bad: ImportedRun) -> None:
     log = Log()
     assert log.refused(batch("a", run(2), bad)).code == "VALIDATION_ERROR"
     assert log.state.imports == {}
@@ -73,27 +73,27 @@ def test_an_empty_and_a_too_large_batch_are_refused() -> None:
     assert log.refused(batch("", run(1))).code == "VALIDATION_ERROR"
 
 
-def test_a_snapshot_carries_an_import_that_no_history_holds_yet() -> None:
-    whole, rest = (Replica(watermark=lambda: 0, on_gap=lambda *_: None) for _ in range(2))
-    heard: list[Committed] = []
-    rest.subscribe(heard.append)
+def test_snapshot_includes_an_import_that_is_not_in_the_history_yet() -> None:
+    original, restored = (Replica(watermark=lambda: 0, on_gap=lambda *_: None) for _ in range(2))
+    received: list[Committed] = []
+    restored.subscribe(received.append)
     command: ImportExecutions = batch("a", run(1), run(2))
-    whole.apply(1, encode(Entry(at=SECOND, actor="alice", request_id="r", command=command)))
-    rest.restore(whole.snapshot(), 1)
-    assert heard[0].events[0] == ExecutionsImported(
+    original.apply(1, encode(Entry(at=SECOND, actor="alice", request_id="r", command=command)))
+    restored.restore(original.snapshot(), 1)
+    assert received[0].events[0] == ExecutionsImported(
         label="a", index=1, jobs=command.jobs, runs=command.runs
     )
-    assert rest.state_bytes() == whole.state_bytes()
-    assert rest.view.last_import("a") == 1
+    assert restored.state_bytes() == original.state_bytes()
+    assert restored.view.last_import("a") == 1
 
 
-def test_ids_name_the_label_the_job_and_the_time() -> None:
+def test_ids_depend_on_the_label_job_and_time() -> None:
     names = {
-        imported_execution_id(label, namespace, name, at)
+        imported_execution_id(label, namespace, name, fire_us)
         for label in "ab"
         for namespace in "nm"
         for name in "jk"
-        for at in (0, 1)
+        for fire_us in (0, 1)
     }
     assert len(names) == 16
     assert imported_job_id("a", "n", "j") != imported_job_id("b", "n", "j")

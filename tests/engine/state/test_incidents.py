@@ -1,4 +1,4 @@
-"""Incidents in the machine: what people say of one outlives what the leader reports."""
+"""Tests for incidents in the state machine: acknowledgements, fencing and expiry."""
 
 from __future__ import annotations
 
@@ -13,8 +13,8 @@ from tests.kit.jobs import Log
 
 
 def incident(name: str = "a", **fields: Any) -> Incident:
-    given = {"title": name, "cause": "", "opened_us": 1, "last_us": 1} | fields
-    return Incident(id=name, key=name, kind=AlertKind.FAILED, **given)
+    values = {"title": name, "cause": "", "opened_us": 1, "last_us": 1} | fields
+    return Incident(id=name, key=name, kind=AlertKind.FAILED, **values)
 
 
 def record(log: Log, *incidents: Incident) -> int:
@@ -22,7 +22,7 @@ def record(log: Log, *incidents: Incident) -> int:
     return changed
 
 
-def test_an_answer_is_kept_whatever_the_leader_reports_after() -> None:
+def test_acknowledgement_survives_later_updates_from_the_leader() -> None:
     log = Log()
     assert record(log, incident()) == 1
     assert record(log, incident()) == 0
@@ -30,8 +30,13 @@ def test_an_answer_is_kept_whatever_the_leader_reports_after() -> None:
     log.ok(AnswerIncident(id="a", note="on it"))
     log.ok(AnswerIncident(id="a", note="me too"))
     record(log, incident(jobs_total=3))
-    one = log.state.incidents["a"]
-    assert (one.state, one.by, one.note, one.jobs_total) == ("acknowledged", "alice", "on it", 3)
+    stored = log.state.incidents["a"]
+    assert (stored.state, stored.by, stored.note, stored.jobs_total) == (
+        "acknowledged",
+        "alice",
+        "on it",
+        3,
+    )
     log.ok(AnswerIncident(id="a", is_over=True))
     record(log, incident(jobs_total=4))
     assert log.state.incidents["a"].state == "resolved"
@@ -45,7 +50,7 @@ def test_a_leader_that_was_replaced_records_nothing() -> None:
     assert log.refused(AnswerIncident(id="none")).code == "NOT_FOUND"
 
 
-def test_what_is_long_over_is_forgotten_and_what_lasts_is_not() -> None:
+def test_resolved_incidents_expire_and_open_ones_do_not() -> None:
     log = Log()
     record(log, incident("lasts"), incident("over", resolved_us=9))
     log.live(INCIDENT_RETENTION_US + 10)

@@ -1,4 +1,4 @@
-"""Jobs, as the cluster agrees on them."""
+"""Tests for creating, editing and deleting jobs in the state machine."""
 
 from __future__ import annotations
 
@@ -26,13 +26,13 @@ def test_a_batch_with_a_taken_name_creates_nothing() -> None:
     assert list(log.state.jobs) == [JOB]
 
 
-def test_a_request_repeated_gets_the_first_answer_and_changes_nothing() -> None:
+def test_repeated_request_returns_the_first_result_and_changes_nothing() -> None:
     log = Log()
     command = CreateJobs(jobs=(new_job(),))
     first = log.do(command, "req_1")
-    again = log.do(command, "req_1")
-    assert first.result == again.result
-    assert not again.events
+    repeated = log.do(command, "req_1")
+    assert first.result == repeated.result
+    assert not repeated.events
 
 
 def test_an_edit_of_the_schedule_opens_a_new_generation() -> None:
@@ -56,7 +56,7 @@ def test_an_edit_of_a_stale_version_is_refused() -> None:
     assert log.refused(stale).code == "CONFLICT"
 
 
-def test_a_renamed_job_gives_its_old_name_free() -> None:
+def test_renaming_a_job_frees_its_old_name() -> None:
     log = Log().with_jobs(new_job())
     log.ok(UpdateJob(id=JOB, spec=spec("other"), enabled=True, next_us=None))
     log.ok(
@@ -69,7 +69,7 @@ def test_a_renamed_job_gives_its_old_name_free() -> None:
     assert log.state.by_name == {"default": {"other": JOB, "backup": "job_2"}}
 
 
-def test_disabling_and_enabling_change_when_not_which_version() -> None:
+def test_disabling_and_enabling_do_not_change_the_version() -> None:
     log = Log().with_jobs(new_job())
     log.ok(DisableJob(id=JOB))
     assert JOB not in log.state.next_us
@@ -78,7 +78,7 @@ def test_disabling_and_enabling_change_when_not_which_version() -> None:
     assert log.state.jobs[JOB].version == 1
 
 
-def test_a_job_is_not_enabled_by_a_schedule_that_it_no_longer_has() -> None:
+def test_enabling_with_an_outdated_schedule_is_rejected() -> None:
     log = Log().with_jobs(new_job())
     log.ok(DisableJob(id=JOB))
     log.ok(UpdateJob(id=JOB, spec=spec(schedule="@every 7s"), enabled=False, next_us=None))
@@ -89,21 +89,21 @@ def test_a_job_is_not_enabled_by_a_schedule_that_it_no_longer_has() -> None:
     assert log.state.next_us[JOB] == 77 * SECOND
 
 
-def test_a_job_goes_once_its_last_run_is_over_and_not_before() -> None:
+def test_one_off_job_is_deleted_only_after_its_last_run_ends() -> None:
     log = Log().with_jobs(new_job(schedule="@at 1970-01-01T00:00:10Z", after_last_run="delete"))
     log.now = 10 * SECOND
     epoch = lead(log)
-    ask = DeleteJob(id=JOB, if_spent=True)
-    assert log.refused(ask).code == "CONFLICT", "it is still to fire"
+    delete = DeleteJob(id=JOB, if_spent=True)
+    assert log.refused(delete).code == "CONFLICT", "it is still to fire"
     (run,) = log.ok(StartExecutions(epoch=epoch, fires=(Fire(JOB, 1, 10 * SECOND, None),)))
-    assert log.refused(ask).code == "CONFLICT", "its run is open"
+    assert log.refused(delete).code == "CONFLICT", "its run is open"
     log.ok(RecordExecutions(results=(result(run, AttemptOutcome.SUCCESS),)))
     assert is_spent(log.state, log.state.jobs[JOB])
-    log.ok(ask)
+    log.ok(delete)
     assert JOB not in log.state.jobs
 
 
-def test_a_batch_needs_what_each_of_its_jobs_needs_and_says_it_once() -> None:
+def test_batch_requires_the_permissions_of_all_its_jobs_without_duplicates() -> None:
     state = View(State(), Lock())
     different: list[dict[str, Any]] = [
         {},
@@ -116,7 +116,7 @@ def test_a_batch_needs_what_each_of_its_jobs_needs_and_says_it_once() -> None:
             "dispatch": {"type": "report", "report": {"kind": "weekly", "namespace": "web"}},
         },
     ]
-    jobs = [new_job(f"a{place}", **fields) for place, fields in enumerate(different)]
+    jobs = [new_job(f"a{index}", **fields) for index, fields in enumerate(different)]
     jobs.append(structs.replace(new_job("off"), enabled=False))
     alone = [need for job in jobs for need in CreateJobs(jobs=(job,)).needs(state)]
     assert {need.permission for need in alone} >= {"semaphore:use", "secret:use", "execution:read"}

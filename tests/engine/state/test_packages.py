@@ -1,4 +1,4 @@
-"""Nodes decide the same, whatever packages each of them has."""
+"""Tests that nodes reach the same state whichever packages they have installed."""
 
 from __future__ import annotations
 
@@ -14,18 +14,20 @@ from engine.state.snapshot import encode_state
 from tests.kit.jobs import Log, new_job
 
 
-def test_what_only_some_nodes_know_changes_no_decision(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_extensions_installed_on_some_nodes_do_not_change_decisions(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr("engine.model.jobs.target_document.TYPES", ("http", "morse"))
 
     @kind("robot", plural="robots")
     class Robot(Spec):
-        """One that helps."""
+        """A resource kind that only this test registers."""
 
         arms: int = 2
 
     @protocol("morse")
     class Morse(Options):
-        """What is sent."""
+        """Options of a protocol that only this test registers."""
 
         text: str
 

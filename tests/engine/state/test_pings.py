@@ -1,4 +1,4 @@
-"""Runs elsewhere, as the machine makes them of pings."""
+"""Tests for how the state machine turns heartbeat pings into runs."""
 
 from __future__ import annotations
 
@@ -29,17 +29,17 @@ def elsewhere(schedule: str = "0 * * * *", next_us: Instant = HOUR, **options: A
     return log
 
 
-def ping(log: Log, signal: Signal, at: Instant, **fields: Any) -> list[ExecutionEnded]:
-    """Send one as a node does; what ended by it."""
-    log.now = max(log.now, at)
+def ping(log: Log, signal: Signal, at_us: Instant, **fields: Any) -> list[ExecutionEnded]:
+    """Record a ping as a node does, and return the events of the runs that it ended."""
+    log.now = max(log.now, at_us)
     view = View(log.state, threading.Lock())
-    given = {"execution_id": f"exe_{at}"} | fields
-    sent = Ping(job_id="job_a", signal=signal, at_us=at, **given)
+    values = {"execution_id": f"exe_{at_us}"} | fields
+    sent = Ping(job_id="job_a", signal=signal, at_us=at_us, **values)
     log.ok(RecordPings(pings=(assign_fire_time(view, log.state.jobs["job_a"], sent),)))
-    return [one for one in log.committed[-1].events if isinstance(one, ExecutionEnded)]
+    return [event for event in log.committed[-1].events if isinstance(event, ExecutionEnded)]
 
 
-def test_a_run_from_its_start_to_its_end() -> None:
+def test_start_log_and_success_pings_make_one_run() -> None:
     log = elsewhere()
     assert ping(log, Signal.START, HOUR + 3 * SECOND, source="10.0.0.7") == []
     assert log.state.next_us["job_a"] == 2 * HOUR
@@ -54,7 +54,7 @@ def test_a_run_from_its_start_to_its_end() -> None:
     assert log.state.executions == {}
 
 
-def test_an_end_alone_is_a_run_of_unknown_length() -> None:
+def test_end_ping_without_a_start_is_a_run_of_unknown_duration() -> None:
     log = elsewhere()
     (ended,) = ping(log, Signal.FAIL, HOUR + MINUTE, exit_status=2)
     assert (ended.status, ended.execution.started_us) == (Status.FAILED, 0)
@@ -66,13 +66,13 @@ def test_an_end_alone_is_a_run_of_unknown_length() -> None:
 @pytest.mark.parametrize(
     ("at", "fire"),
     [
-        (HOUR - 2 * SECOND, HOUR),  # its clock is ahead
+        (HOUR - 2 * SECOND, HOUR),  # the sender's clock is ahead
         (HOUR + 59 * MINUTE, HOUR),
-        (2 * HOUR + MINUTE, 2 * HOUR),  # and that of one o'clock never came
-        (30 * MINUTE, None),  # somebody tried it by hand
+        (2 * HOUR + MINUTE, 2 * HOUR),  # the ping for 01:00 never arrived
+        (30 * MINUTE, None),  # a manual run
     ],
 )
-def test_which_fire_time_a_run_answers(at: Instant, fire: Instant | None) -> None:
+def test_ping_is_matched_to_a_fire_time(at: Instant, fire: Instant | None) -> None:
     log = elsewhere()
     (ended,) = ping(log, Signal.SUCCESS, at)
     run = ended.execution
@@ -81,24 +81,24 @@ def test_which_fire_time_a_run_answers(at: Instant, fire: Instant | None) -> Non
     assert log.state.next_us["job_a"] == (fire + HOUR if fire else HOUR)
 
 
-def test_a_period_counts_from_the_run_before() -> None:
+def test_interval_counts_from_the_previous_run() -> None:
     log = elsewhere("@every 1h")
     (ended,) = ping(log, Signal.SUCCESS, 40 * MINUTE)
     assert ended.execution.scheduled_us == 40 * MINUTE
     assert log.state.next_us["job_a"] == 100 * MINUTE
 
 
-def test_runs_that_overlap_are_told_apart_by_their_names() -> None:
+def test_overlapping_runs_are_distinguished_by_name() -> None:
     log = elsewhere("* * * * *", MINUTE)
     ping(log, Signal.START, MINUTE, run="x")
     ping(log, Signal.START, 2 * MINUTE, run="y")
-    ping(log, Signal.START, 2 * MINUTE, run="y")  # sent again
+    ping(log, Signal.START, 2 * MINUTE, run="y")  # duplicate
     assert len(log.state.executions) == 2
     (ended,) = ping(log, Signal.SUCCESS, 3 * MINUTE, run="x")
     assert ended.execution.scheduled_us == MINUTE
 
 
-def test_a_start_without_an_end_is_over_when_the_next_run_starts() -> None:
+def test_unfinished_run_fails_when_the_next_one_starts() -> None:
     log = elsewhere("* * * * *", MINUTE)
     ping(log, Signal.START, MINUTE)
     (ended,) = ping(log, Signal.START, 2 * MINUTE)
@@ -135,7 +135,7 @@ def test_a_run_that_ends_too_soon_has_failed() -> None:
     )
 
 
-def test_a_new_leader_does_not_lose_what_runs_elsewhere() -> None:
+def test_leader_change_does_not_lose_heartbeat_runs() -> None:
     log = elsewhere()
     ping(log, Signal.START, HOUR)
     lead(log)
@@ -144,27 +144,27 @@ def test_a_new_leader_does_not_lose_what_runs_elsewhere() -> None:
     assert ended.status is Status.SUCCESS
 
 
-def test_pings_of_a_job_that_is_gone_change_nothing() -> None:
+def test_pings_for_missing_or_non_heartbeat_jobs_are_ignored() -> None:
     log = Log().with_jobs(new_job("a"))
     stray = Ping(job_id="job_b", execution_id="exe_1", signal=Signal.START, at_us=0)
-    here = Ping(job_id="job_a", execution_id="exe_1", signal=Signal.START, at_us=0)
-    assert log.ok(RecordPings(pings=(stray, here))) == 0
+    for_webhook_job = Ping(job_id="job_a", execution_id="exe_1", signal=Signal.START, at_us=0)
+    assert log.ok(RecordPings(pings=(stray, for_webhook_job))) == 0
     assert log.state.executions == {}
 
 
-def test_a_job_that_runs_here_by_now_is_not_blocked_by_a_run_elsewhere() -> None:
+def test_open_heartbeat_run_does_not_block_a_job_changed_to_a_webhook() -> None:
     log = elsewhere()
     ping(log, Signal.START, HOUR)
     (run,) = log.state.executions.values()
-    here = spec("a", schedule="0 * * * *")
-    log.ok(UpdateJob(id="job_a", spec=here, enabled=True, next_us=2 * HOUR))
+    webhook_spec = spec("a", schedule="0 * * * *")
+    log.ok(UpdateJob(id="job_a", spec=webhook_spec, enabled=True, next_us=2 * HOUR))
     overdue = Ping(job_id="job_a", execution_id=run.id, signal=Signal.OVERDUE, at_us=HOUR + 1)
     log.now += SECOND
     log.ok(RecordPings(pings=(overdue,)))
     assert log.state.open_by_job == {}
 
 
-def test_a_run_that_began_by_a_wrong_time_took_no_less_than_none() -> None:
+def test_end_ping_before_the_start_time_gives_a_zero_duration() -> None:
     log = elsewhere()
     ping(log, Signal.START, 2 * HOUR)
     end = Ping(job_id="job_a", execution_id="exe_1", signal=Signal.SUCCESS, at_us=HOUR)

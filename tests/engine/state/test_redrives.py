@@ -1,4 +1,4 @@
-"""Redrives: at a pace, under a fence, within their jobs' concurrency, and once each."""
+"""Tests for redrives: rate limits, epoch fencing, concurrency and deduplication."""
 
 from __future__ import annotations
 
@@ -44,39 +44,39 @@ def planned(log: Log) -> list[BeginRedrive]:
 
 
 def begin(log: Log) -> list[str]:
-    """Begin what may be, and return the originals of what is open."""
+    """Start the replays that are allowed, and return the original ids of the open runs."""
     for command in planned(log):
         log.ok(command)
-    return [one.replay_of for one in log.state.executions.values()]
+    return [run.replay_of for run in log.state.executions.values()]
 
 
 def finish(log: Log) -> None:
-    for one in list(log.state.executions.values()):
-        start = Begin(one.id, one.attempt)
+    for run in list(log.state.executions.values()):
+        start = Begin(run.id, run.attempt)
         log.ok(StartExecutions(epoch=log.state.epoch, begins=(start,)))
-        log.ok(RecordExecutions(results=(result(one.id, AttemptOutcome.SUCCESS),)))
+        log.ok(RecordExecutions(results=(result(run.id, AttemptOutcome.SUCCESS),)))
 
 
-def test_runs_are_sent_again_one_by_one_at_the_pace() -> None:
+def test_runs_are_replayed_in_order_at_the_configured_rate() -> None:
     log = log_of()
     assert begin(log) == begin(log) == ["exe_a"]
     log.now += SECOND
     assert begin(log) == ["exe_a", "exe_b"]
-    log.now += 60 * SECOND  # nobody led; what was missed is not made up for at once
+    log.now += 60 * SECOND  # no leader meanwhile; the delay is not caught up all at once
     assert begin(log) == ["exe_a", "exe_b", "exe_c", "exe_d"]
-    assert {one.trigger for one in log.state.executions.values()} == {Trigger.REPLAY}
+    assert {run.trigger for run in log.state.executions.values()} == {Trigger.REPLAY}
     redrive = log.state.redrives["rdr_1"]
     assert (redrive.state, redrive.begun, redrive.runs) == (RedriveState.DONE, 4, ())
     assert planned(log) == []
 
 
-def test_no_burst_follows_a_leader_that_was_away() -> None:
+def test_leader_outage_does_not_cause_a_burst() -> None:
     log = log_of(every_us=2 * SECOND)
     log.now += 3600 * SECOND
     assert len(begin(log)) == 2
 
 
-def test_a_job_that_does_not_overlap_has_one_at_a_time_and_holds_up_no_other() -> None:
+def test_non_overlapping_job_replays_serially_without_blocking_others() -> None:
     log = log_of("forbid", every_us=1)
     assert begin(log) == ["exe_a"]
     log.now += SECOND
@@ -88,7 +88,7 @@ def test_a_job_that_does_not_overlap_has_one_at_a_time_and_holds_up_no_other() -
     assert begin(log) == ["exe_c", "exe_d"]
 
 
-def test_a_proposal_that_lost_its_race_or_its_epoch_begins_nothing() -> None:
+def test_duplicate_or_stale_proposal_starts_nothing() -> None:
     log = log_of()
     [command] = planned(log)
     assert (log.ok(command), log.ok(command)) == (1, 0)
@@ -96,7 +96,7 @@ def test_a_proposal_that_lost_its_race_or_its_epoch_begins_nothing() -> None:
     assert log.refused(command).code == "NO_LEADER"
 
 
-def test_a_cancelled_one_begins_no_more() -> None:
+def test_cancelled_redrive_starts_no_more_runs() -> None:
     log = log_of()
     begin(log)
     assert log.ok(CancelRedrive(id="rdr_1")) == log.ok(CancelRedrive(id="rdr_1"))
@@ -121,16 +121,16 @@ def test_paused_jobs_wait_and_deleted_ones_are_left_out() -> None:
     assert (redrive.state, redrive.begun) == (RedriveState.DONE, 2)
 
 
-def test_a_snapshot_holds_it() -> None:
+def test_redrive_survives_a_snapshot() -> None:
     log = log_of()
     begin(log)
     assert decode_state(encode_state(log.state)).redrives == log.state.redrives
 
 
 @pytest.mark.parametrize("count", [20])
-def test_there_is_a_most_that_run_at_once(count: int) -> None:
+def test_number_of_concurrent_redrives_is_limited(count: int) -> None:
     log = log_of()
     for number in range(2, count + 1):
-        other = Redrive(id=f"rdr_{number}", runs=RUNS, namespaces=(), total=4, every_us=1)
-        log.ok(StartRedrive(redrive=other))
-    assert "is the most" in log.refused(StartRedrive(redrive=other)).message
+        redrive = Redrive(id=f"rdr_{number}", runs=RUNS, namespaces=(), total=4, every_us=1)
+        log.ok(StartRedrive(redrive=redrive))
+    assert "is the most" in log.refused(StartRedrive(redrive=redrive)).message

@@ -1,4 +1,4 @@
-"""What is noted of documents that other regions have, too."""
+"""Tests for the metadata of resources that are replicated between regions."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ STAMP = Replica(5, "eu")
 
 
 class Log:
-    """A machine and its log."""
+    """A state machine and its log index."""
 
     def __init__(self) -> None:
         self.state = State()
@@ -49,12 +49,12 @@ class Log:
         return self.take(NoteReplicas(epoch=0, notes=ReplicationUpdate(**notes)))
 
 
-def test_what_comes_from_a_region_is_written_and_noted_at_once_or_not_at_all() -> None:
+def test_replicated_write_and_its_metadata_are_applied_atomically() -> None:
     log = Log()
     log.save(1)
-    seen = edit_fingerprint(log.state.resources[DISK])
+    fingerprint = edit_fingerprint(log.state.resources[DISK])
     log.save(2)
-    late = ReplicationUpdate(things={DISK: STAMP}, before={DISK: seen})
+    late = ReplicationUpdate(things={DISK: STAMP}, before={DISK: fingerprint})
     assert log.save(3, late).code == "CONFLICT"
     assert log.state.resources[DISK].body == {"permits": 2}
     assert not log.state.replicas.known
@@ -62,13 +62,16 @@ def test_what_comes_from_a_region_is_written_and_noted_at_once_or_not_at_all() -
         things={DISK: STAMP}, before={DISK: edit_fingerprint(log.state.resources[DISK])}
     )
     assert isinstance(log.save(3, now), Accepted)
-    known = log.state.replicas.known[DISK]
-    assert (known.mark, known.entry) == (edit_fingerprint(log.state.resources[DISK]), log.index)
+    metadata = log.state.replicas.known[DISK]
+    assert (metadata.mark, metadata.entry) == (
+        edit_fingerprint(log.state.resources[DISK]),
+        log.index,
+    )
     assert log.state.replicas.latest == 5
     assert decode_state(encode_state(log.state)) == log.state
 
 
-def test_what_was_edited_meanwhile_is_left_out_of_a_note() -> None:
+def test_metadata_update_skips_resources_edited_in_the_meantime() -> None:
     log = Log()
     log.save(1)
     before = {DISK: 1, "semaphore/default/gone": 0}
@@ -76,17 +79,17 @@ def test_what_was_edited_meanwhile_is_left_out_of_a_note() -> None:
     assert [*log.state.replicas.known] == ["semaphore/default/gone"]
 
 
-def test_a_conflict_that_was_decided_anywhere_stays_so(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_resolved_conflict_stays_resolved(monkeypatch: pytest.MonkeyPatch) -> None:
     log = Log()
-    one, *others = (
-        Conflict(thing=DISK, region="eu", at=at, body=None, state=state)
-        for at, state in ((1, OPEN), (2, SETTLED), (3, SETTLED))
+    first, *later = (
+        Conflict(thing=DISK, region="eu", at=at_us, body=None, state=state)
+        for at_us, state in ((1, OPEN), (2, SETTLED), (3, SETTLED))
     )
-    log.note(conflicts=(one,))
-    assert log.take(DecideConflict(conflict=one.id)) == Accepted()
-    log.note(conflicts=(one,))
-    assert log.state.replicas.conflicts[one.id].state == DECIDED
+    log.note(conflicts=(first,))
+    assert log.take(DecideConflict(conflict=first.id)) == Accepted()
+    log.note(conflicts=(first,))
+    assert log.state.replicas.conflicts[first.id].state == DECIDED
     assert log.take(DecideConflict(conflict="none")).code == "NOT_FOUND"
     monkeypatch.setattr(rules, "CONFLICTS_MAX", 2)
-    log.note(conflicts=tuple(others))
-    assert [*log.state.replicas.conflicts] == [other.id for other in others], "the oldest goes"
+    log.note(conflicts=tuple(later))
+    assert [*log.state.replicas.conflicts] == [conflict.id for conflict in later], "the oldest goes"

@@ -1,4 +1,4 @@
-"""Resources in the machine: versions, who set what, and who may not lose what it names."""
+"""Tests for resources in the state machine: versions, field owners and references."""
 
 from __future__ import annotations
 
@@ -14,8 +14,8 @@ URL = {"url": "http://h/${secret:slack}"}
 
 
 def draft(name: str = "slack", **fields: Any) -> Draft:
-    given = {"body": {}, "sealed": {"value": "k1.abc"}} | fields
-    return Draft(kind="secret", namespace="default", name=name, **given)
+    values = {"body": {}, "sealed": {"value": "k1.abc"}} | fields
+    return Draft(kind="secret", namespace="default", name=name, **values)
 
 
 def saved(log: Log, *drafts: Draft) -> Any:
@@ -27,7 +27,7 @@ def log() -> Log:
     return Log()
 
 
-def test_an_edit_is_a_version_and_an_equal_one_is_none(log: Log) -> None:
+def test_only_a_changed_resource_gets_a_new_version(log: Log) -> None:
     assert saved(log, draft()) == [1]
     assert saved(log, draft()) == [1]
     assert saved(log, draft(body={"description": "chat"})) == [2]
@@ -36,14 +36,14 @@ def test_an_edit_is_a_version_and_an_equal_one_is_none(log: Log) -> None:
     assert set(resource.set_by) == {"value", "description"}
 
 
-def test_an_edit_of_another_version_is_refused(log: Log) -> None:
+def test_edit_of_a_stale_version_is_rejected(log: Log) -> None:
     saved(log, draft(if_version=0))
     for version in (0, 2):
         refused = log.refused(ApplyResources(save=(draft(body={"a": 1}, if_version=version),)))
         assert (refused.code, refused.field) == ("CONFLICT", "version")
 
 
-def test_all_of_a_command_or_nothing(log: Log) -> None:
+def test_command_is_applied_atomically(log: Log) -> None:
     needs = draft("b", refs=("secret/default/none",))
     assert log.refused(ApplyResources(save=(draft("a"), needs))).code == "CONFLICT"
     assert log.state.resources == {}
@@ -53,7 +53,7 @@ def test_all_of_a_command_or_nothing(log: Log) -> None:
     assert log.state.resources == {}
 
 
-def test_a_job_needs_the_secrets_that_it_names_and_keeps_them(log: Log) -> None:
+def test_secrets_referenced_by_a_job_must_exist_and_cannot_be_deleted(log: Log) -> None:
     create = CreateJobs(jobs=(new_job("a", webhook=URL),))
     assert "there is no secret default/slack" in log.refused(create).message
     saved(log, draft())
@@ -71,7 +71,7 @@ def test_a_job_needs_the_secrets_that_it_names_and_keeps_them(log: Log) -> None:
     log.ok(ApplyResources(delete=("secret/default/slack",)))
 
 
-def test_a_kind_that_this_build_does_not_know_is_kept_whole(log: Log) -> None:
+def test_resource_of_an_unknown_kind_is_stored_unchanged(log: Log) -> None:
     later = Draft(kind="robot", namespace="x", name="r2", body={"arms": [{"length": 2.5}]})
     assert saved(log, later) == [1]
     (event,) = log.committed[-1].events

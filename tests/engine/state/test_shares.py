@@ -1,4 +1,4 @@
-"""Quotas and semaphores: who begins, who waits, and that nobody waits for ever."""
+"""Tests for quotas and semaphores: limits, queue order and freedom from starvation."""
 
 from __future__ import annotations
 
@@ -47,17 +47,17 @@ def log_with(*drafts: Draft, jobs: int = 3, **fields: Any) -> Log:
 
 
 def due(log: Log, epoch: int) -> list[str]:
-    """Claim all jobs' next fire times; those that begin."""
+    """Claim every job's next fire time, and return the runs that start."""
     fires = tuple(
-        Fire(job, log.state.jobs[job].generation, at, at + 10 * SECOND)
-        for job, at in log.state.next_us.items()
+        Fire(job, log.state.jobs[job].generation, fire_us, fire_us + 10 * SECOND)
+        for job, fire_us in log.state.next_us.items()
     )
     return list(log.ok(StartExecutions(epoch=epoch, fires=fires)))
 
 
 def begin_next(log: Log, epoch: int) -> list[str]:
-    """What the leader does with those in line."""
-    begins = tuple(Begin(one.id, one.attempt) for one in startable_queued_runs(log.state, 100))
+    """Start the queued runs that can get a slot, as the leader does."""
+    begins = tuple(Begin(run.id, run.attempt) for run in startable_queued_runs(log.state, 100))
     return list(log.ok(StartExecutions(epoch=epoch, begins=begins))) if begins else []
 
 
@@ -67,11 +67,11 @@ def end(log: Log, execution: str, outcome: AttemptOutcome = AttemptOutcome.SUCCE
 
 
 def waiting(log: Log) -> list[str]:
-    return [one.id for one in log.state.executions.values() if one.in_line]
+    return [run.id for run in log.state.executions.values() if run.in_line]
 
 
 @pytest.mark.parametrize("bound", [semaphore(permits=2), namespace(max_concurrent_jobs=2)])
-def test_what_has_no_place_waits_in_line_and_begins_in_its_order(bound: Draft) -> None:
+def test_runs_without_a_slot_are_queued_and_start_in_order(bound: Draft) -> None:
     log = log_with(bound, jobs=4, semaphores=["db"] if bound.kind == "semaphore" else [])
     epoch = lead(log)
     first = due(log, epoch)
@@ -112,7 +112,7 @@ def test_a_run_keeps_its_permit_between_attempts_and_when_its_node_dies() -> Non
     assert len(begin_next(log, later)) == 1
 
 
-def test_who_comes_anew_passes_nobody_in_line() -> None:
+def test_new_run_does_not_overtake_queued_runs() -> None:
     log = log_with(semaphore(), jobs=2, semaphores=["db"])
     epoch = lead(log)
     (run,) = due(log, epoch)
@@ -124,27 +124,27 @@ def test_who_comes_anew_passes_nobody_in_line() -> None:
     assert begin_next(log, epoch) == [first]
 
 
-def test_who_waits_for_a_semaphore_keeps_no_place_of_its_namespace() -> None:
+def test_run_waiting_for_a_semaphore_holds_no_namespace_slot() -> None:
     log = log_with(semaphore(), namespace(max_concurrent_jobs=2), jobs=3, semaphores=["db"])
     log.with_jobs(new_job("free"))
     assert len(due(log, lead(log))) == 2
 
 
-def test_a_minute_begins_so_many_and_the_rest_has_its_own() -> None:
+def test_runs_over_the_rate_quota_are_deferred_to_later_minutes() -> None:
     log = log_with(namespace(max_executions_per_minute=2), jobs=5)
     epoch = lead(log)
     assert len(due(log, epoch)) == 2
-    late = [one.due_us for one in log.state.executions.values() if one.status is Status.PENDING]
+    late = [run.due_us for run in log.state.executions.values() if run.status is Status.PENDING]
     assert late == [MINUTE, MINUTE, 2 * MINUTE]
     log.ok(ApplyResources(save=(namespace(max_executions_per_minute=100),)))
-    late = [one.due_us for one in log.state.executions.values() if one.status is Status.PENDING]
+    late = [run.due_us for run in log.state.executions.values() if run.status is Status.PENDING]
     assert late == [MINUTE] * 3
     log.ok(ApplyResources(save=(namespace(),)))
-    late = [one.due_us for one in log.state.executions.values() if one.status is Status.PENDING]
+    late = [run.due_us for run in log.state.executions.values() if run.status is Status.PENDING]
     assert late == [log.now] * 3
 
 
-def test_jobs_beyond_the_quota_are_refused_with_what_is_left() -> None:
+def test_job_quota_error_reports_the_remaining_quota() -> None:
     log = log_with(namespace(max_jobs=4))
     refused = log.refused(CreateJobs(jobs=(new_job("a"), new_job("b"))))
     assert (refused.code, refused.field) == ("QUOTA_EXCEEDED", "namespace")
@@ -154,7 +154,7 @@ def test_jobs_beyond_the_quota_are_refused_with_what_is_left() -> None:
     assert log.refused(move).code == "QUOTA_EXCEEDED"
 
 
-def test_a_quota_counts_what_runs_already() -> None:
+def test_new_quota_counts_runs_that_are_already_running() -> None:
     log = log_with(semaphore(), jobs=3)
     epoch = lead(log)
     running = due(log, epoch)
@@ -168,7 +168,7 @@ def test_a_quota_counts_what_runs_already() -> None:
     assert begin_next(log, epoch) == ["exe_new"]
 
 
-def test_an_edit_lets_go_who_waits_for_what_is_not_needed_any_more() -> None:
+def test_removing_a_semaphore_from_a_job_releases_its_queued_runs() -> None:
     log = log_with(semaphore(), jobs=2, semaphores=["db"])
     epoch = lead(log)
     due(log, epoch)
@@ -178,7 +178,7 @@ def test_an_edit_lets_go_who_waits_for_what_is_not_needed_any_more() -> None:
     assert log.ok(StartExecutions(epoch=epoch, begins=(Begin(second, 1),))) == [second]
 
 
-def test_what_is_named_or_lived_in_stays() -> None:
+def test_semaphore_or_namespace_in_use_cannot_be_deleted() -> None:
     log = log_with(semaphore(), namespace(), jobs=1, semaphores=["db"])
     for key in ("semaphore/default/db", "namespace//default"):
         assert log.refused(ApplyResources(delete=(key,))).code == "CONFLICT"
@@ -188,7 +188,7 @@ def test_what_is_named_or_lived_in_stays() -> None:
     log.ok(ApplyResources(delete=("semaphore/default/db", "namespace//default")))
 
 
-def test_whatever_happens_nobody_has_too_much_and_all_have_their_turn() -> None:
+def test_random_workloads_respect_limits_and_starve_no_run() -> None:
     for seed in range(60):
         rng = random.Random(seed)
         permits = {name: rng.randint(1, 3) for name in "abc"}
@@ -203,21 +203,21 @@ def test_whatever_happens_nobody_has_too_much_and_all_have_their_turn() -> None:
         ]
         log.with_jobs(*jobs)
         epoch = lead(log)
-        asked = 0
+        triggered = 0
         for step in range(300):
             if step < 200 and rng.random() < 0.5:
-                asked += 1
-                name = f"exe_{asked}"
+                triggered += 1
+                name = f"exe_{triggered}"
                 log.ok(TriggerJob(job_id=rng.choice(jobs).id, execution_id=name))
                 log.ok(StartExecutions(epoch=epoch, begins=(Begin(name, 1),)))
-            running = [k for k, one in log.state.executions.items() if one.started_us]
+            running = [k for k, run in log.state.executions.items() if run.started_us]
             if running and rng.random() < 0.6:
                 log.ok(CancelExecution(id=rng.choice(running)))
             log.now += 1
             begin_next(log, epoch)
             _holds(log, permits, most)
         while log.state.executions:
-            running = [k for k, one in log.state.executions.items() if one.started_us]
+            running = [k for k, run in log.state.executions.items() if run.started_us]
             assert running, f"seed {seed}: {waiting(log)} wait for ever"
             log.ok(CancelExecution(id=running[0]))
             begin_next(log, epoch)
@@ -225,16 +225,16 @@ def test_whatever_happens_nobody_has_too_much_and_all_have_their_turn() -> None:
 
 
 def _holds(log: Log, permits: dict[str, int], most: int) -> None:
-    runs = [one for one in log.state.executions.values() if one.started_us]
+    runs = [run for run in log.state.executions.values() if run.started_us]
     assert len(runs) <= most
     for name, count in permits.items():
         users = [
-            one for one in runs if f"default/{name}" in log.state.jobs[one.job_id].spec.semaphores
+            run for run in runs if f"default/{name}" in log.state.jobs[run.job_id].spec.semaphores
         ]
         assert len(users) <= count
 
 
-def test_a_waiting_claim_is_told_as_such() -> None:
+def test_queued_claim_records_what_it_waits_for() -> None:
     log = log_with(semaphore(), jobs=2, semaphores=["db"])
     due(log, lead(log))
     (added,) = [e for e in log.committed[-1].events if isinstance(e, ExecutionAdded)]

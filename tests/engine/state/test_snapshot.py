@@ -1,4 +1,4 @@
-"""Snapshots: what older nodes wrote and read, and what jobs share."""
+"""Tests for state snapshots: compatibility with older nodes, and shared objects."""
 
 from __future__ import annotations
 
@@ -21,21 +21,21 @@ from engine.state.snapshot import JOBS_PER_LINE, decode_state, encode_state
 from tests.kit.jobs import new_job, spec
 
 OLD = Path(__file__).parents[2] / "data" / "snapshots" / "level-1.json"
-"""Written by a node of level 1, of five entries."""
+"""Snapshot of five entries, written by a node at log format level 1."""
 MAIL = {"namespace": "ops", "schedule": "0 7 * * 1-5", "tags": {"team": "blue"}}
 
 
 def replica(*commands: Command) -> Replica:
-    made = Replica(watermark=lambda: 0, on_gap=lambda *_: None)
+    node = Replica(watermark=lambda: 0, on_gap=lambda *_: None)
     for index, command in enumerate(commands, 1):
-        made.apply(
+        node.apply(
             index, encode(Entry(at=index, actor="alice", request_id=f"r{index}", command=command))
         )
-    return made
+    return node
 
 
-def held(where: Replica, ref: str) -> Job:
-    job = where.view.job(ref)
+def held(node: Replica, ref: str) -> Job:
+    job = node.view.job(ref)
     assert job is not None
     return job
 
@@ -46,7 +46,7 @@ def registered(name: str, level: int) -> RegisterNode:
     )
 
 
-def test_a_snapshot_of_level_1_opens() -> None:
+def test_level_1_snapshot_can_be_restored() -> None:
     opened = replica()
     opened.restore([OLD.read_bytes()], 5)
     view = opened.view
@@ -60,18 +60,18 @@ def test_a_snapshot_of_level_1_opens() -> None:
     assert len(view.open_executions("job_backup")) == 1
 
 
-def test_what_was_restored_from_either_format_is_one_state() -> None:
+def test_both_formats_restore_to_the_same_state() -> None:
     first, second = replica(), replica()
     first.restore([OLD.read_bytes()], 5)
     second.restore(first.snapshot(), 5)
     assert second.state_bytes() == first.state_bytes()
     for command in (registered("n1", 2), DisableJob(id="job_backup")):
-        for one in (first, second):
-            one.apply(6, encode(Entry(at=6, actor="a", request_id="r", command=command)))
+        for node in (first, second):
+            node.apply(6, encode(Entry(at=6, actor="a", request_id="r", command=command)))
     assert second.state_bytes() == first.state_bytes()
 
 
-def test_a_node_of_level_1_in_the_cluster_gets_what_it_can_read() -> None:
+def test_snapshot_uses_the_old_format_while_a_level_1_node_is_a_member() -> None:
     jobs = CreateJobs(jobs=(new_job(), new_job("mail", **MAIL)))
     older = replica(registered("n1", 2), registered("n2", 1), jobs)
     (line,) = older.snapshot()
@@ -86,47 +86,47 @@ def test_a_node_of_level_1_in_the_cluster_gets_what_it_can_read() -> None:
     assert len(list(older.snapshot())) == 3
 
 
-def test_what_an_older_node_would_lose_is_in_a_format_that_it_refuses() -> None:
+def test_state_unknown_to_older_nodes_uses_a_format_that_they_reject() -> None:
     team = Draft(kind="team", namespace="", name="data", body={})
-    given, again = replica(ApplyResources(save=(team,))), replica()
-    lines = list(given.snapshot())
+    original, restored = replica(ApplyResources(save=(team,))), replica()
+    lines = list(original.snapshot())
     assert msgspec.json.decode(lines[1])["format"] == 3
-    again.restore(lines, 1)
-    assert again.state_bytes() == given.state_bytes()
-    assert again.view.resource("team//data")
+    restored.restore(lines, 1)
+    assert restored.state_bytes() == original.state_bytes()
+    assert restored.view.resource("team//data")
 
 
-def test_a_format_of_later_nodes_is_refused() -> None:
+def test_newer_format_is_rejected() -> None:
     with pytest.raises(Incompatible, match="format 9"):
         decode_state([b'{"format":9}'])
     with pytest.raises(Incompatible, match="format 9"):
         replica().restore([b'{"format":9,"through":0,"pending":[]}'], 1)
 
 
-def test_many_jobs_take_several_lines_and_come_back_in_their_order() -> None:
+def test_many_jobs_span_several_lines_and_keep_their_order() -> None:
     jobs = tuple(new_job(f"j{number}") for number in range(JOBS_PER_LINE + 1))
-    given = replica(CreateJobs(jobs=jobs))
-    lines = list(encode_state(given._state))
+    original = replica(CreateJobs(jobs=jobs))
+    lines = list(encode_state(original._state))
     assert len(lines) == 3
     assert list(decode_state(lines).jobs) == [job.id for job in jobs]
     assert all(line.count(b"\n") == 1 and line.endswith(b"\n") for line in lines)
 
 
-def test_jobs_share_what_they_have_in_common() -> None:
+def test_jobs_share_equal_values_in_memory() -> None:
     first, second = (new_job(name, retry_policy={"max_attempts": 7}, **MAIL) for name in "ab")
-    given = replica(CreateJobs(jobs=(first,)), CreateJobs(jobs=(second,)))
-    again = replica()
-    again.restore(given.snapshot(), 2)
-    for where in (given, again):
-        one, other = (held(where, f"job_{name}") for name in "ab")
-        assert one.spec.tags is other.spec.tags
-        assert one.spec.schedule is other.spec.schedule
-        assert one.spec.retry_policy is other.spec.retry_policy
-        assert one.spec.webhook.headers is other.spec.webhook.headers
+    original = replica(CreateJobs(jobs=(first,)), CreateJobs(jobs=(second,)))
+    restored = replica()
+    restored.restore(original.snapshot(), 2)
+    for node in (original, restored):
+        job_a, job_b = (held(node, f"job_{name}") for name in "ab")
+        assert job_a.spec.tags is job_b.spec.tags
+        assert job_a.spec.schedule is job_b.spec.schedule
+        assert job_a.spec.retry_policy is job_b.spec.retry_policy
+        assert job_a.spec.webhook.headers is job_b.spec.webhook.headers
 
 
-def test_a_default_that_was_spelled_out_gives_the_same_bytes() -> None:
-    spelled = encode(
+def test_explicit_default_encodes_like_an_omitted_one() -> None:
+    encoded = encode(
         Entry(
             at=1,
             actor="alice",
@@ -134,42 +134,42 @@ def test_a_default_that_was_spelled_out_gives_the_same_bytes() -> None:
             command=CreateJobs(jobs=(new_job(timeout="299s", timezone="Asia/Tokyo"),)),
         )
     )
-    full = spelled.replace(b"299000000", b"300000000").replace(b"Asia/Tokyo", b"UTC")
+    full = encoded.replace(b"299000000", b"300000000").replace(b"Asia/Tokyo", b"UTC")
     assert b"300000000" in full
     first, second = replica(), replica(CreateJobs(jobs=(new_job(),)))
     first.apply(1, full)
-    one, other = (held(where, "job_backup") for where in (first, second))
-    assert msgspec.json.encode(one) == msgspec.json.encode(other)
+    explicit, implicit = (held(node, "job_backup") for node in (first, second))
+    assert msgspec.json.encode(explicit) == msgspec.json.encode(implicit)
 
 
 def test_an_edit_keeps_the_policy_that_others_share() -> None:
     edit = UpdateJob(id="job_a", spec=spec("a", timeout="9s"), enabled=True, next_us=None)
-    given = replica(CreateJobs(jobs=(new_job("a"), new_job("b"))), edit)
-    one, other = (held(given, f"job_{name}") for name in "ab")
-    assert one.spec.retry_policy is other.spec.retry_policy
-    assert one.spec.timeout_us == 9_000_000
+    node = replica(CreateJobs(jobs=(new_job("a"), new_job("b"))), edit)
+    job_a, job_b = (held(node, f"job_{name}") for name in "ab")
+    assert job_a.spec.retry_policy is job_b.spec.retry_policy
+    assert job_a.spec.timeout_us == 9_000_000
 
 
-def test_the_answer_to_events_comes_back() -> None:
-    taken = TakenEvent(0, 1, "exe_1", "", '{"id": "1"}')
-    made = replica(
+def test_result_of_take_events_survives_a_snapshot() -> None:
+    event = TakenEvent(0, 1, "exe_1", "", '{"id": "1"}')
+    node = replica(
         CreateJobs(jobs=(new_job("a"),)),
-        TakeEvents(intakes=(Intake("trigger/default/t", "job_a"),), events=(taken,)),
+        TakeEvents(intakes=(Intake("trigger/default/t", "job_a"),), events=(event,)),
     )
-    state = decode_state(encode_state(made._state))
-    assert state.requests["r2"] == made._state.requests["r2"]
+    state = decode_state(encode_state(node._state))
+    assert state.requests["r2"] == node._state.requests["r2"]
     assert "exe_1" in state.batches.waiting
 
 
-def test_a_restored_state_holds_each_id_and_each_moment_once() -> None:
-    given = replica(CreateJobs(jobs=(new_job("a"), new_job("b"))))
-    again = replica()
-    again.restore(given.snapshot(), 1)
-    view, state = again.view, again._state
+def test_restored_state_interns_ids_and_timestamps() -> None:
+    original = replica(CreateJobs(jobs=(new_job("a"), new_job("b"))))
+    restored = replica()
+    restored.restore(original.snapshot(), 1)
+    view, state = restored.view, restored._state
     assert view.next_us("job_a") is view.next_us("job_b")
-    answer = state.requests["r1"].accepted
-    assert answer is not None
-    for known, told in zip(view.jobs(), answer.value, strict=True):
-        assert known.id is told
-        assert state.by_name["default"][known.name] is told
-    assert again.state_bytes() == given.state_bytes()
+    result = state.requests["r1"].accepted
+    assert result is not None
+    for job, job_id in zip(view.jobs(), result.value, strict=True):
+        assert job.id is job_id
+        assert state.by_name["default"][job.name] is job_id
+    assert restored.state_bytes() == original.state_bytes()

@@ -1,4 +1,4 @@
-"""Runs that are stopped, end with their job, or whose job is edited while they are under way."""
+"""Tests for runs that are cancelled, or whose job is disabled, deleted or edited."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def lead(log: Log) -> int:
 
 
 def start(log: Log, at: int = 10 * SECOND) -> str:
-    """The run of a fire time, under way."""
+    """Claim a fire time, and return the id of its running run."""
     log.now = at
     generation = log.state.jobs[JOB].generation
     claim = Fire(JOB, generation, at, at + 10 * SECOND)
@@ -72,7 +72,7 @@ def working(**fields: object) -> Log:
         ("replace", lambda _: TriggerJob(job_id=JOB, execution_id="exe_2"), "replaced by exe_2"),
     ],
 )
-def test_an_attempt_that_is_stopped_has_its_row_and_steps(
+def test_cancelled_attempt_is_recorded_in_the_history_with_its_steps(
     policy: str, stop: object, reason: str
 ) -> None:
     log = working(concurrency=policy)
@@ -93,7 +93,7 @@ def test_an_attempt_that_is_stopped_has_its_row_and_steps(
     assert (execution[8], execution[17]) == ("cancelled", 1)
 
 
-def test_a_run_by_hand_is_refused_where_its_request_may_have_been_forgotten() -> None:
+def test_manual_run_is_rejected_if_its_request_id_may_have_been_evicted() -> None:
     log = working()
     log.index = REQUESTS_MAX + 10
     old = TriggerJob(job_id=JOB, execution_id="exe_1", known_upto=9)
@@ -102,7 +102,7 @@ def test_a_run_by_hand_is_refused_where_its_request_may_have_been_forgotten() ->
     assert log.ok(replace(old, known_upto=20)) == "exe_1"
 
 
-def test_what_waits_has_no_attempt_that_could_be_cancelled() -> None:
+def test_cancelling_a_pending_run_records_no_attempt() -> None:
     log = working()
     run = start(log)
     fail(log, run)
@@ -110,7 +110,7 @@ def test_what_waits_has_no_attempt_that_could_be_cancelled() -> None:
     assert isinstance(event, ExecutionEnded)
 
 
-def test_an_entry_of_an_older_log_is_decided_as_it_was() -> None:
+def test_cancelling_in_an_old_log_entry_records_no_attempt() -> None:
     log = working()
     run = start(log)
     entry = Entry(at=log.now, actor="a", request_id="", command=CancelExecution(id=run), level=1)
@@ -132,14 +132,14 @@ def test_disabling_a_job_ends_the_run_that_waits_for_its_retry() -> None:
     assert not log.state.executions, "it is not taken up again"
 
 
-def test_an_edit_that_disables_does_the_same() -> None:
+def test_disabling_through_an_edit_also_ends_the_waiting_run() -> None:
     log = working()
     fail(log, start(log))
     log.ok(UpdateJob(id=JOB, spec=spec(), enabled=False, next_us=None))
     assert not log.state.executions
 
 
-def test_an_attempt_under_way_ends_by_itself_and_is_the_last() -> None:
+def test_running_attempt_of_a_disabled_job_finishes_without_a_retry() -> None:
     log = working()
     run = start(log)
     log.ok(DisableJob(id=JOB))
@@ -161,7 +161,7 @@ def test_a_lost_attempt_of_a_disabled_job_is_not_sent_again() -> None:
     assert ended.status is Status.UNKNOWN
 
 
-def test_what_a_person_started_goes_on_while_the_job_is_disabled() -> None:
+def test_manual_run_continues_while_the_job_is_disabled() -> None:
     log = working(concurrency="allow")
     log.now = 10 * SECOND
     log.ok(TriggerJob(job_id=JOB, execution_id="exe_1"))
@@ -181,14 +181,14 @@ def edit(log: Log, name: str = "renamed", **fields: object) -> None:
 
 
 def rows_of(committed: Committed) -> tuple[object, ...]:
-    """Name, version, URL and method that the history has of the one run that ended."""
+    """Return the name, version, URL and method in the history row of the ended run."""
     rows = empty_rows()
     project(committed, rows)
     (row,) = rows["executions"]
     return row[5], row[7], row[23], row[24]
 
 
-def test_a_run_is_recorded_as_it_was_sent_however_its_job_was_edited_since() -> None:
+def test_run_is_recorded_with_the_job_version_that_was_sent() -> None:
     log = working(retry_policy={"max_attempts": 1})
     run = start(log)
     edit(log, retry_policy={"max_attempts": 1})
@@ -201,7 +201,7 @@ def test_a_run_is_recorded_as_it_was_sent_however_its_job_was_edited_since() -> 
     assert not log.state.former, "no version is kept for longer than it is needed"
 
 
-def test_a_retry_is_sent_by_the_latest_version_and_says_so() -> None:
+def test_retry_uses_and_records_the_latest_version() -> None:
     log = working(retry_policy={"max_attempts": 2})
     run = start(log)
     edit(log, retry_policy={"max_attempts": 2})
@@ -212,7 +212,7 @@ def test_a_retry_is_sent_by_the_latest_version_and_says_so() -> None:
     assert rows_of(fail(log, run, 2)) == ("renamed", 2, "http://new.example/", "PUT")
 
 
-def test_a_cancelled_retry_is_recorded_by_what_was_sent() -> None:
+def test_cancelled_retry_is_recorded_with_the_version_that_was_sent() -> None:
     log = working()
     run = start(log)
     fail(log, run)
@@ -220,7 +220,7 @@ def test_a_cancelled_retry_is_recorded_by_what_was_sent() -> None:
     assert rows_of(log.do(CancelExecution(id=run)))[:2] == ("backup", 1)
 
 
-def test_a_fire_in_line_waits_while_its_job_is_busy() -> None:
+def test_backlog_fire_waits_while_its_job_is_busy() -> None:
     log = working()
     first = start(log)
     claim = Fire(JOB, 1, 20 * SECOND, 30 * SECOND)

@@ -1,4 +1,4 @@
-"""Edits decide what is due, or are refused: no fire time is left without a record."""
+"""Tests that an edit either records every due fire time as superseded or is rejected."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def which(request: pytest.FixtureRequest) -> int:
     return int(request.param)
 
 
-def test_what_is_due_is_decided_by_the_edit(which: int) -> None:
+def test_edit_skips_the_fire_times_that_are_due(which: int) -> None:
     log = Log().with_jobs(new_job(**EACH))
     log.now = 12 * SECOND
     committed = log.do(edits(skip(12 * SECOND, 3))[which])
@@ -57,7 +57,7 @@ def test_an_edit_that_would_leave_a_fire_time_undecided_is_refused(
     assert log.state.next_us[JOB] == DUE
 
 
-def test_the_leader_may_be_quicker(which: int) -> None:
+def test_edit_does_not_skip_a_fire_time_that_the_leader_already_claimed(which: int) -> None:
     log = Log().with_jobs(new_job(concurrency="allow", **EACH))
     epoch = lead(log)
     log.now = DUE
@@ -76,7 +76,7 @@ def test_an_edit_that_keeps_the_schedule_leaves_due_fire_times_to_the_leader() -
     assert log.state.next_us[JOB] == DUE
 
 
-def test_an_edit_of_an_older_release_means_what_it_meant() -> None:
+def test_edit_from_an_older_release_keeps_its_old_behaviour() -> None:
     log = Log().with_jobs(new_job(**EACH))
     log.now = 12 * SECOND
     log.ok(DisableJob(id=JOB))

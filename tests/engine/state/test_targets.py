@@ -1,4 +1,4 @@
-"""Runs that wait for their target, as the cluster agrees on them."""
+"""Tests for circuit breakers in the state machine, and runs that wait for a target."""
 
 from __future__ import annotations
 
@@ -28,8 +28,8 @@ UNTIL = 3600 * SECOND
 
 def put_off(log: Log, epoch: int, key: str, attempt: int = 1) -> int:
     begun = log.state.executions[key].attempt_started_us
-    one = PutOff(key, attempt, begun, "api:80", "api:80 to recover", UNTIL)
-    return int(log.ok(PutOffAttempts(epoch=epoch, attempts=(one,))))
+    deferral = PutOff(key, attempt, begun, "api:80", "api:80 to recover", UNTIL)
+    return int(log.ok(PutOffAttempts(epoch=epoch, attempts=(deferral,))))
 
 
 def test_a_run_that_was_not_sent_gives_its_semaphore_to_others() -> None:
@@ -48,8 +48,8 @@ def test_a_run_that_was_not_sent_gives_its_semaphore_to_others() -> None:
     queued = log.state.executions[first]
     assert (queued.awaits, queued.waited) == ("", "the semaphore default/db")
     assert log.state.executions[second].status is Status.RUNNING
-    again = decode_state(encode_state(log.state, LEVEL))
-    assert again.executions == log.state.executions
+    restored = decode_state(encode_state(log.state, LEVEL))
+    assert restored.executions == log.state.executions
 
 
 def end_attempt(log, key, outcome):
@@ -60,7 +60,10 @@ def end_attempt(log, key, outcome):
 
 
 def held_retry(limit, outcome):
-    """A log in which the retry `exe_a` waits for its target, and `exe_b` for the same limit."""
+    """Return a log in which the retry `exe_a` waits for its target.
+
+    `exe_b` waits for the semaphore or quota that `exe_a` also needs.
+    """
     log = Log()
     if limit == "semaphore":
         draft, fields = Draft(kind=limit, namespace="default", name="db", body={}), ["db"]
@@ -99,7 +102,7 @@ def test_a_held_retry_lets_other_jobs_run_and_then_waits_for_its_turn(limit):
     assert [*log.state.shares.holders.values()] == [{"exe_a": None}]
 
 
-def test_a_run_that_may_still_be_working_keeps_its_permit_and_the_alarm_says_why():
+def test_possibly_active_run_keeps_its_permit_and_the_alert_explains_why():
     log, _ = held_retry("semaphore", AttemptOutcome.LOST)
     assert not startable_queued_runs(log.state, 9)
     assert long_waits(log.state, log.now, SECOND) == {
@@ -107,17 +110,17 @@ def test_a_run_that_may_still_be_working_keeps_its_permit_and_the_alarm_says_why
     }
 
 
-def test_only_the_attempt_that_was_begun_then_is_put_off_and_by_the_leader() -> None:
+def test_deferring_requires_the_current_epoch_and_attempt_start_time() -> None:
     log = Log().with_jobs(new_job())
     epoch = lead(log)
     log.now = 10 * SECOND
     (key,) = fire(log, epoch)
-    one = PutOff(key, 1, 10 * SECOND, "api:80", "", UNTIL)
-    assert log.refused(PutOffAttempts(epoch=epoch - 1, attempts=(one,))).code == "NO_LEADER"
-    assert log.ok(PutOffAttempts(epoch=epoch, attempts=(one,))) == 1
+    deferral = PutOff(key, 1, 10 * SECOND, "api:80", "", UNTIL)
+    assert log.refused(PutOffAttempts(epoch=epoch - 1, attempts=(deferral,))).code == "NO_LEADER"
+    assert log.ok(PutOffAttempts(epoch=epoch, attempts=(deferral,))) == 1
     log.now += 1
     log.ok(StartExecutions(epoch=epoch, begins=(Begin(key, 1),)))
-    assert log.ok(PutOffAttempts(epoch=epoch, attempts=(one,))) == 0, "the same said once more"
+    assert log.ok(PutOffAttempts(epoch=epoch, attempts=(deferral,))) == 0, "the same said once more"
     assert log.state.executions[key].status is Status.RUNNING
 
 
@@ -149,29 +152,29 @@ def test_a_manual_run_that_was_never_sent_fails_because_no_other_run_replaces_it
     assert ended.status == "failed"
 
 
-def test_a_target_that_is_tried_is_half_open_unless_a_person_opened_it() -> None:
+def test_probed_circuit_is_half_open_unless_it_was_opened_manually() -> None:
     log = Log()
     epoch = lead(log)
-    found = Circuit(target="api:80", is_open=True, reason="10 of 10 calls failed")
-    tried = structs.replace(found, reason="a probe failed", is_tried=True)
-    log.ok(RecordTargets(epoch=epoch, opened=(found,)))
+    opened = Circuit(target="api:80", is_open=True, reason="10 of 10 calls failed")
+    tried = structs.replace(opened, reason="a probe failed", is_tried=True)
+    log.ok(RecordTargets(epoch=epoch, opened=(opened,)))
     since = log.now
     log.now += SECOND
     assert log.ok(RecordTargets(epoch=epoch, opened=(tried,))) == 1
     assert log.ok(RecordTargets(epoch=epoch, opened=(tried,))) == 0
     circuit = decode_state(encode_state(log.state, LEVEL)).circuits["api:80"]
-    assert (circuit.state, circuit.since_us, circuit.reason) == ("half-open", since, found.reason)
+    assert (circuit.state, circuit.since_us, circuit.reason) == ("half-open", since, opened.reason)
     log.ok(SwitchTarget(target="api:80", is_open=True, reason="", until_us=UNTIL))
     log.ok(RecordTargets(epoch=epoch, opened=(tried,)))
     assert log.state.circuits["api:80"].state == "open"
 
 
-def test_what_a_person_said_stays_until_its_end() -> None:
+def test_manual_circuit_override_lasts_until_it_expires() -> None:
     log = Log()
     epoch = lead(log)
     log.ok(SwitchTarget(target="api:80", is_open=False, reason="", until_us=UNTIL))
-    found = Circuit(target="api:80", is_open=True, reason="10 of 10 calls failed")
-    log.ok(RecordTargets(epoch=epoch, opened=(found,)))
+    opened = Circuit(target="api:80", is_open=True, reason="10 of 10 calls failed")
+    log.ok(RecordTargets(epoch=epoch, opened=(opened,)))
     log.ok(RecordTargets(epoch=epoch, closed=("api:80",)))
     assert (log.state.circuits["api:80"].by, log.state.circuits["api:80"].is_open) == (
         "alice",
@@ -180,5 +183,5 @@ def test_what_a_person_said_stays_until_its_end() -> None:
     log.now = UNTIL
     log.ok(RecordTargets(epoch=epoch, closed=("api:80",)))
     assert not log.state.circuits
-    log.ok(RecordTargets(epoch=epoch, opened=(found,)))
+    log.ok(RecordTargets(epoch=epoch, opened=(opened,)))
     assert log.state.circuits["api:80"].since_us == UNTIL

@@ -1,4 +1,4 @@
-"""Own templates, as the cluster agrees on them."""
+"""Tests for user-published templates in the state machine."""
 
 from __future__ import annotations
 
@@ -18,10 +18,10 @@ def publish(version: str = "1.0.0", identity: str = ID) -> PublishTemplate:
 
 
 def versions(log: Log) -> list[str]:
-    return [one.version for one in log.state.templates[ID]]
+    return [template.version for template in log.state.templates[ID]]
 
 
-def test_the_newest_version_stands_first() -> None:
+def test_versions_are_listed_newest_first() -> None:
     log = Log()
     for version in ("1.0.0", "1.9.0", "1.10.0"):
         assert log.ok(publish(version)) == version
@@ -29,7 +29,7 @@ def test_the_newest_version_stands_first() -> None:
     assert log.state.templates[ID][0].published_by == "alice"
 
 
-def test_a_version_is_never_published_twice_nor_an_earlier_one() -> None:
+def test_duplicate_or_older_version_is_rejected() -> None:
     log = Log()
     log.ok(publish("1.10.0"))
     for version in ("1.10.0", "1.9.0"):
@@ -46,7 +46,7 @@ def test_only_the_latest_versions_are_kept() -> None:
     assert versions(log)[-1] == "1.5.0"
 
 
-def test_there_is_a_bound_to_how_many_there_are() -> None:
+def test_number_of_templates_is_limited() -> None:
     log = Log()
     for number in range(TEMPLATES_MAX):
         log.ok(publish(identity=f"default/backup/t{number}"))
@@ -71,16 +71,18 @@ def test_a_state_without_templates_still_opens() -> None:
     assert decode_state(old) == State()
 
 
-def test_templates_and_their_facts_survive_a_snapshot() -> None:
+def test_templates_and_their_events_survive_a_snapshot() -> None:
     first = Replica(watermark=lambda: 0, on_gap=lambda *_: None)
     commands = (publish("1.0.0"), publish("1.1.0"), WithdrawTemplate(id=ID, version="1.0.0"))
     for index, command in enumerate(commands, 1):
         entry = Entry(at=index, actor="alice", request_id="", command=command)
         first.apply(index, encode(entry))
-    heard: list[str] = []
+    event_names: list[str] = []
     second = Replica(watermark=lambda: 0, on_gap=lambda *_: None)
-    second.subscribe(lambda committed: heard.extend(type(e).__name__ for e in committed.events))
+    second.subscribe(
+        lambda committed: event_names.extend(type(e).__name__ for e in committed.events)
+    )
     second.restore(first.snapshot(), len(commands))
     assert second.state_bytes() == first.state_bytes()
-    assert [one.version for one in second.view.templates()[0]] == ["1.1.0"]
-    assert heard == ["TemplatePublished", "TemplatePublished", "TemplateWithdrawn"]
+    assert [template.version for template in second.view.templates()[0]] == ["1.1.0"]
+    assert event_names == ["TemplatePublished", "TemplatePublished", "TemplateWithdrawn"]

@@ -1,4 +1,4 @@
-"""A time that was wrong: how the log goes back, and its jobs with it."""
+"""Tests for setting log time back after the clock was wrongly ahead."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ HOUR = 3600 * SECOND
 
 @pytest.fixture
 def log() -> Log:
-    """A job whose fire time at an hour ran in the tenth second, and whose next one is later."""
+    """A log at 01:00 with one open run, for the fire time 00:00:10."""
     log = Log().with_jobs(new_job("backup"), new_job("mail"))
     log.ok(ClaimLeadership(node="n1", nonce="1"))
     log.now = HOUR
@@ -48,44 +48,44 @@ def _set_back(log: Log, to_us: int = 12 * SECOND) -> None:
 
 
 def _aim(log: Log, *aims: Aim) -> None:
-    left = len(log.state.unaimed)
-    command = AimJobs(epoch=log.state.epoch, left=left, done=left, aims=aims)
+    remaining = len(log.state.unaimed)
+    command = AimJobs(epoch=log.state.epoch, left=remaining, done=remaining, aims=aims)
     entry = Entry(at=log.now, actor="n1", request_id="", command=command, clock=log.state.clock)
     assert isinstance(_propose(log, entry).result, Accepted)
 
 
-def test_the_time_goes_back_and_what_is_open_keeps_its_age(log: Log) -> None:
+def test_setting_time_back_preserves_the_age_of_open_runs(log: Log) -> None:
     (running,) = log.state.executions.values()
     assert running.started_us == HOUR
     _set_back(log)
     assert log.state.now == 12 * SECOND
     (running,) = log.state.executions.values()
     assert running.started_us == 12 * SECOND
-    assert running.scheduled_us == 10 * SECOND  # a fire time is the run's name
+    assert running.scheduled_us == 10 * SECOND  # the fire time identifies the run, so it stays
 
 
-def test_a_time_that_is_not_ahead_stays(log: Log) -> None:
+def test_setting_time_back_requires_an_earlier_time_and_the_current_epoch(log: Log) -> None:
     refused = log.refused(SetTimeBack(epoch=log.state.epoch, to_us=HOUR))
     assert refused.code == "CONFLICT"
     stale = log.refused(SetTimeBack(epoch=log.state.epoch - 1, to_us=1))
     assert stale.code == "NO_LEADER"
 
 
-def test_what_was_proposed_by_the_wrong_time_is_refused_and_moves_no_clock(log: Log) -> None:
+def test_entry_proposed_with_the_wrong_time_is_rejected_and_ignored(log: Log) -> None:
     _set_back(log)
     create = CreateJobs(jobs=(new_job("late", next_us=HOUR + 20 * SECOND),))
     wrong = Entry(at=HOUR + SECOND, actor="ann", request_id="r", command=create)
     result = _propose(log, wrong).result
     assert isinstance(result, Rejected)
-    assert result.field == "moved"  # the gate looks again
+    assert result.field == "moved"  # the write service retries
     assert log.state.now == 12 * SECOND
     trigger = TriggerJob(job_id="job_mail", execution_id="exe_1")
-    asked = _propose(log, replace(wrong, request_id="t", command=trigger))
-    assert isinstance(asked.result, Accepted)  # that needs no clock
+    triggered = _propose(log, replace(wrong, request_id="t", command=trigger))
+    assert isinstance(triggered.result, Accepted)  # a manual run does not depend on the clock
     assert log.state.executions["exe_1"].due_us == 12 * SECOND
 
 
-def test_an_edit_waits_until_it_is_known_what_ran_ahead(log: Log) -> None:
+def test_edit_is_rejected_until_jobs_are_rescheduled(log: Log) -> None:
     _set_back(log)
     switch = Entry(
         at=log.now,
@@ -98,11 +98,11 @@ def test_an_edit_waits_until_it_is_known_what_ran_ahead(log: Log) -> None:
     assert isinstance(refused, Rejected)
     _aim(log, Aim("job_backup", 20 * SECOND, ()))
     assert log.state.next_us["job_backup"] == 20 * SECOND
-    again = _propose(log, replace(switch, clock=log.state.clock)).result
-    assert isinstance(again, Accepted)
+    retried = _propose(log, replace(switch, clock=log.state.clock)).result
+    assert isinstance(retried, Accepted)
 
 
-def test_what_ran_ahead_does_not_come_again(log: Log) -> None:
+def test_fire_times_that_ran_early_do_not_run_again(log: Log) -> None:
     _set_back(log)
     ran = ((20 * SECOND, 30 * SECOND + 1),)
     _aim(log, Aim("job_backup", 40 * SECOND, ran))
@@ -111,16 +111,16 @@ def test_what_ran_ahead_does_not_come_again(log: Log) -> None:
     assert job is not None
     fires = view.fires(job).between(0, 60 * SECOND)
     unbroken = job.spec.fires(job.id, None).between(0, 60 * SECOND)
-    assert fires == [at for at in unbroken if not 20 * SECOND <= at <= 30 * SECOND]
+    assert fires == [fire_us for fire_us in unbroken if not 20 * SECOND <= fire_us <= 30 * SECOND]
 
 
-def test_an_entry_says_its_clock_only_where_there_is_one() -> None:
+def test_entry_encodes_its_clock_only_if_set() -> None:
     entry = Entry(at=1, actor="a", request_id="", command=DisableJob(id="j"))
     assert b"clock" not in encode(entry)
     assert decode(encode(replace(entry, clock=7))).clock == 7
 
 
-def test_a_time_that_leapt_years_ahead_forgets_nothing_for_an_hour() -> None:
+def test_request_ids_are_kept_for_an_hour_after_a_large_time_jump() -> None:
     log = Log().with_jobs(new_job("backup"))
     log.ok(TriggerJob(job_id="job_backup", execution_id="exe_1"), "once")
     log.now = 10 * 365 * 24 * HOUR
@@ -131,8 +131,8 @@ def test_a_time_that_leapt_years_ahead_forgets_nothing_for_an_hour() -> None:
     assert list(log.state.requests) == ["another", "a third"]
 
 
-def test_what_ran_ahead_is_of_its_schedule() -> None:
-    """An edited schedule is a new word of its people, and fires from then on."""
+def test_schedule_edit_clears_the_fire_times_that_ran_early() -> None:
+    """An edited schedule is a new instruction from the user, so all its fire times run."""
     log = Log().with_jobs(new_job("backup"))
     log.ok(ClaimLeadership(node="n1", nonce="1"))
     log.now = HOUR
@@ -146,16 +146,16 @@ def test_what_ran_ahead_is_of_its_schedule() -> None:
     assert log.state.ran == {}
 
 
-def test_a_pause_of_the_wrong_time_holds_as_long_as_was_meant() -> None:
+def test_pause_created_at_the_wrong_time_keeps_its_duration() -> None:
     log = Log().with_jobs(new_job("backup"))
     log.ok(ClaimLeadership(node="n1", nonce="1"))
-    planned, made = (
+    planned, immediate = (
         Pause(id=name, scope=parse_scope("all"), from_us=start, until_us=end, note="", by="ann")
         for name, start, end in (("a", HOUR, 2 * HOUR), ("b", HOUR + 60 * SECOND, None))
     )
     log.ok(PauseJobs(pause=planned))
     log.now = HOUR + 60 * SECOND
-    log.ok(PauseJobs(pause=made))
+    log.ok(PauseJobs(pause=immediate))
     log.now += 30 * SECOND
     log.ok(ResumeJobs(id="b"))
     log.ok(SetTimeBack(epoch=log.state.epoch, to_us=100 * SECOND))
@@ -164,7 +164,7 @@ def test_a_pause_of_the_wrong_time_holds_as_long_as_was_meant() -> None:
     assert (ended.from_us, ended.until_us) == (70 * SECOND, 100 * SECOND)
 
 
-def test_a_redrive_and_an_order_of_a_target_go_by_the_right_time_too(log: Log) -> None:
+def test_redrives_and_circuit_overrides_shift_when_time_is_set_back(log: Log) -> None:
     log.ok(SwitchTarget(target="api:80", is_open=True, reason="", until_us=2 * HOUR))
     runs = (("exe_a", "job_mail"), ("exe_b", "job_mail"))
     redrive = Redrive(id="rdr_1", runs=runs, namespaces=("default",), total=2, every_us=SECOND)

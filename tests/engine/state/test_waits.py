@@ -1,4 +1,4 @@
-"""A run waits for one thing at a time, whatever is changed meanwhile, and begins in the end."""
+"""Tests that a run waits for one condition at a time and eventually starts, despite edits."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ MINUTE = 60 * SECOND
 
 
 def wanted(name: str, host: str = "", **fields: Any) -> JobSpec:
-    """A job that calls a URL, or with a `host` runs a command there."""
+    """Return a webhook job, or a command job if `host` is given."""
     if host:
         command = {"run": "true", "labels": {"host": host}}
         fields |= {"webhook": None, "dispatch": {"type": "command", "command": command}}
@@ -60,7 +60,7 @@ def log() -> Log:
     return log
 
 
-def test_a_run_that_waits_for_its_target_goes_to_a_worker_once_its_job_does(log: Log) -> None:
+def test_run_waiting_for_a_target_moves_to_a_worker_after_an_edit(log: Log) -> None:
     (run,) = fire(log, log.state.epoch, job="job_a")
     put_off(log, log.state.epoch, run)
     edit(log, wanted("a", "db1"))
@@ -73,7 +73,7 @@ def test_a_run_that_waits_for_its_target_goes_to_a_worker_once_its_job_does(log:
     assert claim(log) == [run]
 
 
-def test_who_leaves_a_line_begins_at_once_though_its_target_kept_it_before(log: Log) -> None:
+def test_run_released_from_a_queue_starts_despite_an_earlier_target_wait(log: Log) -> None:
     edit(log, wanted("a", semaphores=["db"]))
     edit(log, wanted("b", semaphores=["db"]))
     (run,) = fire(log, log.state.epoch, job="job_a")
@@ -87,17 +87,17 @@ def test_who_leaves_a_line_begins_at_once_though_its_target_kept_it_before(log: 
     assert begin(log, run) == [run]
 
 
-def test_an_edit_has_a_run_ask_for_other_permits_though_it_waits_for_its_worker(log: Log) -> None:
+def test_edit_changes_the_permits_of_a_run_waiting_for_a_worker(log: Log) -> None:
     edit(log, wanted("a", "db1", semaphores=["db"]))
     edit(log, wanted("b", semaphores=["db"]))
     edit(log, wanted("c", semaphores=["press"]))
-    (other,) = fire(log, log.state.epoch, job="job_b")
+    (holder,) = fire(log, log.state.epoch, job="job_b")
     fire(log, log.state.epoch, job="job_c")
     fire(log, log.state.epoch, job="job_a")
     run = list(log.state.executions)[-1]
     join(log)
     assert claim(log) == []
-    log.ok(RecordExecutions(results=(result(other, AttemptOutcome.SUCCESS),)))
+    log.ok(RecordExecutions(results=(result(holder, AttemptOutcome.SUCCESS),)))
     begin(log, run)
     assert log.state.executions[run].permits == ("semaphore/default/db",)
     edit(log, wanted("a", "db1", semaphores=["press"]))
@@ -106,7 +106,7 @@ def test_an_edit_has_a_run_ask_for_other_permits_though_it_waits_for_its_worker(
     assert log.state.executions[run].waits_for == "the semaphore default/press"
 
 
-def test_a_run_that_waits_for_a_worker_has_had_its_minute(log: Log) -> None:
+def test_run_waiting_for_a_worker_is_not_rate_limited_again(log: Log) -> None:
     log.ok(ApplyResources(save=(namespace(max_executions_per_minute=3),)))
     edit(log, wanted("a", "db1"))
     fire(log, log.state.epoch, job="job_a")
@@ -117,42 +117,50 @@ def test_a_run_that_waits_for_a_worker_has_had_its_minute(log: Log) -> None:
     assert log.state.shares.minutes == minutes
 
 
-def test_a_skip_says_what_the_run_before_waits_for(log: Log) -> None:
+def test_skip_reason_names_what_the_previous_run_waits_for(log: Log) -> None:
     log.ok(ApplyResources(save=(namespace(max_executions_per_minute=1),)))
     edit(log, wanted("a", concurrency="forbid"))
     fire(log, log.state.epoch, job="job_b")
-    for at in (10, 20):
-        fire(log, log.state.epoch, at * SECOND, job="job_a")
+    for second in (10, 20):
+        fire(log, log.state.epoch, second * SECOND, job="job_a")
     (skipped,) = log.committed[-1].events
     assert isinstance(skipped, FiresSkipped)
     assert "is still open, and waits for a minute with room" in skipped.reason
 
 
-# ---- whatever happens ----------------------------------------------------------------------------
+# ---- randomized tests ----
 
 
 def _hold(log: Log) -> None:
-    """Each run waits for one thing at most, and stands where that is looked for."""
+    """Check that each run waits for at most one condition, and is indexed accordingly."""
     runs, shares = log.state.executions, log.state.shares
-    for one in runs.values():
-        waits = [one.in_line, bool(one.wants), bool(one.awaits), one.starts_at_due_time]
-        assert sum(waits) == (one.status is Status.PENDING), one
-    holders = {(key, one.id) for one in runs.values() if not one.in_line for key in one.permits}
+    for run in runs.values():
+        waits = [run.in_line, bool(run.wants), bool(run.awaits), run.starts_at_due_time]
+        assert sum(waits) == (run.status is Status.PENDING), run
+    holders = {
+        (key, execution.id)
+        for execution in runs.values()
+        if not execution.in_line
+        for key in execution.permits
+    }
     lines = {
-        (key, one.id) for one in runs.values() if one.in_line for key in queue_keys(one.permits)
+        (key, execution.id)
+        for execution in runs.values()
+        if execution.in_line
+        for key in queue_keys(execution.permits)
     }
     assert holders == {(key, run) for key, having in shares.holders.items() for run in having}
     assert lines == {(key, run) for key, having in shares.lines.items() for run in having}
 
 
 def _lead(log: Log, *, are_open: bool) -> None:
-    """What a leader does: have those begin whose time, places or targets are there."""
+    """Start the runs whose time, slots or targets are ready, as the leader does."""
     runs = list(log.state.executions.values())
-    able = [one for one in runs if one.starts_at_due_time and one.due_us <= log.now]
+    able = [run for run in runs if run.starts_at_due_time and run.due_us <= log.now]
     able += startable_queued_runs(log.state, 100)
     if not are_open:
-        able += [one for one in runs if one.awaits]
-    begins = tuple(Begin(one.id, one.attempt) for one in able)
+        able += [run for run in runs if run.awaits]
+    begins = tuple(Begin(run.id, run.attempt) for run in able)
     log.ok(StartExecutions(epoch=log.state.epoch, begins=begins))
 
 
@@ -166,7 +174,7 @@ def _end(log: Log, run: str, outcome: AttemptOutcome) -> None:
 
 
 def _change(log: Log, rng: random.Random) -> None:
-    """Something that people do, or targets."""
+    """Apply a random user action or target failure."""
     runs, name = list(log.state.executions), rng.choice("abc")
     does = rng.randrange(6)
     if does == 0:
@@ -174,19 +182,19 @@ def _change(log: Log, rng: random.Random) -> None:
         edit(log, wanted(name, rng.choice(["", "db1", "db2"]), semaphores=semaphores))
     elif does == 1:
         bounds = {"max_concurrent_jobs": 2, "max_executions_per_minute": 5}
-        kept = rng.sample(sorted(bounds), rng.randrange(3))
-        log.ok(ApplyResources(save=(namespace(**{key: bounds[key] for key in kept}),)))
+        quotas = rng.sample(sorted(bounds), rng.randrange(3))
+        log.ok(ApplyResources(save=(namespace(**{key: bounds[key] for key in quotas}),)))
     elif does == 2 and runs:
         log.ok(CancelExecution(id=rng.choice(runs)))
     elif does == 3:
-        for one in list(log.state.executions.values()):
-            if one.status is Status.RUNNING and not one.lease:
-                put_off(log, log.state.epoch, one.id, one.attempt)
+        for run in list(log.state.executions.values()):
+            if run.status is Status.RUNNING and not run.lease:
+                put_off(log, log.state.epoch, run.id, run.attempt)
     else:
         log.ok(TriggerJob(job_id=f"job_{name}", execution_id=f"exe_{log.index}"))
 
 
-def test_whatever_is_changed_a_run_waits_for_one_thing_and_begins_in_the_end(log: Log) -> None:
+def test_run_has_one_wait_and_eventually_starts_under_random_changes(log: Log) -> None:
     join(log, "w1", "host=db1", "host=db2")
     before, index, now = list(encode_state(log.state)), log.index, log.now
     for seed in range(20):
@@ -204,8 +212,8 @@ def test_whatever_is_changed_a_run_waits_for_one_thing_and_begins_in_the_end(log
             if is_calm or rng.random() < 0.3:
                 claim(log, turn=turn)
             _hold(log)
-            for one in list(log.state.executions.values()):
-                if one.status is Status.RUNNING and (is_calm or rng.random() < 0.3):
+            for run in list(log.state.executions.values()):
+                if run.status is Status.RUNNING and (is_calm or rng.random() < 0.3):
                     fails = not is_calm and rng.random() < 0.5
-                    _end(log, one.id, AttemptOutcome.FAILED if fails else AttemptOutcome.SUCCESS)
+                    _end(log, run.id, AttemptOutcome.FAILED if fails else AttemptOutcome.SUCCESS)
         assert not log.state.executions, f"seed {seed}"

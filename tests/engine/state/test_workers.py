@@ -1,4 +1,4 @@
-"""Runs that wait for a worker, who gets them, and what becomes of those that are not reported."""
+"""Tests for workers in the state machine: claims, leases, fairness and lost attempts."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ def lead(log: Log, node: str = "n1") -> int:
 
 
 def fire(log: Log, epoch: int, job: str = "job_a", at: int = 10 * SECOND) -> str:
-    """The run of a fire time, which waits for a worker."""
+    """Claim a fire time, and return the id of its run, which waits for a worker."""
     log.now = max(log.now, at)
     claim = Fire(job, log.state.jobs[job].generation, at, at + 10 * SECOND)
     assert log.ok(StartExecutions(epoch=epoch, fires=(claim,))) == []
@@ -62,14 +62,14 @@ def fire(log: Log, epoch: int, job: str = "job_a", at: int = 10 * SECOND) -> str
 
 
 def join(log: Log, name: str = "w1", *labels: str, session: str = "s1") -> None:
-    wanted = labels or ("host=db1",)
-    log.ok(RegisterWorker(worker=name, session=session, labels=wanted, version="", places=4))
+    worker_labels = labels or ("host=db1",)
+    log.ok(RegisterWorker(worker=name, session=session, labels=worker_labels, version="", places=4))
 
 
 def claim(log: Log, name: str = "w1", turn: int = 1, most: int = 9, **more: Any) -> list[str]:
     session = more.pop("session", "s1")
-    asked = ClaimAttempts(worker=name, session=session, turn=turn, most=most, **more)
-    return list(log.ok(asked))
+    request = ClaimAttempts(worker=name, session=session, turn=turn, most=most, **more)
+    return list(log.ok(request))
 
 
 def result(execution: str, outcome: str = "success", attempt: int = 1) -> AttemptResult:
@@ -89,7 +89,7 @@ def waiting(*jobs: Any) -> tuple[Log, int]:
     return log, lead(log)
 
 
-def test_a_run_waits_for_its_worker_and_goes_to_one() -> None:
+def test_run_is_claimed_by_exactly_one_matching_worker() -> None:
     log, epoch = waiting()
     run = fire(log, epoch)
     waits = log.state.executions[run]
@@ -111,7 +111,7 @@ def test_a_run_waits_for_its_worker_and_goes_to_one() -> None:
     assert log.state.workers.waiting == {}
 
 
-def test_a_claim_whose_answer_was_lost_gets_it_again() -> None:
+def test_repeated_claim_returns_the_same_runs() -> None:
     log, epoch = waiting()
     first = fire(log, epoch)
     join(log)
@@ -122,7 +122,7 @@ def test_a_claim_whose_answer_was_lost_gets_it_again() -> None:
     assert claim(log, turn=1) == [], "it comes late, and nobody hears the answer"
 
 
-def test_a_worker_that_begins_anew_loses_what_it_had() -> None:
+def test_restarted_worker_loses_its_attempts() -> None:
     log, epoch = waiting()
     run = fire(log, epoch)
     join(log)
@@ -139,21 +139,23 @@ def test_a_worker_that_begins_anew_loses_what_it_had() -> None:
     assert log.state.executions[run].attempt == 2
 
 
-def test_a_name_belongs_to_a_key_while_its_worker_is_there() -> None:
+def test_name_of_a_live_worker_is_reserved_for_its_key() -> None:
     log, _ = waiting()
     join(log)
-    known = log.state.workers.known
-    known["w1"] = type(known["w1"])(name="w1", session="s", by="key:other", heard_us=log.now)
-    taken = RegisterWorker(worker="w1", session="s2", labels=("a=b",), version="", places=1)
-    assert "another key" in log.refused(taken).message
+    workers = log.state.workers.known
+    workers["w1"] = type(workers["w1"])(name="w1", session="s", by="key:other", heard_us=log.now)
+    registration = RegisterWorker(worker="w1", session="s2", labels=("a=b",), version="", places=1)
+    assert "another key" in log.refused(registration).message
     log.now += SILENCE_US + 1
-    log.ok(taken)
+    log.ok(registration)
 
 
 @pytest.mark.parametrize(
     ("guarantee", "follows"), [("at_least_once", Status.PENDING), ("at_most_once", None)]
 )
-def test_a_silent_worker_loses_what_others_can_run(guarantee: str, follows: Status | None) -> None:
+def test_silent_worker_loses_its_runs_only_if_another_can_take_them(
+    guarantee: str, follows: Status | None
+) -> None:
     log, epoch = waiting(command(guarantee=guarantee))
     run = fire(log, epoch)
     join(log, "w1")
@@ -169,8 +171,8 @@ def test_a_silent_worker_loses_what_others_can_run(guarantee: str, follows: Stat
     join(log, "w2")
     assert view.silent_workers(log.now) == ["w1"]
     assert log.ok(end) == 1
-    left = log.state.executions.get(run)
-    assert (left.status if left else None) == follows
+    remaining = log.state.executions.get(run)
+    assert (remaining.status if remaining else None) == follows
     log.ok(NoteWorkers(heard=("w1", "gone")))
     assert not log.state.workers.known["w1"].is_lost
     log.now += WORKER_EXPIRY_US + 1
@@ -178,7 +180,7 @@ def test_a_silent_worker_loses_what_others_can_run(guarantee: str, follows: Stat
     assert log.state.workers.known == {}
 
 
-def test_a_worker_that_never_reports_has_its_time() -> None:
+def test_unreported_attempt_ends_after_its_timeout() -> None:
     log, epoch = waiting(command(timeout="5s", retry_policy={"max_attempts": 1}))
     run = fire(log, epoch)
     join(log)
@@ -192,7 +194,7 @@ def test_a_worker_that_never_reports_has_its_time() -> None:
     assert "nobody reported its end within 35 s" in ended.reason
 
 
-def test_a_worker_that_ends_gives_back_what_it_has() -> None:
+def test_dismissed_worker_releases_its_runs() -> None:
     log, epoch = waiting()
     run = fire(log, epoch)
     join(log)
@@ -214,7 +216,7 @@ def test_a_change_of_leadership_leaves_workers_alone() -> None:
     assert log.ok(ReportAttempts(worker="w1", results=(result(run),))) == []
 
 
-def test_what_a_command_writes_is_kept_until_it_ends() -> None:
+def test_command_output_is_kept_until_the_attempt_ends() -> None:
     log, epoch = waiting()
     run = fire(log, epoch)
     join(log)
@@ -231,19 +233,19 @@ def test_what_a_command_writes_is_kept_until_it_ends() -> None:
     assert ended.result.response == "onetwo"
 
 
-def test_each_namespace_and_each_job_has_its_turn() -> None:
+def test_claims_alternate_between_namespaces_and_jobs() -> None:
     jobs = [command("a"), command("b"), command("c", namespace="small")]
     log, epoch = waiting(*jobs)
     runs = {}
     for job in ("job_a", "job_a", "job_a", "job_b", "job_c"):
-        at = log.state.next_us[job]
-        runs[fire(log, epoch, job, at)] = job
+        fire_us = log.state.next_us[job]
+        runs[fire(log, epoch, job, fire_us)] = job
     join(log)
     order = [runs[run] for run in claim(log, most=9)]
     assert order == ["job_a", "job_c", "job_b", "job_a", "job_a"]
 
 
-def test_a_namespace_of_more_weight_has_more_turns() -> None:
+def test_namespace_with_a_higher_weight_gets_more_runs() -> None:
     log, epoch = waiting(command("a"), command("b", namespace="large"))
     body = {"weight": 3.0}
     log.ok(ApplyResources(save=(Draft(kind="namespace", namespace="", name="large", body=body),)))
@@ -280,7 +282,7 @@ def test_an_edit_sends_a_waiting_run_to_another_worker() -> None:
     assert log.state.executions[run].job_version == 2
 
 
-def test_a_run_takes_its_permits_when_its_worker_begins() -> None:
+def test_run_acquires_its_permits_when_a_worker_claims_it() -> None:
     jobs = [command(name, semaphores=["press"]) for name in "ab"]
     log = Log()
     log.ok(
@@ -300,7 +302,7 @@ def test_a_run_takes_its_permits_when_its_worker_begins() -> None:
     assert (log.state.shares.holders, log.state.shares.lines) == ({}, {})
 
 
-def test_what_waits_can_be_cancelled_disabled_and_skipped() -> None:
+def test_waiting_run_can_be_cancelled_or_disabled_and_causes_skips() -> None:
     log, epoch = waiting(command(concurrency="forbid"))
     first = fire(log, epoch)
     log.ok(StartExecutions(epoch=epoch, fires=(Fire("job_a", 1, 20 * SECOND, 30 * SECOND),)))
@@ -315,22 +317,22 @@ def test_what_waits_can_be_cancelled_disabled_and_skipped() -> None:
     assert log.state.workers.waiting == {}
 
 
-def test_a_run_by_hand_waits_too_and_is_tried_again_after_a_failure() -> None:
+def test_manual_run_waits_for_a_worker_and_is_retried() -> None:
     log, epoch = waiting(command(retry_policy={"max_attempts": 2}))
     log.ok(TriggerJob(job_id="job_a", execution_id="exe_1"))
     log.ok(StartExecutions(epoch=epoch, begins=(Begin("exe_1", 1),)))
     join(log)
     assert claim(log) == ["exe_1"]
     log.ok(ReportAttempts(worker="w1", results=(result("exe_1", "failed"),)))
-    again = log.state.executions["exe_1"]
-    assert (again.attempt, again.lease, again.epoch) == (2, None, 0)
+    retry = log.state.executions["exe_1"]
+    assert (retry.attempt, retry.lease, retry.epoch) == (2, None, 0)
     log.ok(StartExecutions(epoch=epoch, begins=(Begin("exe_1", 2),)))
     assert claim(log, turn=2) == ["exe_1"]
     log.ok(ReportAttempts(worker="w1", results=(result("exe_1", "failed", 2),)))
     assert log.state.executions == {}
 
 
-def test_who_waits_in_vain_is_known() -> None:
+def test_runs_without_a_matching_worker_are_reported() -> None:
     log, epoch = waiting(command("a"), command("b", "web", namespace="red"))
     fire(log, epoch, "job_a")
     fire(log, epoch, "job_b")
@@ -342,27 +344,27 @@ def test_who_waits_in_vain_is_known() -> None:
     assert view.missed_workers(log.now, NamespaceSet(frozenset({"blue"}))) == []
 
 
-def test_a_snapshot_has_the_workers_and_their_turns() -> None:
+def test_workers_and_fairness_state_survive_a_snapshot() -> None:
     log, epoch = waiting(command("a"), command("b", namespace="red"))
-    for at in (10, 20):
+    for second in (10, 20):
         for job in ("job_a", "job_b"):
-            fire(log, epoch, job, at * SECOND)
+            fire(log, epoch, job, second * SECOND)
     join(log)
     claim(log, most=1)
     lines = list(encode_state(log.state))
-    again = Log()
-    again.state, again.index, again.now = decode_state(lines), log.index, log.now
-    assert claim(again, turn=2) == claim(log, turn=2)
-    assert list(encode_state(again.state)) == list(encode_state(log.state))
+    restored = Log()
+    restored.state, restored.index, restored.now = decode_state(lines), log.index, log.now
+    assert claim(restored, turn=2) == claim(log, turn=2)
+    assert list(encode_state(restored.state)) == list(encode_state(log.state))
 
 
-# ---- attempts with which their target works on ---------------------------------------------------
+# ---- asynchronous targets ----
 
 
 def accepted(run: str, log: Log, **lease: Any) -> RecordExecutions:
     ends = Lease(until_us=log.now + 60 * SECOND, silence_us=10 * SECOND, heard_us=1, **lease)
     trace = '[["schedule",0,{}],["prepare",0,{}],["request",1,{}],["complete",5,{}]]'
-    kept = AttemptResult(
+    acceptance = AttemptResult(
         execution_id=run,
         attempt=1,
         outcome=AttemptOutcome.SUCCESS,
@@ -373,7 +375,7 @@ def accepted(run: str, log: Log, **lease: Any) -> RecordExecutions:
         trace=trace,
         lease=ends,
     )
-    return RecordExecutions(results=(kept,))
+    return RecordExecutions(results=(acceptance,))
 
 
 def begun() -> tuple[Log, str]:
@@ -385,7 +387,7 @@ def begun() -> tuple[Log, str]:
     return log, run
 
 
-def test_a_target_that_works_on_outlives_its_leader_and_reports() -> None:
+def test_async_attempt_survives_a_leader_change_and_reports_its_result() -> None:
     log, run = begun()
     log.ok(accepted(run, log))
     assert log.ok(RecoverExecutions(epoch=lead(log, "n2"))) == 0
@@ -411,7 +413,7 @@ def test_a_target_that_works_on_outlives_its_leader_and_reports() -> None:
     assert ended.completed_us - ended.execution.attempt_started_us == 16 * SECOND
 
 
-def test_a_target_may_report_before_it_has_answered() -> None:
+def test_async_target_can_report_before_its_202_is_recorded() -> None:
     log, run = begun()
     assert log.ok(ReportAttempts(results=(result(run),))) == []
     assert log.ok(accepted(run, log)) == 0
@@ -421,7 +423,7 @@ def test_a_target_may_report_before_it_has_answered() -> None:
 @pytest.mark.parametrize(
     ("seconds", "error"), [(11, "nothing was heard of it for 10 s"), (61, "accepted.timeout of 1m")]
 )
-def test_a_target_that_is_silent_or_too_slow_has_failed(seconds: int, error: str) -> None:
+def test_silent_or_slow_async_target_fails(seconds: int, error: str) -> None:
     log, run = begun()
     log.ok(accepted(run, log))
     log.now += seconds * SECOND
@@ -431,7 +433,7 @@ def test_a_target_that_is_silent_or_too_slow_has_failed(seconds: int, error: str
     assert (ended.status, error in ended.reason) == (Status.FAILED, True)
 
 
-def test_a_status_that_is_asked_keeps_the_first_bounds_and_ends_it() -> None:
+def test_status_poll_keeps_the_original_deadline_and_can_end_the_run() -> None:
     log, run = begun()
     log.ok(accepted(run, log, status_url="sealed", ask_us=1))
     until = log.state.executions[run].lease

@@ -56,7 +56,7 @@ def statuses(flows, *runs):
 
 
 def track_concurrency(flows):
-    """A list that receives the number of running requests whenever a target responds."""
+    """Return a list that gets the number of running requests at each target response."""
     counts = []
 
     def answer(_name, _run):
@@ -197,10 +197,10 @@ def test_the_later_of_two_deadlocked_runs_fails_with_the_reason(fan_out):
     assert "deadlock: this step waits for a run that waits for it (early, later)" in (
         flows.end("later").reason
     )
-    heard = AlertCollector(flows.view)
+    collector = AlertCollector(flows.view)
     for committed in flows.committed:
-        heard.take(committed)
-    _, alerts = heard.after(0, now=0)
+        collector.take(committed)
+    _, alerts = collector.after(0, now=0)
     assert {alert.group for alert in alerts} == {None}, "no request was sent to the target"
 
 

@@ -1,4 +1,4 @@
-"""Workflows: what begins after what, whatever fails, and with what it is given."""
+"""Tests for workflows: step order, failure handling, inputs and outputs."""
 
 import json
 from itertools import pairwise
@@ -42,7 +42,7 @@ def names(flows):
     return [name for name, _ in flows.sent]
 
 
-def test_steps_follow_each_other():
+def test_steps_run_in_dependency_order():
     flows = Flows()
     flows.workflow(
         {"a": HTTP, "b": HTTP, "c": JOIN, "d": HTTP}, "a -> b", "a -> c", "b -> c", "c -> d"
@@ -53,7 +53,7 @@ def test_steps_follow_each_other():
     assert not flows.state.executions
 
 
-def test_a_failure_ends_what_follows_and_leaves_the_rest_alone():
+def test_failure_blocks_only_downstream_steps():
     flows = failing("a")
     flows.workflow(
         {"a": HTTP, "b": HTTP, "c": HTTP, "x": HTTP, "y": HTTP}, "a -> b", "b -> c", "x -> y"
@@ -73,7 +73,7 @@ def test_a_failure_ends_what_follows_and_leaves_the_rest_alone():
         ("a -> b: complete", [], ["a", "b"], Status.SUCCESS),
     ],
 )
-def test_an_edge_says_after_which_end_it_leads_on(edge, broken, sent, status):
+def test_edge_condition_decides_whether_the_next_step_runs(edge, broken, sent, status):
     flows = failing(*broken)
     flows.workflow({"a": HTTP, "b": HTTP}, edge)
     assert flows.run().status is status
@@ -91,7 +91,7 @@ def test_an_edge_says_after_which_end_it_leads_on(edge, broken, sent, status):
         ("any_complete", ["a", "b"], True),
     ],
 )
-def test_a_join_says_how_many_it_waits_for(join, broken, begins):
+def test_join_condition_decides_whether_a_step_starts(join, broken, begins):
     flows = failing(*broken)
     flows.workflow({"a": HTTP, "b": HTTP, "c": {**HTTP, "condition": join}}, "a -> c", "b -> c")
     flows.run()
@@ -99,7 +99,7 @@ def test_a_join_says_how_many_it_waits_for(join, broken, begins):
     assert names(flows).count("c") <= 1
 
 
-def test_a_condition_chooses_a_way_and_they_meet_again():
+def test_condition_selects_a_branch_and_branches_merge():
     flows = Flows(lambda name, _run: '{"rows": 3}' if name == "count" else "ok")
     enough = {
         "type": "condition",
@@ -118,11 +118,11 @@ def test_a_condition_chooses_a_way_and_they_meet_again():
     assert names(flows) == ["count", "skip", "end"]
 
 
-def test_outputs_and_inputs_are_handed_on():
-    seen = {}
+def test_inputs_and_outputs_are_passed_to_later_steps():
+    bodies = {}
 
     def answer(name, run):
-        seen[name] = run.change.body if run.change else ""
+        bodies[name] = run.change.body if run.change else ""
         return json.dumps({"files": ["a b", 'c"d']}) if name == "list" else "ok"
 
     flows = Flows(answer)
@@ -142,22 +142,24 @@ def test_outputs_and_inputs_are_handed_on():
         variables={"bucket": "raw-${{ inputs.day }}"},
     )
     flows.run(inputs={"day": "Monday"})
-    assert json.loads(seen["list"]) == {"day": "Monday"}
-    assert json.loads(seen["load"]) == {"first": 'c"d', "of": "raw-Monday"}
+    assert json.loads(bodies["list"]) == {"day": "Monday"}
+    assert json.loads(bodies["load"]) == {"first": 'c"d', "of": "raw-Monday"}
 
 
-def test_a_value_that_is_not_there_fails_its_step():
+def test_missing_value_fails_its_step():
     flows = Flows()
     flows.workflow({"a": HTTP, "b": http("${{ steps.a.output.rows }}")}, "a -> b")
     assert "b: steps.a.output has no rows" in flows.run().reason
 
 
-def test_a_step_runs_over_a_list_a_few_at_a_time():
+def test_fan_out_respects_its_parallel_limit():
     most = 0
 
     def answer(name, run):
         nonlocal most
-        most = max(most, sum(one.part is not None for one in flows.state.executions.values()))
+        most = max(
+            most, sum(execution.part is not None for execution in flows.state.executions.values())
+        )
         if name == "list":
             return json.dumps(list(range(2_500)))
         return None if run.change and run.change.body == "7" and run.attempt == 1 and fails else "1"
@@ -182,7 +184,7 @@ def test_a_step_runs_over_a_list_a_few_at_a_time():
 @pytest.mark.parametrize(
     ("values", "reason"), [("[]", ""), ('"a"', "not a list"), ("{}", "not a list")]
 )
-def test_a_list_may_be_empty_and_must_be_one(values, reason):
+def test_fan_out_accepts_an_empty_list_and_rejects_other_types(values, reason):
     flows = Flows(lambda _name, _run: values)
     flows.workflow(
         {"a": HTTP, "b": {**HTTP, "each": "steps.a.output"}, "c": HTTP}, "a -> b", "b -> c"
@@ -191,7 +193,7 @@ def test_a_list_may_be_empty_and_must_be_one(values, reason):
     assert names(flows) == (["a"] if reason else ["a", "c"])
 
 
-def test_another_try_goes_on_from_where_the_first_broke():
+def test_retry_resumes_from_the_failed_step():
     tries = []
 
     def answer(name, _run):
@@ -213,7 +215,7 @@ def test_another_try_goes_on_from_where_the_first_broke():
     assert sorted(tries) == ["a", "b", "b", "c", "x"]
 
 
-def test_what_was_done_is_undone_latest_first():
+def test_compensations_run_in_reverse_order():
     flows = failing("c")
     flows.workflow(
         {
@@ -234,7 +236,7 @@ def test_what_was_done_is_undone_latest_first():
     assert names(flows) == ["a", "b", "c"]
 
 
-def test_a_person_approves_or_does_not():
+def test_approval_is_granted_denied_or_times_out():
     flows = Flows()
     flows.workflow(
         {"ask": {"type": "approval", "config": {"timeout": "1h"}}, "b": HTTP}, "ask -> b"
@@ -258,7 +260,7 @@ def test_a_person_approves_or_does_not():
     assert "nobody approved it within 1h" in flows.end("exe_3").reason
 
 
-def test_a_delay_waits_also_through_a_takeover():
+def test_delay_survives_a_leader_change():
     flows = Flows()
     flows.workflow(
         {"wait": {"type": "delay", "config": {"duration": "10m"}}, "b": HTTP}, "wait -> b"
@@ -275,10 +277,10 @@ def test_a_delay_waits_also_through_a_takeover():
 
 
 def test_a_step_runs_another_job_or_workflow_with_inputs():
-    seen = {}
+    bodies = {}
 
     def answer(name, run):
-        seen[name] = run.change.body if run.change else ""
+        bodies[name] = run.change.body if run.change else ""
         return "ok"
 
     flows = Flows(answer)
@@ -312,12 +314,12 @@ def test_a_step_runs_another_job_or_workflow_with_inputs():
     )
     apply(flows.state, flows.index, deletion)
     end = flows.run()
-    assert seen == {"load": "Mon", "deep": "Tue"}
+    assert bodies == {"load": "Mon", "deep": "Tue"}
     assert "none: there is no job default/elsewhere" in end.reason
     assert end.execution.trigger is Trigger.MANUAL
 
 
-def test_a_job_that_forbids_overlap_is_waited_for():
+def test_step_waits_for_a_job_that_forbids_overlap():
     flows = Flows()
     flows.job(name="load", webhook={"url": "http://h/load"})
     step = {"type": "job", "config": {"job": "load"}}
@@ -326,14 +328,14 @@ def test_a_job_that_forbids_overlap_is_waited_for():
     assert names(flows) == ["load"] * 5
 
 
-def test_a_workflow_that_runs_itself_comes_to_an_end():
+def test_recursive_workflow_fails_at_the_depth_limit():
     flows = Flows()
-    again = {"type": "sub_workflow", "config": {"workflow": "nightly"}}
-    flows.workflow({"again": again}, concurrency="allow")
+    recursive = {"type": "sub_workflow", "config": {"workflow": "nightly"}}
+    flows.workflow({"again": recursive}, concurrency="allow")
     assert "too deep" in flows.run().reason
 
 
-def test_a_run_ends_by_the_version_that_it_began_with():
+def test_run_keeps_the_workflow_version_that_it_started_with():
     flows = Flows()
     flows.workflow({"a": HTTP, "b": HTTP, "c": HTTP}, "a -> b", "b -> c")
     run = flows.begin()
@@ -347,7 +349,7 @@ def test_a_run_ends_by_the_version_that_it_began_with():
 
 
 @pytest.mark.parametrize("how", ["cancelled", "deleted", "late"])
-def test_the_end_of_a_run_is_that_of_its_steps(how):
+def test_ending_a_run_ends_its_steps(how):
     flows = Flows()
     flows.workflow({"a": {**HTTP, "each": "[1, 2]"}, "b": HTTP}, timeout="1h")
     run = flows.begin()
@@ -367,7 +369,7 @@ def test_the_end_of_a_run_is_that_of_its_steps(how):
     assert not flows.state.open_by_job
 
 
-def test_a_snapshot_has_all_of_a_run():
+def test_run_continues_after_a_snapshot_is_restored():
     flows = Flows(lambda name, _run: "[1, 2, 3]" if name == "a" else "ok")
     flows.workflow(
         {"a": HTTP, "b": http("${{ item }}", each="steps.a.output", parallel=1), "c": HTTP},
@@ -377,20 +379,20 @@ def test_a_snapshot_has_all_of_a_run():
     flows.begin()
     for _ in range(3):
         flows.step()
-    again = decode_state(encode_state(flows.state, 3))
-    assert again.flows == flows.state.flows
-    assert again.executions == flows.state.executions
-    flows.view.replace_state(again)
-    flows.state = again
+    restored = decode_state(encode_state(flows.state, 3))
+    assert restored.flows == flows.state.flows
+    assert restored.executions == flows.state.executions
+    flows.view.replace_state(restored)
+    flows.state = restored
     flows.take_over()
     flows.finish()
     assert flows.end("exe_1").status is Status.SUCCESS
     assert names(flows).count("b") == 3
 
 
-def test_a_long_chain_and_a_wide_join_take_no_more_than_their_steps():
+def test_chain_of_1000_steps_runs_in_order():
     flows = Flows()
-    chain = [f"s{place}" for place in range(1_000)]
+    chain = [f"s{index}" for index in range(1_000)]
     flows.workflow(dict.fromkeys(chain, HTTP), *(f"{a} -> {b}" for a, b in pairwise(chain)))
     assert flows.run().status is Status.SUCCESS
     assert names(flows) == chain
@@ -412,18 +414,18 @@ def test_a_long_chain_and_a_wide_join_take_no_more_than_their_steps():
         {},
     ],
 )
-def test_a_step_that_cannot_be_is_refused(nodes):
+def test_invalid_step_is_rejected(nodes):
     with pytest.raises(InvalidDocument):
         parse_job(as_job({"name": "a", "nodes": nodes}))
 
 
 @st.composite
 def graphs(draw):
-    """A graph of up to nine steps, and which of them fail."""
+    """Draw a graph of up to nine steps, and the set of steps that fail."""
     count = draw(st.integers(1, 9))
     joins = st.sampled_from(["all_success", "all_complete", "any_success", "any_complete"])
     ways = st.sampled_from(["", "", ": failure", ": complete"])
-    nodes = {f"n{place}": {**HTTP, "condition": draw(joins)} for place in range(count)}
+    nodes = {f"n{index}": {**HTTP, "condition": draw(joins)} for index in range(count)}
     edges = [
         f"n{a} -> n{b}{draw(ways)}"
         for b in range(count)
@@ -434,9 +436,9 @@ def graphs(draw):
 
 
 def expected(nodes, edges, broken):
-    """What becomes of each step, said in the plainest way."""
+    """Reference implementation that returns the outcome of each step."""
     fates = {}
-    for name, node in nodes.items():  # edges lead to later ones only
+    for name, node in nodes.items():  # edges only lead to later nodes
         before = []
         for edge in edges:
             ends, _, when = edge.partition(": ")
@@ -459,7 +461,7 @@ def expected(nodes, edges, broken):
         if not before or can_begin(taken, blocked, ran):
             fates[name] = "failed" if name in broken else "success"
         else:
-            # Who waits for ends alone is never kept from them by a failure.
+            # A failure never blocks a step that only waits for completion.
             fates[name] = "blocked" if blocked and "success" in node["condition"] else "skipped"
     return fates
 
@@ -472,7 +474,7 @@ TAKEN = {
 
 @settings(max_examples=200, deadline=None)
 @given(graphs(), st.lists(st.booleans(), max_size=30))
-def test_every_step_is_decided_once_whoever_leads(graph, takeovers):
+def test_every_step_is_decided_once_despite_leader_changes(graph, takeovers):
     nodes, edges, broken = graph
     flows = failing(*broken)
     flows.workflow(nodes, *edges)

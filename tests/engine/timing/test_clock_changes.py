@@ -1,4 +1,4 @@
-"""What the next change of the clocks does to a job, in numbers and in words."""
+"""Tests for how the next daylight saving change affects a job, and its description."""
 
 from __future__ import annotations
 
@@ -37,9 +37,11 @@ def test_the_effect_follows_the_policy(
     assert [change.effect if change else None for change in changes] == [spring, autumn]
 
 
-def test_the_words_name_the_night_the_times_and_what_becomes_of_them() -> None:
+def test_description_names_the_date_the_times_and_the_effect() -> None:
     timing = Timing(text="0,20,40 2 * * *", timezone="Europe/Berlin", dst=DstPolicy.SHIFT)
-    spring, autumn = (next_change(schedule_of(timing), instant(at)) for at in (SPRING, AUTUMN))
+    spring, autumn = (
+        next_change(schedule_of(timing), instant(moment)) for moment in (SPRING, AUTUMN)
+    )
     assert spring is not None
     assert spring.words == (
         "On 2026-03-29 at 02:00 the clocks go forward to 03:00. "
@@ -52,7 +54,7 @@ def test_the_words_name_the_night_the_times_and_what_becomes_of_them() -> None:
     )
 
 
-def test_half_an_hour_and_a_gap_at_midnight() -> None:
+def test_half_hour_change_and_gap_at_midnight() -> None:
     lord_howe = schedule_of(Timing(text="15 2 * * *", timezone="Australia/Lord_Howe"))
     change = next_change(lord_howe, instant(AUTUMN))
     assert change is not None
@@ -63,7 +65,7 @@ def test_half_an_hour_and_a_gap_at_midnight() -> None:
     assert (change.examples, change.effect) == ((0,), ChangeEffect.AT_THE_END)
 
 
-def test_a_skipped_day_is_left_out_as_after_a_set_clock() -> None:
+def test_skipped_calendar_day_is_not_run() -> None:
     apia = schedule_of(Timing(text="0 9 * * *", timezone="Pacific/Apia"))
     change = next_change(apia, instant(datetime(2011, 12, 1, tzinfo=UTC)))
     assert change is not None
@@ -71,7 +73,7 @@ def test_a_skipped_day_is_left_out_as_after_a_set_clock() -> None:
     assert "of 2011-12-31" in change.words
 
 
-def test_nothing_changes_where_no_clock_does_or_no_fire_comes() -> None:
+def test_no_change_is_reported_without_dst_or_remaining_fire_times() -> None:
     now = instant(SPRING)
     for timing in (
         Timing(text="@daily"),

@@ -1,4 +1,4 @@
-"""Expressions of other crons, told in the one grammar."""
+"""Tests for translating other cron dialects into the canonical grammar."""
 
 from __future__ import annotations
 
@@ -23,11 +23,13 @@ from engine.timing.fields import FieldError
         ("aws", "0/30 20-2 ? * MON-FRI *", "0 0-59/30 20-23,0-2 * * 1-5"),
     ],
 )
-def test_an_expression_is_told_in_the_one_grammar(dialect: str, text: str, told: str) -> None:
+def test_expression_is_translated_to_the_canonical_grammar(
+    dialect: str, text: str, told: str
+) -> None:
     assert canonical(Dialect(dialect), text) == told
 
 
-def test_a_drawn_weekday_keeps_the_numbers_of_its_dialect() -> None:
+def test_hashed_weekday_uses_the_numbering_of_its_dialect() -> None:
     for number in range(50):
         weekday = canonical(Dialect.QUARTZ, "0 0 0 ? * H(2-6)", f"job_{number}").split()[-1]
         assert 1 <= int(weekday) <= 5
@@ -35,12 +37,12 @@ def test_a_drawn_weekday_keeps_the_numbers_of_its_dialect() -> None:
         canonical(Dialect.QUARTZ, "0 0 0 ? * H(0-6)", "job")
 
 
-def test_a_year_is_not_drawn() -> None:
+def test_year_cannot_be_hashed() -> None:
     with pytest.raises(FieldError, match="H is not supported"):
         canonical(Dialect.AWS, "0 0 1 1 ? H", "job")
 
 
-def test_the_dialects_that_take_an_expression_are_known() -> None:
+def test_dialects_that_accept_an_expression_are_listed() -> None:
     assert accepting_dialects("0 0 12 ? * MON-FRI 2027") == [Dialect.QUARTZ]
     assert accepting_dialects("*/5 * * * *") == [Dialect.DEBIAN, Dialect.ROBFIG, Dialect.KUBERNETES]
     assert accepting_dialects("nonsense") == []

@@ -1,4 +1,4 @@
-"""Schedules in words."""
+"""Tests for describing schedules in English."""
 
 from __future__ import annotations
 
@@ -59,7 +59,7 @@ def test_the_zone_is_named() -> None:
     assert explain(timing) == "Every weekday at 02:25, Europe/Berlin"
 
 
-def test_what_is_drawn_for_a_job_is_told() -> None:
+def test_per_job_offsets_are_described() -> None:
     assert explain(Timing(text="H 2 * * *"), "job_1") == (
         "Every day at 02:12 (drawn for this job), UTC"
     )
@@ -68,7 +68,7 @@ def test_what_is_drawn_for_a_job_is_told() -> None:
     )
 
 
-def test_the_bounds_are_told() -> None:
+def test_start_and_end_times_are_described() -> None:
     timing = Timing(text="@daily", starts_us=0, ends_us=1_800_000_000_000_000)
     assert explain(timing) == (
         "Every day at 00:00, UTC, from 1970-01-01 00:00:00 UTC, until 2027-01-15 08:00:00 UTC"
@@ -110,6 +110,6 @@ def test_every_dialect_reads_as_a_sentence(dialect: str, schedule: str, words: s
     assert explain(Timing(text=schedule, dialect=Dialect(dialect))) == words
 
 
-def test_a_faulty_schedule_is_refused_not_explained() -> None:
+def test_invalid_schedule_raises_an_error() -> None:
     with pytest.raises(InvalidDocument):
         explain(Timing(text="61 * * * *"))

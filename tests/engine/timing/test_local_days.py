@@ -1,4 +1,4 @@
-"""Days that are not one piece, begin late, or never were."""
+"""Tests for local days that are split, start late or are skipped."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 
 
 def at(text: str) -> int:
-    """Of an instant in UTC, or of what a clock shows: both are counted alike."""
+    """Convert a UTC or wall-clock time to microseconds since the epoch."""
     moment = datetime.fromisoformat(text).replace(tzinfo=UTC)
     return (moment - EPOCH) // timedelta(microseconds=1)
 
@@ -31,13 +31,13 @@ def day(text: str) -> int:
 
 
 def lengths(zone: str, text: str) -> list[float]:
-    """The hours of each piece of a day."""
+    """Return the length in hours of each contiguous part of a local day."""
     first = day(text) * DAY_US
     pieces = periods_showing(find_zone(zone), first, first + DAY_US)
     return [(end - start) / HOUR_US for start, end, _ in pieces]
 
 
-def test_a_day_is_as_long_as_the_clocks_make_it() -> None:
+def test_day_length_follows_clock_changes() -> None:
     assert sum(lengths("UTC", "2026-03-29")) == 24
     assert lengths("Europe/Berlin", "2026-03-29") == [2, 21]
     assert lengths("Europe/Berlin", "2026-10-25") == [3, 22]
@@ -45,24 +45,24 @@ def test_a_day_is_as_long_as_the_clocks_make_it() -> None:
     assert lengths("Pacific/Apia", "2011-12-30") == []
 
 
-def test_a_day_comes_back_where_the_clocks_go_back_over_midnight() -> None:
-    # At 00:01 of the 29th it became 23:01 of the 28th again.
+def test_day_recurs_when_clocks_go_back_over_midnight() -> None:
+    # At 00:01 on the 29th, the clocks went back to 23:01 on the 28th.
     assert [round(60 * hours) for hours in lengths("America/St_Johns", "2006-10-29")] == [1, 1440]
     assert [round(60 * hours) for hours in lengths("America/St_Johns", "2006-10-28")] == [1440, 59]
 
 
-def test_a_wall_in_a_gap_is_where_the_gap_ends_without_its_fraction() -> None:
+def test_wall_time_in_a_gap_maps_to_the_end_of_the_gap() -> None:
     berlin = find_zone("Europe/Berlin")
     assert first_instant_showing(berlin, at("2026-03-29T02:30:00.5")) == at("2026-03-29T01:00")
     assert first_instant_showing(berlin, at("2026-03-29T03:30:00.5")) == at("2026-03-29T01:30:00.5")
 
 
-def test_a_wall_that_comes_twice_is_where_it_comes_first() -> None:
+def test_repeated_wall_time_maps_to_its_first_occurrence() -> None:
     berlin = find_zone("Europe/Berlin")
     assert first_instant_showing(berlin, at("2026-10-25T02:30")) == at("2026-10-25T00:30")
-    again = at("2026-10-25T01:30")
-    assert wall_at(berlin, again) == at("2026-10-25T02:30")
-    assert highest_wall(berlin, again) == at("2026-10-25T03:00") - 1
+    second_occurrence = at("2026-10-25T01:30")
+    assert wall_at(berlin, second_occurrence) == at("2026-10-25T02:30")
+    assert highest_wall(berlin, second_occurrence) == at("2026-10-25T03:00") - 1
 
 
 def test_a_gap_at_the_end_of_a_day_leads_into_the_next() -> None:

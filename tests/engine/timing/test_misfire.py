@@ -1,4 +1,4 @@
-"""What becomes of the fires of a gap."""
+"""Tests for how missed-run policies handle the fire times of an outage."""
 
 from __future__ import annotations
 
@@ -12,20 +12,20 @@ MINUTE = 60 * SECOND
 EACH_MINUTE = parse_schedule("* * * * *")
 
 
-def test_ignore_makes_no_late_fire_and_says_which_it_skipped() -> None:
+def test_ignore_runs_nothing_and_reports_the_skipped_range() -> None:
     missed = split_missed(EACH_MINUTE, MINUTE, 5 * MINUTE + 30 * SECOND, "ignore")
     assert missed.run == ()
     assert (missed.skipped, missed.skipped_from, missed.skipped_to) == (5, MINUTE, 5 * MINUTE)
     assert missed.next_fire == 6 * MINUTE
 
 
-def test_execute_one_makes_the_latest_and_skips_the_earlier_ones() -> None:
+def test_execute_one_runs_the_latest_and_skips_the_earlier_ones() -> None:
     missed = split_missed(EACH_MINUTE, MINUTE, 5 * MINUTE + 30 * SECOND, "execute_one")
     assert missed.run == (5 * MINUTE,)
     assert (missed.skipped, missed.skipped_from, missed.skipped_to) == (4, MINUTE, 4 * MINUTE)
 
 
-def test_execute_all_makes_each_fire_in_order() -> None:
+def test_execute_all_runs_each_fire_in_order() -> None:
     missed = split_missed(EACH_MINUTE, MINUTE, 3 * MINUTE + 30 * SECOND, "execute_all")
     assert missed.run == (MINUTE, 2 * MINUTE, 3 * MINUTE)
     assert (missed.skipped, missed.skipped_from, missed.skipped_to) == (0, None, None)
@@ -50,7 +50,7 @@ def test_a_fire_just_past_the_grace_is_late() -> None:
     assert split_missed(EACH_MINUTE, 5 * MINUTE, now, "ignore", grace_us=2 * SECOND).run == ()
 
 
-def test_a_fire_on_time_is_made_beside_the_late_one() -> None:
+def test_on_time_fire_runs_in_addition_to_the_late_one() -> None:
     missed = split_missed(EACH_MINUTE, MINUTE, 3 * MINUTE, "execute_one")
     assert missed.run == (2 * MINUTE, 3 * MINUTE)
     assert missed.skipped == 1
@@ -63,7 +63,7 @@ def test_nothing_is_missed_before_the_first_fire() -> None:
     assert missed.next_fire == 5 * MINUTE
 
 
-def test_a_moment_that_was_missed_is_still_made_once() -> None:
+def test_missed_one_off_fire_still_runs_once() -> None:
     once = parse_schedule("@at 1970-01-02T00:00:00Z")
     fire = 86_400 * SECOND
     missed = split_missed(once, fire, 10 * fire, "execute_one")

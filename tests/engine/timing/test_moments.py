@@ -1,4 +1,4 @@
-"""Moments as people write them, and as Chronos shows them."""
+"""Tests for parsing and formatting human-readable times."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ ZONES = (BERLIN, "UTC", "America/Sao_Paulo", "Asia/Kathmandu", "Australia/Lord_H
         ("02:00 UTC", "2026-11-25T02:00:00Z"),
     ],
 )
-def test_a_person_writes_a_moment_in_words(written: str, meant: str) -> None:
+def test_human_readable_time_is_parsed(written: str, meant: str) -> None:
     assert rfc3339(parse_moment(written, BERLIN, NOW)) == meant
 
 
@@ -60,7 +60,7 @@ def test_a_person_writes_a_moment_in_words(written: str, meant: str) -> None:
         *("02:00 XYZ", "Mon 25 Nov 2026", "2026-07-18 02:00 CET", "02:00 Mars/Base"),
     ],
 )
-def test_what_is_no_moment_is_refused_with_what_would_be(written: str) -> None:
+def test_invalid_time_is_rejected_with_examples(written: str) -> None:
     with pytest.raises(InvalidDocument) as refused:
         parse_moment(written, BERLIN, NOW, "from")
     assert refused.value.problems[0].field == "from"
@@ -68,10 +68,12 @@ def test_what_is_no_moment_is_refused_with_what_would_be(written: str) -> None:
 
 
 @given(st.integers(0, 4_000_000_000), st.sampled_from(ZONES))
-def test_what_is_shown_is_read_back(second: int, zone: str) -> None:
-    at = second * 1_000_000
-    shown = rfc3339(at)
-    assert parse_moment(format_in_zone(shown, zone), zone, NOW) == at
-    assert clock(rfc3339(parse_moment(clock(shown, zone), zone, NOW)), zone) == clock(shown, zone)
-    away = ago(shown, to_datetime(NOW))
+def test_formatted_time_can_be_parsed_back(second: int, zone: str) -> None:
+    instant = second * 1_000_000
+    timestamp = rfc3339(instant)
+    assert parse_moment(format_in_zone(timestamp, zone), zone, NOW) == instant
+    assert clock(rfc3339(parse_moment(clock(timestamp, zone), zone, NOW)), zone) == clock(
+        timestamp, zone
+    )
+    away = ago(timestamp, to_datetime(NOW))
     assert ago(rfc3339(parse_moment(away, zone, NOW)), to_datetime(NOW)) == away

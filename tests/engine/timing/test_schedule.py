@@ -1,4 +1,4 @@
-"""What people write as a schedule, when it fires, and how a fault is told."""
+"""Tests for parsing schedules, their fire times and their error messages."""
 
 from __future__ import annotations
 
@@ -23,22 +23,22 @@ def at(text: str) -> int:
 
 
 def following(schedule: str, start: str, count: int = 3, zone: str = "UTC") -> list[str]:
-    """The next fires in UTC, cut to minutes where the second is zero."""
-    parsed, instant, found = parse_schedule(schedule, zone, "job_1"), at(start), []
+    """Return the next fire times in UTC, without the seconds if they are zero."""
+    parsed, instant, fires = parse_schedule(schedule, zone, "job_1"), at(start), []
     for _ in range(count):
         fire = parsed.next_after(instant)
         assert fire is not None
         instant = fire
         moment = datetime.fromtimestamp(instant / 1e6, UTC)
-        found.append(f"{moment:%Y-%m-%d %H:%M:%S}".removesuffix(":00"))
-    return found
+        fires.append(f"{moment:%Y-%m-%d %H:%M:%S}".removesuffix(":00"))
+    return fires
 
 
 def problem(schedule: str, zone: str = "UTC") -> Problem:
     with pytest.raises(InvalidDocument) as caught:
         parse_schedule(schedule, zone)
-    [found] = caught.value.problems
-    return found
+    [only_problem] = caught.value.problems
+    return only_problem
 
 
 @pytest.mark.parametrize(
@@ -60,7 +60,7 @@ def problem(schedule: str, zone: str = "UTC") -> Problem:
         ("@annually", ["2027-01-01 00:00", "2028-01-01 00:00", "2029-01-01 00:00"]),
     ],
 )
-def test_a_schedule_fires_when_it_says(schedule: str, fires: list[str]) -> None:
+def test_schedule_fires_at_the_expected_times(schedule: str, fires: list[str]) -> None:
     assert following(schedule, "2026-01-01", len(fires)) == fires
 
 
@@ -85,7 +85,7 @@ def test_six_fields_begin_with_the_seconds(schedule: str, fires: list[str]) -> N
         ("0 0 L-2 * *", ["2026-01-29", "2026-02-26", "2026-03-29"]),
         ("0 0 LW * *", ["2026-01-30", "2026-02-27", "2026-03-31"]),
         ("0 0 1W * *", ["2026-02-02", "2026-03-02", "2026-04-01"]),  # 1 February is a Sunday
-        ("0 0 31W * *", ["2026-01-30", "2026-03-31", "2026-05-29"]),  # only months that have it
+        ("0 0 31W * *", ["2026-01-30", "2026-03-31", "2026-05-29"]),  # only months with 31 days
         ("0 0 15w 2,3,8 *", ["2026-02-16", "2026-03-16", "2026-08-14"]),
         ("0 0 * * 5L", ["2026-01-30", "2026-02-27", "2026-03-27"]),
         ("0 0 * * L5", ["2026-01-30", "2026-02-27", "2026-03-27"]),
@@ -100,7 +100,7 @@ def test_the_last_the_nearest_and_the_nth_day(schedule: str, days: list[str]) ->
     assert [fire[:10] for fire in following(schedule, "2026-01-01")] == days
 
 
-def test_a_period_has_a_phase_of_the_job_and_not_of_the_start() -> None:
+def test_interval_phase_depends_on_the_job_and_not_the_start_time() -> None:
     assert following("@every 90s", "2026-01-01 00:00:10") == [
         "2026-01-01 00:01:05",
         "2026-01-01 00:02:35",
@@ -113,7 +113,7 @@ def test_a_period_has_a_phase_of_the_job_and_not_of_the_start() -> None:
     assert all(phase is not None and 0 < phase <= 3_600 * 10**6 for phase in phases)
 
 
-def test_a_period_of_what_has_no_id_yet_counts_from_the_epoch() -> None:
+def test_interval_without_a_job_id_counts_from_the_epoch() -> None:
     assert parse_schedule("@every 7s").next_after(-1) == 0
 
 
@@ -133,16 +133,16 @@ def test_years_and_bounds_end_a_schedule() -> None:
     assert bounded.count(0, at("2027-01-01")) == 2
 
 
-def test_a_year_begins_on_the_clock_of_the_zone() -> None:
+def test_year_starts_in_the_zones_local_time() -> None:
     timing = Timing(text="0 0 1 1 ? 2027", dialect=Dialect.AWS, timezone="Pacific/Auckland")
     assert schedule_of(timing).next_after(0) == at("2026-12-31 11:00")
 
 
-def test_bounds_that_leave_nothing_are_refused() -> None:
+def test_bounds_without_any_fire_time_are_rejected() -> None:
     for starts, ends in (("2026-03-01", "2026-03-01"), ("2026-03-01 00:01", "2026-03-01 23:00")):
         with pytest.raises(InvalidDocument) as caught:
             schedule_of(Timing(text="@daily", starts_us=at(starts), ends_us=at(ends)))
-        assert [fault.field for fault in caught.value.problems] == ["ends_at"]
+        assert [error.field for error in caught.value.problems] == ["ends_at"]
 
 
 @pytest.mark.parametrize(
@@ -154,7 +154,7 @@ def test_bounds_that_leave_nothing_are_refused() -> None:
         ("both", [], ["2026-10-25 00:30", "2026-10-25 01:30"]),
     ],
 )
-def test_a_clock_change_is_met_by_the_policy(
+def test_clock_change_follows_the_dst_policy(
     dst: str, spring: list[str], autumn: list[str]
 ) -> None:
     timing = Timing(text="30 2 * * *", timezone="Europe/Berlin", dst=DstPolicy(dst))
@@ -186,7 +186,9 @@ def test_a_clock_change_is_met_by_the_policy(
         ("aws", "cron(0 12 1W * ? *)", ["2026-01-01 12:00", "2026-02-02 12:00"]),
     ],
 )
-def test_a_dialect_means_what_its_cron_means(dialect: str, schedule: str, fires: list[str]) -> None:
+def test_dialect_follows_the_semantics_of_its_cron(
+    dialect: str, schedule: str, fires: list[str]
+) -> None:
     timing = Timing(text=schedule, dialect=Dialect(dialect))
     start = at("2026-01-01") - 1
     assert schedule_of(timing).between(start, at("2028-01-01"), len(fires)) == [
@@ -215,18 +217,18 @@ def test_a_dialect_means_what_its_cron_means(dialect: str, schedule: str, fires:
         ("debian", "0 0 12 ? * MON-FRI *", "7 fields", "the dialect quartz would take it"),
     ],
 )
-def test_a_fault_of_a_dialect_is_named_with_a_remedy(
+def test_dialect_error_has_a_reason_and_a_hint(
     dialect: str, schedule: str, reason: str, hint: str
 ) -> None:
     with pytest.raises(InvalidDocument) as caught:
         schedule_of(Timing(text=schedule, dialect=Dialect(dialect)))
-    [found] = caught.value.problems
-    assert found.field == "schedule"
-    assert reason in found.reason
-    assert hint in found.hint
+    [error] = caught.value.problems
+    assert error.field == "schedule"
+    assert reason in error.reason
+    assert hint in error.hint
 
 
-def test_a_moment_fires_once() -> None:
+def test_at_schedule_fires_once() -> None:
     schedule = parse_schedule("@at 2027-01-01T09:00:00+01:00")
     fire = at("2027-01-01T08:00:00")
     assert schedule.next_after(fire - 1) == fire
@@ -277,12 +279,12 @@ def test_a_moment_fires_once() -> None:
         ("1" * 2_000, "longer"),
     ],
 )
-def test_a_fault_is_named_with_a_remedy(schedule: str, reason: str) -> None:
-    found = problem(schedule)
-    assert found.field == "schedule"
-    assert reason in found.reason
+def test_syntax_error_has_a_reason_and_a_hint(schedule: str, reason: str) -> None:
+    error = problem(schedule)
+    assert error.field == "schedule"
+    assert reason in error.reason
     if "not within" not in reason:
-        assert found.hint
+        assert error.hint
 
 
 def test_the_hint_for_a_step_without_range_is_what_debian_accepts() -> None:
@@ -292,15 +294,15 @@ def test_the_hint_for_a_step_without_range_is_what_debian_accepts() -> None:
 
 @pytest.mark.parametrize("zone", ["", "Mars/Olympus", "America", "../etc/passwd", "localtime"])
 def test_an_unknown_zone_is_named(zone: str) -> None:
-    found = problem("@daily", zone)
-    assert found.field == "timezone"
-    assert "Europe/Berlin" in found.hint
+    error = problem("@daily", zone)
+    assert error.field == "timezone"
+    assert "Europe/Berlin" in error.hint
 
 
-def test_both_faults_are_told_at_once() -> None:
+def test_schedule_and_timezone_errors_are_reported_together() -> None:
     with pytest.raises(InvalidDocument) as caught:
         parse_schedule("nonsense", "Nowhere")
-    assert {found.field for found in caught.value.problems} == {"schedule", "timezone"}
+    assert {error.field for error in caught.value.problems} == {"schedule", "timezone"}
 
 
 def test_equal_texts_share_one_schedule_whatever_the_key() -> None:
@@ -323,7 +325,7 @@ def test_between_stops_at_its_limit_and_includes_its_end() -> None:
     assert parse_schedule("@every 1m").between(0, 3 * minute, 2) == [minute, 2 * minute]
 
 
-def test_the_calendar_holds_in_far_centuries() -> None:
+def test_fire_times_are_correct_in_distant_years() -> None:
     assert following("0 0 29 2 *", "2096-03-01", 1) == ["2104-02-29 00:00"]
     assert following("0 0 */28 2 1#5", "2026-01-01", 2) == ["2044-02-29 00:00", "2072-02-29 00:00"]
     assert following("0 12 1 7 *", "2150-01-01", 1, "Europe/Berlin") == ["2150-07-01 10:00"]
@@ -345,7 +347,7 @@ def test_the_page_on_schedules_names_each_descriptor() -> None:
         ("H H * * *", Dialect.DEBIAN),
     ],
 )
-def test_what_is_drawn_differs_from_job_to_job(text: str, dialect: Dialect) -> None:
+def test_hashed_fire_times_differ_between_jobs(text: str, dialect: Dialect) -> None:
     timing = Timing(text=text, dialect=dialect)
     firsts = {schedule_of(timing, f"job_{n}").next_after(0) for n in range(20)}
     assert len(firsts) > 5
@@ -354,5 +356,5 @@ def test_what_is_drawn_differs_from_job_to_job(text: str, dialect: Dialect) -> N
 @pytest.mark.parametrize(
     "moment", ["9999-12-31T23:59:59-05:00", "3000-01-01T00:00:00Z", "1969-12-31T23:59:59Z"]
 )
-def test_a_moment_out_of_range_is_refused(moment: str) -> None:
+def test_at_time_out_of_range_is_rejected(moment: str) -> None:
     assert "out of range" in problem(f"@at {moment}").reason

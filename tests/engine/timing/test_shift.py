@@ -1,4 +1,4 @@
-"""Schedules moved later, as text, and what the clocks make of them."""
+"""Tests for rewriting a schedule to fire later, including across clock changes."""
 
 from __future__ import annotations
 
@@ -28,15 +28,15 @@ WINTER = 20_820 * DAY_US  # 2027-01-02
         ("@at 2027-01-01T09:00:00Z", 5, None),
     ],
 )
-def test_a_schedule_moves_where_an_expression_says_it(
+def test_schedule_is_shifted_only_if_an_expression_can_represent_it(
     text: str, minutes: int, moved: str | None
 ) -> None:
-    found = shifted(Timing(text=text), minutes)
-    assert (found.text if found else None) == moved
+    timing = shifted(Timing(text=text), minutes)
+    assert (timing.text if timing else None) == moved
 
 
 def test_a_repeated_hour_breaks_a_window_that_every_other_day_keeps() -> None:
-    """From 01:30 to 02:10 it is 40 minutes, but 100 on the night that has 01:30 twice."""
+    """01:30 to 02:10 is 40 minutes, but 100 minutes on the night when 01:30 occurs twice."""
     before, after = Timing(text="30 1 * * *"), Timing(text="10 2 * * *")
     assert keeps_window(before, after, "", 45 * MINUTE_US, WINTER)
     old, new = (replace(timing, timezone="America/New_York") for timing in (before, after))
@@ -52,9 +52,7 @@ def test_a_repeated_hour_breaks_a_window_that_every_other_day_keeps() -> None:
         ("robfig", "15 0/30 * * * ?", "15 20,50 * * * ?"),
     ],
 )
-def test_a_schedule_of_another_dialect_moves_in_its_own(
-    dialect: str, text: str, moved: str
-) -> None:
-    found = shifted(Timing(text=text, dialect=Dialect(dialect)), 20)
-    assert found is not None
-    assert found.text == moved
+def test_shifted_schedule_keeps_its_dialect(dialect: str, text: str, moved: str) -> None:
+    timing = shifted(Timing(text=text, dialect=Dialect(dialect)), 20)
+    assert timing is not None
+    assert timing.text == moved

@@ -1,4 +1,4 @@
-"""Several cron expressions in the schedule of one job."""
+"""Tests for schedules that combine several cron expressions."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Offsets out of our tables, and what jobs do where they change."""
+"""Tests for time zone offset tables, and for fire times around offset changes."""
 
 from __future__ import annotations
 
@@ -14,23 +14,23 @@ SECOND_US = 1_000_000
 
 
 def fires_on(schedule: str, day: str, zone: str) -> list[str]:
-    """The fires of a local day as local times with their UTC offset in hours."""
+    """Return a local day's fire times as local times with their UTC offsets."""
     info = ZoneInfo(zone)
     start = datetime.fromisoformat(day).replace(tzinfo=info)
     first = int(start.timestamp())
-    found = parse_schedule(schedule, zone).between(
+    fire_times = parse_schedule(schedule, zone).between(
         (first - 1) * SECOND_US, (first + 25 * 3600) * SECOND_US
     )
-    moments = [datetime.fromtimestamp(fire // SECOND_US, info) for fire in found]
+    moments = [datetime.fromtimestamp(fire // SECOND_US, info) for fire in fire_times]
     return [f"{moment:%H:%M%z}" for moment in moments if moment.date() == start.date()]
 
 
 @pytest.mark.parametrize(
     ("schedule", "fires"),
     [
-        ("30 2 * * *", ["03:00+0200"]),  # skipped: right after the jump
-        ("15,45 2 * * *", ["03:00+0200"]),  # two skipped times are one fire
-        ("0 2,3 * * *", ["03:00+0200"]),  # as are a skipped time and the end of the gap
+        ("30 2 * * *", ["03:00+0200"]),  # skipped, so it fires right after the jump
+        ("15,45 2 * * *", ["03:00+0200"]),  # two skipped times fire once
+        ("0 2,3 * * *", ["03:00+0200"]),  # so do a skipped time and the gap's end
         ("30 1,3 * * *", ["01:30+0100", "03:30+0200"]),
         ("*/30 2 * * *", []),  # follows the wall clock, which has no such time
         ("30 * 29 3 *", None),
@@ -58,13 +58,13 @@ def test_autumn_back(schedule: str, fires: list[str]) -> None:
     assert fires_on(schedule, "2026-10-25", "Europe/Berlin") == fires
 
 
-def test_asked_within_the_repeated_hour_a_fixed_time_job_waits_for_the_next_day() -> None:
+def test_fixed_time_job_does_not_fire_again_in_the_repeated_hour() -> None:
     within = int(datetime(2026, 10, 25, 1, 5, tzinfo=UTC).timestamp()) * SECOND_US
     fire = parse_schedule("30 2 * * *", "Europe/Berlin").next_after(within)
     assert fire == int(datetime(2026, 10, 26, 1, 30, tzinfo=UTC).timestamp()) * SECOND_US
 
 
-def test_a_jump_of_a_day_is_taken_for_a_set_clock_and_makes_up_for_nothing() -> None:
+def test_skipped_calendar_day_is_not_caught_up() -> None:
     # Samoa had no 30 December 2011.
     start = int(datetime(2011, 12, 30, 0, 0, tzinfo=UTC).timestamp()) * SECOND_US
     fire = parse_schedule("0 12 * * *", "Pacific/Apia").next_after(start)
@@ -74,7 +74,7 @@ def test_a_jump_of_a_day_is_taken_for_a_set_clock_and_makes_up_for_nothing() -> 
 @pytest.mark.parametrize(
     "name", ["Europe/Berlin", "America/New_York", "Africa/Casablanca", "Asia/Kathmandu", "EST"]
 )
-def test_a_table_says_what_the_zone_library_says(name: str) -> None:
+def test_offset_table_matches_zoneinfo(name: str) -> None:
     zone, info = find_zone(name), ZoneInfo(name)
     for instant in range(0, HORIZON, 86_400 * 5 + 3_601):
         offset = datetime.fromtimestamp(instant, info).utcoffset()
@@ -82,13 +82,13 @@ def test_a_table_says_what_the_zone_library_says(name: str) -> None:
         assert zone.offset_at(instant) == int(offset.total_seconds())
 
 
-def test_a_table_grows_when_asked_beyond_its_horizon() -> None:
+def test_offset_table_extends_beyond_its_horizon() -> None:
     summer = int(datetime(2170, 7, 1, tzinfo=UTC).timestamp())
     assert find_zone("America/New_York").offset_at(summer) == -4 * 3600
 
 
-def test_no_instant_is_too_far_for_a_zone() -> None:
-    far = 400_000_000_000 * SECOND_US  # the year 14,645, which datetime does not know
+def test_zone_supports_instants_beyond_the_datetime_range() -> None:
+    far = 400_000_000_000 * SECOND_US  # the year 14,645, which datetime cannot represent
     assert parse_schedule("0 12 * * *", "America/Denver").between(far, far + 2 * 86_400 * SECOND_US)
 
 

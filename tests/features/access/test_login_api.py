@@ -1,4 +1,4 @@
-"""Login by an identity provider, and programs that show its tokens."""
+"""Tests for single sign-on with an identity provider, and for its tokens as API credentials."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from tests.kit.access import ADMIN, bearer
 from tests.kit.door import Door, open_door
 from tests.kit.provider import Signer, agree, asked, provider
 
-# The provider's libraries warn each other, in threads of its own.
+# The provider's libraries emit warnings in its own threads.
 pytestmark = pytest.mark.filterwarnings("ignore")
 HOME = "http://127.0.0.1:9/answer"
 VERIFIER = "what-only-the-asker-knows-and-nobody-else-does"
@@ -37,7 +37,7 @@ def signer() -> Iterator[Signer]:
 
 
 def settings(data_dir: Path, people: str, signer: Signer) -> Config:
-    """A node that knows both."""
+    """Return the settings of a node that trusts the provider and the token signer."""
     robots = {"name": "robots", "issuer": signer.url, "audiences": ["chronos"]}
     oidc = {
         "issuer": people,
@@ -48,9 +48,9 @@ def settings(data_dir: Path, people: str, signer: Signer) -> Config:
     }
     keys = [{"name": "root", "key": ADMIN}]
     auth = {"type": "api_key", "keys": keys, "oidc": oidc}
-    told = {"console_url": "https://console.test/chronos"}
+    notifications = {"console_url": "https://console.test/chronos"}
     return load_config(
-        None, {"cluster": {"data_dir": str(data_dir)}, "auth": auth, "notifications": told}
+        None, {"cluster": {"data_dir": str(data_dir)}, "auth": auth, "notifications": notifications}
     )
 
 
@@ -60,17 +60,19 @@ async def opened(tmp_path: Path, people: str, signer: Signer) -> AsyncIterator[O
         yield opened
 
 
-async def come_back(client: httpx.AsyncClient, who: str, return_to: str = HOME) -> httpx.Response:
-    """Log in at the provider, and follow it back to the node."""
+async def come_back(
+    client: httpx.AsyncClient, subject: str, return_to: str = HOME
+) -> httpx.Response:
+    """Log in at the provider, and follow its redirect back to the node."""
     begun = await client.get(f"/auth/login?{asked(pkce_challenge(VERIFIER), return_to)}")
     assert begun.status_code == 303, begun.text
-    return await client.get(agree(begun.headers["location"], who))
+    return await client.get(agree(begun.headers["location"], subject))
 
 
-def said(answer: httpx.Response) -> dict[str, str]:
-    """What the asker is told, in the address to which the browser goes."""
-    address = answer.headers["location"]
-    assert address.startswith(f"{HOME}?"), answer.text
+def said(response: httpx.Response) -> dict[str, str]:
+    """Return the query parameters of the redirect to the client."""
+    address = response.headers["location"]
+    assert address.startswith(f"{HOME}?"), response.text
     return dict(parse_qsl(urlsplit(address).query))
 
 
@@ -78,9 +80,9 @@ async def session_of(client: httpx.AsyncClient, code: str, verifier: str = VERIF
     return await client.post("/auth/session", json={"code": code, "verifier": verifier})
 
 
-async def may(client: httpx.AsyncClient, shown: dict[str, str], permission: str) -> bool:
+async def may(client: httpx.AsyncClient, headers: dict[str, str], permission: str) -> bool:
     path = f"/api/v1/auth/can-i?permission={permission}"
-    return (await client.get(path, headers=shown)).json()["data"]["allowed"]
+    return (await client.get(path, headers=headers)).json()["data"]["allowed"]
 
 
 async def test_a_person_gets_the_roles_of_their_groups(opened: Opened) -> None:
@@ -96,7 +98,7 @@ async def test_a_person_gets_the_roles_of_their_groups(opened: Opened) -> None:
     assert not await may(client, shown, "admin:users")
 
 
-async def test_a_code_is_good_once_and_for_who_asked(opened: Opened) -> None:
+async def test_login_code_is_single_use_and_requires_the_verifier(opened: Opened) -> None:
     _, client = opened
     code = said(await come_back(client, "bob"))["code"]
     assert (await session_of(client, code, "guessed")).status_code == 400
@@ -106,7 +108,7 @@ async def test_a_code_is_good_once_and_for_who_asked(opened: Opened) -> None:
     assert (await client.post("/auth/session", json=[])).status_code == 400
 
 
-async def test_an_answer_of_the_provider_is_taken_once_and_in_the_same_browser(
+async def test_provider_callback_is_single_use_and_bound_to_the_browser(
     opened: Opened,
 ) -> None:
     _, client = opened
@@ -117,13 +119,13 @@ async def test_an_answer_of_the_provider_is_taken_once_and_in_the_same_browser(
     elsewhere = await client.get(back)
     assert "another browser" in elsewhere.text
     client.cookies.update(cookies)
-    answer = await client.get(back)
-    assert "code" in said(answer)
-    assert "Max-Age=0" in answer.headers["set-cookie"]
+    response = await client.get(back)
+    assert "code" in said(response)
+    assert "Max-Age=0" in response.headers["set-cookie"]
     assert said(await client.get(back)) == {"error": "untrusted"}, "the provider knows the code"
 
 
-async def test_who_has_no_browser_there_types_the_code(opened: Opened) -> None:
+async def test_login_without_a_return_url_shows_the_code(opened: Opened) -> None:
     _, client = opened
     page = await come_back(client, "ann", "")
     assert "You are ann" in page.text
@@ -131,7 +133,7 @@ async def test_who_has_no_browser_there_types_the_code(opened: Opened) -> None:
     assert (await session_of(client, f" {code}\n")).status_code == 200
 
 
-async def test_nobody_becomes_a_local_account_by_bearing_its_name(opened: Opened) -> None:
+async def test_sso_user_cannot_take_over_a_local_account_with_the_same_name(opened: Opened) -> None:
     _, client = opened
     assert said(await come_back(client, "eve")) == {"error": "taken"}, "root is a key's name"
     code = said(await come_back(client, "bob"))["code"]
@@ -159,20 +161,20 @@ async def test_a_login_is_refused_for_a_reused_name_or_a_groups_overage(opened: 
     assert "app roles" in (await come_back(client, "joiner", "")).text
 
 
-async def test_a_locked_person_stays_out(opened: Opened) -> None:
+async def test_disabled_user_cannot_log_in(opened: Opened) -> None:
     _, client = opened
-    for who, name in {"ann": "ann", "carl@example.org": "carl@example.org"}.items():
-        code = said(await come_back(client, who))["code"]
+    for subject, name in {"ann": "ann", "carl@example.org": "carl@example.org"}.items():
+        code = said(await come_back(client, subject))["code"]
         session = bearer((await session_of(client, code)).json()["data"]["token"])
         assert (await client.get("/api/v1/auth/whoami", headers=session)).status_code == 200
         locked = {"name": name, "enabled": False}
-        made = await client.post("/api/v1/users", json=locked, headers=bearer(ADMIN))
-        assert made.status_code == 201, made.text
+        created = await client.post("/api/v1/users", json=locked, headers=bearer(ADMIN))
+        assert created.status_code == 201, created.text
         assert (await client.get("/api/v1/auth/whoami", headers=session)).status_code == 401
-        assert said(await come_back(client, who)) == {"error": "locked"}
+        assert said(await come_back(client, subject)) == {"error": "locked"}
 
 
-async def test_programs_show_tokens_and_have_names_and_groups_of_their_own(
+async def test_service_tokens_have_their_own_names_and_groups(
     opened: Opened, signer: Signer
 ) -> None:
     _, client = opened
@@ -190,20 +192,22 @@ async def test_programs_show_tokens_and_have_names_and_groups_of_their_own(
     assert (await who(exp=1)).status_code == 401
 
 
-async def test_without_the_provider_all_others_go_on(tmp_path: Path, signer: Signer) -> None:
+async def test_keys_and_sessions_work_while_the_provider_is_down(
+    tmp_path: Path, signer: Signer
+) -> None:
     with provider() as people:
         config = settings(tmp_path, people, signer)
         async with open_door(tmp_path, config) as (_, client):
             code = said(await come_back(client, "ann"))["code"]
             session = (await session_of(client, code)).json()["data"]["token"]
     async with open_door(tmp_path, config) as (_, client):
-        for shown in (ADMIN, session):
-            assert (await client.get("/api/v1/jobs", headers=bearer(shown))).status_code == 200
+        for token in (ADMIN, session):
+            assert (await client.get("/api/v1/jobs", headers=bearer(token))).status_code == 200
         query = asked(pkce_challenge(VERIFIER), HOME)
         assert said(await client.get(f"/auth/login?{query}")) == {"error": "away"}
 
 
-def test_codes_go_only_where_the_settings_allow(
+def test_return_url_must_be_allowed_by_the_settings(
     tmp_path: Path, people: str, signer: Signer
 ) -> None:
     config = settings(tmp_path, people, signer)

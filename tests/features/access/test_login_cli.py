@@ -1,4 +1,4 @@
-"""`chronosctl login`, `auth` and `key` against a node that asks who calls."""
+"""Tests for `chronosctl login`, `auth` and `key` against a node with authentication."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Run]:
         yield call
 
 
-def test_a_person_logs_in_is_told_what_is_missing_and_logs_out(run: Run, tmp_path: Path) -> None:
+def test_user_logs_in_sees_missing_permissions_and_logs_out(run: Run, tmp_path: Path) -> None:
     root = ("--api-key", ADMIN)
     for name, role in (("ann", "viewer"), ("boss", "admin")):
         file = tmp_path / f"{name}.yaml"
@@ -39,8 +39,8 @@ def test_a_person_logs_in_is_told_what_is_missing_and_logs_out(run: Run, tmp_pat
     assert run("job", "list").exit_code == 1
     assert run("login", "--user", "ann", stdin="wrong\n").exit_code == 1
     assert "ann is logged in" in run("login", "--user", "ann", stdin=f"{WORDS}\n").output
-    kept = tmp_path / "own" / "chronos" / "sessions.json"
-    assert kept.stat().st_mode & 0o777 == 0o600
+    sessions_file = tmp_path / "own" / "chronos" / "sessions.json"
+    assert sessions_file.stat().st_mode & 0o777 == 0o600
     assert run("job", "list").exit_code == 0
     assert run("auth", "whoami").output.startswith("ann\n")
     assert run("auth", "can-i", "job:read").output == "yes\n"
@@ -54,16 +54,16 @@ def test_a_person_logs_in_is_told_what_is_missing_and_logs_out(run: Run, tmp_pat
 
 def test_a_key_is_printed_alone_and_rotated(run: Run) -> None:
     root = ("--api-key", ADMIN)
-    made = run(*root, "key", "create", "ci", "--role", "viewer", "--expires", "90d")
-    text = made.stdout.strip()
+    created = run(*root, "key", "create", "ci", "--role", "viewer", "--expires", "90d")
+    text = created.stdout.strip()
     assert text.startswith("chr_")
     assert run("--api-key", text, "job", "list").exit_code == 0
-    other = run(*root, "key", "rotate", "ci", "--overlap", "0s").stdout.strip()
+    rotated = run(*root, "key", "rotate", "ci", "--overlap", "0s").stdout.strip()
     assert run("--api-key", text, "job", "list").exit_code == 1
-    assert run("--api-key", other, "job", "list").exit_code == 0
+    assert run("--api-key", rotated, "job", "list").exit_code == 0
     assert "viewer" in run(*root, "key", "list").output
     assert run(*root, "key", "delete", "ci").exit_code == 0
-    assert run("--api-key", other, "job", "list").exit_code == 1
+    assert run("--api-key", rotated, "job", "list").exit_code == 1
 
 
 def test_owners_are_listed_and_transferred(run):

@@ -1,4 +1,4 @@
-"""What acts across namespaces uses its owner's current permissions."""
+"""Tests that resources which act across namespaces use their owner's current permissions."""
 
 from __future__ import annotations
 
@@ -80,9 +80,9 @@ class Teams:
 
     async def set_up(self):
         members = {"ann": "operator", "bob": "operator"}
-        for team, more in (("alpha", {}), ("beta", {"dev": "developer"})):
+        for team, extra_members in (("alpha", {}), ("beta", {"dev": "developer"})):
             await self.post(
-                "teams", {"name": team, "namespaces": [team], "members": members | more}
+                "teams", {"name": team, "namespaces": [team], "members": members | extra_members}
             )
         for name in ("ann", "bob", "dev"):
             await self.post("users", {"name": name})
@@ -157,7 +157,7 @@ async def test_everything_that_crosses_a_namespace_is_suspended_and_resumed(team
     assert not teams.view.suspensions()
 
 
-async def test_a_suspended_job_runs_neither_on_schedule_nor_on_request(teams):
+async def test_suspended_job_runs_neither_on_schedule_nor_manually(teams):
     await teams.post("workflows", WORKFLOW | {"schedule": "@daily", "enabled": True}, by="ann")
     await teams.set_role("ann", None)
     for caller in ("ann", "root"):
@@ -166,12 +166,12 @@ async def test_a_suspended_job_runs_neither_on_schedule_nor_on_request(teams):
         assert "chronosctl owner transfer" in refused.text
     job = await teams.ok("GET", "jobs/beta/x")
     assert job["next_run"] is None
-    held = teams.view.held_at(teams.view.job("beta/x"), teams.view.next_us(job["id"]))
-    assert held.reason == job["suspended_reason"]
+    suspension = teams.view.held_at(teams.view.job("beta/x"), teams.view.next_us(job["id"]))
+    assert suspension.reason == job["suspended_reason"]
     await teams.ok("PUT", "jobs/beta/x", job | {"description": "can be sent back"})
 
 
-async def test_an_open_run_waits_even_if_the_step_was_edited_away(teams):
+async def test_open_run_stays_suspended_after_its_step_is_edited_out(teams):
     await teams.post("workflows", WORKFLOW, by="ann")
     await teams.post("workflows/beta/x/trigger", {}, by="ann")
     harmless = {"pay": {"type": "http", "config": {"url": URL}}}
@@ -182,7 +182,7 @@ async def test_an_open_run_waits_even_if_the_step_was_edited_away(teams):
     assert advance(teams.door) == []
 
 
-async def test_a_suspended_trigger_starts_nothing_and_says_why(teams):
+async def test_suspended_trigger_starts_nothing_and_reports_the_reason(teams):
     await teams.post("triggers", TRIGGER | {"debounce": "10s"}, by="ann")
     await teams.post("events", EVENT, by="ann")
     await teams.set_role("ann", None)
@@ -286,7 +286,7 @@ async def test_a_service_key_owns_what_it_saves_and_can_be_rotated(teams):
     assert "its owner key:ci" in await teams.reason("triggers/beta/x")
 
 
-async def test_what_git_wrote_follows_its_repository(teams):
+async def test_git_managed_resource_uses_the_permissions_of_its_repository(teams):
     await teams.ok("PATCH", "users/ann", {"roles": ["admin"]})
     repository = {"name": "ops", "url": f"{URL}/ops.git", "namespaces": ["alpha", "beta"]}
     await teams.post("repositories", repository, by="ann")
@@ -309,7 +309,7 @@ async def test_what_git_wrote_follows_its_repository(teams):
     assert not teams.view.suspensions()
 
 
-async def test_what_an_earlier_release_stored_keeps_running_and_is_adopted_if_possible(teams):
+async def test_resource_from_an_earlier_release_keeps_running_and_gets_an_owner(teams):
     await teams.post("workflows", WORKFLOW, by="ann")
     await teams.post("triggers", TRIGGER, by="bob")
     teams.door.replica._state.ownerships.clear()
@@ -333,7 +333,7 @@ async def test_erasing_an_owner_removes_the_name_and_keeps_the_suspension(teams)
     assert "ann" not in reason
 
 
-def test_every_kind_that_reaches_out_has_an_owner_or_belongs_to_the_cluster():
+def test_every_cross_namespace_kind_is_owned_or_cluster_scoped():
     reaching = {
         name
         for name, kind in KINDS.items()
@@ -405,7 +405,7 @@ NO_ADMIN_PATH = {
 }
 
 
-async def test_inputs_of_a_step_pass_the_policies(teams):
+async def test_step_inputs_are_checked_against_policies(teams):
     await teams.post("policies", NO_ADMIN_PATH)
     await teams.post("jobs", taking("inputs"))
     await teams.post("workflows", GIVING["workflows"][1])
@@ -415,7 +415,7 @@ async def test_inputs_of_a_step_pass_the_policies(teams):
     assert "stay out of /admin" in (await teams.ok("GET", f"executions/{run['id']}"))["error"]
 
 
-async def test_values_of_an_event_pass_the_policies(teams):
+async def test_event_values_are_checked_against_policies(teams):
     await teams.post("policies", NO_ADMIN_PATH)
     await teams.post("jobs", taking("event.data"))
     await teams.post("triggers", GIVING["triggers"][1])

@@ -1,4 +1,4 @@
-"""The page of people: access is given in one step, and secrets are shown once."""
+"""Tests for the People page: granting access, and showing secrets only once."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ from tests.kit.fixtures.pages import RecordingClient
 
 @pytest.fixture(autouse=True)
 def places(recorder: RecordingClient) -> None:
-    found = [{"name": "web", "jobs": 3}, {"name": "etl", "jobs": 1}]
-    recorder.answers["groups"] = {"namespaces": found, "tags": []}
+    namespaces = [{"name": "web", "jobs": 3}, {"name": "etl", "jobs": 1}]
+    recorder.answers["groups"] = {"namespaces": namespaces, "tags": []}
 
 
 def test_a_new_colleague_gets_a_password_and_a_role_in_one_namespace(
@@ -43,7 +43,7 @@ def test_a_namespace_without_a_team_gets_one(pages: Any, recorder: RecordingClie
     assert not recorder.called("set_password")
 
 
-def test_somebody_is_locked_and_leaves_all_teams_when_deleted(
+def test_user_can_be_locked_and_leaves_all_teams_when_deleted(
     pages: Any, recorder: RecordingClient
 ) -> None:
     at = pages.open("govern.people", person="ann")
@@ -54,7 +54,7 @@ def test_somebody_is_locked_and_leaves_all_teams_when_deleted(
     assert recorder.called("delete_resource")[0][0] == ("users", "ann")
 
 
-def test_a_key_is_made_and_shown_once(pages: Any, recorder: RecordingClient) -> None:
+def test_key_is_created_and_shown_once(pages: Any, recorder: RecordingClient) -> None:
     recorder.answers["can_i"] = {"allowed": False, "ask": ["boss"]}
     at = pages.open("govern.people")
     at.text_input(key="key_name").set_value("mine")

@@ -1,4 +1,4 @@
-"""Recommendations and the balance over REST, on a real machine and history."""
+"""Tests for the recommendation and load balancing API, with a real history."""
 
 from __future__ import annotations
 
@@ -22,18 +22,18 @@ async def demo(door: Door, client: httpx.AsyncClient) -> Door:
     return door
 
 
-async def test_advice_is_told_previewed_applied_and_rolled_back(
+async def test_recommendation_is_returned_previewed_applied_and_rolled_back(
     demo: Door, client: httpx.AsyncClient
 ) -> None:
-    told = (await client.get(ADVICE)).json()["data"]
-    assert told["optimal_time_slots"][0]["hour"] == facts.GOOD_HOUR
-    assert told["suggested_schedule"] == "0 0-13,15-23 * * *"
-    assert told["backtest"]["holds"]
-    assert 0 < told["confidence"] <= 1
-    shown = (await client.get(f"{ADVICE}/preview")).json()["data"]
-    assert len(shown["gone"]) == 30
+    advice = (await client.get(ADVICE)).json()["data"]
+    assert advice["optimal_time_slots"][0]["hour"] == facts.GOOD_HOUR
+    assert advice["suggested_schedule"] == "0 0-13,15-23 * * *"
+    assert advice["backtest"]["holds"]
+    assert 0 < advice["confidence"] <= 1
+    preview = (await client.get(f"{ADVICE}/preview")).json()["data"]
+    assert len(preview["gone"]) == 30
     done = (await client.post(f"{ADVICE}/apply?note=agreed")).json()["data"]
-    assert done["job"]["schedule"] == told["suggested_schedule"]
+    assert done["job"]["schedule"] == advice["suggested_schedule"]
     assert done["new_version"] == 2
     assert demo.history.wait_for(demo.store.index, 60)
     versions = (await client.get(f"{JOB}/versions")).json()["data"]["versions"]
@@ -42,23 +42,23 @@ async def test_advice_is_told_previewed_applied_and_rolled_back(
     assert back.json()["data"]["job"]["schedule"] == "0 * * * *"
 
 
-async def test_without_enough_runs_it_says_so_and_nothing_is_applied(
+async def test_recommendation_without_enough_runs_cannot_be_applied(
     client: httpx.AsyncClient,
 ) -> None:
     job = {"name": "a", "schedule": "@hourly", "webhook": {"url": "http://127.0.0.1:9/"}}
     await client.post("/api/v1/jobs", json=job)
     url = "/api/v1/jobs/default/a/recommendations"
-    told = await client.get(url)
-    assert told.status_code == 200
-    assert not told.json()["data"]["enough"]
-    assert "not enough data" in told.json()["data"]["why"]
+    response = await client.get(url)
+    assert response.status_code == 200
+    assert not response.json()["data"]["enough"]
+    assert "not enough data" in response.json()["data"]["why"]
     assert (await client.get(f"{url}/preview")).json()["data"]["suggested"] is None
     refused = await client.post(f"{url}/apply")
     assert refused.status_code == 409
     assert "not enough data" in refused.json()["error"]["message"]
 
 
-async def test_a_herd_is_moved_once_and_taken_back_but_for_what_was_edited(
+async def test_balancing_is_idempotent_and_undo_skips_edited_jobs(
     demo: Door, client: httpx.AsyncClient
 ) -> None:
     plan = (await client.get(OFF)).json()["data"]
@@ -68,9 +68,11 @@ async def test_a_herd_is_moved_once_and_taken_back_but_for_what_was_edited(
     body = {"switched_off": True}
     done = (await client.post("/api/v1/balance/apply", json=body, headers=headers)).json()["data"]
     assert len(done["changed"]) == len(plan["moves"])
-    again = (await client.post("/api/v1/balance/apply", json=body, headers=headers)).json()["data"]
-    assert again["batch"] == done["batch"]
-    assert len(again["changed"]) == len(done["changed"])
+    repeated = (await client.post("/api/v1/balance/apply", json=body, headers=headers)).json()[
+        "data"
+    ]
+    assert repeated["batch"] == done["batch"]
+    assert len(repeated["changed"]) == len(done["changed"])
     job = (await client.get(f"/api/v1/jobs/{done['changed'][0]['job']}")).json()["data"]
     assert job["version"] == 2
     await client.put(f"/api/v1/jobs/{job['id']}", json={**job, "description": "edited"})
@@ -82,15 +84,13 @@ async def test_a_herd_is_moved_once_and_taken_back_but_for_what_was_edited(
     assert (back["schedule"].split()[0], back["window"]) == ("0", facts.HERD_WINDOW)
 
 
-async def test_a_job_that_changed_since_it_was_seen_is_left_alone(
-    demo: Door, client: httpx.AsyncClient
-) -> None:
+async def test_job_changed_since_the_plan_is_skipped(demo: Door, client: httpx.AsyncClient) -> None:
     first = (await client.get(OFF)).json()["data"]["moves"][0]
     jobs = [{"id": first["job_id"], "version": 7}, {"id": "job_none"}]
     body = {"switched_off": True, "jobs": jobs}
     done = (await client.post("/api/v1/balance/apply", json=body)).json()["data"]
     assert done["changed"] == []
-    assert [one["reason"] for one in done["skipped"]] == [
+    assert [skipped["reason"] for skipped in done["skipped"]] == [
         "changed since the plan was made",
         "no move is suggested for it now",
     ]
@@ -107,7 +107,7 @@ async def test_a_job_that_changed_since_it_was_seen_is_left_alone(
         ("undo", {"batch": "last"}, "batch"),
     ],
 )
-async def test_a_bad_body_is_named(
+async def test_invalid_body_is_rejected_with_its_field(
     client: httpx.AsyncClient, path: str, body: dict[str, object], field: str
 ) -> None:
     refused = await client.post(f"/api/v1/balance/{path}", json=body)

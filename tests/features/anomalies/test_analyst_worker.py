@@ -1,4 +1,4 @@
-"""The analyst looks at jobs in turn: a cluster with thousands of busy ones leaves none out."""
+"""Tests that the analyst checks jobs round-robin, so that no busy job is starved."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from engine.core.ids import Instant, JobId
 
 
 class Watch:
-    """A clock that a reader moves."""
+    """A clock that the test advances."""
 
     def __init__(self) -> None:
         self.us = 0
@@ -25,15 +25,15 @@ class Watch:
 
 
 def slowly(jobs: Iterator[list[JobId]], clock: Watch, each_us: int) -> list[JobId]:
-    """Those of a round in which every job takes so long."""
-    seen = []
-    for some in jobs:
-        seen += some
-        clock.us += each_us * len(some)
-    return seen
+    """Return the jobs processed in one round when each takes `each_us`."""
+    processed = []
+    for batch in jobs:
+        processed += batch
+        clock.us += each_us * len(batch)
+    return processed
 
 
-def test_a_round_ends_and_the_next_goes_on_where_it_ended() -> None:
+def test_next_round_continues_where_the_previous_one_stopped() -> None:
     clock, waiting = (
         Watch(),
         dict.fromkeys(f"job_{number:03}" for number in range(3 * JOBS_PER_READ)),
@@ -53,14 +53,14 @@ def test_a_round_ends_and_the_next_goes_on_where_it_ended() -> None:
     each_us=st.integers(0, ROUND_US),
     news=st.lists(st.lists(st.integers(0, 4 * JOBS_PER_READ), max_size=20), max_size=6),
 )
-def test_whoever_waits_is_looked_at_however_much_news_there_is(
+def test_every_waiting_job_is_analyzed_despite_new_runs(
     busy: int, each_us: int, news: list[list[int]]
 ) -> None:
     clock, waiting = Watch(), dict.fromkeys(str(number) for number in range(busy))
-    wanted, seen = set(waiting), set[JobId]()
+    expected, processed = set(waiting), set[JobId]()
     for ran in (*news, *[[]] * 6):
         waiting |= dict.fromkeys(map(str, ran))
-        wanted |= set(waiting)
-        seen |= set(slowly(take_job_batches(waiting, clock), clock, each_us))
-    assert seen == wanted
+        expected |= set(waiting)
+        processed |= set(slowly(take_job_batches(waiting, clock), clock, each_us))
+    assert processed == expected
     assert not waiting

@@ -1,4 +1,4 @@
-"""What people ask for in their own words: phrases with the schedules that they mean, and jobs."""
+"""Tests for parsing natural language into schedules, history queries and jobs."""
 
 from __future__ import annotations
 
@@ -29,61 +29,63 @@ def phrases(name: str) -> list[tuple[str, str, str]]:
 
 
 def questions() -> list[list[str]]:
-    """Each with what it shows, its conditions, from when, until when, and by what."""
+    """Return rows of question, subject, conditions, start, end and grouping."""
     lines = (PHRASES / "questions.tsv").read_text("utf-8").splitlines()
     return [line.split("\t") for line in lines if not line.startswith("#")]
 
 
 def fires(schedule: str, zone: str) -> list[int]:
-    """The next ones; those of @every are at a phase of their job's own."""
-    found, at = [], NOW
+    """Return the next 30 fire times. The phase of `@every` depends on the job."""
+    fire_times, fire_us = [], NOW
     read = parse_schedule(schedule, zone or "UTC")
     for _ in range(30):
-        at = read.next_after(at)
-        if at is None:
+        fire_us = read.next_after(fire_us)
+        if fire_us is None:
             break
-        found.append(at)
-    return found
+        fire_times.append(fire_us)
+    return fire_times
 
 
 @pytest.mark.parametrize("name", ["schedules.tsv", "unseen.tsv"])
-def test_phrases_mean_what_people_mean_or_are_asked_about(name: str) -> None:
+def test_phrase_parses_to_the_expected_schedule_or_is_unclear(name: str) -> None:
     wrong = []
     for phrase, schedule, zone in phrases(name):
         try:
-            found = parse_schedule_phrase(phrase, "UTC", NOW)
+            parsed = parse_schedule_phrase(phrase, "UTC", NOW)
         except UnclearPhrase:
-            found = None
+            parsed = None
         if schedule == "?":
-            is_right = found is None
-        elif found is None or "@manually" in (schedule, found.schedule):
-            is_right = found == ParsedSchedule(schedule)
+            is_right = parsed is None
+        elif parsed is None or "@manually" in (schedule, parsed.schedule):
+            is_right = parsed == ParsedSchedule(schedule)
         else:
-            is_right = found.timezone == zone and fires(found.schedule, zone) == fires(
+            is_right = parsed.timezone == zone and fires(parsed.schedule, zone) == fires(
                 schedule, zone
             )
         if not is_right:
-            wrong.append((phrase, schedule, found))
+            wrong.append((phrase, schedule, parsed))
     assert wrong == []
 
 
-def test_questions_ask_for_what_people_mean_or_are_asked_about() -> None:
+def test_question_parses_to_the_expected_query_or_is_unclear() -> None:
     now = datetime.fromtimestamp(NOW / 1e6, UTC)
     wrong = []
-    for question, *wanted in questions():
+    for question, *expected in questions():
         try:
-            asked = parse_question(question, now, lambda _: False)
+            query = parse_question(question, now, lambda _: False)
         except UnclearPhrase:
-            found = ["?", "", "", "", ""]
+            actual = ["?", "", "", "", ""]
         else:
-            span = [f"{at:%Y-%m-%d %H:%M}" if at else "" for at in asked.span or (None, None)]
-            found = [asked.shows, "; ".join(asked.where), *span, asked.by]
-        if found != wanted:
-            wrong.append((question, found))
+            span = [
+                f"{bound:%Y-%m-%d %H:%M}" if bound else "" for bound in query.span or (None, None)
+            ]
+            actual = [query.shows, "; ".join(query.where), *span, query.by]
+        if actual != expected:
+            wrong.append((question, actual))
     assert wrong == []
 
 
-def test_a_job_of_any_name_can_be_asked_about() -> None:
+def test_question_can_refer_to_any_job_name() -> None:
     now = datetime.fromtimestamp(NOW / 1e6, UTC)
     for question in ("how often did orders fail", "runs of orders", "which runs of job orders"):
         assert parse_question(question, now, lambda _: False).where[0] == "job_name = 'orders'"
@@ -93,7 +95,7 @@ def test_a_job_of_any_name_can_be_asked_about() -> None:
 
 
 @pytest.mark.parametrize("when", ["on 9999-12-31", "on 2027-02-30", "in the last 99999999999 days"])
-def test_times_beyond_all_calendars_are_asked_about(when: str) -> None:
+def test_out_of_range_times_are_reported_as_unclear(when: str) -> None:
     with pytest.raises(UnclearPhrase, match="there is no history"):
         parse_question(
             f"what failed {when}", datetime.fromtimestamp(NOW / 1e6, UTC), lambda _: False
@@ -102,10 +104,10 @@ def test_times_beyond_all_calendars_are_asked_about(when: str) -> None:
         parse_schedule_phrase("in 999999999999 days", "UTC", NOW)
 
 
-def test_last_night_is_that_of_whoever_asks() -> None:
-    here = datetime(2027, 3, 28, 12, tzinfo=ZoneInfo("Europe/Berlin"))
+def test_last_night_uses_the_callers_time_zone() -> None:
+    local_now = datetime(2027, 3, 28, 12, tzinfo=ZoneInfo("Europe/Berlin"))
     sql = question_to_sql(
-        "x\n; DROP", parse_question("what failed last night", here, lambda _: False)
+        "x\n; DROP", parse_question("what failed last night", local_now, lambda _: False)
     )
     assert sql.startswith("-- x ; DROP\n"), "a question stays on its line"
     assert ">= TIMESTAMP '2027-03-27 17:00:00'" in sql
@@ -113,37 +115,37 @@ def test_last_night_is_that_of_whoever_asks() -> None:
 
 
 @pytest.mark.parametrize("work", ["backup", "ping", "report", "purge", "import", "tls", "x"])
-def test_a_suggested_schedule_is_quiet_and_can_be_said(work: str) -> None:
+def test_suggested_schedule_avoids_busy_minutes_and_has_a_valid_phrase(work: str) -> None:
     busy = [9] * 1440
     busy[3 * 60 + 30] = busy[6 * 60 + 30] = 0
     _, slots = suggest_schedules(work, busy)
     for slot in slots:
-        said = parse_schedule_phrase(slot.phrase, "UTC", NOW).schedule
-        assert parse_schedule(said, "UTC").next_after(NOW)
+        schedule = parse_schedule_phrase(slot.phrase, "UTC", NOW).schedule
+        assert parse_schedule(schedule, "UTC").next_after(NOW)
         assert parse_schedule(slot.schedule, "UTC").next_after(NOW)
     if work in ("backup", "report"):
         assert slots[0].schedule.split()[0] == "30", "the minute in which nothing starts"
 
 
-def test_a_phrase_is_asked_about_by_the_words_that_say_nothing() -> None:
+def test_unclear_phrase_error_names_the_unknown_words() -> None:
     with pytest.raises(UnclearPhrase, match="blue"):
         parse_schedule_phrase("every blue Monday", "UTC", NOW)
 
 
-def test_an_answer_is_said_at_the_end() -> None:
-    said = "every second Tuesday at half past six, Berlin time"
+def test_appending_a_choice_resolves_an_unclear_phrase() -> None:
+    phrase = "every second Tuesday at half past six, Berlin time"
     while True:
         try:
-            found = parse_schedule_phrase(said, "UTC", NOW)
+            parsed = parse_schedule_phrase(phrase, "UTC", NOW)
             break
         except UnclearPhrase as unclear:
-            said = f"{said}, {unclear.choices[0]}"
-    assert found == ParsedSchedule("30 6 * * TUE#2", "Europe/Berlin")
+            phrase = f"{phrase}, {unclear.choices[0]}"
+    assert parsed == ParsedSchedule("30 6 * * TUE#2", "Europe/Berlin")
 
 
-def test_once_is_by_the_clock_of_whoever_asks() -> None:
-    found = parse_schedule_phrase("tomorrow at 9:00", "Europe/Berlin", NOW)
-    assert found.schedule == "@at 2027-03-11T08:00:00Z"
+def test_one_off_time_uses_the_callers_time_zone() -> None:
+    parsed = parse_schedule_phrase("tomorrow at 9:00", "Europe/Berlin", NOW)
+    assert parsed.schedule == "@at 2027-03-11T08:00:00Z"
 
 
 @pytest.mark.parametrize(
@@ -175,19 +177,19 @@ def test_once_is_by_the_clock_of_whoever_asks() -> None:
         ),
     ],
 )
-def test_a_sentence_is_a_job(sentence: str, job: dict[str, object]) -> None:
-    found = draft_from_sentence(sentence, "UTC", NOW)
-    assert (found.job, found.missing, found.question) == (job, (), "")
+def test_sentence_is_parsed_into_a_job(sentence: str, job: dict[str, object]) -> None:
+    draft = draft_from_sentence(sentence, "UTC", NOW)
+    assert (draft.job, draft.missing, draft.question) == (job, (), "")
 
 
-def test_a_sentence_says_what_it_lacks() -> None:
+def test_incomplete_sentence_lists_the_missing_fields() -> None:
     assert draft_from_sentence("every day at 6am", "UTC", NOW).missing == ("name", "target")
     assert draft_from_sentence(URL, "UTC", NOW).missing == ("schedule",)
 
 
-def test_many_words_are_read_quickly() -> None:
-    words = " ".join(islice(("every day at 6 and " for _ in iter(int, 1)), 26))
+def test_long_phrases_are_rejected() -> None:
+    phrase = " ".join(islice(("every day at 6 and " for _ in iter(int, 1)), 26))
     with pytest.raises(UnclearPhrase):
-        parse_schedule_phrase(words, "UTC", NOW)
+        parse_schedule_phrase(phrase, "UTC", NOW)
     with pytest.raises(UnclearPhrase, match="500"):
-        parse_schedule_phrase(words * 2, "UTC", NOW)
+        parse_schedule_phrase(phrase * 2, "UTC", NOW)

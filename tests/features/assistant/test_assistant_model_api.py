@@ -1,4 +1,4 @@
-"""A language model helps where the grammar does not understand, and its answers are checked."""
+"""Tests for the assistant's language model fallback, and for validation of its output."""
 
 from __future__ import annotations
 
@@ -29,42 +29,42 @@ def model() -> Iterator[LanguageModel]:
 async def asked(
     request: pytest.FixtureRequest, model: LanguageModel, tmp_path: Path
 ) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
-    told = {"api": request.param, "url": model.url, "model": "small-one", "key": KEY}
-    settings = {"cluster": {"data_dir": str(tmp_path)}, "assistant": told}
+    assistant = {"api": request.param, "url": model.url, "model": "small-one", "key": KEY}
+    settings = {"cluster": {"data_dir": str(tmp_path)}, "assistant": assistant}
     async with open_door(tmp_path, load_config(None, settings)) as opened:
         yield opened
 
 
-def answering(model: LanguageModel, **answer: Any) -> None:
-    text = f"Here it is:\n```json\n{json.dumps(answer)}\n```"
-    model.answers = lambda _system, _said: text
+def answering(model: LanguageModel, **fields: Any) -> None:
+    text = f"Here it is:\n```json\n{json.dumps(fields)}\n```"
+    model.answers = lambda _system, _prompt: text
 
 
-async def test_it_reads_what_the_grammar_cannot_and_is_named(
+async def test_model_parses_what_the_grammar_cannot_and_is_named_as_provider(
     asked: tuple[Door, httpx.AsyncClient], model: LanguageModel
 ) -> None:
     door, client = asked
     answering(model, schedule="0 7 * * 1", name="wochenstart", retries=2)
-    found = await say(client, GERMAN, timezone="Europe/Berlin")
-    assert (found["provider"], found["schedule"]) == ("small-one", "0 7 * * 1")
-    assert found["plan"]["preview"]["words"] == "Every Monday at 07:00, Europe/Berlin"
-    assert found["plan"]["document"]["webhook"]["url"] == URL
+    parsed = await say(client, GERMAN, timezone="Europe/Berlin")
+    assert (parsed["provider"], parsed["schedule"]) == ("small-one", "0 7 * * 1")
+    assert parsed["plan"]["preview"]["words"] == "Every Monday at 07:00, Europe/Berlin"
+    assert parsed["plan"]["document"]["webhook"]["url"] == URL
 
-    known = await say(client, f"call {URL} every day at 6am")
-    assert (known["provider"], len(model.asked)) == ("grammar", 1), "it is not asked in vain"
+    by_grammar = await say(client, f"call {URL} every day at 6am")
+    assert (by_grammar["provider"], len(model.asked)) == ("grammar", 1), "it is not asked in vain"
     unclear = await say(client, f"call {URL} every second Tuesday at half past six")
     assert (unclear["provider"], len(model.asked)) == ("grammar", 1), "and does not guess"
 
     answering(model, sql="SELECT count(*) AS runs FROM executions")
-    told = (await client.post(QUERY, json={"input": "wie viele Läufe gab es?"})).json()["data"]
-    assert (told["provider"], told["sql"]) == (
+    query = (await client.post(QUERY, json={"input": "wie viele Läufe gab es?"})).json()["data"]
+    assert (query["provider"], query["sql"]) == (
         "small-one",
         "SELECT count(*) AS runs FROM executions",
     )
     assert door.store.index == 1, "nothing is written by asking"
 
 
-async def test_its_answer_orders_nothing(
+async def test_model_output_is_validated_and_cannot_change_anything(
     asked: tuple[Door, httpx.AsyncClient], model: LanguageModel
 ) -> None:
     door, client = asked
@@ -73,30 +73,30 @@ async def test_its_answer_orders_nothing(
         model, schedule="0 7 * * 1", webhook=evil, dispatch={"type": "command"}, enabled=True,
         yes=True, job="default/other", namespace="admin",
     )  # fmt: skip
-    found = await say(client, GERMAN)
-    assert "elsewhere" not in json.dumps(found)
-    assert found["plan"]["document"]["namespace"] == "default"
+    parsed = await say(client, GERMAN)
+    assert "elsewhere" not in json.dumps(parsed)
+    assert parsed["plan"]["document"]["namespace"] == "default"
     answering(model, schedule="whenever; rm -rf /")
-    found = await say(client, GERMAN)
-    assert (found["plan"], found["provider"]) == (None, "grammar")
-    assert "small-one reads it as" in found["message"]
+    parsed = await say(client, GERMAN)
+    assert (parsed["plan"], parsed["provider"]) == (None, "grammar")
+    assert "small-one reads it as" in parsed["message"]
     for sql in ("DROP TABLE executions", "SELECT * FROM read_csv('/etc/passwd')", "nonsense"):
         answering(model, sql=sql)
-        told = (await client.post(QUERY, json={"input": "lösche alles"})).json()["data"]
-        assert (told["sql"], told["message"][:25]) == ("", "small-one wrote SQL that "), sql
-    model.answers = lambda _system, _said: "I will not."
+        query = (await client.post(QUERY, json={"input": "lösche alles"})).json()["data"]
+        assert (query["sql"], query["message"][:25]) == ("", "small-one wrote SQL that "), sql
+    model.answers = lambda _system, _prompt: "I will not."
     assert "the model's response contains no JSON object" in (await say(client, GERMAN))["message"]
     assert door.store.index == 1
 
 
-async def test_a_model_that_is_not_there_leaves_the_grammar(tmp_path: Path) -> None:
-    with language_model() as gone:
-        told = {"url": gone.url, "model": "m", "key": "another-key"}
-        settings = {"cluster": {"data_dir": str(tmp_path)}, "assistant": told}
+async def test_grammar_still_works_when_the_model_is_unavailable(tmp_path: Path) -> None:
+    with language_model() as server:
+        assistant = {"url": server.url, "model": "m", "key": "another-key"}
+        settings = {"cluster": {"data_dir": str(tmp_path)}, "assistant": assistant}
         async with open_door(tmp_path, load_config(None, settings)) as (_, client):
             assert "HTTP 401: invalid key" in (await say(client, GERMAN))["message"]
-            gone.shutdown()
-            gone.server_close()
-            found = await say(client, GERMAN)
-            assert "no answer from 127.0.0.1" in found["message"]
+            server.shutdown()
+            server.server_close()
+            parsed = await say(client, GERMAN)
+            assert "no answer from 127.0.0.1" in parsed["message"]
             assert (await say(client, f"call {URL} every day at 6am"))["plan"]["allowed"]

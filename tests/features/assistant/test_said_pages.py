@@ -1,4 +1,4 @@
-"""A new job in somebody's own words."""
+"""Tests for the assistant in the console: job sentences, repairs and SQL questions."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ ASK = "What should happen, and when?"
 URL = "https://example.com/run"
 
 
-def test_a_sentence_fills_the_form_and_is_saved_by_a_person(pages: Any, recorder: Any) -> None:
+def test_sentence_fills_the_form_and_the_user_saves_it(pages: Any, recorder: Any) -> None:
     recorder.answers["parse_sentence"] = {
         "draft": {
             "name": "run",
@@ -34,24 +34,24 @@ def test_a_sentence_fills_the_form_and_is_saved_by_a_person(pages: Any, recorder
     assert args[0]["retry_policy"]["max_attempts"] == 4
 
 
-def test_what_is_unclear_is_answered_by_a_click(pages: Any, recorder: Any) -> None:
-    answers = [
+def test_ambiguity_is_resolved_with_a_button(pages: Any, recorder: Any) -> None:
+    responses = [
         {"draft": {}, "message": "is that the 2nd Tuesday?", "choices": ["the 2nd Tuesday"]},
         {"draft": {"schedule": "0 9 * * TUE#2"}, "message": "", "choices": []},
     ]
-    recorder.answers["parse_sentence"] = answers[0]
+    recorder.answers["parse_sentence"] = responses[0]
     at = pages.open("build.editor")
     field(at, "text_input", ASK).set_value("every second Tuesday").run(timeout=30)
     assert field(at, "text_input", "Schedule").value == "", "the usual one is not what was said"
-    recorder.answers["parse_sentence"] = answers[1]
+    recorder.answers["parse_sentence"] = responses[1]
     press(at, "the 2nd Tuesday")
     assert field(at, "text_input", ASK).value == "every second Tuesday, the 2nd Tuesday"
     assert field(at, "text_input", "Schedule").value == "0 9 * * TUE#2"
 
 
-def test_a_sentence_about_a_job_that_is_there_is_a_plan_first(pages: Any, recorder: Any) -> None:
-    said = {"about": "job", "provider": "grammar", "draft": {"schedule": "0 7 * * *"}}
-    recorder.answers["parse_sentence"] = {**said, "message": "", "choices": [], "plan": PLAN}
+def test_sentence_about_an_existing_job_shows_a_plan_first(pages: Any, recorder: Any) -> None:
+    parsed = {"about": "job", "provider": "grammar", "draft": {"schedule": "0 7 * * *"}}
+    recorder.answers["parse_sentence"] = {**parsed, "message": "", "choices": [], "plan": PLAN}
     at = pages.open("build.editor")
     field(at, "text_input", ASK).set_value("move nightly-backup to 7am").run(timeout=30)
     assert recorder.called("carry_out_plan") == []
@@ -63,26 +63,26 @@ def test_a_sentence_about_a_job_that_is_there_is_a_plan_first(pages: Any, record
 
 def test_a_plan_that_a_policy_forbids_has_no_button(pages: Any, recorder: Any) -> None:
     broken = {"message": "No [jobs](http://x) at night", "policy_name": "quiet"}
-    said = {"about": "job", "provider": "small-one", "draft": {}, "message": "", "choices": []}
+    parsed = {"about": "job", "provider": "small-one", "draft": {}, "message": "", "choices": []}
     plan = {**PLAN, "allowed": False, "violations": [broken]}
-    recorder.answers["parse_sentence"] = {**said, "plan": plan}
+    recorder.answers["parse_sentence"] = {**parsed, "plan": plan}
     at = pages.open("build.editor")
     field(at, "text_input", ASK).set_value("move nightly-backup to 2am").run(timeout=30)
     assert all(button.label != "Change it" for button in at.button)
-    shown = " ".join(one.value for one in at.markdown)
-    assert r"No \[jobs\]" in shown
-    assert "language model small" in shown
+    page_text = " ".join(element.value for element in at.markdown)
+    assert r"No \[jobs\]" in page_text
+    assert "language model small" in page_text
 
 
-def test_a_repair_is_planned_and_made_by_a_person(pages: Any, recorder: Any) -> None:
+def test_repair_is_planned_but_not_applied_automatically(pages: Any, recorder: Any) -> None:
     at = pages.open("operate.job", id="job_1", job_tab="Repairs")
-    assert "would have saved 14 of 17" in " ".join(one.value for one in at.markdown)
+    assert "would have saved 14 of 17" in " ".join(element.value for element in at.markdown)
     press(at, "See the plan")
     assert recorder.called("plan_job")[0][0][0] == {"retry_policy": {"max_attempts": 5}}
     assert recorder.called("carry_out_plan") == []
 
 
-def test_a_question_becomes_sql_in_the_text(pages: Any, recorder: Any) -> None:
+def test_question_fills_the_sql_editor(pages: Any, recorder: Any) -> None:
     at = pages.open("build.sql")
     field(at, "text_input", "Ask in your own words").set_value("which jobs failed?").run(timeout=30)
     assert at.text_area[0].value == "SELECT 1"

@@ -1,4 +1,4 @@
-"""Who did what, over REST: found, exported, proved, erased and held."""
+"""Tests for the audit API: search, export, proofs, erasure and legal holds."""
 
 from __future__ import annotations
 
@@ -33,18 +33,20 @@ async def pair(tmp_path: Path) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
 
 
 async def records(client: httpx.AsyncClient, **params: str) -> list[dict[str, object]]:
-    answer = await client.get(AUDIT, params=params, headers=ROOT)
-    assert answer.status_code == 200, answer.text
-    found: list[dict[str, object]] = answer.json()["data"]["records"]
-    return found
+    response = await client.get(AUDIT, params=params, headers=ROOT)
+    assert response.status_code == 200, response.text
+    entries: list[dict[str, object]] = response.json()["data"]["records"]
+    return entries
 
 
 async def verified(client: httpx.AsyncClient) -> Checker:
-    answer = await client.get(f"{AUDIT}/export", params={"format": "proof"}, headers=ROOT)
-    return check(answer.content.splitlines(), Checker())
+    response = await client.get(f"{AUDIT}/export", params={"format": "proof"}, headers=ROOT)
+    return check(response.content.splitlines(), Checker())
 
 
-async def test_who_changed_a_job_and_what_of_it(pair: tuple[Door, httpx.AsyncClient]) -> None:
+async def test_job_edit_is_recorded_with_its_user_and_changes(
+    pair: tuple[Door, httpx.AsyncClient],
+) -> None:
     _, client = pair
     job = (await client.post("/api/v1/jobs", json=JOB, headers=ROOT)).json()["data"]["id"]
     changed = JOB | {"schedule": "@hourly"}
@@ -55,17 +57,17 @@ async def test_who_changed_a_job_and_what_of_it(pair: tuple[Door, httpx.AsyncCli
     ]
     assert (latest["user_id"], latest["namespace"]) == ("root", "default")
     assert latest["ip_address"] == "127.0.0.1"
-    assert [one["field"] for one in first["changes"]] == ["name", "schedule", "webhook.url"]  # type: ignore[index,union-attr]  # a list
+    assert [change["field"] for change in first["changes"]] == ["name", "schedule", "webhook.url"]  # type: ignore[index,union-attr]  # a list
     assert await records(client, q="HOURLY update") == [latest]
     assert await records(client, user_id="root", action="update_job", success="true") == [latest]
     assert await records(client, success="false") == []
     assert await records(client, start_time="2200-01-01T00:00:00Z") == []
     page = await client.get(AUDIT, params={"limit": 1}, headers=ROOT)
     cursor = page.json()["data"]["next_cursor"]
-    assert [one["id"] for one in await records(client, cursor=cursor)] == [first["id"]]
+    assert [record["id"] for record in await records(client, cursor=cursor)] == [first["id"]]
 
 
-async def test_refusals_and_uses_of_secrets_are_records(
+async def test_denied_requests_and_secret_use_are_recorded(
     pair: tuple[Door, httpx.AsyncClient],
 ) -> None:
     door, client = pair
@@ -78,32 +80,38 @@ async def test_refusals_and_uses_of_secrets_are_records(
         assert (await client.get("/api/v1/jobs", headers=bearer("guessed"))).status_code == 401
     door.keyring.on_open("secret/default/api.value")
     await door.attempts.flush()
-    found = {
-        (one["action"], one["user_id"], one["resource"], one["namespace"], one["times"])
-        for one in await records(client)
+    summaries = {
+        (
+            record["action"],
+            record["user_id"],
+            record["resource"],
+            record["namespace"],
+            record["times"],
+        )
+        for record in await records(client)
     }
-    assert ("delete_job", "key:eve", job, "default", 1) in found
-    assert ("authenticate", "", "", "", 3) in found
-    assert ("use_secret", "chronos-1", "secret/default/api", "default", 1) in found
+    assert ("delete_job", "key:eve", job, "default", 1) in summaries
+    assert ("authenticate", "", "", "", 3) in summaries
+    assert ("use_secret", "chronos-1", "secret/default/api", "default", 1) in summaries
 
 
-async def test_who_audits_a_namespace_sees_its_records_alone(
+async def test_namespace_auditor_sees_only_that_namespaces_records(
     pair: tuple[Door, httpx.AsyncClient],
 ) -> None:
     _, client = pair
-    for place in ("red", "blue"):
-        await client.post("/api/v1/jobs", json=JOB | {"namespace": place}, headers=ROOT)
+    for namespace in ("red", "blue"):
+        await client.post("/api/v1/jobs", json=JOB | {"namespace": namespace}, headers=ROOT)
     role = {"name": "auditor", "permissions": ["admin:audit"]}
     assert (await client.post("/api/v1/roles", json=role, headers=ROOT)).status_code == 201
     red = await give_key(client, "red", ["auditor"], "red")
-    found = (await client.get(AUDIT, params={"q": "backup"}, headers=red)).json()["data"]
-    assert [one["namespace"] for one in found["records"]] == ["red"]
+    page = (await client.get(AUDIT, params={"q": "backup"}, headers=red)).json()["data"]
+    assert [record["namespace"] for record in page["records"]] == ["red"]
     for form in ("jsonl", "csv", "ocsf", "proof"):
-        answer = await client.get(f"{AUDIT}/export", params={"format": form}, headers=red)
-        assert answer.status_code == 200
-        assert "red" in answer.text
-        assert "blue" not in answer.text
-    checker = check(answer.content.splitlines(), Checker())
+        response = await client.get(f"{AUDIT}/export", params={"format": form}, headers=red)
+        assert response.status_code == 200
+        assert "red" in response.text
+        assert "blue" not in response.text
+    checker = check(response.content.splitlines(), Checker())
     assert checker.faults == []
     assert any("hidden" in text for text in checker.unverified)
     assert (await client.get("/api/v1/holds", headers=red)).json()["data"]["holds"] == []
@@ -111,7 +119,7 @@ async def test_who_audits_a_namespace_sees_its_records_alone(
     assert (await client.post("/api/v1/holds", json=hold, headers=red)).status_code == 403
 
 
-async def test_heads_are_signed_and_proofs_hold(pair: tuple[Door, httpx.AsyncClient]) -> None:
+async def test_heads_are_signed_and_proofs_verify(pair: tuple[Door, httpx.AsyncClient]) -> None:
     door, client = pair
     await client.post("/api/v1/jobs", json=JOB, headers=ROOT)
     (record,) = await records(client)
@@ -125,8 +133,8 @@ async def test_heads_are_signed_and_proofs_hold(pair: tuple[Door, httpx.AsyncCli
     assert [*checker.keys.values()] == [state["head"]["fingerprint"]]
     await watch.look()
     assert door.store.view.audit_head.size == 1, "a head alone is nothing to sign"  # type: ignore[union-attr]  # there is one
-    ask = {"record": str(record["id"])}
-    proof = (await client.get(f"{AUDIT}/inclusion", params=ask, headers=ROOT)).json()["data"]
+    params = {"record": str(record["id"])}
+    proof = (await client.get(f"{AUDIT}/inclusion", params=params, headers=ROOT)).json()["data"]
     root, path = bytes.fromhex(proof["root"]), [*map(bytes.fromhex, proof["path"])]
     assert proof["root"] == state["head"]["root"]
     assert is_included(bytes.fromhex(proof["leaf"]), proof["number"], proof["size"], path, root)
@@ -140,8 +148,8 @@ async def test_an_alarm_stays_until_it_is_resolved(pair: tuple[Door, httpx.Async
     door, client = pair
 
     async def status() -> dict[str, Any]:
-        answer = await client.get(f"{AUDIT}/status", headers=ROOT)
-        return answer.json()["data"]  # type: ignore[no-any-return]  # JSON
+        response = await client.get(f"{AUDIT}/status", headers=ROOT)
+        return response.json()["data"]  # type: ignore[no-any-return]  # JSON
 
     async def resolve(**more: object) -> httpx.Response:
         body = {"reason": "restored"} | more
@@ -169,37 +177,37 @@ async def test_an_alarm_stays_until_it_is_resolved(pair: tuple[Door, httpx.Async
     assert all(text in str(noted["changes"]) for text in ("restored", str(record["id"])))
 
 
-async def test_a_record_that_was_changed_long_after_is_evidence_against_the_audit(
+async def test_tampering_with_an_old_record_fails_the_compliance_control(
     pair: tuple[Door, httpx.AsyncClient],
 ) -> None:
     door, client = pair
-    one = Attempt(action="call", actor="eve", first_us=1, last_us=1, salt=new_salt())
-    door.store.apply(NoteAttempts(attempts=(one,) * BLOCK))
+    attempt = Attempt(action="call", actor="eve", first_us=1, last_us=1, salt=new_salt())
+    door.store.apply(NoteAttempts(attempts=(attempt,) * BLOCK))
     assert door.history.wait_for(door.store.index, 60)
     watch = door.audit_keeper
     await watch.look()
 
     async def recorded() -> dict[str, str]:
         report = (await client.get("/api/v1/compliance/pci_dss", headers=ROOT)).json()["data"]
-        return next(one for one in report["controls"] if one["control_id"] == "10.3.4")  # type: ignore[no-any-return]  # JSON
+        return next(control for control in report["controls"] if control["control_id"] == "10.3.4")  # type: ignore[no-any-return]  # JSON
 
     assert (await recorded())["status"] == "passed"
     with door.history.cursor() as db:
         db.execute("UPDATE audit SET actor = 'ann' WHERE raft_pos = 7")
     await watch.look()
-    found = await recorded()
-    assert found["status"] == "failed"
-    assert next(watch.alarms()) in found["evidence"]
+    control = await recorded()
+    assert control["status"] == "failed"
+    assert next(watch.alarms()) in control["evidence"]
 
 
-async def test_a_person_is_erased_and_the_audit_still_holds(
+async def test_audit_log_still_verifies_after_a_user_is_erased(
     pair: tuple[Door, httpx.AsyncClient],
 ) -> None:
     door, client = pair
-    made = await client.post(
+    created = await client.post(
         "/api/v1/users", json={"name": "ann", "title": "Ann Lee"}, headers=ROOT
     )
-    assert made.status_code == 201
+    assert created.status_code == 201
     ann = await give_key(client, "ann", ["admin"])
     job = (await client.post("/api/v1/jobs", json=JOB, headers=ann)).json()["data"]["id"]
     await client.post("/api/v1/pauses", json={"scope": "all", "for": "1h"}, headers=ann)
@@ -220,11 +228,13 @@ async def test_a_person_is_erased_and_the_audit_still_holds(
     assert (await client.get(f"/api/v1/jobs/{job}", headers=ROOT)).json()["data"][
         "updated_by"
     ] == person
-    assert {one["user_id"] for one in await records(client)} == {"root", person}
+    assert {record["user_id"] for record in await records(client)} == {"root", person}
     assert door.history.wait_for(door.store.index, 60)
     with door.history.cursor() as db:
         tables = ("audit", "job_versions", "resource_versions")
-        rows = [db.execute(f"SELECT row_::VARCHAR FROM {one} row_").fetchall() for one in tables]
+        rows = [
+            db.execute(f"SELECT row_::VARCHAR FROM {table} row_").fetchall() for table in tables
+        ]
     text = json.dumps(rows)
     assert "Ann Lee" not in text
     assert "key:ann" not in text
@@ -234,7 +244,7 @@ async def test_a_person_is_erased_and_the_audit_still_holds(
     assert isinstance(door.store.view.audit_head, AuditHead)
 
 
-async def test_what_names_a_person_elsewhere_forgets_them_too(
+async def test_erasure_also_removes_the_name_from_other_resources(
     pair: tuple[Door, httpx.AsyncClient],
 ) -> None:
     door, client = pair
@@ -247,21 +257,21 @@ async def test_what_names_a_person_elsewhere_forgets_them_too(
     assert (await send("POST", "apply", {"documents": [zoe, team]})).is_success
     await send("PUT", "users/zoe/-/password", {"password": secret})
     login = await send("POST", "auth/login", {"user": "zoe", "password": secret})
-    mine = bearer(login.json()["data"]["token"])
+    session = bearer(login.json()["data"]["token"])
     query = {"name": "hers", "sql": "SELECT 1"}
-    assert (await send("POST", "queries", query, **mine)).is_success
+    assert (await send("POST", "queries", query, **session)).is_success
     await send("POST", "policies", {"id": "p", "rules": [{}], "action": "warn"})
-    asked = {"name": "e", "policy": "p", "about": ["*"], "reason": "r", "owner": "root"}
-    asked |= {"until": "2200-01-01T00:00:00Z"}
-    assert (await send("POST", "exceptions", asked | {"owner": "zoe"})).is_success
-    assert (await send("POST", "exceptions", asked | {"name": "f"}, **mine)).is_success
-    made = await send("POST", "keys", {"name": "zoes-ci", "owner": "zoe"}, **mine)
-    own = bearer(made.json()["data"]["secret"])
-    assert (await send("POST", "jobs", JOB, **own)).is_success
+    exception = {"name": "e", "policy": "p", "about": ["*"], "reason": "r", "owner": "root"}
+    exception |= {"until": "2200-01-01T00:00:00Z"}
+    assert (await send("POST", "exceptions", exception | {"owner": "zoe"})).is_success
+    assert (await send("POST", "exceptions", exception | {"name": "f"}, **session)).is_success
+    created = await send("POST", "keys", {"name": "zoes-ci", "owner": "zoe"}, **session)
+    key_headers = bearer(created.json()["data"]["secret"])
+    assert (await send("POST", "jobs", JOB, **key_headers)).is_success
     eve = await give_key(client, "eve", ["viewer"], "default")
     assert (await send("GET", "users/zoe", **eve)).status_code == 403
-    assert (await send("POST", "auth/logout", **mine)).is_success
-    assert (await send("GET", "jobs", **mine)).status_code == 401
+    assert (await send("POST", "auth/logout", **session)).is_success
+    assert (await send("GET", "jobs", **session)).status_code == 401
     await door.attempts.flush()
     assert (await send("DELETE", "users/zoe")).is_success
     person = (await send("POST", "audit/erase", {"person": "zoe"})).json()["data"]["person"]
@@ -277,7 +287,7 @@ async def test_what_names_a_person_elsewhere_forgets_them_too(
     assert (await verified(client)).faults == []
 
 
-async def test_what_is_asked_wrongly_is_refused(pair: tuple[Door, httpx.AsyncClient]) -> None:
+async def test_invalid_requests_are_rejected(pair: tuple[Door, httpx.AsyncClient]) -> None:
     _, client = pair
     for path in (
         "/export?format=xml",
@@ -287,10 +297,10 @@ async def test_what_is_asked_wrongly_is_refused(pair: tuple[Door, httpx.AsyncCli
         "/inclusion?record=x",
         "/consistency?before=99",
     ):
-        answer = await client.get(f"{AUDIT}{path}", headers=ROOT)
-        assert answer.status_code == 400, path
+        response = await client.get(f"{AUDIT}{path}", headers=ROOT)
+        assert response.status_code == 400, path
     assert (await client.get(f"{AUDIT}/inclusion?record=99-0", headers=ROOT)).status_code == 404
-    gone = await client.get(f"{AUDIT}/export?format=proof&after=256", headers=ROOT)
-    assert gone.status_code == 409
+    unavailable = await client.get(f"{AUDIT}/export?format=proof&after=256", headers=ROOT)
+    assert unavailable.status_code == 409
     for body in ({}, {"person": 1}, {"person": "x", "more": 1}):
         assert (await client.post(f"{AUDIT}/erase", json=body, headers=ROOT)).status_code == 400

@@ -30,17 +30,18 @@ class Store:
         return Accepted()
 
     def taken(self) -> list[tuple[str, int]]:
-        found = [(one.action, one.times) for one in self.noted]
+        counts = [(attempt.action, attempt.times) for attempt in self.noted]
         self.noted.clear()
-        return found
+        return counts
 
 
 def gathering(level: int = 3) -> tuple[AccessAuditor, Store, Clock]:
     store, clock = Store(), Clock()
-    return AccessAuditor("n1", store, clock, lambda: level), store, clock  # type: ignore[arg-type]  # what it uses of both
+    # partial fakes
+    return AccessAuditor("n1", store, clock, lambda: level), store, clock  # type: ignore[arg-type]
 
 
-async def test_equal_ones_are_counted_and_noted_once_an_hour() -> None:
+async def test_identical_events_are_counted_and_recorded_hourly() -> None:
     attempts, store, clock = gathering()
     refused = AccessEvent("delete_job", "eve", code="FORBIDDEN")
     attempts.note(refused)
@@ -58,19 +59,19 @@ async def test_equal_ones_are_counted_and_noted_once_an_hour() -> None:
     assert not attempts._tallies, "what is over takes no room"
 
 
-async def test_a_flood_of_strangers_is_summed_and_hides_nobody_who_is_known() -> None:
+async def test_unauthenticated_flood_is_aggregated_without_hiding_known_users() -> None:
     attempts, store, _ = gathering()
     for number in range(3 * DISTINCT_EVENTS_MAX):
         attempts.note(AccessEvent("authenticate", address=f"::{number}", code="UNAUTHENTICATED"))
     attempts.note(AccessEvent("delete_job", "eve", code="FORBIDDEN"))
     await attempts.flush()
-    found = store.taken()
-    assert len(found) == DISTINCT_EVENTS_MAX + 2
-    assert ("authenticate", 2 * DISTINCT_EVENTS_MAX) in found
-    assert ("delete_job", 1) in found
+    counts = store.taken()
+    assert len(counts) == DISTINCT_EVENTS_MAX + 2
+    assert ("authenticate", 2 * DISTINCT_EVENTS_MAX) in counts
+    assert ("delete_job", 1) in counts
 
 
-async def test_nothing_is_lost_while_there_is_no_leader_or_at_a_stop() -> None:
+async def test_no_event_is_lost_without_a_leader_or_at_shutdown() -> None:
     attempts, store, _ = gathering()
     store.is_ready = False
     attempts.use("secret/etl/api.value")
@@ -79,12 +80,12 @@ async def test_nothing_is_lost_while_there_is_no_leader_or_at_a_stop() -> None:
     store.is_ready = True
     attempts.use("secret/etl/api.value")
     await attempts.flush(whole=True)
-    assert [(one.action, one.target, one.namespace) for one in store.noted] == [
+    assert [(attempt.action, attempt.target, attempt.namespace) for attempt in store.noted] == [
         ("use_secret", "secret/etl/api", "etl")
     ] * 2
 
 
-async def test_older_nodes_are_proposed_nothing_that_they_do_not_know() -> None:
+async def test_nothing_is_proposed_while_older_nodes_are_members() -> None:
     attempts, store, _ = gathering(level=2)
     attempts.note(AccessEvent("call"))
     await attempts.flush()
@@ -92,7 +93,7 @@ async def test_older_nodes_are_proposed_nothing_that_they_do_not_know() -> None:
 
 
 @pytest.mark.parametrize("text", ["", "x" * 10_000])
-async def test_a_text_takes_bounded_room(text: str, tmp_path: Path) -> None:
+async def test_long_target_is_truncated(text: str, tmp_path: Path) -> None:
     attempts, store, _ = gathering()
     attempts.note(AccessEvent("call", "eve", target=text))
     await attempts.flush()

@@ -1,4 +1,4 @@
-"""An erased name is in no table, export, depot, draft or replicated state."""
+"""Tests that an erased name is in no table, export, cold storage, draft or state."""
 
 from __future__ import annotations
 
@@ -35,9 +35,9 @@ async def node(tmp_path):
 
         async def send(method, path, body=None, token=ADMIN, status=None):
             url = f"/api/v1/{path}"
-            answer = await client.request(method, url, json=body, headers=bearer(token))
-            assert answer.status_code == status if status else answer.is_success, answer.text
-            return answer.json().get("data") if answer.content else None
+            response = await client.request(method, url, json=body, headers=bearer(token))
+            assert response.status_code == status if status else response.is_success, response.text
+            return response.json().get("data") if response.content else None
 
         yield door, client, send
 
@@ -48,8 +48,8 @@ def workflow(*approvers):
 
 
 def mentions(db, sources):
-    rows = (db.execute(f"SELECT r::VARCHAR FROM {one} r").fetchall() for one in sources)
-    return [text for found in rows for (text,) in found if NAME in text]
+    rows = (db.execute(f"SELECT r::VARCHAR FROM {source} r").fetchall() for source in sources)
+    return [text for result in rows for (text,) in result if NAME in text]
 
 
 def add_row_to_every_table(db):
@@ -67,7 +67,7 @@ def add_row_to_every_table(db):
             db.execute(f"INSERT INTO {table.name} ({names}) VALUES ({', '.join(values.values())})")
 
 
-async def test_the_name_is_nowhere_afterwards(node, tmp_path):
+async def test_erased_name_is_removed_everywhere(node, tmp_path):
     door, client, send = node
     history, view = door.history, door.store.view
     await send("POST", "users", {"name": NAME, "roles": ["admin"], "email": f"{NAME}@example.com"})
@@ -116,11 +116,11 @@ async def test_the_name_is_nowhere_afterwards(node, tmp_path):
         return [f"read_parquet('{path}')" for path in tmp_path.rglob("*.parquet")]
 
     with duckdb.connect() as db:
-        assert mentions(db, [one for one in files() if "/cold/" in one])
+        assert mentions(db, [source for source in files() if "/cold/" in source])
 
     assert "backups" in (await send("POST", "audit/erase", {"person": NAME}))["remains"][0]
     await asyncio.to_thread(depot.erase, view.erased())
-    for _ in range(2):  # a replaced file is deleted at the second look
+    for _ in range(2):  # a replaced file is deleted on the second pass
         depot._tidied_us = None
         depot.delete_orphans()
     exporter._jobs_took_us = 0
@@ -137,12 +137,12 @@ async def test_the_name_is_nowhere_afterwards(node, tmp_path):
     state = replace(door.replica._state, erased={}, requests={})
     assert NAME.encode() not in b"".join(encode_state(state))
     for form in ("csv", "jsonl", "ocsf", "proof"):
-        answer = await client.get(f"/api/v1/audit/export?format={form}", headers=bearer(ADMIN))
-        assert NAME not in answer.text
-    assert check(answer.content.splitlines(), Checker()).faults == []
+        response = await client.get(f"/api/v1/audit/export?format={form}", headers=bearer(ADMIN))
+        assert NAME not in response.text
+    assert check(response.content.splitlines(), Checker()).faults == []
 
 
-async def test_things_of_the_same_name_are_kept(node):
+async def test_resources_with_the_same_name_are_unchanged(node):
     door, _, send = node
     webhook = {"url": "http://127.0.0.1:9/backup", "method": "POST", "body": "sort by backup"}
     job = await send("POST", "jobs", JOB | {"webhook": webhook, "tags": {"owner": "backup"}})
@@ -176,8 +176,8 @@ async def test_holds_and_other_peoples_grants_remain_auditable(node):
     assert (refusal["user_id"], refusal["error"]) == ("root", "CONFLICT")
     await send("DELETE", "holds/case")
 
-    async def changes(words):
-        records = (await send("GET", f"audit?q={words}"))["records"]
+    async def changes(query):
+        records = (await send("GET", f"audit?q={query}"))["records"]
         return [tuple(change.values()) for record in records for change in record["changes"]]
 
     erased = await send("POST", "audit/erase", {"person": NAME})
@@ -187,9 +187,9 @@ async def test_holds_and_other_peoples_grants_remain_auditable(node):
     assert await changes("case") == holds
     assert ("team ops", "members.bob", None, "admin") in await changes("members.bob")
 
-    other = (await send("POST", "audit/erase", {"person": "bob"}))["person"]
+    bob_alias = (await send("POST", "audit/erase", {"person": "bob"}))["person"]
     assert await changes("case") == holds
-    assert ("team ops", f"members.{other}", None, "admin") in await changes("members")
+    assert ("team ops", f"members.{bob_alias}", None, "admin") in await changes("members")
     proof = await client.get("/api/v1/audit/export?format=proof", headers=bearer(ADMIN))
     assert [word for word in (NAME, "bob", "her-ci", "Full Name") if word in proof.text] == []
     assert check(proof.content.splitlines(), Checker()).faults == []
@@ -201,7 +201,7 @@ async def test_an_erasure_of_an_earlier_release_is_unknown_until_it_is_accepted(
     await send("POST", "users", {"name": NAME})
     await send("DELETE", f"users/{NAME}")
     await send("POST", "audit/erase", {"person": NAME})
-    with door.history.cursor() as db:  # before the hashes are stored: as that release wrote it
+    with door.history.cursor() as db:  # as that release wrote it, before hashing
         db.execute(
             "UPDATE audit SET detail = json_object('value', detail->>'value') "
             "WHERE action = 'erase_person'"

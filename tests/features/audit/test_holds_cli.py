@@ -1,4 +1,4 @@
-"""`chronosctl hold` says what each hold protects."""
+"""Tests that `chronosctl hold` reports what each legal hold protects."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Plans, back-tests and scalers over REST, on a real machine and history."""
+"""Tests for the capacity plan, backtest and autoscaler API, with a real history."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ async def make_jobs(
     until_us: int = 0,
     took_us: int = 600_000_000,
 ) -> None:
-    """Hourly jobs that have run for three days, the last time an hour before a moment."""
+    """Create hourly jobs with three days of runs, the last an hour before `until_us`."""
     now = until_us or door.clock.now_us() // HOUR_US * HOUR_US
     for name in names:
         document = JOB | {"name": name, "enabled": True}
-        made = (await client.post("/api/v1/jobs", json=document)).json()["data"]
+        created = (await client.post("/api/v1/jobs", json=document)).json()["data"]
         assert door.history.wait_for(door.store.index, 60)
         with door.history.cursor() as db:
             db.execute(
@@ -34,7 +34,7 @@ async def make_jobs(
                 "make_timestamp(due + $took) AS completed_at, $took / 1000 AS duration_ms "
                 "FROM range($since, $now, $hour) AS past(due)",
                 {
-                    "job": made["id"],
+                    "job": created["id"],
                     "since": now - 72 * HOUR_US,
                     "now": now,
                     "hour": HOUR_US,
@@ -43,23 +43,23 @@ async def make_jobs(
             )
 
 
-async def test_the_next_day_is_planned_by_what_is_due_and_how_long_it_took(
+async def test_capacity_plan_uses_due_runs_and_their_past_durations(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     await make_jobs(door, client, "load", "clean")
     await client.post("/api/v1/scalers", json=SCALER)
     plan = (await client.get("/api/v1/capacity/plan?scaler=etl/workers")).json()["data"]
     assert (plan["jobs"], plan["unlearned"], plan["most"]) == (2, 0, 2)
-    assert [one["runs"] for one in plan["hours"]] == [2] * 24
+    assert [hour["runs"] for hour in plan["hours"]] == [2] * 24
     assert plan["hours"][3]["jobs"][0]["busy_minutes"] == 10
     assert 24 * 2 / 6 <= plan["worker_hours"] <= 24 * 2 / 5
     assert plan["cost"] == pytest.approx(plan["worker_hours"] / 2, abs=0.01)
-    assert {one["workers"] for one in plan["points"]} == {0, 2}
-    other = (await client.get("/api/v1/capacity/plan?namespace=web")).json()["data"]
-    assert (other["jobs"], other["most"]) == (0, 0)
+    assert {point["workers"] for point in plan["points"]} == {0, 2}
+    empty_plan = (await client.get("/api/v1/capacity/plan?namespace=web")).json()["data"]
+    assert (empty_plan["jobs"], empty_plan["most"]) == (0, 0)
 
 
-async def test_a_job_that_forbids_overlap_needs_one_place(
+async def test_job_that_forbids_overlap_needs_one_worker(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     await make_jobs(door, client, "load")
@@ -70,9 +70,7 @@ async def test_a_job_that_forbids_overlap_needs_one_place(
         assert plan["most"] == workers
 
 
-async def test_what_was_open_is_kept_for_the_cool_down(
-    door: Door, client: httpx.AsyncClient
-) -> None:
+async def test_workers_are_kept_during_the_cooldown(door: Door, client: httpx.AsyncClient) -> None:
     a_minute_ago = door.clock.now_us() - 60_000_000
     await make_jobs(door, client, "load", until_us=a_minute_ago + HOUR_US, took_us=30_000_000)
     await client.patch("/api/v1/jobs/etl%2Fload", json={"schedule": "@manually"})
@@ -83,24 +81,24 @@ async def test_what_was_open_is_kept_for_the_cool_down(
         assert status.json()["data"]["workers"] == workers
 
 
-async def test_the_past_is_played_through_by_both_rules(
+async def test_backtest_compares_planned_and_reactive_scaling(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     await make_jobs(door, client, "load")
-    found = (await client.get("/api/v1/capacity/backtest")).json()["data"]
-    assert found["runs"] == 24 * len(found["days"]) > 0
-    assert found["planned"]["worker_hours"] < found["reactive"]["worker_hours"]
-    assert found["planned"]["late"] == 0
+    backtest = (await client.get("/api/v1/capacity/backtest")).json()["data"]
+    assert backtest["runs"] == 24 * len(backtest["days"]) > 0
+    assert backtest["planned"]["worker_hours"] < backtest["reactive"]["worker_hours"]
+    assert backtest["planned"]["late"] == 0
 
 
 @pytest.mark.parametrize("strategy", ["reactive", "predictive"])
-async def test_a_scaler_asks_for_what_is_open_though_nobody_foresaw_it(
+async def test_autoscaler_requests_workers_for_unplanned_runs(
     client: httpx.AsyncClient, strategy: str
 ) -> None:
     await client.post("/api/v1/scalers", json=SCALER | {"strategy": strategy})
-    for asked, name in enumerate(("one", "two", "three")):
+    for open_runs, name in enumerate(("one", "two", "three")):
         status = await client.get("/api/v1/scalers/etl%2Fworkers/-/status")
-        assert status.json()["data"]["workers"] == asked
+        assert status.json()["data"]["workers"] == open_runs
         document = JOB | {"name": name, "schedule": "@manually"}
         assert (await client.post("/api/v1/jobs", json=document)).is_success
         assert (await client.post(f"/api/v1/jobs/etl%2F{name}/trigger")).is_success
@@ -115,17 +113,17 @@ async def test_a_scaler_asks_for_what_is_open_though_nobody_foresaw_it(
         ({"workload": "etl/pods/worker"}, "workload"),
         ({"cooldown": "2h"}, "longer than 1h"),
         ({"url": "/scale"}, "https://"),
-        ({"url": "https://me:secret@ops.example.com"}, "credentials"),  # a fault on purpose
+        ({"url": "https://me:secret@ops.example.com"}, "credentials"),  # deliberately invalid
     ],
 )
-async def test_what_cannot_be_is_refused_by_name(
+async def test_invalid_autoscaler_is_rejected_with_the_reason(
     client: httpx.AsyncClient, document: dict[str, object], said: str
 ) -> None:
-    answer = await client.post("/api/v1/scalers", json={"name": "x"} | document)
-    assert answer.status_code == 400
-    assert said in answer.text
+    response = await client.post("/api/v1/scalers", json={"name": "x"} | document)
+    assert response.status_code == 400
+    assert said in response.text
 
 
-async def test_bad_questions_are_named(client: httpx.AsyncClient) -> None:
+async def test_invalid_plan_query_is_rejected(client: httpx.AsyncClient) -> None:
     for path, status in (("plan?scaler=none", 404), ("plan?runs_per_worker=0", 400)):
         assert (await client.get(f"/api/v1/capacity/{path}")).status_code == status

@@ -1,4 +1,4 @@
-"""`chronosctl capacity` and `chronosctl scaler`, on a node whose job has not run yet."""
+"""Tests for `chronosctl capacity` and `chronosctl scaler`, with a job that has not run."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from tests.kit.fixtures.cli import Run
 from tests.kit.served import Served
 
 
-def test_it_says_how_many_workers_are_needed_and_for_what(run: Run, served: Served) -> None:
+def test_commands_report_the_workers_needed_and_their_jobs(run: Run, served: Served) -> None:
     webhook = {"url": f"{served.url}/echo"}
     job = {"name": "orders", "schedule": "@hourly", "webhook": webhook, "enabled": True}
     assert run("job", "create", "-f", "-", stdin=json.dumps(job)).exit_code == 0

@@ -1,4 +1,4 @@
-"""KEDA is answered as its protocol says, by bytes that were written down from its description."""
+"""Tests for the KEDA external scaler, using messages hand-encoded from its protocol."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ SCALER = {"name": "workers", "namespace": "etl", "min_workers": 3}
 
 
 def text(field: int, value: bytes | str) -> bytes:
-    """A field of protobuf that has a length."""
+    """Encode a length-delimited protobuf field."""
     data = value.encode() if isinstance(value, str) else value
     return bytes([field << 3 | 2, len(data)]) + data
 
 
 def trigger(**metadata: str) -> bytes:
-    """A `ScaledObjectRef`."""
+    """Encode a `ScaledObjectRef`."""
     pairs = [text(3, text(1, name) + text(2, value)) for name, value in metadata.items()]
     return text(1, "consumer") + text(2, "default") + b"".join(pairs)
 
@@ -39,9 +39,11 @@ NAMED = text(1, "workers")
 
 @contextmanager
 def asked(door: Door, address: str) -> Iterator[Callable[[str, bytes], bytes]]:
-    """A client of the listener of a node with these settings."""
-    known = door.services
-    server = keda_server(door.config, known.callers, known.view, known.decider, known.clock)
+    """Start the node's KEDA listener, and yield a function that calls it."""
+    services = door.services
+    server = keda_server(
+        door.config, services.callers, services.view, services.decider, services.clock
+    )
     assert isinstance(server, KedaServer)
     server.start()
     try:
@@ -49,8 +51,8 @@ def asked(door: Door, address: str) -> Iterator[Callable[[str, bytes], bytes]]:
 
             def ask(method: str, message: bytes) -> bytes:
                 call = channel.unary_unary(f"/externalscaler.ExternalScaler/{method}")
-                answer: bytes = call(message, timeout=20, wait_for_ready=True)
-                return answer
+                response: bytes = call(message, timeout=20, wait_for_ready=True)
+                return response
 
             ask.channel = channel
             yield ask
@@ -59,7 +61,7 @@ def asked(door: Door, address: str) -> Iterator[Callable[[str, bytes], bytes]]:
 
 
 def listening(folder: Path, address: str, *, is_guarded: bool = False) -> Config:
-    """Settings with a listener."""
+    """Return settings that enable the KEDA listener."""
     config = guarded(str(folder))
     if not is_guarded:
         config = config.model_copy(
@@ -69,33 +71,33 @@ def listening(folder: Path, address: str, *, is_guarded: bool = False) -> Config
     return config.model_copy(update={"server": config.server.model_copy(update={"keda": keda})})
 
 
-async def test_keda_is_told_the_workers(tmp_path: Path) -> None:
+async def test_keda_receives_the_worker_count(tmp_path: Path) -> None:
     address = f"127.0.0.1:{free_ports(1)[0]}"
     async with open_door(tmp_path, listening(tmp_path, address)) as (door, client):
         await client.post("/api/v1/scalers", json=SCALER)
-        known = trigger(scalerAddress=address, scaler="etl/workers")
+        reference = trigger(scalerAddress=address, scaler="etl/workers")
 
         def talk() -> None:
-            with asked(door, address) as ask:
-                assert ask("IsActive", known) == b"\x08\x01"
+            with asked(door, address) as call:
+                assert call("IsActive", reference) == b"\x08\x01"
                 spec = text(1, NAMED + b"\x10\x01" + b"\x19" + ONE)
-                assert ask("GetMetricSpec", known) == spec
+                assert call("GetMetricSpec", reference) == spec
                 value = text(1, NAMED + b"\x10\x03" + b"\x19" + THREE)
-                assert ask("GetMetrics", text(1, known) + text(2, "workers")) == value
-                stream = ask.channel.unary_stream("/externalscaler.ExternalScaler/StreamIsActive")
-                assert next(stream(known, timeout=20)) == b"\x08\x01"
+                assert call("GetMetrics", text(1, reference) + text(2, "workers")) == value
+                stream = call.channel.unary_stream("/externalscaler.ExternalScaler/StreamIsActive")
+                assert next(stream(reference, timeout=20)) == b"\x08\x01"
                 for wrong, code in (
                     (trigger(scaler="etl/others"), grpc.StatusCode.NOT_FOUND),
                     (trigger(), grpc.StatusCode.INVALID_ARGUMENT),
                 ):
                     with pytest.raises(grpc.RpcError) as refused:
-                        ask("IsActive", wrong)
+                        call("IsActive", wrong)
                     assert refused.value.code() is code
 
         await asyncio.to_thread(talk)
 
 
-async def test_a_key_opens_the_scalers_that_its_owner_may_see(tmp_path: Path) -> None:
+async def test_key_gives_access_only_to_autoscalers_that_it_may_read(tmp_path: Path) -> None:
     address = f"127.0.0.1:{free_ports(1)[0]}"
     config = listening(tmp_path, address, is_guarded=True)
     async with open_door(tmp_path, config) as (door, client):
@@ -103,23 +105,23 @@ async def test_a_key_opens_the_scalers_that_its_owner_may_see(tmp_path: Path) ->
         await client.post("/api/v1/scalers", json=SCALER, headers=root)
         role = {"name": "keda", "permissions": ["scaler:read"]}
         assert (await client.post("/api/v1/roles", json=role, headers=root)).is_success
-        own = await give_key(client, "own", ["keda"], "etl")
-        other = await give_key(client, "other", ["keda"], "web")
+        etl_key = await give_key(client, "own", ["keda"], "etl")
+        web_key = await give_key(client, "other", ["keda"], "web")
 
         def talk() -> None:
-            with asked(door, address) as ask:
+            with asked(door, address) as call:
                 for headers, code in (
-                    (own, None),
-                    (other, grpc.StatusCode.NOT_FOUND),
+                    (etl_key, None),
+                    (web_key, grpc.StatusCode.NOT_FOUND),
                     ({}, grpc.StatusCode.UNAUTHENTICATED),
                 ):
                     key = headers.get("Authorization", "").removeprefix("Bearer ")
                     message = trigger(scaler="etl/workers", keyFromEnv=key)
                     if code is None:
-                        assert ask("IsActive", message) == b"\x08\x01"
+                        assert call("IsActive", message) == b"\x08\x01"
                         continue
                     with pytest.raises(grpc.RpcError) as refused:
-                        ask("IsActive", message)
+                        call("IsActive", message)
                     assert refused.value.code() is code
 
         await asyncio.to_thread(talk)

@@ -1,4 +1,4 @@
-"""Numbers of workers reach whoever is named: when they change, and again where they did not."""
+"""Tests that worker counts are sent when they change, and again after a failure."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ SCALER = {"name": "workers", "namespace": "etl", "min_workers": 2}
 
 
 def telling(door: Door) -> ScaleApplier:
-    """What the leader does."""
+    """Return the scale applier that the leader runs."""
     clock = door.store.log_time
     return ScaleApplier(
         door.store.view,
@@ -31,14 +31,15 @@ def telling(door: Door) -> ScaleApplier:
     )
 
 
-async def told(leader: ScaleApplier, key: str, **wanted: Any) -> None:
-    """Wait until a scaler is so."""
+async def told(leader: ScaleApplier, key: str, **expected: Any) -> None:
+    """Wait until an autoscaler's status has the given values."""
     async with asyncio.timeout(30):
-        while not wanted.items() <= leader.told.get(key, {}).items():  # noqa: ASYNC110  # threads change it
+        # set by other threads
+        while not expected.items() <= leader.told.get(key, {}).items():  # noqa: ASYNC110
             await asyncio.sleep(0.01)
 
 
-async def test_a_number_is_sent_until_it_arrives_and_then_when_it_changes(tmp_path: Path) -> None:
+async def test_worker_count_is_sent_until_accepted_and_then_on_change(tmp_path: Path) -> None:
     with closing(Program()) as program:
         async with open_door(tmp_path) as (door, client):
             document = SCALER | {"url": f"{program.url}/scale"}
@@ -54,9 +55,9 @@ async def test_a_number_is_sent_until_it_arrives_and_then_when_it_changes(tmp_pa
             await client.patch("/api/v1/scalers/etl%2Fworkers", json={"min_workers": 3})
             await leader.look()
             await told(leader, key, workers=3)
-            came = program.came["/scale"]
-            assert [one["workers"] for one in came] == [2, 3]
-            assert came[0]["scaler"] == "etl/workers"
+            received = program.came["/scale"]
+            assert [body["workers"] for body in received] == [2, 3]
+            assert received[0]["scaler"] == "etl/workers"
             await client.delete("/api/v1/scalers/etl%2Fworkers")
             await leader.look()
             assert leader.told == {}

@@ -1,4 +1,4 @@
-"""Backfills and missed fire times over REST."""
+"""Tests for the API of backfills and missed fire times."""
 
 from __future__ import annotations
 
@@ -32,14 +32,14 @@ URL = "/api/v1/jobs/default/each-minute/backfill"
 
 @pytest.fixture
 async def first(door: Door, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch) -> int:
-    """The first of ten fire times: two ran, one failed, three were missed, the rest ran."""
+    """The first of ten fire times: the second failed, and the fourth to sixth were missed."""
     job = (await client.post("/api/v1/jobs", json=JOB)).json()["data"]
     start = door.store.view.next_us(job["id"])
     assert start is not None
     later = start + 10 * MINUTE
     monkeypatch.setattr(door.clock, "now_us", lambda: later)
     fires = [start + MINUTE * number for number in range(10)]
-    claims = tuple(Fire(job["id"], 1, at, at + MINUTE) for at in fires)
+    claims = tuple(Fire(job["id"], 1, fire_us, fire_us + MINUTE) for fire_us in fires)
     _decide(door, fires=claims[:3])
     reason = "missed: 3 fire times while no leader could decide (missed_run_policy ignore)"
     _decide(door, skips=(Skip(job["id"], 1, fires[3], fires[5], 3, fires[6], reason),))
@@ -59,26 +59,26 @@ def _decide(door: Door, **command: Any) -> None:
     ("which", "places"),
     [("undone", [1, 3, 4, 5]), ("skipped", [3, 4, 5]), ("failed", [1]), ("all", list(range(10)))],
 )
-async def test_a_preview_tells_what_would_run(
+async def test_dry_run_lists_the_fire_times_that_would_run(
     client: httpx.AsyncClient, first: int, which: str, places: list[int]
 ) -> None:
     body = {"from": rfc3339(first), "which": which}
-    answer = await client.post(f"{URL}?dry_run=true", json=body)
-    assert answer.status_code == 200, answer.text
-    data = answer.json()["data"]
-    assert data["first"] == [rfc3339(first + MINUTE * place) for place in places]
+    response = await client.post(f"{URL}?dry_run=true", json=body)
+    assert response.status_code == 200, response.text
+    data = response.json()["data"]
+    assert data["first"] == [rfc3339(first + MINUTE * index) for index in places]
     assert data["total"] == len(places)
     assert data["usual_ms"] == 1.5
     assert (await client.get("/api/v1/backfills")).json()["data"]["total"] == 0
 
 
-async def test_a_backfill_runs_what_was_undone_and_then_nothing_is(
+async def test_backfill_runs_the_failed_and_missed_fire_times_once(
     door: Door, client: httpx.AsyncClient, first: int
 ) -> None:
     body = {"from": rfc3339(first), "parallel": 4, "note": "after the outage"}
-    answer = await client.post(URL, json=body)
-    assert answer.status_code == 202, answer.text
-    backfill = answer.json()["data"]
+    response = await client.post(URL, json=body)
+    assert response.status_code == 202, response.text
+    backfill = response.json()["data"]
     assert (backfill["total"], backfill["state"]) == (4, "running")
     commands, _ = plan_backfills(
         door.store.view, epoch=door.store.view.epoch, now=door.clock.now_us()
@@ -94,15 +94,15 @@ async def test_a_backfill_runs_what_was_undone_and_then_nothing_is(
     runs = (await client.get("/api/v1/executions?limit=50")).json()["data"]["executions"]
     filled = [run for run in runs if run["trigger"] == "backfill"]
     assert sorted(run["scheduled_time"] for run in filled) == [
-        rfc3339(first + MINUTE * place) for place in (1, 3, 4, 5)
+        rfc3339(first + MINUTE * index) for index in (1, 3, 4, 5)
     ]
     for which in ("failed", "undone"):
-        again = await client.post(URL, json={"from": rfc3339(first), "which": which})
-        assert again.status_code == 400
-        assert again.json()["error"]["details"][0]["field"] == "from"
+        repeated = await client.post(URL, json={"from": rfc3339(first), "which": which})
+        assert repeated.status_code == 400
+        assert repeated.json()["error"]["details"][0]["field"] == "from"
 
 
-async def test_a_key_starts_one_backfill_however_long_ago(
+async def test_idempotency_key_never_starts_a_second_backfill(
     door: Door, client: httpx.AsyncClient, first: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(backfills, "KEPT_MAX", 2)
@@ -119,11 +119,11 @@ async def test_a_key_starts_one_backfill_however_long_ago(
     door.store.apply(CancelBackfill(id=identity))
     for number in range(2):
         door.store.apply(CancelBackfill(id=(await start(f"k{number}")).json()["data"]["id"]))
-    again = await start("once")
-    assert (again.status_code, again.json()["error"]["code"]) == (409, "CONFLICT")
+    repeated = await start("once")
+    assert (repeated.status_code, repeated.json()["error"]["code"]) == (409, "CONFLICT")
 
 
-async def test_what_was_missed_is_listed_as_stretches(
+async def test_missed_fire_times_are_listed_as_ranges(
     client: httpx.AsyncClient, first: int
 ) -> None:
     data = (await client.get("/api/v1/missed?job=default/each-minute")).json()["data"]
@@ -150,14 +150,14 @@ async def test_what_was_missed_is_listed_as_stretches(
         ({"from": "2026-01-01T00:00:00Z", "speed": 2}, "speed"),
     ],
 )
-async def test_a_backfill_that_means_nothing_is_refused(
+async def test_invalid_backfill_is_rejected_with_its_field(
     client: httpx.AsyncClient, first: int, body: dict[str, Any], field: str
 ) -> None:
-    answer = await client.post(URL, json=body)
-    assert answer.status_code == 400, answer.text
-    assert [one["field"] for one in answer.json()["error"]["details"]] == [field]
+    response = await client.post(URL, json=body)
+    assert response.status_code == 400, response.text
+    assert [detail["field"] for detail in response.json()["error"]["details"]] == [field]
 
 
-async def test_a_backfill_that_is_not_there_is_not_found(client: httpx.AsyncClient) -> None:
+async def test_unknown_backfill_returns_404(client: httpx.AsyncClient) -> None:
     assert (await client.get("/api/v1/backfills/bfl_none")).status_code == 404
     assert (await client.delete("/api/v1/backfills/bfl_none")).status_code == 404

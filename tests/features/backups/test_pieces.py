@@ -1,4 +1,4 @@
-"""Which pieces of a backup lead to a moment."""
+"""Tests for selecting the backup files that restore a point in time."""
 
 from __future__ import annotations
 
@@ -22,28 +22,28 @@ steps = st.lists(st.tuples(st.sampled_from(["log", "point", "gap"]), st.integers
 
 
 def kept(steps: list[tuple[str, int]]) -> tuple[list[tuple[str, int]], list[tuple[int, int]]]:
-    """The files of a backup, and the spans of time that it has; an entry is made each second."""
-    at = through = rows = 1
+    """Return a backup's files and the time spans it covers, at one log entry per second."""
+    index = through = rows = 1
     name = chain_name(DAY_US)
     files = [Piece(STATE, 0, 1, 1), Piece(ROWS, 0, 1, 1)]
     spans = [(1, 1)]
-    for what, count in steps:
-        at += count
-        if what == "gap":
-            at += 1
-            spans.append((at, at))
+    for action, count in steps:
+        index += count
+        if action == "gap":
+            index += 1
+            spans.append((index, index))
         else:
-            files.append(Piece(LOG, through, at, at))
-            spans[-1] = (spans[-1][0], at)
-        if what != "log":
-            files += [Piece(STATE, 0, at, at), Piece(ROWS, rows, at, at)]
-            rows = at
-        through = at
-    return [(f"{name}/{one.name}", 1) for one in files], spans
+            files.append(Piece(LOG, through, index, index))
+            spans[-1] = (spans[-1][0], index)
+        if action != "log":
+            files += [Piece(STATE, 0, index, index), Piece(ROWS, rows, index, index)]
+            rows = index
+        through = index
+    return [(f"{name}/{piece.name}", 1) for piece in files], spans
 
 
 @given(steps, st.integers(0, 100))
-def test_every_moment_that_was_copied_is_reached_without_a_hole(
+def test_every_covered_time_can_be_restored_without_gaps(
     steps: list[tuple[str, int]], at: int
 ) -> None:
     files, spans = kept(steps)
@@ -53,15 +53,15 @@ def test_every_moment_that_was_copied_is_reached_without_a_hole(
         assert not any(first <= at <= last for first, last in spans)
         return
     assert any(first <= at <= last for first, last in spans)
-    ends = [way.state.upto, *(one.upto for one in way.log)]
-    assert all(one.after <= end for one, end in zip(way.log, ends, strict=False))
+    ends = [way.state.upto, *(piece.upto for piece in way.log)]
+    assert all(piece.after <= end for piece, end in zip(way.log, ends, strict=False))
     assert way.state.at_us <= at <= ends[-1]
     assert (way.rows[0].after, way.rows[-1].upto) == (0, way.state.upto)
 
 
-def test_files_that_are_gone_are_said() -> None:
+def test_missing_files_are_reported() -> None:
     files, _ = kept([("point", 3), ("log", 2)])
-    without = [one for one in files if "/rows-" not in one[0]]
+    without = [file for file in files if "/rows-" not in file[0]]
     with pytest.raises(NotInBackup, match="is missing files"):
         RestorePlan.to(chains_of(without))
     with pytest.raises(NotInBackup, match="there is no backup"):

@@ -1,4 +1,4 @@
-"""A copy becomes another region, and not a second one of the same name."""
+"""Tests that a restored copy becomes a new region instead of duplicating the original."""
 
 from __future__ import annotations
 
@@ -13,13 +13,13 @@ from engine.state.messages.resources import ApplyResources, Draft
 from tests.kit.door import Door
 
 
-def test_a_new_region_does_not_take_itself_for_the_one_that_was_copied(tmp_path: Path) -> None:
+def test_restored_copy_is_detached_from_the_original_region(tmp_path: Path) -> None:
     door = Door(tmp_path)
     door.start()
     try:
         view, store = door.store.view, door.store
-        own = Draft(kind=REGION, namespace="", name="eu", body={"country": "DE"})
-        store.apply(ApplyResources(save=(own,)))
+        region = Draft(kind=REGION, namespace="", name="eu", body={"country": "DE"})
+        store.apply(ApplyResources(save=(region,)))
         value = Membership(members=(Member(name="eu"), Member(name="us")))
         ballot = Ballot(1, "eu")
         agreed = Register(promised=ballot, accepted=ballot, value=value)

@@ -1,4 +1,4 @@
-"""Business calendars over REST, and the jobs that observe them."""
+"""Tests for the business calendar API, and for jobs that use calendars."""
 
 from __future__ import annotations
 
@@ -23,9 +23,9 @@ JOB = {
 
 @pytest.fixture
 def late_december(door: Door, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Wednesday 2037-12-23, noon in UTC; Friday 25 and Saturday 26 are holidays.
+    """Set the clock to Wednesday 2037-12-23 at noon UTC. The 25th and 26th are holidays.
 
-    Far ahead, since the time of the log never turns back.
+    The date is far in the future because log time never goes backwards.
     """
     now = from_datetime(to_datetime(0).replace(year=2037, month=12, day=23, hour=12))
     monkeypatch.setattr(door.clock, "now_us", lambda: now)
@@ -33,9 +33,9 @@ def late_december(door: Door, monkeypatch: pytest.MonkeyPatch) -> None:
 
 async def made(client: httpx.AsyncClient, **more: Any) -> dict[str, Any]:
     assert (await client.post("/api/v1/calendars", json=MUNICH)).status_code == 201
-    answer = await client.post("/api/v1/jobs", json=JOB | more)
-    assert answer.status_code == 201, answer.text
-    job: dict[str, Any] = answer.json()["data"]
+    response = await client.post("/api/v1/jobs", json=JOB | more)
+    assert response.status_code == 201, response.text
+    job: dict[str, Any] = response.json()["data"]
     return job
 
 
@@ -53,7 +53,7 @@ async def days(client: httpx.AsyncClient, count: int = 3) -> list[str]:
         ("previous", ["2037-12-24", "2037-12-28", "2037-12-29"], "on the last open day before"),
     ],
 )
-async def test_a_job_keeps_to_its_calendar(
+async def test_job_follows_its_calendar(
     client: httpx.AsyncClient, rule: str, expected: list[str], words: str
 ) -> None:
     job = await made(client, on_closed=rule)
@@ -73,9 +73,11 @@ async def test_a_yearly_job_moves_to_an_open_day(client: httpx.AsyncClient) -> N
 async def test_an_edit_of_the_calendar_moves_its_jobs(client: httpx.AsyncClient) -> None:
     await made(client)
     edited = MUNICH | {"dates": ["2037-12-24"]}
-    answer = await client.put("/api/v1/calendars/munich", json=edited, headers={"If-Match": '"1"'})
-    assert answer.status_code == 200, answer.text
-    assert answer.json()["data"]["jobs"] == ["default/daily"]
+    response = await client.put(
+        "/api/v1/calendars/munich", json=edited, headers={"If-Match": '"1"'}
+    )
+    assert response.status_code == 200, response.text
+    assert response.json()["data"]["jobs"] == ["default/daily"]
     job = (await client.get("/api/v1/jobs/default/daily")).json()["data"]
     assert job["next_run"] == "2037-12-28T08:00:00Z"
     stale = await client.put("/api/v1/calendars/munich", json=edited, headers={"If-Match": '"1"'})
@@ -83,17 +85,17 @@ async def test_an_edit_of_the_calendar_moves_its_jobs(client: httpx.AsyncClient)
 
 
 @pytest.mark.usefixtures("late_december")
-async def test_why_names_what_closed(door: Door, client: httpx.AsyncClient) -> None:
+async def test_why_endpoint_names_the_holiday(door: Door, client: httpx.AsyncClient) -> None:
     await made(client)
     assert door.history.wait_for(door.store.index, 60)
-    answer = await client.get("/api/v1/jobs/default/daily/why?at=2037-12-25T08:00:00Z")
-    data = answer.json()["data"]
+    response = await client.get("/api/v1/jobs/default/daily/why?at=2037-12-25T08:00:00Z")
+    data = response.json()["data"]
     assert data["verdict"] == "closed"
     assert "munich is closed (Christmas Day)" in data["words"]
 
 
 @pytest.mark.usefixtures("late_december")
-async def test_a_preview_knows_calendars_and_tells_what_one_changes(
+async def test_preview_applies_a_calendar_and_describes_its_effect(
     client: httpx.AsyncClient,
 ) -> None:
     await made(client, calendar="")
@@ -103,14 +105,14 @@ async def test_a_preview_knows_calendars_and_tells_what_one_changes(
     assert data["next"][1]["local"].startswith("2037-12-28")
     assert data["effect"]["words"] == "Changes no fire time in the next 24h"
     params["calendar"] = "mnich"
-    answer = await client.get("/api/v1/schedules/preview", params=params)
-    assert answer.status_code == 400
-    assert answer.json()["error"]["details"][0]["hint"] == "did you mean munich?"
+    response = await client.get("/api/v1/schedules/preview", params=params)
+    assert response.status_code == 400
+    assert response.json()["error"]["details"][0]["hint"] == "did you mean munich?"
 
 
 async def test_a_calendar_is_checked_shown_and_deleted(client: httpx.AsyncClient) -> None:
-    shown = (await client.post("/api/v1/calendars?dry_run=true", json=MUNICH)).json()["data"]
-    assert any(one["label"] == "Christmas Day" for one in shown["closed"])
+    preview = (await client.post("/api/v1/calendars?dry_run=true", json=MUNICH)).json()["data"]
+    assert any(closure["label"] == "Christmas Day" for closure in preview["closed"])
     assert (await client.get("/api/v1/calendars")).json()["data"]["total"] == 0
     await made(client)
     assert (await client.post("/api/v1/calendars", json=MUNICH)).status_code == 409
@@ -133,26 +135,26 @@ async def test_a_calendar_is_checked_shown_and_deleted(client: httpx.AsyncClient
         (MUNICH | {"colour": "red"}, "colour"),
     ],
 )
-async def test_a_fault_of_a_calendar_is_named(
+async def test_invalid_calendar_is_rejected_with_its_field_and_a_hint(
     client: httpx.AsyncClient, body: dict[str, Any], field: str
 ) -> None:
-    answer = await client.post("/api/v1/calendars", json=body)
-    assert answer.status_code == 400, answer.text
-    [detail] = answer.json()["error"]["details"]
+    response = await client.post("/api/v1/calendars", json=body)
+    assert response.status_code == 400, response.text
+    [detail] = response.json()["error"]["details"]
     assert detail["field"] == field
     assert detail["hint"]
 
 
-async def test_a_job_that_observes_nothing_known_is_refused(client: httpx.AsyncClient) -> None:
-    answer = await client.post("/api/v1/jobs", json=JOB)
-    assert answer.status_code == 400
-    assert answer.json()["error"]["details"][0]["field"] == "calendar"
+async def test_job_with_an_unknown_calendar_is_rejected(client: httpx.AsyncClient) -> None:
+    response = await client.post("/api/v1/jobs", json=JOB)
+    assert response.status_code == 400
+    assert response.json()["error"]["details"][0]["field"] == "calendar"
     batch = {"jobs": [JOB | {"name": "a", "calendar": ""}, JOB]}
-    answer = await client.post("/api/v1/jobs/batch", json=batch)
-    assert answer.json()["error"]["details"][0]["field"] == "jobs[1].calendar"
+    response = await client.post("/api/v1/jobs/batch", json=batch)
+    assert response.json()["error"]["details"][0]["field"] == "jobs[1].calendar"
 
 
-async def test_countries_are_listed_with_their_parts(client: httpx.AsyncClient) -> None:
+async def test_countries_are_listed_with_their_subdivisions(client: httpx.AsyncClient) -> None:
     rows = (await client.get("/api/v1/calendars/countries")).json()["data"]["countries"]
     germany = next(row for row in rows if row["code"] == "DE")
     assert "BY" in germany["subdivisions"]

@@ -1,4 +1,4 @@
-"""The events of a calendar come from a file in whatever encoding it has."""
+"""Tests for uploading iCalendar files in different encodings."""
 
 from __future__ import annotations
 
@@ -20,10 +20,10 @@ def sent(client: Any) -> str:
 
 
 def preview(at: Any) -> Any:
-    return next(one for one in at.button if one.label == "Preview").click().run(timeout=30)
+    return next(button for button in at.button if button.label == "Preview").click().run(timeout=30)
 
 
-def test_events_are_read_or_their_encoding_is_asked_for(pages: Any, recorder: Any) -> None:
+def test_upload_detects_the_encoding_or_prompts_for_it(pages: Any, recorder: Any) -> None:
     recorder.answers["create_business_calendar"] = {"closed": []}
     at = pages.open("build.calendars")
     upload = at.file_uploader[0]
@@ -33,7 +33,7 @@ def test_events_are_read_or_their_encoding_is_asked_for(pages: Any, recorder: An
     upload = at.file_uploader[0]
     at = upload.set_value(("b.ics", EVENTS.encode("cp1252"), "text/calendar")).run(timeout=30)
     assert "would read 'SUMMARY\\:Weihnachten für alle'" in at.error[0].value
-    assert next(one for one in at.button if one.label == "Preview").disabled
+    assert next(button for button in at.button if button.label == "Preview").disabled
     (encoding,) = [box for box in at.selectbox if box.label == "Encoding"]
     preview(encoding.set_value("cp1252").run(timeout=30))
     assert "für alle" in sent(recorder)
@@ -43,4 +43,4 @@ def test_an_empty_file_does_not_open_all_days(pages: Any) -> None:
     at = pages.open("build.calendars")
     at = at.file_uploader[0].set_value(("a.ics", b"\n", "text/calendar")).run(timeout=30)
     assert "is empty" in at.error[0].value
-    assert next(one for one in at.button if one.label == "Preview").disabled
+    assert next(button for button in at.button if button.label == "Preview").disabled

@@ -1,4 +1,4 @@
-"""What a country's holidays and iCalendar events close, and which faults are told."""
+"""Tests for closures from public holidays and iCalendar events, and for their errors."""
 
 from __future__ import annotations
 
@@ -20,17 +20,17 @@ def events(*bodies: str, head: str = "") -> str:
 
 
 def closed(ics: str, first: int = 2026, last: int = 2026) -> list[str]:
-    """The closed days and spans, shortly."""
-    found = resolve(Calendar(name="a", ics=ics), first, last)
+    """Return the closed days and spans as short strings."""
+    resolved = resolve(Calendar(name="a", ics=ics), first, last)
     epoch, start = date(1970, 1, 1), datetime(1970, 1, 1, tzinfo=UTC)
     days = [
-        f"{epoch + timedelta(one.first_day)}..{epoch + timedelta(one.last_day)} {one.label}"
-        for one in found.closed
+        f"{epoch + timedelta(entry.first_day)}..{epoch + timedelta(entry.last_day)} {entry.label}"
+        for entry in resolved.closed
     ]
     spans = [
-        f"{start + timedelta(microseconds=one.from_us):%m-%d %H:%M}"
-        f"..{start + timedelta(microseconds=one.until_us):%m-%d %H:%M} {one.label}"
-        for one in found.spans
+        f"{start + timedelta(microseconds=span.from_us):%m-%d %H:%M}"
+        f"..{start + timedelta(microseconds=span.until_us):%m-%d %H:%M} {span.label}"
+        for span in resolved.spans
     ]
     return days + spans
 
@@ -42,26 +42,28 @@ def problems(calendar: Calendar) -> list[Problem]:
 
 
 def fault(ics: str) -> str:
-    [found] = problems(Calendar(name="a", ics=ics))
-    assert found.field == "ics"
-    return found.reason
+    [problem] = problems(Calendar(name="a", ics=ics))
+    assert problem.field == "ics"
+    return problem.reason
 
 
-def test_holidays_of_a_country_and_of_its_part() -> None:
-    whole = resolve(Calendar(name="a", country="DE"), 2026, 2027)
+def test_holidays_of_a_country_and_a_subdivision() -> None:
+    national = resolve(Calendar(name="a", country="DE"), 2026, 2027)
     part = resolve(Calendar(name="a", country="DE", subdivision="BY"), 2026, 2027)
-    assert (day_of("2026-10-03"),) * 2 + ("German Unity Day",) in whole.closed
+    assert (day_of("2026-10-03"),) * 2 + ("German Unity Day",) in national.closed
     epiphany = day_of("2027-01-06")
-    assert [one.label for one in part.closed if one.first_day == epiphany] == ["Epiphany"]
-    assert not [one for one in whole.closed if one.first_day == epiphany]
+    assert [closure.label for closure in part.closed if closure.first_day == epiphany] == [
+        "Epiphany"
+    ]
+    assert not [closure for closure in national.closed if closure.first_day == epiphany]
     assert part.through_year == 2027
 
 
 def test_each_country_is_known_by_code_and_name() -> None:
-    found = countries()
-    assert ("FR", "France") in [country[:2] for country in found]
-    assert all(len(country.code) == 2 for country in found)
-    assert "BY" in next(country for country in found if country.code == "DE").subdivisions
+    supported = countries()
+    assert ("FR", "France") in [country[:2] for country in supported]
+    assert all(len(country.code) == 2 for country in supported)
+    assert "BY" in next(country for country in supported if country.code == "DE").subdivisions
 
 
 def test_each_country_can_be_resolved() -> None:
@@ -80,12 +82,12 @@ def test_each_country_can_be_resolved() -> None:
         ("MC", "A", "subdivision", "leave it out"),
     ],
 )
-def test_an_unknown_country_or_part_has_a_hint(
+def test_unknown_country_or_subdivision_has_a_hint(
     country: str, subdivision: str, field: str, hint: str
 ) -> None:
-    [found] = problems(Calendar(name="a", country=country, subdivision=subdivision))
-    assert found.field == field
-    assert hint in found.hint
+    [problem] = problems(Calendar(name="a", country=country, subdivision=subdivision))
+    assert problem.field == field
+    assert hint in problem.hint
 
 
 def test_all_day_events_close_days_whether_marked_as_free_or_not() -> None:
@@ -114,7 +116,7 @@ def test_timed_events_close_spans_unless_they_are_free_or_cancelled_or_have_no_l
     ) == ["01-05 10:00..01-05 11:30 A", "01-06 10:00..01-07 00:00 B"]
 
 
-def test_a_rule_is_followed_but_for_what_is_left_out_moved_or_cancelled() -> None:
+def test_recurrence_honours_excluded_moved_and_cancelled_instances() -> None:
     head = "UID:1\nSUMMARY:Weekly\nDURATION:PT1H\n"
     assert closed(
         events(
@@ -132,12 +134,12 @@ def test_a_rule_is_followed_but_for_what_is_left_out_moved_or_cancelled() -> Non
     ]
 
 
-def test_only_the_years_asked_for_are_resolved() -> None:
+def test_only_the_requested_years_are_resolved() -> None:
     yearly = events("UID:1\nSUMMARY:Y\nDTSTART;VALUE=DATE:20001231\nRRULE:FREQ=YEARLY")
     assert closed(yearly, 2026, 2028) == [f"{y}-12-31..{y}-12-31 Y" for y in (2026, 2027, 2028)]
 
 
-def test_an_event_over_the_turn_of_the_year_comes_once() -> None:
+def test_event_that_spans_new_year_appears_once() -> None:
     over = events("UID:1\nSUMMARY:Y\nDTSTART;VALUE=DATE:20261230\nDTEND;VALUE=DATE:20270103")
     assert closed(over, 2026, 2027) == ["2026-12-30..2027-01-02 Y"]
 
@@ -149,7 +151,7 @@ def test_a_floating_time_is_in_utc_or_in_the_zone_of_the_file() -> None:
     assert closed(zoned) == ["07-05 08:00..07-05 09:00 F"]
 
 
-def test_zones_by_windows_names_and_by_definitions_of_the_file() -> None:
+def test_windows_zone_names_and_inline_zone_definitions_are_supported() -> None:
     zone = (
         "BEGIN:VTIMEZONE\nTZID:Office\nBEGIN:STANDARD\nDTSTART:19700101T000000\n"
         "TZOFFSETFROM:{0}\nTZOFFSETTO:{0}\nEND:STANDARD\nEND:VTIMEZONE\n"
@@ -161,7 +163,7 @@ def test_zones_by_windows_names_and_by_definitions_of_the_file() -> None:
         events(event.format("Office"), head=zone.format(offset)) for offset in ("+0300", "+0500")
     )
     assert closed(first) == ["07-05 07:00..07-05 08:00 Z"]
-    # A file that gives the same name to another zone is read by its own definition.
+    # Another file that reuses the zone name must use its own definition.
     assert closed(second) == ["07-05 05:00..07-05 06:00 Z"]
 
 
@@ -181,26 +183,26 @@ def test_zones_by_windows_names_and_by_definitions_of_the_file() -> None:
         ),
     ],
 )
-def test_a_fault_says_which_event(body: str, reason: str) -> None:
+def test_error_names_the_event(body: str, reason: str) -> None:
     assert reason in fault(events(body))
 
 
 @pytest.mark.parametrize("text", ["hello", "BEGIN:VCALENDAR\n", "BEGIN:VEVENT\nEND:VEVENT\n"])
-def test_what_is_no_icalendar_is_refused(text: str) -> None:
+def test_text_that_is_not_icalendar_is_rejected(text: str) -> None:
     assert "is not iCalendar" in fault(text)
 
 
-def test_an_unknown_zone_of_the_file_is_a_fault() -> None:
+def test_unknown_file_time_zone_is_rejected() -> None:
     event = "UID:1\nSUMMARY:F\nDTSTART:20260705T100000\nDTEND:20260705T110000"
     assert "No/Where" in fault(events(event, head="X-WR-TIMEZONE:No/Where\n"))
 
 
-def test_faults_of_country_and_events_are_told_at_once() -> None:
-    found = problems(Calendar(name="a", country="XX", ics="hello"))
-    assert [problem.field for problem in found] == ["country", "ics"]
+def test_country_and_event_errors_are_reported_together() -> None:
+    errors = problems(Calendar(name="a", country="XX", ics="hello"))
+    assert [problem.field for problem in errors] == ["country", "ics"]
 
 
-def test_more_than_a_calendar_holds_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_too_many_closures_are_rejected(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(closures, "ENTRIES_MAX", 100)
     daily = events("UID:1\nDTSTART;VALUE=DATE:20260101\nRRULE:FREQ=DAILY")
     assert "closes more than 100 times" in fault(daily)
@@ -211,7 +213,7 @@ def test_rules_that_take_too_long_are_refused(monkeypatch: pytest.MonkeyPatch) -
     assert fault(events("UID:1\nDTSTART;VALUE=DATE:20260101")) == "takes too long"
 
 
-def test_blanks_at_the_ends_of_lines_count_only_where_a_line_goes_on() -> None:
+def test_trailing_whitespace_is_kept_only_in_folded_lines() -> None:
     body = "DTSTART;VALUE=DATE:20260102 \nSUMMARY:Closed for \n all"
     assert closed(events(body)) == ["2026-01-02..2026-01-02 Closed for all"]
 

@@ -1,4 +1,4 @@
-"""A new version on a share of a job's fires, from the request to the end by rule or by a person."""
+"""Tests for the canary API, from the start to automatic or manual promotion or rollback."""
 
 from __future__ import annotations
 
@@ -24,12 +24,12 @@ URL = "/api/v1/jobs/default/report"
 NEW = {"changes": {"webhook": {"url": "http://127.0.0.1:9/new"}}, "steps": [50]}
 
 
-async def tried(client: httpx.AsyncClient, **more: Any) -> str:
+async def tried(client: httpx.AsyncClient, **fields: Any) -> str:
     created = await client.post("/api/v1/jobs", json=JOB)
     assert created.status_code == 201, created.text
-    answer = await client.post(f"{URL}/canary", json=NEW | more)
-    assert answer.status_code == 201, answer.text
-    assert answer.json()["data"]["canary"] == {"version": 2, "before": 1, "percent": 50}
+    response = await client.post(f"{URL}/canary", json=NEW | fields)
+    assert response.status_code == 201, response.text
+    assert response.json()["data"]["canary"] == {"version": 2, "before": 1, "percent": 50}
     return str(created.json()["data"]["id"])
 
 
@@ -53,14 +53,14 @@ def keeper(door: Door) -> CanaryController:
     return CanaryController("chronos-1", door.store, door.history, door.clock)
 
 
-async def test_both_versions_are_compared_and_a_person_promotes_the_new_one(
+async def test_versions_are_compared_and_the_user_promotes_the_new_one(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     job_id = await tried(client)
     fire(door, job_id, 8)
-    found = (await client.get(f"{URL}/canary")).json()["data"]
-    assert [found[side]["runs"] for side in ("before", "new")] == [3, 5]
-    assert found["new"]["success_rate"]["low"] < 0.6, "five runs tell little"
+    comparison = (await client.get(f"{URL}/canary")).json()["data"]
+    assert [comparison[side]["runs"] for side in ("before", "new")] == [3, 5]
+    assert comparison["new"]["success_rate"]["low"] < 0.6, "five runs tell little"
     assert (await client.patch(URL, json={"timeout": "9s"})).status_code == 409
     done = await client.post(f"{URL}/canary/promote", json={"reason": "looks good"})
     assert done.status_code == 200, done.text
@@ -69,7 +69,7 @@ async def test_both_versions_are_compared_and_a_person_promotes_the_new_one(
     assert (await client.get(f"{URL}/canary")).status_code == 409
 
 
-async def test_a_version_that_fails_is_taken_back_with_a_reason(
+async def test_failing_canary_is_rolled_back_with_a_reason(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     job_id = await tried(client)
@@ -94,7 +94,7 @@ async def test_the_share_rises_in_steps_until_the_version_is_promoted(
         await keeper(door).look()
         trial = (await client.get(URL)).json()["data"]["canary"]
         shares.append(trial and trial["percent"])
-        if shares == [50, 60]:  # a person need not wait for the rule
+        if shares == [50, 60]:  # a user can raise the share early
             raised = await client.post(f"{URL}/canary/next", json={"reason": "looks good"})
             assert raised.json()["data"]["canary"]["percent"] == 75
             assert (await client.post(f"{URL}/canary/next")).status_code == 409
@@ -102,7 +102,7 @@ async def test_the_share_rises_in_steps_until_the_version_is_promoted(
     assert (await client.get(URL)).json()["data"]["version"] == 2
 
 
-async def test_people_run_the_version_before_unless_they_name_the_new_one(
+async def test_manual_run_uses_the_old_version_unless_the_new_one_is_requested(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     await tried(client)
@@ -110,16 +110,18 @@ async def test_people_run_the_version_before_unless_they_name_the_new_one(
         (await client.post(f"{URL}/trigger", params=params)).json()["data"]
         for params in ({}, {"version": 2}, {"version": 1})
     ]
-    assert [one["job_version"] for one in runs] == [1, 2, 1]
+    assert [run["job_version"] for run in runs] == [1, 2, 1]
     door.begin(runs[1]["id"])
     door.finish(runs[1]["id"])
     assert (await client.post(f"/api/v1/executions/{runs[1]['id']}/replay")).status_code == 200
-    (again,) = (one for one in door.store.view.open_executions() if one.replay_of)
-    assert again.job_version == 2, "a replay keeps its version"
+    (replay,) = (
+        execution for execution in door.store.view.open_executions() if execution.replay_of
+    )
+    assert replay.job_version == 2, "a replay keeps its version"
     assert (await client.post(f"{URL}/trigger", params={"version": 7})).status_code == 409
 
 
-async def test_what_is_no_canary_is_refused_with_its_field(client: httpx.AsyncClient) -> None:
+async def test_invalid_canary_is_rejected_with_its_field(client: httpx.AsyncClient) -> None:
     await client.post("/api/v1/jobs", json=JOB)
     for body, field in (
         ({"changes": {"schedule": "@daily"}}, "schedule"),
@@ -127,6 +129,6 @@ async def test_what_is_no_canary_is_refused_with_its_field(client: httpx.AsyncCl
         ({"changes": {"timeout": "9s"}, "steps": [50, 5]}, "steps"),
         ({}, "changes"),
     ):
-        answer = await client.post(f"{URL}/canary", json=body)
-        assert answer.status_code in (400, 409)
-        assert answer.json()["error"]["details"][0]["field"] == field
+        response = await client.post(f"{URL}/canary", json=body)
+        assert response.status_code in (400, 409)
+        assert response.json()["error"]["details"][0]["field"] == field

@@ -1,4 +1,4 @@
-"""The page of a job while a new version takes a share of its fires."""
+"""Tests for the job page during a canary rollout."""
 
 from __future__ import annotations
 
@@ -27,9 +27,7 @@ FOUND = {
 }
 
 
-def test_a_version_that_is_tried_is_compared_and_promoted_with_a_reason(
-    pages: Any, recorder: Any
-) -> None:
+def test_canary_is_compared_and_promoted_with_a_reason(pages: Any, recorder: Any) -> None:
     recorder.answers["job"] = JOB | {"canary": {"version": 2, "before": 1, "percent": 20}}
     recorder.answers["canary"] = FOUND
     at = pages.open("operate.job", id="job_a")
@@ -44,7 +42,7 @@ def test_a_version_that_is_tried_is_compared_and_promoted_with_a_reason(
     assert args == ("job_a", "looks good")
 
 
-def test_a_new_version_is_tried_from_the_page(pages: Any, recorder: Any) -> None:
+def test_canary_is_started_from_the_page(pages: Any, recorder: Any) -> None:
     at = pages.open("operate.job", id="job_a", job_tab="Versions")
     at.text_area(key="canary_changes").set_value("{")
     assert "no JSON" in press(at, "Try it").error[0].value

@@ -1,4 +1,4 @@
-"""When an experiment begins: as somebody asks, by its schedule, or again and again."""
+"""Tests for when an experiment starts: on request, on a schedule or continuously."""
 
 from __future__ import annotations
 
@@ -40,6 +40,8 @@ ENDLESS = {"mode": "continuous"}
         (ENDLESS | {"schedule": "* 11-15 * * MON-FRI"}, {}, False),
     ],
 )
-def test_when_it_begins(spec: dict[str, Any], trial: dict[str, Any], begins: bool) -> None:
-    known = ExperimentSpec(fault="fails", duration="1m", **spec)
-    assert is_due(known, Trial(**trial), NOW) is begins
+def test_experiment_is_due_according_to_its_mode_and_last_run(
+    spec: dict[str, Any], trial: dict[str, Any], begins: bool
+) -> None:
+    experiment = ExperimentSpec(fault="fails", duration="1m", **spec)
+    assert is_due(experiment, Trial(**trial), NOW) is begins

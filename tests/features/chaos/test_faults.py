@@ -1,4 +1,4 @@
-"""Faults of nodes: each acts where it should, and is over by itself soon after the last order."""
+"""Tests that each node fault takes effect, and expires unless it is renewed."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ PEERS = ("10.0.0.2:4000", "10.0.0.3:4000")
 
 
 class Node:
-    """The seams of one, with a clock that a test moves."""
+    """A node's fault injection hooks, with a manual clock."""
 
     def __init__(self) -> None:
         self.machine = SetClock()
@@ -54,11 +54,11 @@ class Node:
         self.handed_over += 1
 
     def order(self, fault: str, **how: Any) -> None:
-        given = {"delay_us": SECOND_US, "given_us": self.machine.now_us(), "peers": PEERS, **how}
-        self.disturbed.obey(FaultOrder(experiment="default/e", fault=fault, **given))
+        fields = {"delay_us": SECOND_US, "given_us": self.machine.now_us(), "peers": PEERS, **how}
+        self.disturbed.obey(FaultOrder(experiment="default/e", fault=fault, **fields))
 
     def state(self) -> dict[str, Any]:
-        """What is disturbed, of what lasts."""
+        """Return the current value of each expiring fault."""
         seams = self.seams
         return {
             "links": seams.links.value,
@@ -80,7 +80,7 @@ LASTING = {
 
 
 @pytest.mark.parametrize("fault", LASTING)
-def test_a_fault_lasts_as_long_as_it_is_ordered(fault: str) -> None:
+def test_fault_lasts_as_long_as_it_is_renewed(fault: str) -> None:
     node = Node()
     for _ in range(10):
         node.order(fault)
@@ -96,7 +96,7 @@ def test_a_fault_lasts_as_long_as_it_is_ordered(fault: str) -> None:
     assert node.state() == WELL, "at once, where somebody says so"
 
 
-def test_an_order_that_took_long_lasts_less() -> None:
+def test_delayed_order_expires_sooner() -> None:
     node = Node()
     node.order("clock", given_us=node.machine.now_us() - FAULT_TTL_US + 1)
     assert node.state()["clock"]
@@ -106,14 +106,14 @@ def test_an_order_that_took_long_lasts_less() -> None:
     assert node.state() == WELL
 
 
-def test_another_fault_takes_the_place_of_the_one_before() -> None:
+def test_new_fault_replaces_the_previous_one() -> None:
     node = Node()
     node.order("silence")
     node.order("clock")
     assert node.state() == WELL | LASTING["clock"]
 
 
-def test_each_fault_that_can_be_written_is_carried_out() -> None:
+def test_every_valid_node_fault_has_a_handler() -> None:
     assert {name for name, kind in FAULTS.items() if kind.on_node} == FAULT_HANDLERS.keys()
     with pytest.raises(Refused, match="does not know"):
         Node().order("flood")
@@ -130,7 +130,7 @@ def test_the_leader_hands_over_once() -> None:
     assert node.handed_over == 1
 
 
-def test_a_full_disk_refuses_and_a_slow_one_is_waited_for() -> None:
+def test_full_disk_fails_writes_and_slow_disk_delays_them() -> None:
     write_s: ExpiringValue[float] = ExpiringValue()
     apply_disk_fault(write_s)
     write_s.give(float("inf"), SECOND_US)
@@ -146,7 +146,7 @@ def test_a_full_disk_refuses_and_a_slow_one_is_waited_for() -> None:
 
 
 @pytest.mark.parametrize("kind", ["cpu", "memory"])
-def test_what_uses_up_a_machine_ends_with_its_time_and_with_its_node(kind: str) -> None:
+def test_stress_process_ends_on_expiry_or_when_its_node_dies(kind: str) -> None:
     burden = StressProcesses()
     try:
         burden.give(kind, 1, 1, SECOND_US)
@@ -163,7 +163,7 @@ def test_what_uses_up_a_machine_ends_with_its_time_and_with_its_node(kind: str) 
         burden.give(kind, 1, 1, 0)
 
 
-def test_memory_is_left_to_others(tmp_path: Path) -> None:
+def test_memory_status_respects_cgroup_limits(tmp_path: Path) -> None:
     proc, groups = tmp_path / "proc", tmp_path / "groups"
     service = groups / "system.slice/chronos.service"
     for folder in (proc / "self", service):
@@ -177,23 +177,27 @@ def test_memory_is_left_to_others(tmp_path: Path) -> None:
     assert read_memory_status(proc, groups) == (512 << 10, 2048 << 10, 8 << 10)
 
 
-def test_memory_is_taken_of_what_is_free_and_given_back(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_memory_stressor_uses_free_memory_and_releases_it_under_pressure(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr(burdens, "CHUNK_BYTES", 10)
     monkeypatch.setattr(burdens, "SWAPPED_BYTES", 0)
-    others, swap = 200, 50
+    used_by_others, swap = 200, 50
 
     def found() -> MemoryStatus:
-        return MemoryStatus(1000 - others - 10 * len(taken._held if taken else ()), 1000, swap)
+        return MemoryStatus(
+            1000 - used_by_others - 10 * len(stressor._held if stressor else ()), 1000, swap
+        )
 
-    taken: MemoryStressor | None = None
+    stressor: MemoryStressor | None = None
     monkeypatch.setattr(burdens, "read_memory_status", found)
-    taken = MemoryStressor(50)
+    stressor = MemoryStressor(50)
     for _ in range(100):
-        taken.turn()
-    assert len(taken._held) == 32, "half of what may be taken"
-    others = 600
-    taken.turn()
+        stressor.turn()
+    assert len(stressor._held) == 32, "half of what may be taken"
+    used_by_others = 600
+    stressor.turn()
     assert found().free >= 150
-    swap, held = 40, len(taken._held)
-    taken.turn()
-    assert len(taken._held) == held // 2, "others are swapped out"
+    swap, chunks = 40, len(stressor._held)
+    stressor.turn()
+    assert len(stressor._held) == chunks // 2, "others are swapped out"

@@ -1,4 +1,4 @@
-"""The label of injected faults in the history, and what leaves labelled runs out."""
+"""Tests that injected faults are labelled in the history and excluded from analytics."""
 
 from types import SimpleNamespace
 
@@ -26,15 +26,15 @@ def create(door, attempts):
 
 
 def fire(door, *attempts):
-    """Fire the job and report these attempts. Returns the id of the job's open run."""
+    """Fire the job, report these attempts, and return the run's id."""
     view = door.store.view
     due = view.next_us("job_a")
     claim = Fire("job_a", view.job("job_a").generation, due, due + 60 * SECOND)
     door.store.apply(StartExecutions(epoch=view.epoch, fires=(claim,)))
     key = view.open_executions()[0].id
-    for what in attempts:
+    for outcome in attempts:
         door.begin(key)
-        door.store.apply(report(view, view.execution(key), what, door.store.now_us()))
+        door.store.apply(report(view, view.execution(key), outcome, door.store.now_us()))
     return key
 
 
@@ -64,11 +64,11 @@ async def test_runs_and_attempts_show_the_label(door, client):
     assert [failure.experiment for failure in recalled] == ["", EXPERIMENT]
 
 
-async def test_models_and_objectives_leave_injected_faults_out(door):
+async def test_models_and_objectives_exclude_injected_faults(door):
     create(door, attempts=1)
     real = [fire(door, 200) for _ in range(40)]
-    for what in ("fails", "slow") * 5:
-        fire(door, what)
+    for outcome in ("fails", "slow") * 5:
+        fire(door, outcome)
     real += [fire(door, 200), fire(door, 500)]
     written(door)
     Exporter(door.history, clock=door.clock).run_once()

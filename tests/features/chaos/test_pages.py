@@ -17,4 +17,4 @@ def test_a_result_is_shown_with_its_reason(pages: Any, state: str, color: str) -
     status = EXPERIMENT_STATE | {"state": state, "notes": notes}
     pages.client.answers |= {"experiment_states": [status], "experiment_status": status}
     at = pages.open("platform.experiments")
-    assert f":{color}-badge[{state}] the reason" in [one.value for one in at.markdown]
+    assert f":{color}-badge[{state}] the reason" in [element.value for element in at.markdown]

@@ -1,4 +1,4 @@
-"""The chart of an experiment: each point at its moment, and the fault as long as it was."""
+"""Tests for the timeline chart of a chaos experiment."""
 
 from __future__ import annotations
 
@@ -18,10 +18,10 @@ FOUND = {
 }
 
 
-def test_points_and_faults_stand_where_they_were() -> None:
+def test_points_and_faults_are_plotted_at_their_times() -> None:
     chart = experiment_chart(FOUND, "Europe/Berlin")
     labels = chart["xAxis"]["data"]
-    late, failed, missed, _ = (one["data"] for one in chart["series"])
+    late, failed, missed, _ = (series["data"] for series in chart["series"])
     assert len(labels) == len(late) == 11
     assert (labels[1], late[1], failed[1]) == ("13:00:02", 3.0, 0)
     assert (labels[6], late[6], failed[6], missed[6]) == ("13:00:12", 900.0, 2, 1)
@@ -30,7 +30,7 @@ def test_points_and_faults_stand_where_they_were() -> None:
     assert (labels[begin["xAxis"]], labels[end["xAxis"]]) == ("13:00:10", "13:00:16")
 
 
-def test_it_is_said_in_words() -> None:
+def test_chart_has_a_text_description() -> None:
     assert describe_experiment_chart(FOUND) == (
         "7 runs before and during the experiment, 2 failed, 1 missed, 0 skipped; "
         "the latest began 900 ms late"

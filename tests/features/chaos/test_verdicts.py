@@ -1,4 +1,4 @@
-"""A verdict rests on an observed fault and on every run that was due during it."""
+"""Tests that a verdict requires an observed fault and covers every run due during it."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ NO_EFFECT = "the fault was not observed to take effect: "
 
 
 class WallClock(SystemClock):
-    """Its wall time moves only when a test moves it."""
+    """A clock whose wall time only the test advances."""
 
     wall = EPOCH + SECOND_US // 2
 
@@ -45,9 +45,9 @@ class WallClock(SystemClock):
 
 
 class Leader:
-    """The real state, history, planner and API of `n1`. The test plays its dispatcher.
+    """The real state, history, planner and API of `n1`. The test acts as its dispatcher.
 
-    `n2` and `n3` are connected as far as Raft knows, but nothing listens on their API port.
+    Raft reports `n2` and `n3` as connected, but nothing listens on their API ports.
     """
 
     def __init__(self, served: Served, client: httpx.AsyncClient):
@@ -65,11 +65,11 @@ class Leader:
 
     def take_over(self, node: str) -> None:
         self.door.store.apply(ClaimLeadership(node=node, nonce=node))
-        peers = [SimpleNamespace(address=one, connected=True) for one in ("n2", "n3")]
+        peers = [SimpleNamespace(address=address, connected=True) for address in ("n2", "n3")]
         raft: Any = SimpleNamespace(
             status=lambda: SimpleNamespace(peers=peers), config=SimpleNamespace(address="n1")
         )
-        urls: Any = SimpleNamespace(url=lambda one: f"http://{one.http_address}")
+        urls: Any = SimpleNamespace(url=lambda peer: f"http://{peer.http_address}")
         unused = {name: ExpiringValue() for name in ("links", "silence", "ahead_us", "write_s")}
         disturbed = NodeFaultInjector(
             FaultHooks(**unused, burden=StressProcesses(), hand_over=list), self.clock
@@ -89,16 +89,16 @@ class Leader:
         )
 
     async def call(self, method: str, path: str, document: Any = None) -> Any:
-        answer = await self.client.request(method, path, json=document)
-        assert answer.is_success, answer.text
-        return answer.content and answer.json()["data"]
+        response = await self.client.request(method, path, json=document)
+        assert response.is_success, response.text
+        return response.content and response.json()["data"]
 
     async def add_job(self, name: str = "load", **fields: Any) -> None:
         fields = {"concurrency": "allow", "retry_policy": {"max_attempts": 1}, **fields}
         await self.call("POST", "/api/v1/jobs", job(name, self.url, **fields))
 
     async def start(self, **spec: Any) -> None:
-        """Start an experiment of four seconds, one second from now."""
+        """Start a four-second experiment, one second from now."""
         spec = {"name": "e", "fault": "slow", "duration": "4s", **spec}
         await self.call("POST", "/api/v1/experiments", spec)
         await self.call("POST", f"{PATH}/-/run", {})
@@ -106,7 +106,7 @@ class Leader:
         await self.experiments.look()
 
     def tick(self, seconds: int, outcome: AttemptOutcome | None = SUCCESS) -> None:
-        """Let time pass, start the runs that are due, and end them unless `outcome` is None."""
+        """Advance the time, start due runs, and end them unless `outcome` is None."""
         for _ in range(seconds):
             now = self.clock.wall = self.clock.wall + SECOND_US
             times = {"now": now, "log_now": now, "since": 0}
@@ -117,7 +117,7 @@ class Leader:
                     self.door.finish(run, outcome)
 
     def skip(self, seconds: int, reason: str) -> None:
-        """Let time pass, and skip all undecided times as one series."""
+        """Advance the time, and skip all undecided fire times as one series."""
         self.clock.wall += seconds * SECOND_US
         load = self.view.job("default/load")
         first = self.view.next_us(load.id)
@@ -125,27 +125,27 @@ class Leader:
         self.door.store.apply(StartExecutions(epoch=self.view.epoch, skips=(skip,)))
 
     async def status(self, after_s: int = 0) -> Any:
-        """The status once the leader has done all that it can at that time."""
+        """Advance the time, let the leader finish its work, and return the status."""
         self.clock.wall += after_s * SECOND_US
         for _ in range(2):
             await self.experiments.look()
         return await self.call("GET", f"{PATH}/-/status")
 
     async def result(self, after_s: int = 0) -> tuple[str, str, dict[str, int]]:
-        """The state, the last note, and the counts that are not zero."""
-        found = await self.status(after_s)
-        counts = {name: count for name, count in found["during"].items() if count}
+        """Return the state, the last note and the nonzero counts."""
+        status = await self.status(after_s)
+        counts = {name: count for name, count in status["during"].items() if count}
         counts.pop("late_ms", None)
-        return found["state"], found["notes"][-1]["text"], counts
+        return status["state"], status["notes"][-1]["text"], counts
 
 
 @pytest.fixture(scope="module")
 def served(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Served]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(doors, "SystemClock", WallClock)
-        made = Served(tmp_path_factory.mktemp("verdicts"))
-    yield made
-    made.stop()
+        node = Served(tmp_path_factory.mktemp("verdicts"))
+    yield node
+    node.stop()
 
 
 @pytest.fixture
@@ -155,12 +155,12 @@ async def leader(served: Served, monkeypatch: pytest.MonkeyPatch) -> AsyncIterat
     async with httpx.AsyncClient(
         base_url=served.url, trust_env=False, verify=False, timeout=240
     ) as client:
-        made = Leader(served, client)
-        yield made
-        await made.call("DELETE", PATH)
-        for one in made.view.jobs():
-            await made.call("DELETE", f"/api/v1/jobs/{one.id}")
-        made.clock.wall += 60 * SECOND_US
+        harness = Leader(served, client)
+        yield harness
+        await harness.call("DELETE", PATH)
+        for leftover in harness.view.jobs():
+            await harness.call("DELETE", f"/api/v1/jobs/{leftover.id}")
+        harness.clock.wall += 60 * SECOND_US
 
 
 async def test_only_runs_that_were_due_during_the_fault_count(leader: Leader) -> None:
@@ -210,7 +210,7 @@ async def test_a_series_of_skips_counts_only_within_the_fault(
     assert (await leader.result())[::2] == (state, {"runs": 1, count: 3})
 
 
-async def test_a_scheduled_time_without_a_record_breaks_it(leader: Leader) -> None:
+async def test_fire_time_without_a_record_breaks_the_experiment(leader: Leader) -> None:
     await leader.add_job()
     await leader.start()
     load = leader.view.job("default/load")

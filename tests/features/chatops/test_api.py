@@ -1,4 +1,4 @@
-"""What people command from Slack and Teams, through the whole application."""
+"""End-to-end tests for chat commands from Slack and Teams."""
 
 from __future__ import annotations
 
@@ -40,38 +40,38 @@ Pair = tuple[Door, httpx.AsyncClient]
 
 
 async def made(client: httpx.AsyncClient, plural: str, **body: Any) -> dict[str, Any]:
-    answer = await client.post(f"/api/v1/{plural}", json=body, headers=ROOT)
-    assert answer.status_code == 201, answer.text
-    return answer.json()["data"]
+    response = await client.post(f"/api/v1/{plural}", json=body, headers=ROOT)
+    assert response.status_code == 201, response.text
+    return response.json()["data"]
 
 
 @pytest.fixture
 async def pair(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Pair]:
-    """A node with both chats, a job, and an operator of `default` who has an account in each."""
+    """A node with Slack and Teams, a job, and an operator with an account in each chat."""
     monkeypatch.setattr("app.features.chatops.commands.run.FIRST_REPLY_WAIT_US", 0)
     async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
         await made(client, "chats", name="slack", service="slack", secret=SECRET)
         await made(client, "chats", name="teams", service="teams", secret=TOKEN)
         accounts = ["slack:T1/U1", "teams:t-1/o-1"]
-        who = {"roles": ["operator"], "namespaces": ["default"]}
-        await made(client, "users", name="ann", chat=accounts, **who)
+        access = {"roles": ["operator"], "namespaces": ["default"]}
+        await made(client, "users", name="ann", chat=accounts, **access)
         await job(client, "nightly-load")
         yield door, client
 
 
 async def job(client: httpx.AsyncClient, name: str, namespace: str = "default") -> dict[str, Any]:
     hook = {"url": "http://127.0.0.1:9/"}
-    place = {"namespace": namespace, "enabled": True}
-    return await made(client, "jobs", name=name, schedule="@daily", webhook=hook, **place)
+    fields = {"namespace": namespace, "enabled": True}
+    return await made(client, "jobs", name=name, schedule="@daily", webhook=hook, **fields)
 
 
 async def said(client: httpx.AsyncClient, text: str) -> str:
-    answer = await from_slack(client, typed(text))
-    assert answer.status_code == 200, answer.text
-    return words(answer)
+    response = await from_slack(client, typed(text))
+    assert response.status_code == 200, response.text
+    return words(response)
 
 
-async def test_a_job_runs_and_the_audit_says_who_asked_from_where(pair: Pair) -> None:
+async def test_run_command_triggers_the_job_and_audits_the_user_and_channel(pair: Pair) -> None:
     door, client = pair
     assert await said(client, "run nightly-load") == "nightly-load: pending"
     (run,) = door.store.view.open_executions()
@@ -86,48 +86,48 @@ async def test_a_job_runs_and_the_audit_says_who_asked_from_where(pair: Pair) ->
 
 @pytest.fixture
 def hook(monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[str, list[Any]]]:
-    """Where further answers go, and what came there."""
-    with receiver() as (host, got):
+    """A response URL for follow-up replies, and the requests that it received."""
+    with receiver() as (host, received):
         monkeypatch.setattr(slack, "RESPONSE_URL_PATTERN", re.compile(f"http://{host}/.+"))
-        yield f"http://{host}/hook", got
+        yield f"http://{host}/hook", received
 
 
-async def next_of(got: list[Any]) -> str:
+async def next_of(received: list[Any]) -> str:
     async with asyncio.timeout(10):
-        while not got:  # noqa: ASYNC110  # a server in a thread fills it
+        while not received:  # noqa: ASYNC110  # filled by a server thread
             await asyncio.sleep(0.01)
-    return words(json.loads(got.pop()[2]))
+    return words(json.loads(received.pop()[2]))
 
 
-async def test_what_takes_long_is_told_later(
+async def test_slow_result_is_sent_as_a_follow_up(
     pair: Pair, hook: tuple[str, list[Any]], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     door, client = pair
-    url, got = hook
+    url, received = hook
     await from_slack(client, typed("run nightly-load", hook=url))
     (run,) = door.store.view.open_executions()
     door.begin(run.id)
     door.finish(run.id)
-    assert await next_of(got) == "nightly-load: success after 1.5 ms"
+    assert await next_of(received) == "nightly-load: success after 1.5 ms"
     monkeypatch.setattr(slack, "REPLY_TIMEOUT_S", 0)
-    answer = await from_slack(client, typed("history nightly-load", hook=url))
-    assert words(answer) == "This takes a while; the result will follow"
-    assert "success after 1.5 ms" in await next_of(got)
+    response = await from_slack(client, typed("history nightly-load", hook=url))
+    assert words(response) == "This takes a while; the result will follow"
+    assert "success after 1.5 ms" in await next_of(received)
 
 
 async def test_a_job_is_paused_and_resumed_by_buttons(
     pair: Pair, hook: tuple[str, list[Any]]
 ) -> None:
     door, client = pair
-    url, got = hook
+    url, received = hook
     for label, state in (("Pause", "paused by ann"), ("Resume", "enabled"), ("Pause", "paused")):
-        shown = (await from_slack(client, typed("status nightly-load"))).json()
-        (button,) = shown["blocks"][1]["elements"]
+        reply = (await from_slack(client, typed("status nightly-load"))).json()
+        (button,) = reply["blocks"][1]["elements"]
         assert button["text"]["text"] == label
         for _ in range(2):  # a second click changes nothing
-            answer = await from_slack(client, pressed(button["value"], url))
-            assert (answer.status_code, answer.content) == (200, b"")
-            assert f"nightly-load: {state}" in await next_of(got)
+            response = await from_slack(client, pressed(button["value"], url))
+            assert (response.status_code, response.content) == (200, b"")
+            assert f"nightly-load: {state}" in await next_of(received)
     assert len(door.store.view.pauses()) == 2
     assert await said(client, "resume nightly-load") == "nightly-load: enabled"
     assert re.search(
@@ -135,40 +135,40 @@ async def test_a_job_is_paused_and_resumed_by_buttons(
     )
 
 
-async def test_an_incident_is_seen_and_acknowledged(pair: Pair) -> None:
+async def test_incident_is_shown_and_acknowledged(pair: Pair) -> None:
     door, client = pair
-    (job_id,) = (one.id for one in door.store.view.jobs())
+    (job_id,) = (stored.id for stored in door.store.view.jobs())
     failed = incident(title="<!channel> *a* failed", jobs=(job_id,), jobs_total=1)
     door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=(failed,)))
-    shown = (await from_slack(client, typed("status"))).json()
-    assert "Jobs: 1, 1 enabled, 0 failing\nOpen runs: 0\n<!channel> *a* failed" in words(shown)
-    assert "&lt;\u200b!channel&gt; \\*a\\*" in shown["text"], "it would notify everybody"
-    (button,) = shown["blocks"][1]["elements"]
+    reply = (await from_slack(client, typed("status"))).json()
+    assert "Jobs: 1, 1 enabled, 0 failing\nOpen runs: 0\n<!channel> *a* failed" in words(reply)
+    assert "&lt;\u200b!channel&gt; \\*a\\*" in reply["text"], "it would notify everybody"
+    (button,) = reply["blocks"][1]["elements"]
     assert button["value"] == "ack inc_1"
     assert "nobody else will be paged" in await said(client, "ack inc_")
     assert "ann at" in await said(client, "ack inc_1")
     assert "there is no incident" in await said(client, "ack inc_2")
 
 
-async def test_whoever_is_called_in_slack_answers_by_a_button(
+async def test_paged_user_acknowledges_with_a_slack_button(
     pair: Pair, hook: tuple[str, list[Any]]
 ) -> None:
     door, client = pair
-    url, got = hook
+    url, received = hook
     await made(client, "channels", name="ops", address=f"slack+{url}")
-    (job_id,) = (one.id for one in door.store.view.jobs())
+    (job_id,) = (stored.id for stored in door.store.view.jobs())
     failed = incident(jobs=(job_id,), jobs_total=1)
     door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=(failed,)))
     message = failed.message("channel/default/ops", NotificationReason.OPENED, 1)
     await asyncio.to_thread(door.services.sender.send, failed, message)
-    (button,) = json.loads(got.pop()[2])["blocks"][-1]["elements"]
+    (button,) = json.loads(received.pop()[2])["blocks"][-1]["elements"]
     await from_slack(client, pressed(button["value"], url))
-    assert "acknowledged by you" in await next_of(got)
+    assert "acknowledged by you" in await next_of(received)
     (now,) = door.store.view.incidents()
     assert (now.by, now.state) == ("ann", "acknowledged")
 
 
-async def test_a_workflow_that_waits_for_somebody_goes_on(pair: Pair) -> None:
+async def test_workflow_step_is_approved_from_chat(pair: Pair) -> None:
     door, client = pair
     nodes = {
         "sign": {"type": "approval", "config": {"message": "Publish it?"}},
@@ -178,10 +178,10 @@ async def test_a_workflow_that_waits_for_somebody_goes_on(pair: Pair) -> None:
     leader = Leader(door)
     await said(client, "run weekly")
     leader.finish()
-    shown = (await from_slack(client, typed("status weekly"))).json()
+    reply = (await from_slack(client, typed("status weekly"))).json()
     (run,) = door.store.view.flows()
-    assert f"Publish it? (approve {run[:10]} sign)" in words(shown)
-    labels = [one["text"]["text"] for one in shown["blocks"][1]["elements"]]
+    assert f"Publish it? (approve {run[:10]} sign)" in words(reply)
+    labels = [button["text"]["text"] for button in reply["blocks"][1]["elements"]]
     assert labels == ["Pause", "Approve sign", "Reject sign", "Approve check", "Reject check"]
     assert await said(client, f"approve {run[:10]} sign") == "weekly: sign approved"
     assert "approved by bob, and not by ann" in await said(client, f"reject {run} check")
@@ -189,17 +189,17 @@ async def test_a_workflow_that_waits_for_somebody_goes_on(pair: Pair) -> None:
     assert "there is no open run" in await said(client, "approve exe_x sign")
 
 
-async def test_who_commands_too_often_is_told_so(tmp_path: Path) -> None:
+async def test_rate_limited_user_gets_an_explanation(tmp_path: Path) -> None:
     limits = {"server": {"http": {"limits": {"per_caller": "3/m"}}}}
     async with open_door(tmp_path, guarded(str(tmp_path), **limits)) as (_, client):
         await made(client, "chats", name="slack", service="slack", secret=SECRET)
         await made(client, "users", name="ann", chat=["slack:T1/U1"], roles=["viewer"])
-        answers = [await said(client, "status") for _ in range(4)]
-    assert answers[2].startswith("Jobs: 0")
-    assert answers[3].startswith("this caller sent more than 3 requests in 60 s")
+        replies = [await said(client, "status") for _ in range(4)]
+    assert replies[2].startswith("Jobs: 0")
+    assert replies[3].startswith("this caller sent more than 3 requests in 60 s")
 
 
-async def test_everybody_does_what_they_may(pair: Pair) -> None:
+async def test_commands_respect_the_users_permissions(pair: Pair) -> None:
     door, client = pair
     await job(client, "nightly-load", "red")
     await job(client, "secret", "red")
@@ -214,9 +214,9 @@ async def test_everybody_does_what_they_may(pair: Pair) -> None:
         ("U3", "run secret", "slack:T1/U3 is locked"),
         ("U4", "run secret", "can add slack:T1/U4 to your user, under chat"),
     ):
-        answer = await from_slack(client, typed(text, user))
-        assert answer.status_code == 200
-        assert expected in words(answer), (user, text)
+        response = await from_slack(client, typed(text, user))
+        assert response.status_code == 200
+        assert expected in words(response), (user, text)
     assert not door.store.view.open_executions()
     pause = await made(client, "pauses", scope="namespace:default")
     assert f"chronosctl resume {pause['id']}" in await said(client, "resume nightly-load")
@@ -226,7 +226,7 @@ async def test_everybody_does_what_they_may(pair: Pair) -> None:
     assert '"pause_jobs"' in audit
 
 
-async def test_what_is_mistyped_is_answered_with_what_may_be_meant(pair: Pair) -> None:
+async def test_mistyped_command_gets_a_suggestion(pair: Pair) -> None:
     _, client = pair
     for text, expected in (
         ("run nightly-laod", "perhaps default/nightly-load"),
@@ -238,7 +238,7 @@ async def test_what_is_mistyped_is_answered_with_what_may_be_meant(pair: Pair) -
         assert expected in await said(client, text), text
 
 
-async def test_teams_is_answered_at_once_in_the_zone_of_who_typed(pair: Pair) -> None:
+async def test_teams_gets_an_immediate_reply_in_the_users_time_zone(pair: Pair) -> None:
     door, client = pair
     assert words(await from_teams(client, "run nightly-load")) == "nightly-load: pending"
     assert len(door.store.view.open_executions()) == 1
@@ -251,48 +251,48 @@ async def test_teams_is_answered_at_once_in_the_zone_of_who_typed(pair: Pair) ->
     assert forged.status_code == 401
 
 
-async def test_only_what_is_signed_fresh_and_new_is_done(pair: Pair) -> None:
+async def test_unsigned_stale_and_replayed_requests_are_rejected(pair: Pair) -> None:
     door, client = pair
     now, body = int(time.time()), typed("run nightly-load")
-    for at, secret, status, why in (
+    for sent_at, secret, status, reason in (
         (now - 301, SECRET, 401, "was not sent within the last five minutes"),
         (now, "another", 401, "is not signed with the secret of any configured slack chat"),
         (now, SECRET, 200, "pending"),
         (now, SECRET, 401, "came before"),
     ):
-        answer = await from_slack(client, body, at, secret)
-        assert (answer.status_code, why in answer.text) == (status, True), answer.text
-    # Another node has not seen it, and the cluster does nothing twice.
+        response = await from_slack(client, body, sent_at, secret)
+        assert (response.status_code, reason in response.text) == (status, True), response.text
+    # Simulate a node that has not seen the request. The cluster still runs it only once.
     door.services.callers.chats = ChatVerifier(door.store.view, door.keyring, door.clock)
     assert (await from_slack(client, body, now)).status_code == 200
     assert len(door.store.view.open_executions()) == 1
 
 
-async def test_a_new_secret_is_taken_beside_the_old_one(pair: Pair) -> None:
+async def test_old_and_new_secrets_both_work_during_rotation(pair: Pair) -> None:
     _, client = pair
-    shown = await made(client, "chats", name="slack-2", service="slack", secret="new")
-    assert shown["secret"] == "***"
+    created = await made(client, "chats", name="slack-2", service="slack", secret="new")
+    assert created["secret"] == "***"
     for secret in (SECRET, "new"):
         assert (await from_slack(client, typed("status"), secret=secret)).status_code == 200
     assert (await client.delete("/api/v1/chats/slack", headers=ROOT)).status_code == 200
     assert (await from_slack(client, typed("status"))).status_code == 401
     bad = {"name": "t", "service": "teams", "secret": "not a Teams security token"}
-    answer = await client.post("/api/v1/chats", json=bad, headers=ROOT)
-    assert "is not a Teams security token" in answer.text
+    response = await client.post("/api/v1/chats", json=bad, headers=ROOT)
+    assert "is not a Teams security token" in response.text
 
 
-async def test_nobody_speaks_for_others_by_an_account_of_their_own(pair: Pair) -> None:
+async def test_user_cannot_impersonate_others_by_linking_a_chat_account(pair: Pair) -> None:
     _, client = pair
     await made(client, "roles", name="people", permissions=["admin:users"])
     await made(client, "users", name="root", roles=["admin"])
     people = await give_key(client, "people", ["people"])
-    mine = {"name": "root", "roles": ["admin"], "chat": ["slack:T1/U9"]}
-    assert (await client.put("/api/v1/users/root", json=mine, headers=people)).status_code == 403
+    linked = {"name": "root", "roles": ["admin"], "chat": ["slack:T1/U9"]}
+    assert (await client.put("/api/v1/users/root", json=linked, headers=people)).status_code == 403
     chat = {"name": "mine", "service": "slack", "secret": "mine"}
     assert (await client.post("/api/v1/chats", json=chat, headers=people)).status_code == 403
 
 
-def test_a_signature_is_read_as_slack_documents_it() -> None:
+def test_signature_matches_slacks_documented_example() -> None:
     body = (
         b"token=xyzz0WbapA4vBCDEFasx0q6G&team_id=T1DC2JH3J&team_domain=testteamnow&"
         b"channel_id=G8PSS9T3V&channel_name=foobar&user_id=U2CERLKJA&user_name=roadrunner&"
@@ -300,8 +300,8 @@ def test_a_signature_is_read_as_slack_documents_it() -> None:
         b"T1DC2JH3J%2F397700885554%2F96rGlfmibIGlgcZRskXaIFfN&"
         b"trigger_id=398738663015.47445629121.803a0bc887a14d10d2c447fce8b6703c"
     )
-    shown = "v0=a2114d57b48eac39b9ad189dd8316235a7b4a8d21a10bd27519666489c69b503"
-    headers = {"X-Slack-Request-Timestamp": "1531420618", "X-Slack-Signature": shown}
+    signature = "v0=a2114d57b48eac39b9ad189dd8316235a7b4a8d21a10bd27519666489c69b503"
+    headers = {"X-Slack-Request-Timestamp": "1531420618", "X-Slack-Signature": signature}
     signed = slack.read_signature(Headers(headers), body)
     assert hmac.digest(signed.key_of(SECRET), signed.message, "sha256") == signed.signature
     assert slack.parse_message(body).account == "slack:T1DC2JH3J/U2CERLKJA"

@@ -16,19 +16,19 @@ JOB = {"name": "nightly", "schedule": "@hourly", "webhook": {"url": "http://127.
 KEY = "a-key-of-some-length"
 
 
-async def test_health_tells_whether_the_node_can_serve(
+async def test_health_reports_whether_the_node_can_serve(
     door: Door, client: httpx.AsyncClient
 ) -> None:
-    answer = await client.get("/health")
-    assert answer.json()["data"]["status"] == "healthy"
-    assert answer.json()["data"]["leader"] == "chronos-1"
+    response = await client.get("/health")
+    assert response.json()["data"]["status"] == "healthy"
+    assert response.json()["data"]["leader"] == "chronos-1"
     door.store.is_ready = False
-    answer = await client.get("/health")
-    assert answer.status_code == 503
-    assert answer.json()["error"]["code"] == "NO_LEADER"
+    response = await client.get("/health")
+    assert response.status_code == 503
+    assert response.json()["error"]["code"] == "NO_LEADER"
 
 
-async def test_health_names_a_clock_that_keeps_schedules_waiting(
+async def test_health_reports_a_clock_that_delays_schedules(
     door: Door, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     assert (await client.get("/health")).json()["data"]["alarms"] == []
@@ -40,7 +40,7 @@ async def test_health_names_a_clock_that_keeps_schedules_waiting(
     assert alarm.startswith(f"a clock was ahead, so schedules wait until {rfc3339(reached)}")
 
 
-async def test_a_node_without_a_leader_lives_and_is_not_ready(
+async def test_node_without_a_leader_is_live_but_not_ready(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     assert (await client.get("/live")).json()["data"]["status"] == "alive"
@@ -75,8 +75,8 @@ async def test_the_cluster_status_names_nodes_and_next_runs(
     assert data["is_leader"] is True
     assert data["jobs_total"] == 1
     assert set(data["next_runs"][0]) == {"job_id", "next_run"}
-    answer = await client.post("/api/v1/cluster/transfer", json={"to": "chronos-1"})
-    assert answer.status_code == 200
+    response = await client.post("/api/v1/cluster/transfer", json={"to": "chronos-1"})
+    assert response.status_code == 200
     assert door.transferred == ["chronos-1"]
 
 
@@ -87,7 +87,7 @@ async def test_a_schedule_is_previewed_in_words(client: httpx.AsyncClient) -> No
     assert len(data["next"]) == 2
 
 
-async def test_sql_answers_json_csv_and_arrow(door: Door, client: httpx.AsyncClient) -> None:
+async def test_sql_returns_json_csv_and_arrow(door: Door, client: httpx.AsyncClient) -> None:
     question = {"sql": "SELECT 1 AS one, 'a' AS letter"}
     data = (await client.post("/api/v1/sql", json=question)).json()["data"]
     assert data["rows"] == [[1, "a"]]
@@ -115,14 +115,14 @@ async def test_the_demo_loads_once_and_clears_only_itself(client: httpx.AsyncCli
     labelled = await client.get("/api/v1/jobs?tag=chronos-demo:true")
     assert labelled.json()["data"]["total"] == count
     assert (await client.delete("/api/v1/demo")).json()["data"]["deleted"] == count
-    left = (await client.get("/api/v1/jobs")).json()["data"]["jobs"]
-    assert [job["name"] for job in left] == ["mine"]
+    remaining = (await client.get("/api/v1/jobs")).json()["data"]["jobs"]
+    assert [job["name"] for job in remaining] == ["mine"]
 
 
-async def test_the_echo_is_as_slow_and_as_bad_as_it_is_told(client: httpx.AsyncClient) -> None:
-    answer = await client.post("/echo?delay=1ms", content=b"hello", headers={"X-API-Key": "s"})
-    assert answer.json()["data"]["body"] == "hello"
-    assert answer.json()["data"]["headers"]["x-api-key"] == "***"
+async def test_echo_endpoint_simulates_delays_and_errors(client: httpx.AsyncClient) -> None:
+    response = await client.post("/echo?delay=1ms", content=b"hello", headers={"X-API-Key": "s"})
+    assert response.json()["data"]["body"] == "hello"
+    assert response.json()["data"]["headers"]["x-api-key"] == "***"
     assert (await client.get("/echo?status=503")).status_code == 503
     assert (await client.get("/echo?status=204")).status_code == 204
     assert (await client.get("/echo?fail_every=1")).status_code == 500
@@ -138,30 +138,30 @@ async def test_metrics_count_requests_by_route(client: httpx.AsyncClient) -> Non
     assert "chronos_leader 1.0" in text
 
 
-async def test_a_request_keeps_its_name(client: httpx.AsyncClient) -> None:
-    answer = await client.get("/health", headers={"X-Request-Id": "mine-1"})
-    assert answer.headers["X-Request-Id"] == "mine-1"
+async def test_request_id_is_echoed_or_generated(client: httpx.AsyncClient) -> None:
+    response = await client.get("/health", headers={"X-Request-Id": "mine-1"})
+    assert response.headers["X-Request-Id"] == "mine-1"
     assert (await client.get("/health")).headers["X-Request-Id"].startswith("req_")
 
 
 async def test_on_loopback_callers_may_name_themselves(client: httpx.AsyncClient) -> None:
     headers = {"X-Chronos-Actor": "alice"}
-    answer = await client.post("/api/v1/jobs", json=JOB, headers=headers)
-    assert answer.json()["data"]["updated_by"] == "alice"
+    response = await client.post("/api/v1/jobs", json=JOB, headers=headers)
+    assert response.json()["data"]["updated_by"] == "alice"
 
 
 @pytest.mark.parametrize(
     "headers", [{"Sec-Fetch-Site": "cross-site"}, {"Host": "rebound.example.org:8080"}]
 )
-async def test_a_foreign_page_reaches_nothing(
+async def test_cross_site_and_dns_rebinding_requests_are_forbidden(
     client: httpx.AsyncClient, headers: dict[str, str]
 ) -> None:
-    answer = await client.post("/api/v1/jobs", json=JOB, headers=headers)
-    assert answer.status_code == 403
-    assert answer.json()["error"]["code"] == "FORBIDDEN"
+    response = await client.post("/api/v1/jobs", json=JOB, headers=headers)
+    assert response.status_code == 403
+    assert response.json()["error"]["code"] == "FORBIDDEN"
 
 
-async def test_with_keys_only_their_holders_come_in(tmp_path: Path) -> None:
+async def test_api_key_is_required_when_authentication_is_enabled(tmp_path: Path) -> None:
     flags = {
         "cluster": {"data_dir": str(tmp_path)},
         "auth": {"type": "api_key", "keys": [{"name": "bob", "key": KEY}]},
@@ -174,28 +174,28 @@ async def test_with_keys_only_their_holders_come_in(tmp_path: Path) -> None:
         for headers in ({"X-API-Key": KEY}, {"Authorization": f"Bearer {KEY}"}):
             assert (await client.get("/api/v1/jobs", headers=headers)).status_code == 200
         named = {"X-API-Key": KEY, "X-Chronos-Actor": "alice"}
-        answer = await client.post("/api/v1/jobs", json=JOB, headers=named)
-        assert answer.json()["data"]["updated_by"] == "bob"
+        response = await client.post("/api/v1/jobs", json=JOB, headers=named)
+        assert response.json()["data"]["updated_by"] == "bob"
         assert (await client.get("/api/v1/jobs", headers={"X-API-Key": "x"})).status_code == 401
 
 
 @pytest.mark.parametrize("path", ["history?after=0&upto=1", "sources"])
-async def test_only_peers_get_history_rows_and_how_sources_do(
+async def test_only_peers_can_read_internal_history_and_source_status(
     door: Door, client: httpx.AsyncClient, path: str
 ) -> None:
     assert door.history.wait_for(door.store.index, 120)
     url = f"/internal/{path}"
     assert (await client.get(url)).status_code == 403
-    answer = await client.get(url, headers={"X-Chronos-Peer": "peer-token"})
-    assert answer.status_code == 200
+    response = await client.get(url, headers={"X-Chronos-Peer": "peer-token"})
+    assert response.status_code == 200
 
 
-async def test_only_peers_pass_on_that_leadership_be_handed_over(
+async def test_only_peers_can_forward_a_leadership_transfer(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     url, document = "/internal/transfer", {"to": "chronos-2"}
     assert (await client.post(url, json=document)).status_code == 403
     assert not door.transferred
-    answer = await client.post(url, json=document, headers={"X-Chronos-Peer": "peer-token"})
-    assert answer.status_code == 200
+    response = await client.post(url, json=document, headers={"X-Chronos-Peer": "peer-token"})
+    assert response.status_code == 200
     assert door.transferred == ["chronos-2"]

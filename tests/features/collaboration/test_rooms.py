@@ -1,4 +1,4 @@
-"""Rooms over real sockets: who may come in, who may write, and what nobody can break."""
+"""Tests for shared editing rooms over real WebSockets: access control and invalid input."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ ROOT = bearer(ADMIN)
 
 @pytest.fixture
 async def served(tmp_path: Path) -> AsyncIterator[tuple[str, httpx.AsyncClient, str]]:
-    """The URL of a node that asks for keys, a client of it, and the room of a job."""
+    """The URL of a node that requires API keys, a client for it, and a job's room name."""
     async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
         (port,) = free_ports(1)
         config = uvicorn.Config(
@@ -56,37 +56,37 @@ async def served(tmp_path: Path) -> AsyncIterator[tuple[str, httpx.AsyncClient, 
         serving = asyncio.create_task(server.serve())
         while not server.started:  # noqa: ASYNC110  # uvicorn has no event for it
             await asyncio.sleep(0.01)
-        made = await client.post("/api/v1/jobs", json=JOB, headers=ROOT)
-        yield f"http://127.0.0.1:{port}", client, f"job/{made.json()['data']['id']}"
+        created = await client.post("/api/v1/jobs", json=JOB, headers=ROOT)
+        yield f"http://127.0.0.1:{port}", client, f"job/{created.json()['data']['id']}"
         server.should_exit = True
         await serving
 
 
-async def _heard(one: Editor, text: str) -> bool:
+async def _heard(editor: Editor, text: str) -> bool:
     for _ in range(100):
-        if text in one.text:
+        if text in editor.text:
             return True
         await asyncio.sleep(0.02)
     return False
 
 
-async def test_who_may_only_read_joins_and_changes_nothing(
+async def test_read_only_user_can_join_but_not_edit(
     served: tuple[str, httpx.AsyncClient, str],
 ) -> None:
     url, client, room = served
     viewer = await give_key(client, "viewer", ["viewer"], "default")
     writer, reader = Editor(url, room, **ROOT), Editor(url, room, **viewer)
-    for one in (writer, reader):
-        await asyncio.wait_for(one.synced.wait(), 30)
+    for editor in (writer, reader):
+        await asyncio.wait_for(editor.synced.wait(), 30)
     await reader.edit(0, 0, "mine")
     await writer.edit(0, 0, "ours")
     assert await _heard(reader, "ours")
     assert "mine" not in writer.text
-    for one in (writer, reader):
-        await one.close()
+    for editor in (writer, reader):
+        await editor.close()
 
 
-async def test_who_may_not_see_a_job_finds_no_room(
+async def test_user_without_access_to_a_job_cannot_join_its_room(
     served: tuple[str, httpx.AsyncClient, str],
 ) -> None:
     url, client, room = served
@@ -117,27 +117,29 @@ async def _states(socket: ClientConnection) -> list[State]:
     raise AssertionError
 
 
-async def test_nobody_looks_like_somebody_else(
+async def test_presence_cannot_impersonate_another_user(
     served: tuple[str, httpx.AsyncClient, str],
 ) -> None:
     url, client, room = served
     viewer = await give_key(client, "viewer", ["viewer"], "default")
-    at = f"{url.replace('http', 'ws')}/api/v1/rooms/{room}"
+    room_url = f"{url.replace('http', 'ws')}/api/v1/rooms/{room}"
     async with (
-        connect(at, additional_headers=ROOT, proxy=None) as one,
-        connect(at, additional_headers=viewer, proxy=None) as other,
+        connect(room_url, additional_headers=ROOT, proxy=None) as admin_socket,
+        connect(room_url, additional_headers=viewer, proxy=None) as viewer_socket,
     ):
-        said = json.dumps({"user": {"name": "the boss", "color": "#f00", "colorLight": "url(//x)"}})
-        await other.send(awareness([State(7, 1, said), State(8, 1, said)]))
-        (state,) = await asyncio.wait_for(_states(one), 30)
+        forged = json.dumps(
+            {"user": {"name": "the boss", "color": "#f00", "colorLight": "url(//x)"}}
+        )
+        await viewer_socket.send(awareness([State(7, 1, forged), State(8, 1, forged)]))
+        (state,) = await asyncio.wait_for(_states(admin_socket), 30)
         assert json.loads(state.text)["user"] == {"name": "key:viewer", "color": "#f00"}
-        await other.close()
-        (gone,) = await asyncio.wait_for(_states(one), 30)
-        assert (gone.client, gone.text) == (7, "null")
+        await viewer_socket.close()
+        (departed,) = await asyncio.wait_for(_states(admin_socket), 30)
+        assert (departed.client, departed.text) == (7, "null")
 
 
 async def _ended(socket: ClientConnection) -> int | None:
-    """The code with which the node closes a connection."""
+    """Wait until the node closes the connection, and return the close code."""
     async with asyncio.timeout(30):
         with contextlib.suppress(ConnectionClosed):
             async for _ in socket:
@@ -145,53 +147,53 @@ async def _ended(socket: ClientConnection) -> int | None:
     return socket.close_code
 
 
-async def test_what_nobody_can_read_ends_only_its_own_connection(
+async def test_malformed_frame_closes_only_its_own_connection(
     served: tuple[str, httpx.AsyncClient, str],
 ) -> None:
     url, _, room = served
-    at = f"{url.replace('http', 'ws')}/api/v1/rooms/{room}"
-    one = Editor(url, room, **ROOT)
-    await asyncio.wait_for(one.synced.wait(), 30)
-    await one.edit(0, 0, "still here")
+    room_url = f"{url.replace('http', 'ws')}/api/v1/rooms/{room}"
+    author = Editor(url, room, **ROOT)
+    await asyncio.wait_for(author.synced.wait(), 30)
+    await author.edit(0, 0, "still here")
     chance = random.Random(1)
-    whole = b"\x00\x02" + bytes([10]) + one.doc.get_update()[:10]
-    frames = [b"\x00", b"\x00\x02\xff\xff\xff", b"\x01\x05\x01", b"\x00\x00\x02\xff\xff", whole]
+    truncated = b"\x00\x02" + bytes([10]) + author.doc.get_update()[:10]
+    frames = [b"\x00", b"\x00\x02\xff\xff\xff", b"\x01\x05\x01", b"\x00\x00\x02\xff\xff", truncated]
     frames += [b"\x00\x02\x08" + chance.randbytes(8) for _ in range(20)]
     for frame in frames:
-        async with connect(at, additional_headers=ROOT, proxy=None) as socket:
+        async with connect(room_url, additional_headers=ROOT, proxy=None) as socket:
             await socket.send(frame)
             assert await _ended(socket) == 1007, frame
     late = Editor(url, room, **ROOT)
     assert await _heard(late, "still here")
-    for editor in (one, late):
+    for editor in (author, late):
         await editor.close()
 
 
-async def test_a_draft_has_an_end(served: tuple[str, httpx.AsyncClient, str]) -> None:
+async def test_draft_size_is_limited(served: tuple[str, httpx.AsyncClient, str]) -> None:
     url, _, room = served
-    at = f"{url.replace('http', 'ws')}/api/v1/rooms/{room}"
+    room_url = f"{url.replace('http', 'ws')}/api/v1/rooms/{room}"
     doc: Doc[Text] = Doc()
     doc.get("text", type=Text).insert(0, "x" * (FRAME_MAX - 64 * 1024))
     update = doc.get_update()
-    async with connect(at, additional_headers=ROOT, proxy=None) as socket:
+    async with connect(room_url, additional_headers=ROOT, proxy=None) as socket:
         await socket.send(sync(UPDATE, update))
         await _ended(socket)
     assert "no more than" in str(socket.close_reason)
 
 
-def test_what_a_cut_left_half_written_is_dropped(tmp_path: Path) -> None:
-    kept = DraftFile(tmp_path / "a.yjs", "job/1")
+def test_partially_written_edit_is_dropped(tmp_path: Path) -> None:
+    draft = DraftFile(tmp_path / "a.yjs", "job/1")
     for edit in (b"one", b"two", b"three"):
-        kept.append(edit)
-    kept.close()
-    whole = (tmp_path / "a.yjs").read_bytes()
-    for cut in range(len(whole)):
-        (tmp_path / "a.yjs").write_bytes(whole[:cut])
-        found = DraftFile(tmp_path / "a.yjs", "job/1")
-        before = found.read()
+        draft.append(edit)
+    draft.close()
+    content = (tmp_path / "a.yjs").read_bytes()
+    for cut in range(len(content)):
+        (tmp_path / "a.yjs").write_bytes(content[:cut])
+        reopened = DraftFile(tmp_path / "a.yjs", "job/1")
+        before = reopened.read()
         assert before == [b"one", b"two", b"three"][: len(before)]
-        found.append(b"later")
-        found.close()
+        reopened.append(b"later")
+        reopened.close()
         assert DraftFile(tmp_path / "a.yjs", "job/1").read() == [*before, b"later"]
 
 
@@ -208,7 +210,7 @@ async def test_a_user_receives_an_edit_that_was_waiting_when_they_connected(tmp_
     room.enter(user)
     room.take(user, sync(STATE, document.get_state()))
     room.take(node, sync(UPDATE, first))
-    for _ in range(3):  # the room's state, the reply to the user's, and the change
+    for _ in range(3):  # the room's state, the sync reply, and the change
         handle_sync_message((await user.next())[1:], document)
     assert str(document.get("text", type=Text)) == "first second"
     room.close()

@@ -1,4 +1,4 @@
-"""Compliance controls pass only on what Chronos has observed."""
+"""Tests that compliance controls pass only on what Chronos has observed."""
 
 from __future__ import annotations
 
@@ -38,7 +38,9 @@ CONTROLS = {
     for control in framework.controls
 }
 ALWAYS_MANUAL = {"encrypted_disks"}
-CASES = {violation.name: violation for found in VIOLATIONS.values() for violation in found}
+CASES = {
+    violation.name: violation for violations in VIOLATIONS.values() for violation in violations
+}
 
 
 @pytest.fixture(scope="module")
@@ -61,9 +63,11 @@ async def cluster(door: Door) -> AsyncIterator[Cluster]:
 
 
 async def control(client: httpx.AsyncClient, framework: str, identity: str) -> dict[str, Any]:
-    answer = await client.get(f"/api/v1/compliance/{framework}")
-    (found,) = [one for one in answer.json()["data"]["controls"] if one["control_id"] == identity]
-    return found
+    response = await client.get(f"/api/v1/compliance/{framework}")
+    (match,) = [
+        entry for entry in response.json()["data"]["controls"] if entry["control_id"] == identity
+    ]
+    return match
 
 
 def test_every_control_and_every_check_has_a_violation() -> None:
@@ -77,7 +81,7 @@ def test_every_control_and_every_check_has_a_violation() -> None:
 async def test_a_violation_fails_every_control_that_covers_it(
     door: Door, tmp_path: Path, violation: Violation
 ) -> None:
-    violated = {check for check, found in VIOLATIONS.items() if violation in found}
+    violated = {check for check, violations in VIOLATIONS.items() if violation in violations}
     expected = [key for key, checks in CONTROLS.items() if violated.intersection(checks)]
     async with AsyncExitStack() as stack:
         if violation.name in LASTING:
@@ -216,22 +220,22 @@ async def test_each_protocol_decides_whether_it_is_encrypted(
 ) -> None:
     async def made(name: str, url: str, **server: str) -> None:
         if protocol == "http":
-            said = {"webhook": server | {"url": "/run" if server else url}}
+            target = {"webhook": server | {"url": "/run" if server else url}}
         else:
             options = REACHED[protocol] | (server or {"url": url})
-            said = {"dispatch": {"type": protocol, protocol: options}}
-        job = {"name": name, "schedule": "@daily", "enabled": True} | said
-        answer = await client.post("/api/v1/jobs", json=job)
-        assert answer.status_code == 201, answer.text
+            target = {"dispatch": {"type": protocol, protocol: options}}
+        job = {"name": name, "schedule": "@daily", "enabled": True} | target
+        response = await client.post("/api/v1/jobs", json=job)
+        assert response.status_code == 201, response.text
 
-    here = open_url.replace("server.test", "127.0.0.1")
-    for name, url in {"open": open_url, "sealed": sealed_url, "here": here}.items():
+    loopback_url = open_url.replace("server.test", "127.0.0.1")
+    for name, url in {"open": open_url, "sealed": sealed_url, "here": loopback_url}.items():
         server = {"name": name, "url": url}
         assert (await client.post("/api/v1/connections", json=server)).status_code == 201
         await made(f"by-url-{name}", url)
         await made(f"by-connection-{name}", url, connection=name)
-    found = await control(client, "pci_dss", "4.2.1")
-    assert "encryption: default/by-connection-open, default/by-url-open." in found["evidence"]
+    result = await control(client, "pci_dss", "4.2.1")
+    assert "encryption: default/by-connection-open, default/by-url-open." in result["evidence"]
 
 
 async def test_an_unencrypted_token_url_fails(client: httpx.AsyncClient) -> None:
@@ -244,7 +248,7 @@ async def test_an_unencrypted_token_url_fails(client: httpx.AsyncClient) -> None
     assert "encryption: default/a." in (await control(client, "pci_dss", "4.2.1"))["evidence"]
 
 
-def test_every_protocol_with_a_server_says_when_it_is_encrypted() -> None:
+def test_every_server_protocol_declares_when_it_is_encrypted() -> None:
     for name, options in PROTOCOLS.items():
         if issubclass(options, Server):
             assert options.SECURED in options.PORTS or "is_encrypted" in vars(options), name

@@ -1,4 +1,4 @@
-"""`chronosctl compliance`: its output, its exit code and its reports show the same statuses."""
+"""Tests that the output, exit code and reports of `chronosctl compliance` agree."""
 
 from __future__ import annotations
 

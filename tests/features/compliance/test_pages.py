@@ -1,4 +1,4 @@
-"""The page shows the status of controls, and records attestations."""
+"""Tests that the Compliance page shows control statuses and records attestations."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What runs cost, over REST."""
+"""Tests for the cost API."""
 
 from __future__ import annotations
 
@@ -16,18 +16,18 @@ JOB = {"name": "orders", "schedule": "@hourly", "webhook": {"url": "http://127.0
 
 
 async def asked(client: httpx.AsyncClient, path: str, **params: str) -> dict:
-    answer = await client.get(f"/api/v1/cost/{path}", params=params)
-    assert answer.is_success, answer.text
-    return answer.json()["data"]
+    response = await client.get(f"/api/v1/cost/{path}", params=params)
+    assert response.is_success, response.text
+    return response.json()["data"]
 
 
 async def saved(client: httpx.AsyncClient, path: str, body: dict) -> dict:
-    answer = await client.post(f"/api/v1/{path}", json=body)
-    assert answer.is_success, answer.text
-    return answer.json()["data"]
+    response = await client.post(f"/api/v1/{path}", json=body)
+    assert response.is_success, response.text
+    return response.json()["data"]
 
 
-async def test_runs_have_no_price_until_a_rate_covers_them(
+async def test_runs_have_no_cost_until_a_price_covers_them(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     job = await saved(client, "jobs", JOB)
@@ -36,13 +36,21 @@ async def test_runs_have_no_price_until_a_rate_covers_them(
         door.begin(run["id"])
         door.finish(run["id"])
     assert door.history.wait_for(door.store.index, 60)
-    found = await asked(client, "summary")
-    assert (found["total_cost"], found["unpriced_jobs"], found["unpriced_executions"]) == (0, 1, 3)
+    summary = await asked(client, "summary")
+    assert (summary["total_cost"], summary["unpriced_jobs"], summary["unpriced_executions"]) == (
+        0,
+        1,
+        3,
+    )
 
     await saved(client, "rates", {"name": "all", "call": 0.25})
-    found = await asked(client, "summary")
-    assert (found["total_cost"], found["execution_count"], found["unpriced_jobs"]) == (0.75, 3, 0)
-    assert sum(day["cost"] for day in found["trend"]["days"]) == 0.75
+    summary = await asked(client, "summary")
+    assert (summary["total_cost"], summary["execution_count"], summary["unpriced_jobs"]) == (
+        0.75,
+        3,
+        0,
+    )
+    assert sum(day["cost"] for day in summary["trend"]["days"]) == 0.75
 
     await saved(client, "namespaces", {"name": "default", "labels": {}})
     for group, name in (("job", "default/orders"), ("target", "127.0.0.1:9"), ("team", "(none)")):
@@ -64,11 +72,15 @@ async def test_runs_have_no_price_until_a_rate_covers_them(
         "The budget tight is exceeded",
         True,
     )
-    one = await asked(client, f"executions/{run['id']}")
-    assert (one["total_cost"], one["rate"], one["breakdown"]["invocations"]) == (0.25, "all", 0.25)
+    run_cost = await asked(client, f"executions/{run['id']}")
+    assert (run_cost["total_cost"], run_cost["rate"], run_cost["breakdown"]["invocations"]) == (
+        0.25,
+        "all",
+        0.25,
+    )
 
-    whole = await asked(client, f"jobs/{job['id']}/report")
-    assert (whole["total_cost"], whole["breakdown"]["invocations"]) == (0.75, 0.75)
+    report = await asked(client, f"jobs/{job['id']}/report")
+    assert (report["total_cost"], report["breakdown"]["invocations"]) == (0.75, 0.75)
     assert (await asked(client, "alerts"))["alerts"] == []
 
     seldom = {"jobs": [JOB | {"schedule": "@yearly", "enabled": True}]}
@@ -90,18 +102,18 @@ async def test_runs_have_no_price_until_a_rate_covers_them(
 
 
 @pytest.mark.parametrize("wrong", [{"period": "soon"}, {"period": "2026-13"}, {"timezone": "Mars"}])
-async def test_a_period_that_is_none_is_refused(client: httpx.AsyncClient, wrong: dict) -> None:
-    answer = await client.get("/api/v1/cost/summary", params=wrong)
-    assert answer.status_code == 400, answer.text
+async def test_invalid_period_is_rejected(client: httpx.AsyncClient, wrong: dict) -> None:
+    response = await client.get("/api/v1/cost/summary", params=wrong)
+    assert response.status_code == 400, response.text
 
 
-async def test_a_rate_needs_a_price_and_pays_no_work_twice(client: httpx.AsyncClient) -> None:
+async def test_empty_negative_or_overlapping_price_is_rejected(client: httpx.AsyncClient) -> None:
     for wrong in ({}, {"machine_hour": 1, "cpu_hour": 1}, {"call": -1}, {"service": "aws"}):
-        answer = await client.post("/api/v1/rates", json={"name": "wrong"} | wrong)
-        assert answer.status_code == 400, answer.text
+        response = await client.post("/api/v1/rates", json={"name": "wrong"} | wrong)
+        assert response.status_code == 400, response.text
 
 
-async def test_who_sees_some_runs_sees_what_these_cost(tmp_path: Path) -> None:
+async def test_caller_sees_only_the_costs_of_runs_that_they_may_read(tmp_path: Path) -> None:
     async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
         client.headers.update(bearer(ADMIN))
         await saved(client, "rates", {"name": "all", "call": 1, "machine_hour": 0.5})
@@ -111,8 +123,8 @@ async def test_who_sees_some_runs_sees_what_these_cost(tmp_path: Path) -> None:
             door.begin(run["id"])
             door.finish(run["id"])
         assert door.history.wait_for(door.store.index, 60)
-        whole = await asked(client, "chargeback", group_by="namespace")
-        assert {one["name"] for one in whole["entries"]} == {
+        chargeback = await asked(client, "chargeback", group_by="namespace")
+        assert {row["name"] for row in chargeback["entries"]} == {
             *("shop", "mine", "machines without work: all")
         }
         client.headers.update(await give_key(client, "ann", ["viewer"], "mine"))
@@ -121,7 +133,7 @@ async def test_who_sees_some_runs_sees_what_these_cost(tmp_path: Path) -> None:
         assert (await client.get("/api/v1/cost/budgets")).status_code == 403
 
 
-async def test_a_rate_follows_a_bill(door: Door, client: httpx.AsyncClient) -> None:
+async def test_price_is_calibrated_against_a_bill(door: Door, client: httpx.AsyncClient) -> None:
     await saved(
         client, "rates", {"name": "cloud", "service": "aws/lambda", "egress": 1000, "discount": 10}
     )
@@ -136,9 +148,9 @@ async def test_a_rate_follows_a_bill(door: Door, client: httpx.AsyncClient) -> N
     async def beside(billed: float, rate: str = "cloud") -> dict:
         return await asked(client, "calibration", rate=rate, billed=str(billed), **span)
 
-    found = await beside(computed * 1.5)
-    assert found["words"].endswith("50 % too little")
-    assert found["suggested_discount"] == pytest.approx(-35)
+    calibration = await beside(computed * 1.5)
+    assert calibration["words"].endswith("50 % too little")
+    assert calibration["suggested_discount"] == pytest.approx(-35)
     changed = await client.patch("/api/v1/rates/cloud", json={"discount": -35})
     assert changed.is_success, changed.text
     assert (await beside(computed * 1.5))["suggested_discount"] is None

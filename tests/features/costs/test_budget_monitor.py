@@ -1,4 +1,4 @@
-"""Whoever hears of budgets is told once that one will be exceeded, and once that it will not."""
+"""Tests that a forecast budget overrun opens one incident and resolves it once."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from tests.kit.jobs import DAY
 from tests.kit.paid_runs import PaidRuns, Run
 
 
-def test_a_budget_is_reported_before_it_is_exceeded_and_over_a_change_of_leader() -> None:
+def test_forecast_overrun_is_reported_once_across_a_leader_change() -> None:
     story = Story("a", schedule="0 0 * * *")
     story.define("rate", "all", "", call=1)
     story.define("budget", "data", "", amount=25, jobs=["a"])
@@ -20,12 +20,12 @@ def test_a_budget_is_reported_before_it_is_exceeded_and_over_a_change_of_leader(
 
     story.spent = spending.look()
     assert (story.round(), story.round(GROUP_WAIT_US)) == ([], OPENED)
-    one = story.incident
-    assert one.title == "The budget data will be exceeded"
-    assert one.cause == (
+    incident = story.incident
+    assert incident.title == "The budget data will be exceeded"
+    assert incident.cause == (
         "$20.00 of $25.00 are spent in January 1970, and it will be exceeded on 1970-01-26"
     )
-    story.spent = None  # another node leads, and has not looked
+    story.spent = None  # a new leader that has not checked budgets yet
     assert story.round(HOUR) == []
     story.spent = spending.look()
     assert story.round(HOUR) == []

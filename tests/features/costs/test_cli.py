@@ -1,4 +1,4 @@
-"""`chronosctl cost`, from the first price to the bill."""
+"""Tests for `chronosctl cost`, from setting a price to calibrating it against a bill."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from tests.kit.door import Door
 from tests.kit.fixtures.cli import Run
 
 
-def test_costs_are_shown_explained_exported_and_follow_a_bill(
+def test_costs_are_shown_explained_exported_and_calibrated(
     served_door: Door, run: Run, tmp_path: Path
 ) -> None:
     run(
@@ -41,6 +41,6 @@ def test_costs_are_shown_explained_exported_and_follow_a_bill(
     run("cost", "export", "-o", str(bill))
     assert "which fits" in run("cost", "calibrate", "cloud", str(bill)).output
     run("apply", "-f", "-", stdin=rate % 50)
-    answer = run("cost", "calibrate", "cloud", str(bill), "--where", "ResourceName=*orders", "-y")
-    assert "100 % too little" in answer.output
+    result = run("cost", "calibrate", "cloud", str(bill), "--where", "ResourceName=*orders", "-y")
+    assert "100 % too little" in result.output
     assert json.loads(run("get", "rate", "cloud", "-o", "json").output)["discount"] == 0

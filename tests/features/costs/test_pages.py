@@ -1,4 +1,4 @@
-"""The page of costs where nothing has a price, and where nothing ran."""
+"""Tests for the Costs page: empty states, and calibration against a bill."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ NOTHING = SUMMARY | {
 }
 
 
-def test_the_first_price_is_a_rate_for_all_jobs(pages: Any, recorder: Any) -> None:
+def test_first_price_applies_to_all_jobs(pages: Any, recorder: Any) -> None:
     recorder.answers["cost_summary"] = NOTHING
     at = pages.open("understand.costs")
     assert "No prices are set yet" in plainly(at)
@@ -28,21 +28,21 @@ def test_the_first_price_is_a_rate_for_all_jobs(pages: Any, recorder: Any) -> No
     )
 
 
-def test_where_nothing_ran_nothing_is_explained(pages: Any, recorder: Any) -> None:
+def test_page_without_runs_offers_no_explanation(pages: Any, recorder: Any) -> None:
     recorder.answers["cost_summary"] = NOTHING | {"unpriced_jobs": 0, "unpriced_executions": 0}
     recorder.answers["chargeback"] = {"entries": []}
     recorder.answers["budget_states"] = []
     at = pages.open("understand.costs")
     assert not at.exception
-    assert [one.label for one in at.toggle] == ["Look for savings"]
+    assert [toggle.label for toggle in at.toggle] == ["Look for savings"]
 
 
-def test_a_rate_follows_a_bill(pages: Any, recorder: Any) -> None:
+def test_price_is_calibrated_against_an_uploaded_bill(pages: Any, recorder: Any) -> None:
     at = pages.open("understand.costs")
     at = at.file_uploader[0].set_value(("bill.csv", b"a,b\n1,2\n", "text/csv")).run(timeout=30)
     assert "does not have the columns of a bill" in at.error[0].value
     at = at.file_uploader[0].set_value(("bill.csv", FOCUS.encode(), "text/csv")).run(timeout=30)
     assert "2026-10-01 to 2026-12-01: $7.00 were billed" in plainly(at).replace("\\", "")
     press(at, "Set a discount of 12.5 %")
-    ((kind, name, said), _), *_ = recorder.called("patch_resource")
-    assert (kind, name, said) == ("rates", "cloud", {"discount": 12.5})
+    ((kind, name, changes), _), *_ = recorder.called("patch_resource")
+    assert (kind, name, changes) == ("rates", "cloud", {"discount": 12.5})

@@ -1,4 +1,4 @@
-"""Advice on what runs cost, over a history that has them."""
+"""Tests for savings recommendations based on run history."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ NOW = 100 * DAY
 GIVEN = {"type": "container", "container": {"image": "a", "memory": 1024}}
 
 
-def test_a_container_needs_no_more_than_it_ever_used() -> None:
+def test_oversized_container_gets_a_smaller_memory_recommendation() -> None:
     log = Log().with_jobs(new_job("a", webhook=None, dispatch=GIVEN, schedule="@yearly"))
     view = View(log.state, threading.Lock())
     history = PaidRuns([Run("a", NOW - day * DAY // 2, (3_600_000.0,)) for day in range(1, 54)])
@@ -28,12 +28,12 @@ def test_a_container_needs_no_more_than_it_ever_used() -> None:
     history.db.execute(f"INSERT INTO job_versions {values}", [config])
     rates = (Rate("own", RateSpec(cpu_hour=0.03, gib_hour=0.01)),)
     try:
-        for used, words in ((100, ["used 100 of 1024 MiB; 192 are enough"]), (900, [])):
+        for used, expected in ((100, ["used 100 of 1024 MiB; 192 are enough"]), (900, [])):
             trace = orjson.dumps([["request", 1, {}], ["response", 9, {"memory": used}]]).decode()
             history.db.execute("UPDATE attempts SET trace = ?", [trace])
-            found = recommend_savings(CostSource(view, history, rates), NOW)["savings"]
-            assert [one["words"] for one in found] == words
-            # 53 hours, of which memory is a quarter, and 13 of 16 parts of that are spared.
-            assert [one["saves"] for one in found] == [0.43] * len(words)
+            savings = recommend_savings(CostSource(view, history, rates), NOW)["savings"]
+            assert [saving["words"] for saving in savings] == expected
+            # Over 53 hours, memory is a quarter of the cost, and 13/16 of that is saved.
+            assert [saving["saves"] for saving in savings] == [0.43] * len(expected)
     finally:
         history.db.execute("DELETE FROM job_versions")

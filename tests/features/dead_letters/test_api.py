@@ -1,4 +1,4 @@
-"""Runs that failed for good: found, chosen, and sent again, over REST."""
+"""Tests for the API that lists, filters and redrives permanently failed runs."""
 
 from __future__ import annotations
 
@@ -24,16 +24,16 @@ async def job(client: httpx.AsyncClient, name: str, url: str, **more: Any) -> st
         "webhook": {"url": url},
         **more,
     }
-    made = await client.post("/api/v1/jobs", json=body)
-    assert made.status_code == 201, made.text
-    return str(made.json()["data"]["id"])
+    created = await client.post("/api/v1/jobs", json=body)
+    assert created.status_code == 201, created.text
+    return str(created.json()["data"]["id"])
 
 
 async def run(
     door: Door, client: httpx.AsyncClient, job_id: str, outcome: AttemptOutcome = FAILED
 ) -> str:
-    asked = await client.post(f"/api/v1/jobs/{job_id}/trigger")
-    identity = str(asked.json()["data"]["id"])
+    response = await client.post(f"/api/v1/jobs/{job_id}/trigger")
+    identity = str(response.json()["data"]["id"])
     end(door, identity, outcome)
     return identity
 
@@ -43,25 +43,25 @@ def end(door: Door, identity: str, outcome: AttemptOutcome) -> None:
     door.finish(identity, outcome)
 
 
-async def letters(client: httpx.AsyncClient, **asked: Any) -> dict[str, Any]:
-    answer = await client.get(LETTERS, params=asked)
-    assert answer.status_code == 200, answer.text
-    return dict(answer.json()["data"])
+async def letters(client: httpx.AsyncClient, **params: Any) -> dict[str, Any]:
+    response = await client.get(LETTERS, params=params)
+    assert response.status_code == 200, response.text
+    return dict(response.json()["data"])
 
 
 def ids(found: dict[str, Any]) -> list[str]:
-    return [one["execution_id"] for one in found["dead_letters"]]
+    return [letter["execution_id"] for letter in found["dead_letters"]]
 
 
-async def test_what_failed_is_listed_until_it_is_made_good(
+async def test_failed_run_is_listed_until_it_is_replayed_successfully(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     a = await job(client, "a", "https://one.test/a")
     b = await job(client, "b", "https://two.test/b", namespace="ops")
-    first, second, third = [await run(door, client, one) for one in (a, b, b)]
-    found = await letters(client)
-    assert ids(found) == [third, second, first]
-    assert [(one["target"], one["runs"]) for one in found["targets"]] == [
+    first, second, third = [await run(door, client, job_id) for job_id in (a, b, b)]
+    listed = await letters(client)
+    assert ids(listed) == [third, second, first]
+    assert [(target["target"], target["runs"]) for target in listed["targets"]] == [
         ("two.test:443", 2),
         ("one.test:443", 1),
     ]
@@ -70,36 +70,36 @@ async def test_what_failed_is_listed_until_it_is_made_good(
     await run(door, client, a, AttemptOutcome.SUCCESS)
     assert ids(await letters(client, recovered=True)) == [first]
     assert ids(await letters(client, recovered=False)) == [third, second]
-    again = await client.post(f"/api/v1/executions/{second}/replay")
-    replay = again.json()["data"]["replay_execution_id"]
+    response = await client.post(f"/api/v1/executions/{second}/replay")
+    replay = response.json()["data"]["replay_execution_id"]
     assert ids(await letters(client)) == [third, first], "it is under way"
     end(door, replay, FAILED)
     assert ids(await letters(client)) == [replay, third, first], "it stands for what it replays"
-    again = await client.post(f"/api/v1/executions/{replay}/replay")
-    end(door, again.json()["data"]["replay_execution_id"], AttemptOutcome.SUCCESS)
+    response = await client.post(f"/api/v1/executions/{replay}/replay")
+    end(door, response.json()["data"]["replay_execution_id"], AttemptOutcome.SUCCESS)
     assert ids(await letters(client)) == [third, first]
 
 
-async def test_they_are_sent_again_oldest_first_and_once(
+async def test_dead_letters_are_redriven_once_and_oldest_first(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     a = await job(client, "a", "https://one.test/a")
     failed = [await run(door, client, a) for _ in range(3)]
-    asked = {"target": "one.test:443", "per_minute": 30, "note": "fixed"}
-    looked = await client.post(REDRIVES, json=asked, params={"dry_run": "true"})
-    assert (looked.status_code, looked.json()["data"]["lasts"]) == (200, "6s")
+    body = {"target": "one.test:443", "per_minute": 30, "note": "fixed"}
+    dry_run = await client.post(REDRIVES, json=body, params={"dry_run": "true"})
+    assert (dry_run.status_code, dry_run.json()["data"]["lasts"]) == (200, "6s")
     assert (await client.get(REDRIVES)).json()["data"]["total"] == 0
     key = {"Idempotency-Key": "once"}
-    made = await client.post(REDRIVES, json=asked, headers=key)
-    assert made.status_code == 202, made.text
-    redrive = made.json()["data"]
+    created = await client.post(REDRIVES, json=body, headers=key)
+    assert created.status_code == 202, created.text
+    redrive = created.json()["data"]
     assert (redrive["total"], redrive["left"], redrive["state"]) == (3, 3, "running")
-    assert (await client.post(REDRIVES, json=asked, headers=key)).json()["data"] == redrive
+    assert (await client.post(REDRIVES, json=body, headers=key)).json()["data"] == redrive
     assert (await letters(client))["total"] == 0
     view = door.store.view
     for command in plan_redrives(view, epoch=view.epoch, now=view.now_us):
         door.store.apply(command)
-    assert [one.replay_of for one in view.open_executions()] == failed[:1]
+    assert [execution.replay_of for execution in view.open_executions()] == failed[:1]
     stopped = await client.delete(f"{REDRIVES}/{redrive['id']}")
     assert stopped.json()["data"]["state"] == "cancelled"
     assert ids(await letters(client)) == failed[:0:-1], "what was left is there again"
@@ -116,17 +116,19 @@ async def test_they_are_sent_again_oldest_first_and_once(
         ({"target": "a", "speed": 1}, "speed"),
     ],
 )
-async def test_a_request_that_says_nothing_or_too_much_is_refused(
+async def test_invalid_redrive_request_is_rejected_with_its_field(
     client: httpx.AsyncClient, body: dict[str, Any], field: str
 ) -> None:
-    answer = await client.post(REDRIVES, json=body)
-    assert answer.status_code == 400, answer.text
-    assert field in [one["field"] for one in answer.json()["error"]["details"]]
+    response = await client.post(REDRIVES, json=body)
+    assert response.status_code == 400, response.text
+    assert field in [detail["field"] for detail in response.json()["error"]["details"]]
 
 
-async def test_what_is_no_dead_letter_is_not_sent(door: Door, client: httpx.AsyncClient) -> None:
+async def test_run_that_is_not_a_dead_letter_cannot_be_redriven(
+    door: Door, client: httpx.AsyncClient
+) -> None:
     a = await job(client, "a", "https://one.test/a")
     good = await run(door, client, a, AttemptOutcome.SUCCESS)
-    answer = await client.post(REDRIVES, json={"executions": [good, "exe_none"]})
-    assert answer.status_code == 404, answer.text
+    response = await client.post(REDRIVES, json={"executions": [good, "exe_none"]})
+    assert response.status_code == 404, response.text
     assert (await client.delete(f"{REDRIVES}/rdr_none")).status_code == 404

@@ -1,4 +1,4 @@
-"""`chronosctl dead-letter`: found, counted, sent again."""
+"""Tests for listing, counting and redriving runs with `chronosctl dead-letter`."""
 
 from __future__ import annotations
 
@@ -17,23 +17,23 @@ JOB = {
 }
 
 
-def test_what_failed_is_sent_again(run: Run, served_door: Door, tmp_path: Path) -> None:
+def test_failed_run_is_listed_and_redriven(run: Run, served_door: Door, tmp_path: Path) -> None:
     (tmp_path / "job.json").write_text(json.dumps(JOB))
-    made = run("job", "create", "-f", str(tmp_path / "job.json"))
-    assert made.exit_code == 0, made.output
+    created = run("job", "create", "-f", str(tmp_path / "job.json"))
+    assert created.exit_code == 0, created.output
     assert run("job", "trigger", "default/a").exit_code == 0
     [execution] = served_door.store.view.open_executions()
     served_door.begin(execution.id)
     served_door.finish(execution.id, AttemptOutcome.FAILED)
-    found = json.loads(run("dead-letter", "list", "--output", "json").output)
-    assert [one["execution_id"] for one in found] == [execution.id]
+    letters = json.loads(run("dead-letter", "list", "--output", "json").output)
+    assert [letter["execution_id"] for letter in letters] == [execution.id]
     counted = run("dead-letter", "list", "--by-target").output
     assert "one.test:443" in counted
-    looked = run("dead-letter", "redrive", "--target", "one.test:443", "--dry-run")
-    assert looked.output == "1 run, in 1s\n"
+    dry_run = run("dead-letter", "redrive", "--target", "one.test:443", "--dry-run")
+    assert dry_run.output == "1 run, in 1s\n"
     assert run("dead-letter", "redrive", execution.id, "--note", "fixed").exit_code == 0
     redrives = json.loads(run("dead-letter", "redrives", "--output", "json").output)
-    assert [one["note"] for one in redrives] == ["fixed"]
+    assert [redrive["note"] for redrive in redrives] == ["fixed"]
     cancelled = run("dead-letter", "cancel", redrives[0]["id"], "--output", "json")
     assert json.loads(cancelled.output)["state"] == "cancelled"
     refused = run("dead-letter", "redrive")

@@ -1,4 +1,4 @@
-"""The demo's synthetic past: labelled, disabled, once, and never about anybody's own job."""
+"""Tests that the demo's synthetic history is labelled, idempotent and limited to demo jobs."""
 
 from __future__ import annotations
 
@@ -16,26 +16,26 @@ DEMO = "/api/v1/demo"
 async def count(door: Door, label: str) -> int:
     assert door.history.wait_for(door.store.index, 120)
     with door.history.cursor() as db:
-        found = db.execute(
+        row = db.execute(
             "SELECT count(*) FROM executions WHERE node_id = ?", [f"import:{label}"]
         ).fetchone()
-    return int(found[0]) if found else 0
+    return int(row[0]) if row else 0
 
 
-async def test_the_history_comes_once_however_often_it_is_loaded(
+async def test_loading_the_demo_again_does_not_duplicate_history(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     first = (await client.post(f"{DEMO}?history=3d")).json()["data"]
     past = first["history"]
     assert past["imported"] == past["executions"] == 3 * 516
-    again = (await client.post(f"{DEMO}?history=4d")).json()["data"]
-    assert again["created"] == 0
-    assert again["history"]["label"] == past["label"]
-    assert again["history"]["imported"] == 516
+    second = (await client.post(f"{DEMO}?history=4d")).json()["data"]
+    assert second["created"] == 0
+    assert second["history"]["label"] == past["label"]
+    assert second["history"]["imported"] == 516
     assert await count(door, past["label"]) == 4 * 516
 
 
-async def test_its_jobs_are_found_disabled_and_say_that_they_are_synthetic(
+async def test_demo_jobs_are_disabled_and_labelled_as_synthetic(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     await client.post(f"{DEMO}?history=1d")
@@ -48,7 +48,7 @@ async def test_its_jobs_are_found_disabled_and_say_that_they_are_synthetic(
     assert runs["total"] == 24
 
 
-async def test_cleared_its_history_stays_and_a_new_demo_has_its_own(
+async def test_cleared_demo_keeps_its_history_and_a_new_demo_gets_its_own(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     old = (await client.post(f"{DEMO}?history=1d")).json()["data"]["history"]
@@ -63,27 +63,27 @@ async def test_cleared_its_history_stays_and_a_new_demo_has_its_own(
     assert runs["total"] == 24
 
 
-async def test_a_job_of_ones_own_is_not_given_an_invented_past(client: httpx.AsyncClient) -> None:
-    own = {
+async def test_users_job_is_not_given_synthetic_history(client: httpx.AsyncClient) -> None:
+    user_job = {
         "name": "ledger-sync",
         "namespace": "demo",
         "schedule": "@daily",
         "webhook": {"url": "http://127.0.0.1:9/run"},
     }
-    await client.post("/api/v1/jobs", json=own)
-    answer = await client.post(f"{DEMO}?history=1d")
-    assert answer.status_code == 409
-    assert "ledger-sync" in answer.json()["error"]["message"]
+    await client.post("/api/v1/jobs", json=user_job)
+    response = await client.post(f"{DEMO}?history=1d")
+    assert response.status_code == 409
+    assert "ledger-sync" in response.json()["error"]["message"]
     assert (await client.post(DEMO)).status_code == 201
 
 
 @pytest.mark.parametrize("length", ["0", "1h", "91d", "long", ""])
-async def test_a_length_that_is_none_is_refused_before_anything_is_made(
+async def test_invalid_history_length_is_rejected_before_anything_is_created(
     client: httpx.AsyncClient, length: str
 ) -> None:
-    answer = await client.post(f"{DEMO}?history={length}")
-    assert answer.status_code == 400
-    assert answer.json()["error"]["details"][0]["field"] == "history"
+    response = await client.post(f"{DEMO}?history={length}")
+    assert response.status_code == 400
+    assert response.json()["error"]["details"][0]["field"] == "history"
     assert (await client.get("/api/v1/jobs")).json()["data"]["total"] == 0
 
 

@@ -22,13 +22,13 @@ JOB = {
 
 
 async def trigger(client: httpx.AsyncClient, ref: str = "default/nightly") -> str:
-    answer = await client.post(f"/api/v1/jobs/{ref}/trigger")
-    assert answer.status_code == 202, answer.text
-    return str(answer.json()["data"]["id"])
+    response = await client.post(f"/api/v1/jobs/{ref}/trigger")
+    assert response.status_code == 202, response.text
+    return str(response.json()["data"]["id"])
 
 
 def run_all(door: Door) -> None:
-    """What waits runs, and succeeds."""
+    """Run every pending run to success."""
     for execution in door.store.view.open_executions():
         door.begin(execution.id)
         door.finish(execution.id)
@@ -52,7 +52,9 @@ async def test_a_triggered_run_is_pending_then_recorded_with_its_steps(
     assert [step["kind"] for step in data["attempts_detail"][0]["steps"]] == ["request", "complete"]
 
 
-async def test_waiting_answers_the_end(door: Door, client: httpx.AsyncClient) -> None:
+async def test_trigger_with_wait_returns_the_finished_run(
+    door: Door, client: httpx.AsyncClient
+) -> None:
     await client.post("/api/v1/jobs", json=JOB)
 
     added = asyncio.Event()
@@ -65,20 +67,20 @@ async def test_waiting_answers_the_end(door: Door, client: httpx.AsyncClient) ->
         door.finish(identity)
 
     task = asyncio.create_task(run())
-    answer = await client.post("/api/v1/jobs/default/nightly/trigger?wait=30s")
+    response = await client.post("/api/v1/jobs/default/nightly/trigger?wait=30s")
     await task
-    assert answer.status_code == 200
-    assert answer.json()["data"]["status"] == "success"
+    assert response.status_code == 200
+    assert response.json()["data"]["status"] == "success"
 
 
-async def test_waiting_too_long_answers_202(client: httpx.AsyncClient) -> None:
+async def test_trigger_returns_202_when_the_wait_times_out(client: httpx.AsyncClient) -> None:
     await client.post("/api/v1/jobs", json=JOB)
-    answer = await client.post("/api/v1/jobs/default/nightly/trigger?wait=30ms")
-    assert answer.status_code == 202
-    assert answer.json()["data"]["status"] == "pending"
+    response = await client.post("/api/v1/jobs/default/nightly/trigger?wait=30ms")
+    assert response.status_code == 202
+    assert response.json()["data"]["status"] == "pending"
 
 
-async def test_pages_hold_open_and_finished_runs_once_each(
+async def test_pagination_lists_each_open_and_finished_run_once(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     await client.post("/api/v1/jobs", json=JOB)
@@ -88,18 +90,18 @@ async def test_pages_hold_open_and_finished_runs_once_each(
         door.finish(identity)
     assert door.history.wait_for(door.store.index, 120)
     for limit in (1, 2, 3, 5, 20):
-        found: list[str] = []
+        listed: list[str] = []
         cursor = ""
         while True:
             url = f"/api/v1/jobs/default/nightly/executions?limit={limit}{cursor}"
             data = (await client.get(url)).json()["data"]
             assert data["total"] == 7
-            found += [row["id"] for row in data["executions"]]
+            listed += [row["id"] for row in data["executions"]]
             if data["next_cursor"] is None:
                 break
             cursor = f"&cursor={data['next_cursor']}"
-        assert sorted(found) == sorted(ids), limit
-        assert set(found[:3]) == set(ids[4:])
+        assert sorted(listed) == sorted(ids), limit
+        assert set(listed[:3]) == set(ids[4:])
     running = (await client.get("/api/v1/executions?status=pending,running")).json()["data"]
     assert running["total"] == 3
 
@@ -130,48 +132,52 @@ async def test_a_run_is_replayed_with_a_change(door: Door, client: httpx.AsyncCl
     door.begin(replay)
     door.finish(replay)
     ended = (await client.get(f"/api/v1/executions/{replay}")).json()["data"]
-    for one in (read, ended):
-        assert one["change"] == change
-        assert one["request"]["url"] == change["url"]
-        assert [found["field"] for found in one["differences"]] == ["url", "timeout"]
+    for run in (read, ended):
+        assert run["change"] == change
+        assert run["request"]["url"] == change["url"]
+        assert [difference["field"] for difference in run["differences"]] == ["url", "timeout"]
     original = (await client.get(f"/api/v1/executions/{identity}")).json()["data"]
-    assert [(one["id"], one["status"]) for one in original["replays"]] == [(replay, "success")]
+    assert [(entry["id"], entry["status"]) for entry in original["replays"]] == [
+        (replay, "success")
+    ]
     assert original["timezone"] == "UTC"
 
 
-async def test_a_fault_of_a_change_is_named(door: Door, client: httpx.AsyncClient) -> None:
+async def test_invalid_replay_change_is_rejected_with_its_field(
+    door: Door, client: httpx.AsyncClient
+) -> None:
     await client.post("/api/v1/jobs", json=JOB)
     identity = await trigger(client)
     door.begin(identity)
     door.finish(identity, AttemptOutcome.SUCCESS)
     url = f"/api/v1/executions/{identity}/replay"
     for body, field in (({"change": {"url": "x"}}, "change.url"), ({"chnage": {}}, "chnage")):
-        answer = await client.post(url, json=body)
-        assert answer.status_code == 400
-        assert answer.json()["error"]["details"][0]["field"] == field
+        response = await client.post(url, json=body)
+        assert response.status_code == 400
+        assert response.json()["error"]["details"][0]["field"] == field
 
 
 async def test_an_open_run_is_cancelled_once(client: httpx.AsyncClient) -> None:
     await client.post("/api/v1/jobs", json=JOB)
     identity = await trigger(client)
-    answer = await client.post(f"/api/v1/executions/{identity}/cancel")
-    assert answer.status_code == 200
-    assert answer.json()["data"]["status"] == "cancelled"
+    response = await client.post(f"/api/v1/executions/{identity}/cancel")
+    assert response.status_code == 200
+    assert response.json()["data"]["status"] == "cancelled"
     assert (await client.post(f"/api/v1/executions/{identity}/cancel")).status_code == 409
     assert (await client.post("/api/v1/executions/nothing/cancel")).status_code == 404
 
 
-async def test_a_cancel_that_is_repeated_under_its_key_gets_its_first_answer(
+async def test_cancel_with_the_same_idempotency_key_returns_the_first_response(
     client: httpx.AsyncClient,
 ) -> None:
     await client.post("/api/v1/jobs", json=JOB)
     url = f"/api/v1/executions/{await trigger(client)}/cancel"
-    answers = [await client.post(url, headers={"Idempotency-Key": "once"}) for _ in range(2)]
-    assert [answer.status_code for answer in answers] == [200, 200]
-    assert answers[0].json() == answers[1].json()
+    responses = [await client.post(url, headers={"Idempotency-Key": "once"}) for _ in range(2)]
+    assert [response.status_code for response in responses] == [200, 200]
+    assert responses[0].json() == responses[1].json()
 
 
-async def test_a_cancel_is_answered_though_the_history_is_behind(
+async def test_cancel_succeeds_while_the_history_is_behind(
     door: Door, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     await client.post("/api/v1/jobs", json=JOB)
@@ -179,49 +185,49 @@ async def test_a_cancel_is_answered_though_the_history_is_behind(
     before = (await client.get(f"/api/v1/executions/{identity}")).json()["data"]
     monkeypatch.setattr(door.history, "wait_for", lambda *_: False)
     monkeypatch.setattr(door.queries, "execution", lambda _: None)
-    answer = await client.post(f"/api/v1/executions/{identity}/cancel")
-    assert answer.status_code == 200
-    shown = answer.json()["data"]
-    assert shown["status"] == "cancelled"
-    assert shown.items() <= (before | {"status": "cancelled"}).items()
+    response = await client.post(f"/api/v1/executions/{identity}/cancel")
+    assert response.status_code == 200
+    cancelled = response.json()["data"]
+    assert cancelled["status"] == "cancelled"
+    assert cancelled.items() <= (before | {"status": "cancelled"}).items()
     assert door.store.view.execution(identity) is None
 
 
-async def test_a_run_that_this_node_has_not_heard_of_is_cancelled_all_the_same(
+async def test_run_unknown_to_a_lagging_node_can_be_cancelled(
     door: Door, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     job = (await client.post("/api/v1/jobs", json=JOB)).json()["data"]["id"]
     propose = door.store.propose
 
-    async def behind(command: Command, **asked: Any) -> Result:
-        """What was acknowledged elsewhere is applied here with what is proposed here."""
+    async def behind(command: Command, **options: Any) -> Result:
+        """Apply an entry committed elsewhere just before this node's own proposal."""
         door.store.apply(TriggerJob(job_id=job, execution_id="exe_elsewhere"))
-        return await propose(command, **asked)
+        return await propose(command, **options)
 
     monkeypatch.setattr(door.store, "propose", behind)
-    answer = await client.post("/api/v1/executions/exe_elsewhere/cancel")
-    assert (answer.status_code, answer.json()["data"]["status"]) == (200, "cancelled")
+    response = await client.post("/api/v1/executions/exe_elsewhere/cancel")
+    assert (response.status_code, response.json()["data"]["status"]) == (200, "cancelled")
 
 
-async def test_a_run_that_this_node_has_not_heard_of_runs_again(
+async def test_run_unknown_to_a_lagging_node_can_be_replayed(
     door: Door, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     job = (await client.post("/api/v1/jobs", json=JOB)).json()["data"]["id"]
     propose = door.store.propose
 
-    async def behind(command: Command, **asked: Any) -> Result:
+    async def behind(command: Command, **options: Any) -> Result:
         if isinstance(command, Barrier):
             door.store.apply(TriggerJob(job_id=job, execution_id="exe_elsewhere"))
             run_all(door)
-        return await propose(command, **asked)
+        return await propose(command, **options)
 
     monkeypatch.setattr(door.store, "propose", behind)
-    answer = await client.post("/api/v1/executions/exe_elsewhere/replay")
-    assert answer.status_code == 200, answer.text
+    response = await client.post("/api/v1/executions/exe_elsewhere/replay")
+    assert response.status_code == 200, response.text
 
 
 @pytest.mark.parametrize("is_replay", [False, True])
-async def test_a_request_that_the_cluster_forgot_does_not_run_again(
+async def test_request_with_an_evicted_idempotency_key_does_not_run_again(
     door: Door, client: httpx.AsyncClient, is_replay: bool
 ) -> None:
     await client.post("/api/v1/jobs", json=JOB)
@@ -234,14 +240,14 @@ async def test_a_request_that_the_cluster_forgot_does_not_run_again(
     for number in range(REQUESTS_MAX):
         door.store.apply(Barrier(), request_id=f"r{number}")
     assert door.history.wait_for(door.store.index, 120)
-    again = await client.post(url, headers={"Idempotency-Key": "once"})
-    assert (again.status_code, again.json()) == (first.status_code, first.json())
+    repeated = await client.post(url, headers={"Idempotency-Key": "once"})
+    assert (repeated.status_code, repeated.json()) == (first.status_code, first.json())
     assert door.store.view.open_executions() == []
     runs = (await client.get("/api/v1/executions")).json()["data"]["total"]
     assert runs == 1 + is_replay
 
 
-async def test_a_request_that_the_cluster_forgot_waits_for_a_history_that_is_behind(
+async def test_request_with_an_evicted_idempotency_key_waits_for_the_history(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     await client.post("/api/v1/jobs", json=JOB)
@@ -251,9 +257,9 @@ async def test_a_request_that_the_cluster_forgot_waits_for_a_history_that_is_beh
         run_all(door)
         for number in range(REQUESTS_MAX):
             door.store.apply(Barrier(), request_id=f"r{number}")
-        again = asyncio.create_task(client.post(url, headers=once))
+        repeated = asyncio.create_task(client.post(url, headers=once))
         await asyncio.sleep(0.3)
-    assert (await again).json() == first.json()
+    assert (await repeated).json() == first.json()
     assert door.store.view.open_executions() == []
 
 
@@ -261,13 +267,11 @@ async def test_an_execution_belongs_to_its_job(client: httpx.AsyncClient) -> Non
     await client.post("/api/v1/jobs", json=JOB)
     await client.post("/api/v1/jobs", json=JOB | {"name": "other"})
     identity = await trigger(client)
-    answer = await client.get(f"/api/v1/jobs/default/other/executions/{identity}")
-    assert answer.status_code == 404
+    response = await client.get(f"/api/v1/jobs/default/other/executions/{identity}")
+    assert response.status_code == 404
 
 
-async def test_executions_of_a_stretch_of_time_are_found(
-    door: Door, client: httpx.AsyncClient
-) -> None:
+async def test_runs_are_filtered_by_time_range(door: Door, client: httpx.AsyncClient) -> None:
     await client.post("/api/v1/jobs", json=JOB)
     over, running = await trigger(client), await trigger(client)
     door.begin(over)

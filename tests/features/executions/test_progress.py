@@ -1,4 +1,4 @@
-"""A run that says how far it is, is expected to end by its pace and by what is usual."""
+"""Tests for estimating a run's end from its reported progress and usual duration."""
 
 from __future__ import annotations
 
@@ -31,8 +31,8 @@ RUN = Execution(
 )
 def test_the_end_is_estimated(usual_minutes: int | None, minutes: int) -> None:
     usual_ms = usual_minutes * 60_000.0 if usual_minutes else None
-    found = progress_of(RUN, usual_ms, BEGUN + 2 * MINUTE_US)
-    assert found == {
+    progress = progress_of(RUN, usual_ms, BEGUN + 2 * MINUTE_US)
+    assert progress == {
         "done": 20.0,
         "total": 80.0,
         "share": 0.25,
@@ -43,18 +43,18 @@ def test_the_end_is_estimated(usual_minutes: int | None, minutes: int) -> None:
 
 def test_an_end_is_never_in_the_past() -> None:
     now = BEGUN + 60 * MINUTE_US
-    found = progress_of(RUN, None, now)
-    assert found is not None
-    assert found["ends_at"] == rfc3339(now)
+    progress = progress_of(RUN, None, now)
+    assert progress is not None
+    assert progress["ends_at"] == rfc3339(now)
 
 
 @pytest.mark.parametrize("said", ["", "20", "20 of 0 (0%)", "x 1 of 2 (50%)", "1 of 2 (50%) more"])
-def test_other_words_are_no_progress(said: str) -> None:
+def test_other_output_is_not_parsed_as_progress(said: str) -> None:
     assert progress_of(structs.replace(RUN, said=said), None, BEGUN) is None
 
 
-def test_what_waits_or_has_more_than_all_is_told_so() -> None:
+def test_pending_run_has_no_progress_and_the_share_is_capped() -> None:
     assert progress_of(structs.replace(RUN, status=Status.PENDING), None, BEGUN) is None
-    found = progress_of(structs.replace(RUN, said="9 of 8 (112%)"), None, BEGUN)
-    assert found is not None
-    assert found["share"] == 1.0
+    progress = progress_of(structs.replace(RUN, said="9 of 8 (112%)"), None, BEGUN)
+    assert progress is not None
+    assert progress["share"] == 1.0

@@ -1,4 +1,4 @@
-"""The last push of a baseline is enforced, and nothing else changes a member."""
+"""Tests that only the latest push of a baseline is enforced on fleet members."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ NUMBERS = count()
 
 
 class Member:
-    """A node, and `hook`, which can answer a request in its place."""
+    """A member cluster whose requests can be intercepted with `hook`."""
 
     def __init__(self, folder: Path):
         self.hook: Callable[[Scope], JSONResponse | None] = lambda _: None
@@ -51,8 +51,8 @@ class Member:
         return handle
 
     def permits(self, name: str) -> int | None:
-        found = self.served.door.store.view.resource(f"semaphore/default/{name}")
-        return found and found.body["permits"]
+        semaphore = self.served.door.store.view.resource(f"semaphore/default/{name}")
+        return semaphore and semaphore.body["permits"]
 
     def set_permits(self, name: str, permits: int) -> None:
         self.client.set_resource("semaphores", name, {"permits": permits})
@@ -63,7 +63,7 @@ class Member:
 
 
 class Fleet:
-    """The managing node. `name` is that of the test's baseline, and of its semaphore."""
+    """The managing node. `name` is the name of the test's baseline and of its semaphore."""
 
     def __init__(self, served: Served, client: Client):
         self.served, self.door, self.client = served, served.door, client
@@ -85,13 +85,15 @@ class Fleet:
         self.client.push_baseline(self.name)
 
     def status(self) -> dict[str, Json]:
-        return {one["cluster"]: one for one in self.client.baseline_status(self.name)["clusters"]}
+        return {
+            entry["cluster"]: entry for entry in self.client.baseline_status(self.name)["clusters"]
+        }
 
     def states(self) -> dict[str, str]:
-        return {name: one["state"] for name, one in self.status().items()}
+        return {name: entry["state"] for name, entry in self.status().items()}
 
     async def poll(self) -> dict[str, str]:
-        """Have a new leader poll every member once, and return the states of the baseline."""
+        """Poll every member once as a new leader, and return the baseline's states."""
         door, known = self.door, self.door.services
         done = set[str]()
 
@@ -105,10 +107,10 @@ class Fleet:
         task = asyncio.create_task(
             FleetMonitor("chronos-1", door.store, known.fleet, known.dialer, enforcer).run()
         )
-        names = {one.name for one in known.view.resources("cluster")}
+        names = {cluster.name for cluster in known.view.resources("cluster")}
         try:
             async with asyncio.timeout(PATIENCE_S):
-                while names - done - {n for n, one in known.fleet.known.items() if one.fault}:  # noqa: ASYNC110
+                while names - done - {n for n, s in known.fleet.known.items() if s.fault}:  # noqa: ASYNC110
                     await asyncio.sleep(0.005)
             observed = dict(known.fleet.known)
         finally:
@@ -131,9 +133,9 @@ class Fleet:
         documents = self.client.resource("baselines", self.name)["documents"]
         digest = sha256(msgspec.json.encode(documents, order="sorted")).hexdigest()
         await self.store(f"baseline//{self.name}", {"pushed": digest})
-        held = {"digest": digest, "things": [f"semaphore/default/{self.name}"]}
+        record = {"digest": digest, "things": [f"semaphore/default/{self.name}"]}
         for name in received:
-            await self.store(f"cluster//{name}", {"brought": {self.name: held}})
+            await self.store(f"cluster//{name}", {"brought": {self.name: record}})
 
 
 @pytest.fixture(scope="module")
@@ -169,8 +171,8 @@ async def fleet(
         fleet.join("eu", members[0].url, labels={"region": "eu"})
         yield fleet
         for plural in ("baselines", "clusters", "connections"):
-            for one in client.resources(plural):
-                client.delete_resource(plural, one["name"])
+            for resource in client.resources(plural):
+                client.delete_resource(plural, resource["name"])
     for member in members:
         member.hook = lambda _: None
 
@@ -284,8 +286,8 @@ def test_a_repeated_push_takes_effect_once(fleet: Fleet) -> None:
 
 async def test_a_deleted_baseline_leaves_its_documents_to_others(fleet: Fleet, eu: Member) -> None:
     first = fleet.name
-    shared, other = fleet.semaphore(2), fleet.semaphore(2, "-other")
-    fleet.push(shared, other)
+    shared, exclusive = fleet.semaphore(2), fleet.semaphore(2, "-other")
+    fleet.push(shared, exclusive)
     await fleet.poll()
     fleet.name += "-second"
     fleet.push(shared | {"permits": 3})
@@ -295,7 +297,7 @@ async def test_a_deleted_baseline_leaves_its_documents_to_others(fleet: Fleet, e
     second, fleet.name = fleet.name, first
     fleet.push(fleet.semaphore(2, "-new"))
     await fleet.poll()
-    assert (eu.permits(first), eu.permits(other["name"])) == (3, 2)
+    assert (eu.permits(first), eu.permits(exclusive["name"])) == (3, 2)
     fleet.name = second
     assert fleet.states() == {"eu": "synced"}
 
@@ -350,7 +352,7 @@ async def test_a_member_is_synced_only_if_that_was_observed(fleet: Fleet, eu: Me
         assert reason in fleet.status()["eu"]["why"]
 
 
-async def test_a_write_that_has_no_effect_is_noticed(fleet: Fleet, eu: Member) -> None:
+async def test_write_without_an_effect_is_reported_as_drift(fleet: Fleet, eu: Member) -> None:
     fleet.push(fleet.semaphore(2))
     created = JSONResponse({"data": {"documents": [{"result": "created"}]}})
     eu.hook = lambda scope: created if scope["path"].endswith("/apply") else None
@@ -418,17 +420,17 @@ async def test_a_new_leader_does_not_count_an_outage_as_proof(
     fleet: Fleet, eu: Member, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(observer, "RECORD_UNHEALTHY_INTERVAL_US", 0)
-    door, known = fleet.door, fleet.door.services
-    leader = FleetMonitor("chronos-1", door.store, known.fleet, known.dialer, None)
+    door, services = fleet.door, fleet.door.services
+    leader = FleetMonitor("chronos-1", door.store, services.fleet, services.dialer, None)
     await fleet.poll()
-    await leader._note(known.view.resources("cluster"))
+    await leader._note(services.view.resources("cluster"))
     eu.hook = unavailable
     await fleet.poll()
     outage_us = door.clock.now_us()
-    await leader._note(known.view.resources("cluster"))
+    await leader._note(services.view.resources("cluster"))
     eu.hook = lambda _: None
     await fleet.poll()
-    assert known.fleet.known["eu"].well_us >= outage_us
+    assert services.fleet.known["eu"].well_us >= outage_us
 
 
 async def test_the_guide_works_as_written(
@@ -447,11 +449,11 @@ async def test_the_guide_works_as_written(
                 continue
             for line in filter(None, text.splitlines()):
                 line = line.replace("https://chronos.eu.example.com", member.url)  # noqa: PLW2901
-                _, *words = shlex.split(line, comments=True)
-                result = fleet.run(*words, stdin=key if "--password" in words else "y\n")
+                _, *arguments = shlex.split(line, comments=True)
+                result = fleet.run(*arguments, stdin=key if "--password" in arguments else "y\n")
                 assert result.exit_code == 0, f"{line}\n{result.output}"
                 key = key or result.stdout
-                output[" ".join(words[:2])] = result.stdout
+                output[" ".join(arguments[:2])] = result.stdout
                 await fleet.poll()
         assert re.search(rf"eu +healthy .* {VERSION}", output["fleet status"])
         assert output["fleet next"] == "eu\n"

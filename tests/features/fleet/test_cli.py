@@ -1,4 +1,4 @@
-"""`chronosctl fleet` and `chronosctl baseline`, on a cluster that is its own fleet."""
+"""Tests for `chronosctl fleet` and `baseline`, on a cluster that manages itself."""
 
 from __future__ import annotations
 
@@ -34,11 +34,11 @@ documents: [{kind: semaphore, name: disk, permits: 2}]
 @pytest.fixture(autouse=True)
 def eu(run: Run, served: Served) -> None:
     assert run("connection", "set", "eu", "--url", served.url).exit_code == 0
-    said = ("--connection", "eu", "--label", "region=eu", "--wave", "3")
-    assert run("fleet", "set", "eu", *said).output == "eu is part of the fleet\n"
+    options = ("--connection", "eu", "--label", "region=eu", "--wave", "3")
+    assert run("fleet", "set", "eu", *options).output == "eu is part of the fleet\n"
 
 
-def test_a_pipeline_asks_who_is_next(run: Run, served: Served) -> None:
+def test_fleet_next_reports_the_cluster_to_upgrade(run: Run, served: Served) -> None:
     assert "region=eu" in run("fleet", "list").output
     waits = run("fleet", "next")
     assert waits.exit_code == 1

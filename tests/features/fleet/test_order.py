@@ -1,4 +1,4 @@
-"""A wave is upgraded once all before it have done well on the new version for long enough."""
+"""Tests that a wave is upgraded only after earlier waves stay healthy on the new version."""
 
 from __future__ import annotations
 
@@ -16,52 +16,52 @@ TARGET = Version(NEW)
 
 
 def cluster(name: str, wave: int, version: str, minutes: int, **more: Any) -> dict[str, Any]:
-    """One that does well on its version for so many minutes."""
+    """Return a cluster that has been healthy on its version for `minutes`."""
     since = rfc3339(NOW - minutes * MINUTE_US)
-    known = {"cluster": name, "wave": wave, "version": version, "state": "healthy", "why": []}
-    return known | {"proof": "1h", "well_since": since} | more
+    fields = {"cluster": name, "wave": wave, "version": version, "state": "healthy", "why": []}
+    return fields | {"proof": "1h", "well_since": since} | more
 
 
 def parts(*clusters: dict[str, Any]) -> dict[str, str]:
-    return {one["cluster"]: one["state"] for one in plan_upgrade_order(clusters, TARGET, NOW)}
+    return {entry["cluster"]: entry["state"] for entry in plan_upgrade_order(clusters, TARGET, NOW)}
 
 
-def test_the_first_wave_goes_at_once_and_others_wait_for_it() -> None:
-    found = plan_upgrade_order(
+def test_first_wave_is_next_and_the_others_wait() -> None:
+    order = plan_upgrade_order(
         [cluster("c", 2, OLD, 99), cluster("b", 1, OLD, 99), cluster("a", 1, OLD, 99)], TARGET, NOW
     )
-    assert [one["state"] for one in found] == ["next", "next", "waits"]
-    assert found[2]["why"] == "for a, b"
+    assert [entry["state"] for entry in order] == ["next", "next", "waits"]
+    assert order[2]["why"] == "for a, b"
 
 
-def test_a_new_version_has_to_do_well_for_a_while() -> None:
+def test_upgraded_cluster_must_stay_healthy_for_its_soak_time() -> None:
     after = cluster("b", 2, OLD, 99)
     assert parts(cluster("a", 1, NEW, 59), after) == {"a": "proving", "b": "waits"}
     assert parts(cluster("a", 1, NEW, 60), after) == {"a": "done", "b": "next"}
     assert parts(cluster("a", 1, NEW, 5, proof="5m"), after) == {"a": "done", "b": "next"}
 
 
-def test_whoever_is_not_well_holds_up_the_rest_and_is_not_upgraded() -> None:
+def test_unhealthy_cluster_is_not_upgraded_and_blocks_later_waves() -> None:
     ill = {"state": "ailing", "why": ["not in touch with n2"], "well_since": None}
-    found = plan_upgrade_order(
+    order = plan_upgrade_order(
         [cluster("a", 1, OLD, 0, **ill), cluster("b", 2, OLD, 99)], TARGET, NOW
     )
-    assert [one["state"] for one in found] == ["waits", "waits"]
-    assert found[0]["why"] == "it is ailing; not in touch with n2"
-    found = plan_upgrade_order(
+    assert [entry["state"] for entry in order] == ["waits", "waits"]
+    assert order[0]["why"] == "it is ailing; not in touch with n2"
+    order = plan_upgrade_order(
         [cluster("a", 1, NEW, 0, **ill), cluster("b", 2, OLD, 99)], TARGET, NOW
     )
-    assert [one["state"] for one in found] == ["proving", "waits"]
+    assert [entry["state"] for entry in order] == ["proving", "waits"]
 
 
 def test_later_waves_wait_for_the_first_that_is_not_done() -> None:
-    found = plan_upgrade_order(
+    order = plan_upgrade_order(
         [cluster(str(wave), wave, OLD, 99) for wave in (3, 2, 1)], TARGET, NOW
     )
-    assert [one["why"] for one in found] == ["", "for 1", "for 1"]
+    assert [entry["why"] for entry in order] == ["", "for 1", "for 1"]
 
 
-def test_of_many_that_are_waited_for_some_are_named() -> None:
+def test_long_list_of_blocking_clusters_is_truncated() -> None:
     first = [cluster(f"a{number}", 1, OLD, 99) for number in range(8)]
     assert plan_upgrade_order([*first, cluster("b", 2, OLD, 99)], TARGET, NOW)[-1]["why"].endswith(
         "a4, 3 more"
@@ -80,5 +80,5 @@ def test_of_many_that_are_waited_for_some_are_named() -> None:
     ],
 )
 def test_versions_are_compared_as_numbers(version: str, first: str, second: str) -> None:
-    found = parts(cluster("a", 1, version, 99), cluster("b", 2, OLD, 99))
-    assert found == {"a": first, "b": second}
+    states = parts(cluster("a", 1, version, 99), cluster("b", 2, OLD, 99))
+    assert states == {"a": first, "b": second}

@@ -1,4 +1,4 @@
-"""The page of the fleet: what is wrong first, and ways into each cluster's own console."""
+"""Tests for the Fleet page: problems, links to member consoles, baselines and upgrades."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from tests.kit.fixtures.pages import RecordingClient
 from tests.kit.fixtures.responses.operation import BASELINE_PLAN
 
 
-def test_what_is_wrong_comes_first_and_links_lead_to_a_cluster(pages: Any) -> None:
+def test_problems_come_first_and_links_lead_to_the_cluster(pages: Any) -> None:
     at = pages.open("platform.fleet", cluster="eu")
     first = next(block.value for block in at.markdown if "badge" in block.value)
     assert "unreachable" in first
@@ -18,7 +18,7 @@ def test_what_is_wrong_comes_first_and_links_lead_to_a_cluster(pages: Any) -> No
     assert link in texts(at)
 
 
-def test_without_others_it_says_how_to_add_one(pages: Any, recorder: RecordingClient) -> None:
+def test_empty_fleet_shows_an_empty_state(pages: Any, recorder: RecordingClient) -> None:
     recorder.answers["fleet"] = []
     assert "manages no other clusters" in plainly(pages.open("platform.fleet"))
 
@@ -30,11 +30,11 @@ def test_a_baseline_is_pushed_as_it_was_planned(pages: Any, recorder: RecordingC
     assert "created policy//no-nights" in plainly(at)
     recorder.answers["baseline_plan"] = BASELINE_PLAN | {"version": 4, "plan_id": "edited"}
     press(at, "Push now")
-    (((name, version), more),) = recorder.called("push_baseline")
-    assert (name, version, more["plan_id"]) == ("house", 3, "planned")
+    (((name, version), options),) = recorder.called("push_baseline")
+    assert (name, version, options["plan_id"]) == ("house", 3, "planned")
 
 
-def test_it_says_who_may_be_upgraded(pages: Any, recorder: RecordingClient) -> None:
+def test_page_shows_the_next_cluster_to_upgrade(pages: Any, recorder: RecordingClient) -> None:
     at = pages.open("platform.fleet", fleet_view="Upgrades", version="0.2.0")
     assert "next: **eu**" in plainly(at)
     assert recorder.called("upgrade_order") == [(("0.2.0",), {})]

@@ -1,4 +1,4 @@
-"""Which jobs make a batch, and which night is meant."""
+"""Tests for selecting the jobs and the time window of a batch forecast."""
 
 from __future__ import annotations
 
@@ -25,18 +25,18 @@ def at(text: str) -> int:
         ("1:00-5:30", "UTC", "2027-01-10T05:30Z", "2027-01-11T01:00Z", "2027-01-11T05:30Z"),
         (
             *("22:00-06:00", "Europe/Berlin", "2027-03-27T23:00Z"),
-            *("2027-03-27T21:00Z", "2027-03-28T04:00Z"),  # this night has an hour less
+            *("2027-03-27T21:00Z", "2027-03-28T04:00Z"),  # this night is an hour shorter
         ),
     ],
 )
-def test_the_night_under_way_or_the_next(
+def test_current_or_next_window_is_selected(
     hours: str, zone: str, now: str, since: str, until: str
 ) -> None:
     assert current_or_next_window(hours, zone, at(now)) == (at(since), at(until))
 
 
 @pytest.mark.parametrize("hours", ["", "20-6", "25:00-06:00", "20:00-20:00", "20:00-06:00:00"])
-def test_hours_that_are_none_are_refused(hours: str) -> None:
+def test_invalid_hours_are_rejected(hours: str) -> None:
     with pytest.raises(InvalidDocument):
         current_or_next_window(hours, "UTC", 0)
 
@@ -44,7 +44,7 @@ def test_hours_that_are_none_are_refused(hours: str) -> None:
 NIGHT = "hours=20:00-06:00&disabled=true"
 
 
-async def test_jobs_that_run_all_day_do_not_end_the_night_unless_named(
+async def test_all_day_jobs_are_excluded_from_the_batch_unless_requested(
     client: httpx.AsyncClient,
 ) -> None:
     for name, schedule in (("tick", "@every 10s"), ("nightly", "0 2 * * *")):
@@ -53,7 +53,8 @@ async def test_jobs_that_run_all_day_do_not_end_the_night_unless_named(
     async def asked(query: str) -> tuple[list[str], list[str]]:
         data = (await client.get(f"/api/v1/forecasts/batch?{NIGHT}{query}")).json()
         return tuple(
-            sorted(one["job_name"] for one in data["data"][part]) for part in ("unknown", "all_day")
+            sorted(entry["job_name"] for entry in data["data"][part])
+            for part in ("unknown", "all_day")
         )  # type: ignore[return-value]
 
     assert await asked("") == (["nightly"], ["tick"])
@@ -63,12 +64,14 @@ async def test_jobs_that_run_all_day_do_not_end_the_night_unless_named(
     assert await asked("") == (["tick"], []), "all that there is runs all day long"
 
 
-async def test_hours_stand_alone_and_a_job_must_be_there(client: httpx.AsyncClient) -> None:
+async def test_conflicting_parameters_and_unknown_zones_or_jobs_are_rejected(
+    client: httpx.AsyncClient,
+) -> None:
     for query, status, field in (
         (f"hours=20:00-06:00&since={rfc3339(0)}", 400, "hours"),
         ("hours=20:00-06:00&timezone=Mars/Olympus", 400, "timezone"),
         ("job=default/none", 404, "job"),
     ):
-        answer = await client.get(f"/api/v1/forecasts/batch?{query}")
-        assert answer.status_code == status, answer.text
-        assert answer.json()["error"]["details"][0]["field"] == field
+        response = await client.get(f"/api/v1/forecasts/batch?{query}")
+        assert response.status_code == status, response.text
+        assert response.json()["error"]["details"][0]["field"] == field

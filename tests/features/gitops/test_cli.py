@@ -1,4 +1,4 @@
-"""`chronosctl repository`: what a branch would change, and its promotion, by Git alone."""
+"""Tests for planning and promoting a branch with `chronosctl repository` and plain Git."""
 
 from __future__ import annotations
 
@@ -36,8 +36,8 @@ def test_a_branch_is_planned_and_merged(run: Run, tmp_path: Path) -> None:
         file = tmp_path / "things.yaml"
         file.write_text(THINGS.format(url=forge.url, user=USER, token=TOKEN))
         assert run("apply", "-f", str(file)).exit_code == 0
-        said = run("repository", "plan", "production")
-        assert (said.exit_code, said.stdout.splitlines()[0]) == (0, "1 created")
+        result = run("repository", "plan", "production")
+        assert (result.exit_code, result.stdout.splitlines()[0]) == (0, "1 created")
         assert "job/default/b" in run("repository", "plan", "production", "--ref", "staging").stdout
         promote = ("repository", "promote", "production", "--from", "staging")
         refused = run(*promote)
@@ -46,6 +46,6 @@ def test_a_branch_is_planned_and_merged(run: Run, tmp_path: Path) -> None:
         assert "merged as" in run(*promote, "--merge").stdout
         assert forge.git("log", "-1", "--format=%s", "main") == "Merge staging into main"
         forge.commit({"b.yaml": job("b", "every now and then")})
-        said = run("repository", "plan", "production", "--ref", "staging")
-        assert said.exit_code == 1
-        assert "refused: b.yaml: b.schedule" in said.stdout
+        result = run("repository", "plan", "production", "--ref", "staging")
+        assert result.exit_code == 1
+        assert "refused: b.yaml: b.schedule" in result.stdout

@@ -1,4 +1,4 @@
-"""Repositories: what a branch would change is shown once somebody asks."""
+"""Tests that the Repositories page plans a branch on request, and promotes it."""
 
 from __future__ import annotations
 
@@ -18,5 +18,5 @@ def test_a_branch_is_planned_and_promoted(pages: Any, recorder: RecordingClient)
     assert "1 changed" in plainly(at)
     assert "Night: is at noon" in plainly(at)
     press(at, "Open a pull request now")
-    (((name, branch), how),) = recorder.called("promote_branch")
-    assert (name, branch, how["merge"]) == ("ops", "staging", False)
+    (((name, branch), options),) = recorder.called("promote_branch")
+    assert (name, branch, options["merge"]) == ("ops", "staging", False)

@@ -1,4 +1,4 @@
-"""Jobs that run elsewhere over REST, and the addresses where they report."""
+"""Tests for the API of heartbeat jobs and their ping URLs."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ KEY = "5bf66975-d4c7-4bf5-bcc8-b8d8a82ea278"
 async def watched(
     client: httpx.AsyncClient, name: str = "backup", schedule: str = "0 3 * * *", **options: Any
 ) -> Any:
-    made = await client.post(
+    created = await client.post(
         "/api/v1/jobs",
         json={
             "name": name,
@@ -29,18 +29,18 @@ async def watched(
             "enabled": True,
         },
     )
-    assert made.status_code == 201, made.text
-    return made.json()["data"]
+    assert created.status_code == 201, created.text
+    return created.json()["data"]
 
 
 async def runs(door: Door, client: httpx.AsyncClient, job: Any) -> list[Any]:
     door.history.written_upto(door.store.index)
-    found = await client.get(f"/api/v1/jobs/{job['id']}/executions")
-    executions: list[Any] = found.json()["data"]["executions"]
+    response = await client.get(f"/api/v1/jobs/{job['id']}/executions")
+    executions: list[Any] = response.json()["data"]["executions"]
     return executions
 
 
-async def test_a_run_is_reported_by_its_address(door: Door, client: httpx.AsyncClient) -> None:
+async def test_pings_to_the_jobs_url_record_runs(door: Door, client: httpx.AsyncClient) -> None:
     job = await watched(client)
     assert job["dispatch"]["heartbeat"]["grace"] == "5m"
     assert (await client.get(f"{job['ping']}/start?rid=a&create=1")).text == "OK"
@@ -56,23 +56,25 @@ async def test_a_run_is_reported_by_its_address(door: Door, client: httpx.AsyncC
     )
     assert run["duration"] > 0
     assert (await client.head(job["ping"])).status_code == 200
-    assert [one["status"] for one in await runs(door, client, job)] == ["success", "failed"]
+    assert [entry["status"] for entry in await runs(door, client, job)] == ["success", "failed"]
 
 
-async def test_an_address_of_another_service_is_kept(door: Door, client: httpx.AsyncClient) -> None:
+async def test_ping_key_from_another_service_can_be_reused(
+    door: Door, client: httpx.AsyncClient
+) -> None:
     job = await watched(client, key=KEY.upper())
     assert job["ping"] == f"/ping/{KEY}"
     for path in (f"/{KEY}", f"/ping/{KEY}/", f"/{KEY}/0", f"/ping/{KEY}/success"):
         assert (await client.get(path)).text == "OK", path
     assert len(await runs(door, client, job)) == 4
-    taken = {"name": "b", "schedule": "@daily", "dispatch": job["dispatch"]}
-    refused = await client.post("/api/v1/jobs", json=taken)
+    duplicate = {"name": "b", "schedule": "@daily", "dispatch": job["dispatch"]}
+    refused = await client.post("/api/v1/jobs", json=duplicate)
     assert "is already used by default/backup" in refused.text
     for path, status in ((f"/ping/{KEY}/256", 400), (f"/{KEY}/up", 400), (f"/{KEY[:-1]}9", 404)):
         assert (await client.get(path)).status_code == status, path
 
 
-async def test_what_runs_elsewhere_cannot_be_run_here(client: httpx.AsyncClient) -> None:
+async def test_heartbeat_job_cannot_be_triggered(client: httpx.AsyncClient) -> None:
     job = await watched(client)
     refused = await client.post(f"/api/v1/jobs/{job['id']}/trigger")
     assert refused.status_code == 409
@@ -89,7 +91,7 @@ async def test_what_runs_elsewhere_cannot_be_run_here(client: httpx.AsyncClient)
         ({"period": "1h"}, "is not a known field"),
     ],
 )
-async def test_faults_name_their_option(
+async def test_invalid_option_is_rejected_with_its_field(
     client: httpx.AsyncClient, options: dict[str, str], said: str
 ) -> None:
     job = {"name": "a", "schedule": "@daily", "dispatch": {"type": "heartbeat"}}
@@ -100,11 +102,11 @@ async def test_faults_name_their_option(
     assert said in problem["reason"]
 
 
-async def test_with_a_period_nobody_has_to_report_before_its_end(
+async def test_first_ping_of_an_interval_is_due_after_a_full_period(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     hour = 3600 * SECOND_US
-    for number in range(5):  # each has a phase of its own
+    for number in range(5):  # each job has its own phase
         before = door.store.now_us()
         job = await watched(client, f"j{number}", schedule="@every 1h")
         assert (door.store.view.next_us(job["id"]) or 0) >= before + hour
@@ -116,11 +118,13 @@ async def test_with_a_period_nobody_has_to_report_before_its_end(
     assert (door.store.view.next_us(job["id"]) or 0) >= before + 2 * hour
 
 
-async def test_a_burst_of_pings_is_few_entries(door: Door, client: httpx.AsyncClient) -> None:
+async def test_burst_of_pings_is_batched_into_few_log_entries(
+    door: Door, client: httpx.AsyncClient
+) -> None:
     jobs = [await watched(client, f"j{number}") for number in range(20)]
     before = door.store.index
-    answers = await asyncio.gather(*(client.get(job["ping"]) for job in jobs * 10))
-    assert {answer.text for answer in answers} == {"OK"}
+    responses = await asyncio.gather(*(client.get(job["ping"]) for job in jobs * 10))
+    assert {response.text for response in responses} == {"OK"}
     assert door.store.index - before < 40
     for job in jobs:
         assert len(await runs(door, client, job)) == 10
@@ -179,5 +183,5 @@ async def test_a_ping_by_name_needs_permissions_in_the_namespace(tmp_path: Path)
         stranger = await give_key(client, "stranger", ["operator"], "other")
         operator = await give_key(client, "operator", ["operator"], "ops")
         callers = ({}, viewer, stranger, operator, viewer, stranger)
-        answers = [await client.post(f"{BY_NAME}?create=1", headers=key) for key in callers]
-        assert [reply.status_code for reply in answers] == [401, 403, 403, 201, 403, 403]
+        responses = [await client.post(f"{BY_NAME}?create=1", headers=key) for key in callers]
+        assert [reply.status_code for reply in responses] == [401, 403, 403, 201, 403, 403]

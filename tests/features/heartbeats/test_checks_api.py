@@ -1,4 +1,4 @@
-"""The management API of Healthchecks, asked as its documentation asks."""
+"""Tests for the Healthchecks-compatible management API, following its documentation."""
 
 from __future__ import annotations
 
@@ -21,16 +21,16 @@ NOBODY = "803f680d-e89b-492b-82ef-2be7b774a92d"
 
 
 async def made(client: httpx.AsyncClient, **asked: Any) -> Any:
-    answer = await client.post(CHECKS, json=asked)
-    assert answer.status_code == 201, answer.text
-    return answer.json()
+    response = await client.post(CHECKS, json=asked)
+    assert response.status_code == 201, response.text
+    return response.json()
 
 
 async def read(client: httpx.AsyncClient, check: Any) -> Any:
     return (await client.get(check["update_url"])).json()
 
 
-async def test_a_check_is_made_as_documented(client: httpx.AsyncClient) -> None:
+async def test_check_is_created_as_documented(client: httpx.AsyncClient) -> None:
     check = await made(client, **BACKUPS)
     code = check["uuid"]
     url = f"http://127.0.0.1/api/v3/checks/{code}"
@@ -69,7 +69,7 @@ async def test_a_check_is_made_as_documented(client: httpx.AsyncClient) -> None:
     assert (await client.get(CHECKS[:-1])).json() == {"checks": [check]}
 
 
-async def test_its_job_is_one_like_others(client: httpx.AsyncClient) -> None:
+async def test_check_is_stored_as_a_regular_heartbeat_job(client: httpx.AsyncClient) -> None:
     await made(
         client,
         name="Database Backup",
@@ -93,7 +93,7 @@ async def test_its_job_is_one_like_others(client: httpx.AsyncClient) -> None:
     }
 
 
-async def test_what_is_not_said_stays(client: httpx.AsyncClient) -> None:
+async def test_update_keeps_omitted_fields(client: httpx.AsyncClient) -> None:
     check = await made(client, name="Backups", slug="db", desc="Nightly", schedule="15 5 * * *")
     for change in (
         {"grace": 120},
@@ -104,16 +104,16 @@ async def test_what_is_not_said_stays(client: httpx.AsyncClient) -> None:
         {"tz": "Asia/Tokyo"},
         {},
     ):
-        answer = await client.post(check["update_url"], json=change)
-        assert answer.status_code == 200, answer.text
+        response = await client.post(check["update_url"], json=change)
+        assert response.status_code == 200, response.text
         check |= change
-        assert answer.json() == check
-    answer = await client.post(check["update_url"], json={"timeout": 300})
-    assert answer.json()["timeout"] == 300
-    assert "schedule" not in answer.json()
+        assert response.json() == check
+    response = await client.post(check["update_url"], json={"timeout": 300})
+    assert response.json()["timeout"] == 300
+    assert "schedule" not in response.json()
 
 
-async def test_a_job_made_here_is_a_check_too(client: httpx.AsyncClient) -> None:
+async def test_heartbeat_job_is_listed_as_a_check(client: httpx.AsyncClient) -> None:
     for namespace in ("default", "ops"):
         job = {"name": "nightly", "namespace": namespace, "schedule": "@daily", "enabled": True}
         options = {"key": NOBODY} if namespace == "default" else {}
@@ -141,11 +141,11 @@ async def test_checks_are_found_by_all_their_tags_and_by_slug(client: httpx.Asyn
     assert await found("slug=four") == []
 
 
-async def test_unique_changes_what_is_there(client: httpx.AsyncClient) -> None:
+async def test_unique_updates_an_existing_check(client: httpx.AsyncClient) -> None:
     first = await made(client, name="Backups", unique=["name"])
-    asked = {"name": "Backups", "tags": "prod", "unique": ["name"]}
-    again = await client.post(CHECKS, json=asked)
-    assert (again.status_code, again.json()) == (200, first | {"tags": "prod"})
+    body = {"name": "Backups", "tags": "prod", "unique": ["name"]}
+    repeated = await client.post(CHECKS, json=body)
+    assert (repeated.status_code, repeated.json()) == (200, first | {"tags": "prod"})
     for field, value in (
         ("slug", "backups"),
         ("tags", "prod"),
@@ -154,16 +154,16 @@ async def test_unique_changes_what_is_there(client: httpx.AsyncClient) -> None:
     ):
         same = await client.post(CHECKS, json={field: value, "unique": [field]})
         assert same.status_code == 200, field
-    other = await made(client, name="Backups", unique=["name", "slug"])
-    assert other["slug"] == "backups-2"
+    distinct = await made(client, name="Backups", unique=["name", "slug"])
+    assert distinct["slug"] == "backups-2"
 
 
 async def test_equal_names_get_slugs_of_their_own(client: httpx.AsyncClient) -> None:
     checks = await asyncio.gather(*(made(client) for _ in range(4)))
     assert sorted(check["slug"] for check in checks) == ["check", "check-2", "check-3", "check-4"]
-    taken = await client.post(CHECKS, json={"slug": "check"})
-    assert taken.status_code == 409
-    assert "taken" in taken.json()["error"]
+    conflict = await client.post(CHECKS, json={"slug": "check"})
+    assert conflict.status_code == 409
+    assert "taken" in conflict.json()["error"]
 
 
 async def test_pings_are_counted_and_listed(client: httpx.AsyncClient) -> None:
@@ -181,21 +181,25 @@ async def test_pings_are_counted_and_listed(client: httpx.AsyncClient) -> None:
     assert (down["status"], down["next_ping"], "last_duration" in down) == ("down", None, False)
 
     pings = (await client.get(f"{check['update_url']}/pings/")).json()["pings"]
-    assert [(one["n"], one["type"]) for one in pings] == [(3, "fail"), (2, "success"), (1, "start")]
+    assert [(ping["n"], ping["type"]) for ping in pings] == [
+        (3, "fail"),
+        (2, "success"),
+        (1, "start"),
+    ]
     assert 0 < pings[1]["duration"] < 60
     assert (await client.get(pings[1]["body_url"])).text == "42 files"
     assert pings[0]["body_url"] is None
     assert (await client.get(f"{check['update_url']}/pings/1/body")).status_code == 404
 
     flips = (await client.get(f"{check['update_url']}/flips/")).json()["flips"]
-    assert [one["up"] for one in flips] == [0, 1]
+    assert [flip["up"] for flip in flips] == [0, 1]
     for query, count in (("seconds=3600", 2), ("start=1592214380", 2), ("end=1592217980", 0)):
-        found = await client.get(f"{check['update_url']}/flips/?{query}")
-        assert len(found.json()["flips"]) == count, query
+        response = await client.get(f"{check['update_url']}/flips/?{query}")
+        assert len(response.json()["flips"]) == count, query
     assert (await client.get(f"{check['update_url']}/flips/?start=-1")).status_code == 400
 
 
-async def test_a_check_that_nobody_pings_in_time_is_late_and_then_down(
+async def test_check_without_a_timely_ping_is_late_and_then_down(
     door: Door, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     check = await made(client, **BACKUPS)
@@ -208,7 +212,7 @@ async def test_a_check_that_nobody_pings_in_time_is_late_and_then_down(
     miss(door, job.id, due)
     assert (await read(client, check))["status"] == "down"
     flips = (await client.get(f"{check['update_url']}/flips/")).json()["flips"]
-    assert [one["up"] for one in flips] == [0, 1]
+    assert [flip["up"] for flip in flips] == [0, 1]
     assert len((await client.get(f"{check['update_url']}/pings/")).json()["pings"]) == 1
 
 
@@ -229,8 +233,8 @@ async def test_a_check_is_paused_resumed_and_deleted(client: httpx.AsyncClient) 
     assert (await read(client, check))["status"] == "paused"
     resumed = await client.post(check["resume_url"], json={"api_key": "your-api-key"})
     assert resumed.json()["status"] == "up"
-    gone = await client.delete(check["update_url"])
-    assert (gone.status_code, gone.json()["name"]) == (200, "Backups")
+    deleted = await client.delete(check["update_url"])
+    assert (deleted.status_code, deleted.json()["name"]) == (200, "Backups")
     assert (await client.get(check["update_url"])).status_code == 404
 
 
@@ -252,7 +256,7 @@ async def test_a_check_is_paused_resumed_and_deleted(client: httpx.AsyncClient) 
         ({"channels": "Email to Alice"}, "alert rules decide who is notified"),
     ],
 )
-async def test_what_is_wrong_is_said_in_one_line(
+async def test_invalid_check_returns_a_one_line_error(
     client: httpx.AsyncClient, asked: dict[str, Any], said: str
 ) -> None:
     refused = await client.post(CHECKS, json=asked)
@@ -260,7 +264,7 @@ async def test_what_is_wrong_is_said_in_one_line(
     assert said in refused.json()["error"]
 
 
-async def test_every_error_is_told_alike(client: httpx.AsyncClient) -> None:
+async def test_all_errors_have_the_same_format(client: httpx.AsyncClient) -> None:
     for method, path, status in (
         ("GET", f"{CHECKS}{NOBODY}", 404),
         ("POST", f"{CHECKS}{NOBODY}/pause", 404),
@@ -268,8 +272,8 @@ async def test_every_error_is_told_alike(client: httpx.AsyncClient) -> None:
         ("GET", f"{CHECKS}{NOBODY}/pause", 405),
         ("GET", "/api/v3/badges/", 404),
     ):
-        answer = await client.request(method, path)
-        assert (answer.status_code, list(answer.json())) == (status, ["error"]), path
+        response = await client.request(method, path)
+        assert (response.status_code, list(response.json())) == (status, ["error"]), path
     broken = await client.post(CHECKS, content=b"this is not json")
     assert (broken.status_code, list(broken.json())) == (400, ["error"])
     assert (await client.head(f"{CHECKS}{NOBODY}")).status_code == 404
@@ -283,18 +287,18 @@ async def test_channels_are_listed(client: httpx.AsyncClient) -> None:
     assert (channel["name"], channel["kind"], len(channel["id"])) == ("ops", "email", 36)
 
 
-async def test_the_key_stands_in_the_header_or_in_the_body(tmp_path: Path) -> None:
+async def test_api_key_is_accepted_in_the_header_or_the_body(tmp_path: Path) -> None:
     auth = {"type": "api_key", "keys": [{"name": "ops", "key": "k" * 32}]}
     config = load_config(None, {"cluster": {"data_dir": str(tmp_path)}, "auth": auth})
     async with open_door(tmp_path, config) as (door, client):
-        for asked in (BACKUPS, BACKUPS | {"api_key": "x" * 32}, [], {"api_key": ["k" * 32]}):
-            refused = await client.post(CHECKS, json=asked)
+        for body in (BACKUPS, BACKUPS | {"api_key": "x" * 32}, [], {"api_key": ["k" * 32]}):
+            refused = await client.post(CHECKS, json=body)
             assert (refused.status_code, list(refused.json())) == (401, ["error"])
         assert (await client.get(CHECKS)).status_code == 401
         assert (await client.get("/api/v3/status/")).text == "OK"
         check = await made(client, **BACKUPS, api_key="k" * 32)
-        found = await client.get(CHECKS, headers={"X-Api-Key": "k" * 32})
-        assert found.json() == {"checks": [check]}
+        response = await client.get(CHECKS, headers={"X-Api-Key": "k" * 32})
+        assert response.json() == {"checks": [check]}
         assert door.store.view.jobs()[0].updated_by == "ops"
         door.store.is_ready = False
         assert (await client.get("/api/v3/status")).status_code == 503

@@ -1,4 +1,4 @@
-"""`chronosctl watch` and `chronosctl exec`."""
+"""Tests for `chronosctl watch` and `chronosctl exec`."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from tests.kit.fixtures.cli import Run
 
 
 def executed(address: str, *command: str) -> subprocess.CompletedProcess[bytes]:
-    """As a crontab has it: a program of its own, whose streams are real."""
+    """Run `chronosctl exec` as cron would: in its own process, with real streams."""
     options = ("exec", "--tries", "1", address, "--")
     program = [sys.executable, "-m", "app.cli.main", *options, *command]
     return subprocess.run(program, capture_output=True, check=False, timeout=60)
@@ -20,23 +20,23 @@ def executed(address: str, *command: str) -> subprocess.CompletedProcess[bytes]:
 def latest(door: Door) -> Any:
     door.history.written_upto(door.store.index)
     (job,) = door.store.view.jobs()
-    found = door.queries.executions(job_id=job.id, limit=1)
-    return found[0][0]
+    page = door.queries.executions(job_id=job.id, limit=1)
+    return page[0][0]
 
 
-def test_a_watched_job_reports_how_its_command_went(run: Run, served_door: Door) -> None:
-    said = run("watch", "ops/backup", "--schedule", "0 3 * * *").output
-    address = next(word for word in said.split() if "/ping/" in word)
+def test_exec_reports_the_commands_exit_status_and_output(run: Run, served_door: Door) -> None:
+    output = run("watch", "ops/backup", "--schedule", "0 3 * * *").output
+    address = next(word for word in output.split() if "/ping/" in word)
     script = "import sys; print('copied'); print('no space', file=sys.stderr); sys.exit(3)"
     done = executed(address, sys.executable, "-c", script)
     assert (done.returncode, done.stdout, done.stderr) == (3, b"copied\n", b"no space\n")
-    found = latest(served_door)
-    assert (found["status"], found["error"]) == ("failed", "exit status 3")
-    assert sorted(found["response"].split("\n")) == ["", "copied", "no space"]
+    execution = latest(served_door)
+    assert (execution["status"], execution["error"]) == ("failed", "exit status 3")
+    assert sorted(execution["response"].split("\n")) == ["", "copied", "no space"]
     assert executed(address, "/none/such").returncode == 127
 
 
-def test_a_command_runs_where_nobody_listens() -> None:
+def test_command_runs_even_if_the_server_is_unreachable() -> None:
     done = executed("http://127.0.0.1:9/ping/x", "true")
     assert done.returncode == 0
     assert b"not reported" in done.stderr

@@ -82,17 +82,17 @@ def test_a_users_crontab_is_read_line_by_line() -> None:
     for row in refused.values():
         assert row.reason
     reasons = " ".join(row.reason for row in refused.values())
-    for word in ("standard input", "61", "never fires", "@fortnightly", "25"):
-        assert word in reasons, word
+    for fragment in ("standard input", "61", "never fires", "@fortnightly", "25"):
+        assert fragment in reasons, fragment
 
 
-def test_an_escaped_percent_is_a_percent_and_is_said() -> None:
+def test_escaped_percent_is_unescaped_with_a_note() -> None:
     (row,) = read("30 8 * * 1 date '+\\%F'\n")
     assert command_of(row) == "date '+%F'"
     assert row.notes
 
 
-def test_an_unescaped_percent_is_refused_not_cut() -> None:
+def test_unescaped_percent_is_rejected_and_not_truncated() -> None:
     (row,) = read("0 8 * * 1 mail bob%Hello\n")
     assert row.outcome == REFUSED
     assert "standard input" in row.reason
@@ -108,7 +108,7 @@ def test_zones_follow_cron_tz_and_not_tz() -> None:
     assert row.document["timezone"] == "UTC"
 
 
-def test_what_only_some_crons_read_is_refused_with_its_reason() -> None:
+def test_nonportable_syntax_is_rejected_with_a_reason() -> None:
     rows = read((DATA / "crontab-systemd-less").read_bytes())
     refused = {row.number: row.reason for row in rows if row.outcome == REFUSED}
     assert sorted(refused) == [7, 10, 12, 13, 14, 15]
@@ -134,7 +134,7 @@ def test_what_only_some_crons_read_is_refused_with_its_reason() -> None:
         (f"0 1 * * * {'x' * 200_000}", "which no cron implementation accepts"),
     ],
 )
-def test_what_cron_would_not_do_so_is_refused(lines: str, word: str) -> None:
+def test_line_that_cron_would_misread_is_rejected(lines: str, word: str) -> None:
     row = read(f"{lines}\n".encode("utf-8", "surrogateescape"))[-1]
     assert row.outcome == REFUSED
     assert word in row.reason
@@ -143,7 +143,7 @@ def test_what_cron_would_not_do_so_is_refused(lines: str, word: str) -> None:
 SYSTEM = "17 * * * * root cd / && run-parts /etc/cron.hourly\n0 1 * * * deploy /srv/run.sh\n"
 
 
-def test_a_systems_crontab_is_known_by_its_users() -> None:
+def test_system_crontab_is_detected_by_its_user_column() -> None:
     rows = read(SYSTEM)
     assert [(row.user, command_of(row)) for row in rows] == [
         ("root", "cd / && run-parts /etc/cron.hourly"),
@@ -153,7 +153,7 @@ def test_a_systems_crontab_is_known_by_its_users() -> None:
     assert read(SYSTEM, is_system=False)[0].user == ""
 
 
-def test_a_users_crontab_read_as_a_systems_is_refused_not_cut() -> None:
+def test_user_crontab_read_as_a_system_crontab_is_rejected() -> None:
     (row,) = read("0 1 * * * php /srv/x.php\n", is_system=True)
     assert row.outcome == REFUSED
     assert "'php' is a program" in row.reason
@@ -162,14 +162,14 @@ def test_a_users_crontab_read_as_a_systems_is_refused_not_cut() -> None:
 
 
 @pytest.mark.parametrize("setting", ["CRON_TZ=", 'CRON_TZ=""', "CRON_TZ=:Europe/Paris"])
-def test_an_empty_zone_is_the_machines_own(setting: str) -> None:
+def test_empty_cron_tz_uses_the_default_time_zone(setting: str) -> None:
     text = f"CRON_TZ=Asia/Tokyo\n{setting}\n0 1 * * * x\n"
     document = read(text, timezone="Europe/Paris")[-1].document
     assert document is not None
     assert document["timezone"] == "Europe/Paris"
 
 
-def test_a_random_range_becomes_its_equal() -> None:
+def test_random_range_becomes_a_hashed_range() -> None:
     (row,) = read("15~45 ~ * * 1 x\n")
     assert row.document is not None
     assert row.document["schedule"] == "H(15-45) H * * 1"
@@ -178,12 +178,12 @@ def test_a_random_range_becomes_its_equal() -> None:
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
 @pytest.mark.parametrize("end", ["\n", "\r\n", "\r"])
-def test_a_crontab_that_was_saved_elsewhere_says_the_same(encoding: str, end: str) -> None:
+def test_encoding_and_line_endings_do_not_change_the_commands(encoding: str, end: str) -> None:
     data = f"0 2 * * * /srv/backup.sh{end}5 2 * * * /srv/other.sh{end}".encode(encoding)
     assert [command_of(row) for row in read(data)] == ["/srv/backup.sh", "/srv/other.sh"]
 
 
-def test_one_backslash_is_made_of_two_as_debian_does() -> None:
+def test_double_backslash_becomes_one_as_in_debian() -> None:
     (row,) = read(r"0 2 * * * rm /tmp/\\*.log" + "\n")
     assert command_of(row) == r"rm /tmp/\*.log"
     assert split_percent(r"a\\%b") == ("a\\", "b")
@@ -203,12 +203,12 @@ def test_no_secret_becomes_a_name(command: str, name: str) -> None:
     assert row.job == f"default/{name}"
 
 
-def test_a_line_that_calls_a_url_becomes_that_call() -> None:
+def test_curl_line_becomes_a_webhook() -> None:
     text = (
         "*/5 * * * * curl -fsS -m 10 -u bob:pw -d a=1 https://e.org/run?x=1 >> /var/log/x 2>&1\n"
         "0 1 * * * curl https://e.org/a | sh\n"
     )
-    call, other = read(text, url_template="", is_direct=True)
+    call, piped = read(text, url_template="", is_direct=True)
     assert call.document is not None
     assert call.document["webhook"] == {
         "url": "https://e.org/run?x=1",
@@ -218,8 +218,8 @@ def test_a_line_that_calls_a_url_becomes_that_call() -> None:
         "auth": {"type": "basic", "username": "bob", "password": "pw"},
     }
     assert call.document["timeout"] == "10s"
-    assert other.outcome == REFUSED
-    assert "not a single curl or wget request" in other.reason
+    assert piped.outcome == REFUSED
+    assert "not a single curl or wget request" in piped.reason
     assert command_of(read(text, is_direct=True)[1]) == "curl https://e.org/a | sh"
 
 
@@ -240,7 +240,7 @@ def test_a_line_that_calls_a_url_becomes_that_call() -> None:
         *("curl -H Accept: https://a", "curl -H 'X-A: 1' -H 'x-a: 2' https://a"),
     ],
 )
-def test_a_line_that_does_more_than_one_call_is_none(command: str) -> None:
+def test_command_that_is_more_than_one_request_is_not_converted(command: str) -> None:
     assert parse_http_command(command) is None
 
 
@@ -253,7 +253,7 @@ def test_a_line_that_does_more_than_one_call_is_none(command: str) -> None:
         "wget -q --delete-after https://a/run2",
     ],
 )
-def test_an_answer_that_nobody_keeps_leaves_a_plain_call(command: str) -> None:
+def test_request_whose_response_is_discarded_is_converted(command: str) -> None:
     call = parse_http_command(command)
     assert call is not None
     assert call.webhook() == {
@@ -273,9 +273,7 @@ def test_an_answer_that_nobody_keeps_leaves_a_plain_call(command: str) -> None:
         ("-A me -b a=1 -H 'user-agent: you'", {"user-agent": "you", "Cookie": "a=1"}),
     ],
 )
-def test_a_header_is_sent_once_and_as_it_is_written_out(
-    options: str, headers: dict[str, str]
-) -> None:
+def test_explicit_header_overrides_an_implied_one(options: str, headers: dict[str, str]) -> None:
     call = parse_http_command(f"curl {options} https://a")
     assert call is not None
     assert call.headers == headers
@@ -287,7 +285,7 @@ def test_an_empty_body_is_posted_too() -> None:
     assert call.webhook()["method"] == "POST"
 
 
-def test_no_secret_stands_in_a_description_and_the_line_is_known_all_the_same() -> None:
+def test_description_is_redacted_and_the_line_is_still_recognized() -> None:
     text = "0 1 * * * curl -u bob:S3CRET -H 'X-Token: S3CRET' https://e.org/?key=S3CRET\n"
     (row,) = read(text, is_direct=True)
     assert row.document is not None
@@ -312,22 +310,22 @@ def test_a_job_behaves_as_cron_did() -> None:
     assert row.document["name"] == "x-1"
 
 
-def test_a_crontab_that_moved_by_a_line_is_known_again() -> None:
+def test_moved_lines_are_recognized_on_reimport() -> None:
     first = "0 1 * * * /bin/x\n0 1 * * * /bin/x\n5 1 * * * /bin/x\n"
-    made = {row.document["name"]: row.document for row in read(first) if row.document}
-    present = {name: line_of(document["description"]) for name, document in made.items()}
+    documents = {row.document["name"]: row.document for row in read(first) if row.document}
+    present = {name: line_of(document["description"]) for name, document in documents.items()}
     rows = read("# what runs here\n0  1 * * * /bin/x\n7 1 * * * /bin/x\n" + first, present=present)
     assert [row.outcome for row in rows] == [KNOWN, IMPORTED, KNOWN, IMPORTED, KNOWN]
     assert [row.job.partition("/")[2] for row in rows] == ["x-1", "x-3-2", "x-2", "x-5", "x-3"]
 
 
-def test_a_long_line_is_known_again_by_its_beginning() -> None:
+def test_long_line_is_recognized_by_its_prefix() -> None:
     text = f"0 1 * * * /bin/x {'ä' * 900}\n"
     template = "http://127.0.0.1:9/run/{name}"
     (row,) = read(text, url_template=template)
     assert row.document is not None
-    (again,) = read(text, present={"x-1": line_of(row.document["description"])})
-    assert again.outcome == KNOWN
+    (reimported,) = read(text, present={"x-1": line_of(row.document["description"])})
+    assert reimported.outcome == KNOWN
 
 
 @pytest.mark.parametrize(
@@ -346,7 +344,7 @@ def test_a_template_is_checked_before_any_line(template: str, word: str) -> None
 @pytest.mark.parametrize(
     "data", [b"", b"\n\n# only comments\n", b"\xff\xfe0 1 * * * x\n", b"\x00" * 100, b"=" * 50]
 )
-def test_no_bytes_make_the_reader_fail(data: bytes) -> None:
+def test_empty_or_binary_input_imports_nothing(data: bytes) -> None:
     for row in read(data):
         assert row.outcome != IMPORTED
 
@@ -359,19 +357,19 @@ def test_no_bytes_make_the_reader_fail(data: bytes) -> None:
         ("/srv/a –full", "an en dash"),
     ],
 )
-def test_a_sign_that_looks_like_another_is_noted(command: str, sign: str) -> None:
+def test_lookalike_character_is_noted(command: str, sign: str) -> None:
     (row,) = read(f"0 1 * * * {command}\n")
     assert command_of(row) == command
     assert row.notes == (f"has {sign}, which the shell treats as an ordinary letter",)
 
 
-def test_a_line_that_means_to_go_on_below_is_noted_as_cron_knows_none() -> None:
-    row, rest = read("0 1 * * * /srv/a \\\n  --full\n")
+def test_trailing_backslash_is_noted_as_unsupported() -> None:
+    row, continuation = read("0 1 * * * /srv/a \\\n  --full\n")
     assert row.notes == ("ends in a backslash, but cron does not support line continuation",)
-    assert rest.outcome == REFUSED
+    assert continuation.outcome == REFUSED
 
 
-def test_a_comment_may_be_in_any_encoding_and_the_rest_is_read_in_the_one_that_is_named() -> None:
+def test_comments_may_have_any_encoding_but_commands_need_the_given_one() -> None:
     data = "# für Köln\n0 1 * * * echo Köln\n".encode("cp1252")
     (row,) = read(data)
     assert row.outcome == REFUSED
@@ -389,10 +387,10 @@ def test_a_comment_may_be_in_any_encoding_and_the_rest_is_read_in_the_one_that_i
         ("wget -qO- --timeout=2m https://a", "2m"),
     ],
 )
-def test_a_call_takes_no_longer_than_its_line_allows(call: str, timeout: str) -> None:
-    found = parse_http_command(call)
-    assert found is not None
-    assert found.timeout == timeout
+def test_curl_and_wget_timeouts_are_converted(call: str, timeout: str) -> None:
+    parsed = parse_http_command(call)
+    assert parsed is not None
+    assert parsed.timeout == timeout
 
 
 @settings(derandomize=True, max_examples=150, deadline=None)
@@ -407,16 +405,16 @@ HERE = {"url_template": "", "commands": CommandRunner()}
 
 
 def commands(text: str | bytes, **options: Any) -> list[dict[str, Any]]:
-    """What the jobs of these lines run."""
+    """Return the command options of the jobs imported from these lines."""
     rows = read(text, **{**HERE, **options})
     return [row.document["dispatch"]["command"] for row in rows if row.document is not None]
 
 
-def test_lines_run_as_they_stand_with_what_is_set_above_them() -> None:
+def test_commands_are_imported_unchanged_with_their_environment() -> None:
     data = (DATA / "crontab-debian").read_bytes()
     rows = read(data, is_system=True, **HERE)
     assert outcomes(rows) == {IMPORTED: 18, REFUSED: 0, NOTED: 4}
-    found = commands(data, is_system=True)
+    imported = commands(data, is_system=True)
     lines = data.decode().replace(r"\%", "%").splitlines()
     for row in rows:
         if row.document is not None:
@@ -424,30 +422,32 @@ def test_lines_run_as_they_stand_with_what_is_set_above_them() -> None:
             command = row.document["dispatch"]["command"]
             assert lines[row.number - 1].endswith(command["run"])
             assert command["user"] in ("root", "www-data", "logcheck")
-    assert found[0]["shell"] == "/bin/sh"
-    assert found[0]["env"] == {
+    assert imported[0]["shell"] == "/bin/sh"
+    assert imported[0]["env"] == {
         "PATH": "/usr/local/sbin:/usr/local/bin:/sbin:/bin:/usr/sbin:/usr/bin"
     }
-    assert found[-1]["env"] == {"PATH": "/usr/lib/sysstat:/usr/sbin:/usr/sbin:/usr/bin:/sbin:/bin"}
+    assert imported[-1]["env"] == {
+        "PATH": "/usr/lib/sysstat:/usr/sbin:/usr/sbin:/usr/bin:/sbin:/bin"
+    }
 
 
 def test_a_users_lines_have_their_shell_zone_and_input() -> None:
-    found = commands((DATA / "crontab-user").read_bytes())
-    assert {one["shell"] for one in found} == {"/bin/bash"}
-    assert found[0]["env"] == {"BACKUP_DIR": "/srv/backup", "TZ": "Europe/Berlin"}
-    assert not any("user" in one for one in found)
-    (mail,) = [one for one in found if one["run"].startswith("mail")]
+    imported = commands((DATA / "crontab-user").read_bytes())
+    assert {command["shell"] for command in imported} == {"/bin/bash"}
+    assert imported[0]["env"] == {"BACKUP_DIR": "/srv/backup", "TZ": "Europe/Berlin"}
+    assert not any("user" in command for command in imported)
+    (mail,) = [command for command in imported if command["run"].startswith("mail")]
     assert mail["run"] == 'mail -s "Monday" bob@example.org'
     assert mail["input"] == "Good morning Bob,\n\nthe week begins.\n"
 
 
 def test_commands_go_to_the_worker_of_a_host_as_a_user() -> None:
-    there = CommandRunner(labels={"host": "db1"}, user="postgres")
-    (command,) = commands("0 3 * * * vacuumdb --all\n", commands=there)
+    runner = CommandRunner(labels={"host": "db1"}, user="postgres")
+    (command,) = commands("0 3 * * * vacuumdb --all\n", commands=runner)
     assert command == {"run": "vacuumdb --all", "labels": {"host": "db1"}, "user": "postgres"}
 
 
-def test_lines_go_over_ssh_as_whom_its_connection_logs_in() -> None:
+def test_ssh_commands_must_run_as_the_connections_user() -> None:
     text = "SHELL=/bin/bash\n0 3 * * * ann vacuumdb --all\n5 3 * * * root reboot\n"
     over = CommandRunner(connection="default/db1", user="ann")
     _, vacuum, reboot = read(text, is_system=True, url_template="", commands=over)
@@ -458,7 +458,7 @@ def test_lines_go_over_ssh_as_whom_its_connection_logs_in() -> None:
     assert reboot.reason == "must run as root, but the connection default/db1 logs in as ann"
 
 
-def test_a_secret_in_the_environment_of_a_crontab_is_kept_apart() -> None:
+def test_secret_environment_variable_becomes_a_secret_reference() -> None:
     text = "PGPASSWORD=hunter2\n0 3 * * * pg_dump\n5 3 * * * mysqldump --password=hunter2\n"
     setting, dump, named = read(text, **HERE)
     assert "chronosctl secret set pgpassword" in setting.hint
@@ -468,7 +468,7 @@ def test_a_secret_in_the_environment_of_a_crontab_is_kept_apart() -> None:
     assert "which is visible to everyone who can read the job" in " ".join(named.notes)
 
 
-def test_one_call_is_made_by_the_node_where_that_is_wished() -> None:
+def test_direct_mode_converts_requests_and_keeps_other_commands() -> None:
     call, line = read("1 * * * * curl https://e.org/a\n2 * * * * date\n", is_direct=True, **HERE)
     assert call.document is not None
     assert line.document is not None
@@ -482,7 +482,7 @@ def test_a_url_and_commands_exclude_each_other() -> None:
         read("", commands=CommandRunner())
 
 
-def test_a_changed_line_names_the_job_that_it_may_have_been() -> None:
+def test_changed_line_names_the_job_that_it_may_replace() -> None:
     old, new = "0 2 * * * /srv/backup.sh", "0 3 * * * /srv/backup.sh"
     (row,) = read(f"{new}\n", present={"nightly": old})
     assert row.notes == (

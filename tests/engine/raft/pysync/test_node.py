@@ -1,4 +1,4 @@
-"""The facade: one node and three, outcomes of proposals, errors that stop loudly."""
+"""Tests for the Raft node: one and three members, proposal outcomes and fatal errors."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from engine.raft.pysync.node import Failure, RaftConfig
 from tests.engine.raft.pysync.group import Member, free_addresses, group, leader, stop, until
 
 
-def test_one_node_commits_and_remembers_over_a_restart(tmp_path: Path) -> None:
+def test_single_node_keeps_its_commits_after_a_restart(tmp_path: Path) -> None:
     (address,) = free_addresses(1)
     member = Member(tmp_path, address)
     indexes = [member.must(b"%d" % n) for n in range(10)]
@@ -20,14 +20,14 @@ def test_one_node_commits_and_remembers_over_a_restart(tmp_path: Path) -> None:
     status = member.node.status()
     assert (status.role, status.leader, status.peers) == ("leader", address, ())
     member.node.stop()
-    again = Member(tmp_path, address)
-    index = again.must(b"more")
+    restarted = Member(tmp_path, address)
+    index = restarted.must(b"more")
     assert index > indexes[-1]
-    assert again.machine.commands() == [b"%d" % n for n in range(10)] + [b"more"]
-    stop([again])
+    assert restarted.machine.commands() == [b"%d" % n for n in range(10)] + [b"more"]
+    stop([restarted])
 
 
-def test_one_node_commits_about_one_flush_at_a_time_without_waiting_for_a_tick(
+def test_single_node_commits_with_about_one_fsync_each_without_waiting_for_a_tick(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     (address,) = free_addresses(1)
@@ -72,7 +72,7 @@ def test_leadership_is_handed_over_on_request(tmp_path: Path) -> None:
     stop(members)
 
 
-def test_without_a_majority_a_proposal_is_surely_not_applied(tmp_path: Path) -> None:
+def test_proposal_without_a_majority_is_not_applied(tmp_path: Path) -> None:
     addresses = free_addresses(3)
     lonely = Member(tmp_path, addresses[0], tuple(addresses[1:]))
     assert lonely.call(b"x", timeout=0.3) == (None, Failure.NOT_READY)
@@ -81,7 +81,7 @@ def test_without_a_majority_a_proposal_is_surely_not_applied(tmp_path: Path) -> 
     assert lonely.machine.log == []
 
 
-def test_a_leader_that_lost_its_followers_answers_unknown_and_loses_its_lease(
+def test_leader_without_followers_returns_no_result_and_loses_its_lease(
     tmp_path: Path,
 ) -> None:
     members = group(tmp_path, free_addresses(3))
@@ -111,7 +111,7 @@ def test_r3_a_callback_that_raises_applies_nothing_twice(tmp_path: Path) -> None
     stop([member])
 
 
-def test_r4_a_machine_that_raises_stops_the_node_and_says_so(tmp_path: Path) -> None:
+def test_r4_state_machine_error_stops_the_node_and_is_reported(tmp_path: Path) -> None:
     (address,) = free_addresses(1)
     member = Member(tmp_path, address)
     member.must(b"fine")
@@ -122,15 +122,15 @@ def test_r4_a_machine_that_raises_stops_the_node_and_says_so(tmp_path: Path) -> 
     assert member.machine.commands() == [b"fine"]
 
 
-def test_a_stopped_node_gives_back_its_port_and_every_callback(tmp_path: Path) -> None:
+def test_stopping_a_node_frees_its_port_and_completes_every_callback(tmp_path: Path) -> None:
     (address,) = free_addresses(1)
     member = Member(tmp_path, address)
     member.must(b"x")
-    answers: list[Failure | None] = []
+    failures: list[Failure | None] = []
     for n in range(100):
-        member.node.propose(b"%d" % n, lambda _r, failure: answers.append(failure))
+        member.node.propose(b"%d" % n, lambda _r, failure: failures.append(failure))
     stop([member])
-    assert len(answers) == 100
+    assert len(failures) == 100
     member = Member(tmp_path, address)
     member.must(b"y")
     stop([member])
@@ -160,7 +160,7 @@ def test_a_held_snapshot_waits_for_the_release(tmp_path: Path) -> None:
         ({"address": "127.0.0.1:1", "heartbeat_timeout_us": 2_000_000}, "exceed"),
     ],
 )
-def test_a_wrong_configuration_is_refused_by_name(
+def test_invalid_configuration_is_rejected_with_the_reason(
     tmp_path: Path, fields: dict[str, object], message: str
 ) -> None:
     with pytest.raises(ValueError, match=message):

@@ -1,4 +1,4 @@
-"""A node that lost its past: it asks everybody, takes what there is, and votes only then."""
+"""Tests for rejoining: a node that lost its data catches up before it votes again."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from tests.simulation.raft_sim.world import World, simulated
 
 @pytest.fixture
 def world(tmp_path: Path) -> Iterator[World]:
-    """A calm group that agreed on something."""
+    """A stable group with one committed entry."""
     with simulated(1, tmp_path, names="ABC") as calm:
         passed(calm, 5.0)
         calm.propose(leading(calm))
@@ -36,13 +36,13 @@ def leading(world: World) -> str:
 
 
 def emptied(world: World, name: str) -> None:
-    """Its disk is exchanged while it is down."""
+    """Restart a node with an empty disk."""
     world.crash(name, power=False)
     shutil.rmtree(world.folder / name)
     world.start(name)
 
 
-def test_a_node_whose_disk_was_exchanged_votes_again_once_it_has_all(world: World) -> None:
+def test_node_with_a_replaced_disk_votes_again_after_catching_up(world: World) -> None:
     head = leading(world)
     lost = next(name for name in world.names if name != head)
     emptied(world, lost)
@@ -57,7 +57,7 @@ def test_a_node_whose_disk_was_exchanged_votes_again_once_it_has_all(world: Worl
     assert world.machines[lost].log == world.machines[head].log
 
 
-def test_it_takes_no_part_before_every_other_was_heard(world: World) -> None:
+def test_rejoining_node_waits_until_every_peer_has_responded(world: World) -> None:
     head = leading(world)
     lost, away = (name for name in world.names if name != head)
     for other in (head, lost):
@@ -69,23 +69,23 @@ def test_it_takes_no_part_before_every_other_was_heard(world: World) -> None:
     assert replica.rejoining
     assert replica.unheard == [away]
     assert world.machines[lost].log == []
-    assert not any(each.lease_ok() for each in world.replicas.values()), "one of three is none"
+    assert not any(peer.lease_ok() for peer in world.replicas.values()), "one of three is none"
     world.blocked.clear()
     passed(world, 10.0)
     assert not replica.rejoining
     assert world.machines[lost].log == world.machines[leading(world)].log
 
 
-def test_it_votes_for_nobody_and_stands_for_nothing_meanwhile(world: World) -> None:
+def test_rejoining_node_neither_votes_nor_starts_an_election(world: World) -> None:
     head = leading(world)
     lost, other = (name for name in world.names if name != head)
     replica = world.replicas[lost]
     replica.begin_rejoin("a test")
     end = replica.journal[-1]
     term = replica.raftCurrentTerm
-    ask = {"term": term + 5, "last_log_index": end[1] + 9, "last_log_term": end[2] + 9}
+    request = {"term": term + 5, "last_log_index": end[1] + 9, "last_log_term": end[2] + 9}
     for kind in ("pre_vote", "request_vote"):
-        world.links.ends[lost]._onMessageReceived(Node(other), {"type": kind, **ask})
+        world.links.ends[lost]._onMessageReceived(Node(other), {"type": kind, **request})
     assert replica.raftCurrentTerm == term
     assert not world.links.queues[(lost, other)]
     world.clock[0] += 30.0
@@ -109,7 +109,7 @@ def test_a_node_without_data_elects_its_only_peer(tmp_path: Path) -> None:
         assert pair.machines["B"].log == log != []
 
 
-def test_two_of_five_that_lost_their_past_do_not_wait_for_each_other(tmp_path: Path) -> None:
+def test_two_wiped_nodes_of_five_do_not_wait_for_each_other(tmp_path: Path) -> None:
     with simulated(3, tmp_path, names="ABCDE") as world:
         passed(world, 5.0)
         world.propose(leading(world))
@@ -123,7 +123,7 @@ def test_two_of_five_that_lost_their_past_do_not_wait_for_each_other(tmp_path: P
             assert world.machines[name].log == world.machines[leading(world)].log
 
 
-def test_a_group_that_begins_has_nobody_to_ask(tmp_path: Path) -> None:
+def test_nodes_of_a_new_group_do_not_rejoin(tmp_path: Path) -> None:
     with simulated(2, tmp_path, names="ABC") as fresh:
         for _ in range(100):
             fresh.step(0.05, smooth=True)
@@ -135,14 +135,14 @@ SNAPSHOTS = {"snapshot_threshold": 50, "snapshot_interval_us": 3_600 * 1_000_000
 
 
 def filled(head: Member, holder: Member) -> int:
-    """The last entry, once `holder` has a snapshot, and a journal with much that is not in it."""
+    """Give `holder` a snapshot and later journal entries, and return the last index."""
     for number in range(60):
         head.must(b"%d" % number)
     until((holder.node.config.data_dir / "raft.snapshot").exists, "a snapshot")
     return [head.must(b"%d" % number) for number in range(20)][-1]
 
 
-def test_damaged_files_are_set_aside_and_come_back_from_the_peers(tmp_path: Path) -> None:
+def test_damaged_files_are_quarantined_and_restored_from_peers(tmp_path: Path) -> None:
     members = group(tmp_path, free_addresses(3), **SNAPSHOTS)
     head = leader(members)
     hurt = next(member for member in members if member is not head)
@@ -151,12 +151,12 @@ def test_damaged_files_are_set_aside_and_come_back_from_the_peers(tmp_path: Path
     for file, way in itertools.product(FILES, WAYS):
         stop([hurt])
         WAYS[way](config.data_dir / file)
-        found = (config.data_dir / file).read_bytes() if way == "flipped" else b""
+        damaged = (config.data_dir / file).read_bytes() if way == "flipped" else b""
         hurt = Member(config.data_dir, config.address, config.peers, least=last, **SNAPSHOTS)
         came_back(hurt, head)
-        if found:  # a torn end may hold nothing that the snapshot does not
-            (kept,) = [path for path in hurt.node.set_aside if f"{file}.corrupt-" in path]
-            assert Path(kept).read_bytes() == found, "kept as it was found"
+        if damaged:  # a torn tail may only hold entries that the snapshot also has
+            (quarantined,) = [path for path in hurt.node.set_aside if f"{file}.corrupt-" in path]
+            assert Path(quarantined).read_bytes() == damaged, "kept as it was found"
 
 
 def came_back(hurt: Member, head: Member) -> None:
@@ -164,11 +164,11 @@ def came_back(hurt: Member, head: Member) -> None:
     until(lambda: not hurt.node.status().rejoining, "it votes again")
 
 
-def test_damaged_files_of_a_node_alone_are_refused(tmp_path: Path) -> None:
+def test_single_node_with_damaged_files_refuses_to_start(tmp_path: Path) -> None:
     (address,) = free_addresses(1)
-    whole = Member(tmp_path / "whole", address, **SNAPSHOTS)
-    last = filled(whole, whole)
-    stop([whole])
+    intact = Member(tmp_path / "whole", address, **SNAPSHOTS)
+    last = filled(intact, intact)
+    stop([intact])
     for file, way in itertools.product(FILES, WAYS):
         folder = tmp_path / f"{file}-{way}"
         shutil.copytree(tmp_path / "whole", folder)
@@ -178,7 +178,7 @@ def test_damaged_files_of_a_node_alone_are_refused(tmp_path: Path) -> None:
         assert not list(folder.glob("*.corrupt-*")), "refused, and left alone"
 
 
-def test_a_log_that_ends_before_what_was_applied_has_lost_something(tmp_path: Path) -> None:
+def test_log_that_ends_before_the_applied_index_is_fatal(tmp_path: Path) -> None:
     (address,) = free_addresses(1)
     member = Member(tmp_path, address)
     index = member.must(b"x")
@@ -187,7 +187,7 @@ def test_a_log_that_ends_before_what_was_applied_has_lost_something(tmp_path: Pa
         Member(tmp_path, address, least=index + 100)
 
 
-def test_two_that_come_late_to_a_group_of_five_catch_up(tmp_path: Path) -> None:
+def test_two_late_joiners_of_five_catch_up(tmp_path: Path) -> None:
     with simulated(1, tmp_path, "ABCDE") as world:
         for name in "DE":
             world.crash(name, power=False)

@@ -1,4 +1,4 @@
-"""Snapshots: a kill at any moment loses nothing, a large one arrives, a damaged one stops."""
+"""Tests for Raft snapshots: crash safety, transfer to peers and damaged files."""
 
 from __future__ import annotations
 
@@ -46,27 +46,27 @@ def test_equal_states_give_equal_files(tmp_path: Path) -> None:
     assert (tmp_path / "a").read_bytes() == (tmp_path / "b").read_bytes()
 
 
-def test_a_torn_or_damaged_snapshot_never_reads(tmp_path: Path) -> None:
+def test_torn_or_damaged_snapshot_is_rejected(tmp_path: Path) -> None:
     path = tmp_path / "s"
     snapshots.write(path, PREV, LAST, [os.urandom(500)])
-    whole = path.read_bytes()
-    for size in (0, 5, 100, len(whole) - 1):
-        path.write_bytes(whole[:size])
+    content = path.read_bytes()
+    for size in (0, 5, 100, len(content) - 1):
+        path.write_bytes(content[:size])
         with pytest.raises(SnapshotDamaged):
             _read(path)
-    path.write_bytes(whole[:200] + bytes([whole[200] ^ 1]) + whole[201:])
+    path.write_bytes(content[:200] + bytes([content[200] ^ 1]) + content[201:])
     with pytest.raises(SnapshotDamaged):
         _read(path)
 
 
 def _ship(store: SnapshotStore, data: bytes) -> bool:
-    """Hands a snapshot to `store` in pieces of ten bytes."""
-    for at in range(0, len(data), 10):
-        store.setTransmissionData((data[at : at + 10], at == 0, False))
+    """Send a snapshot to `store` in 10-byte chunks."""
+    for offset in range(0, len(data), 10):
+        store.setTransmissionData((data[offset : offset + 10], offset == 0, False))
     return store.setTransmissionData((b"", False, True))
 
 
-def test_a_damaged_shipment_leaves_the_own_snapshot_and_is_not_acknowledged(
+def test_damaged_transfer_is_not_acknowledged_and_keeps_the_local_snapshot(
     tmp_path: Path,
 ) -> None:
     snapshots.write(tmp_path / "own", PREV, LAST, [b"own"])
@@ -79,7 +79,7 @@ def test_a_damaged_shipment_leaves_the_own_snapshot_and_is_not_acknowledged(
     assert _read(store.path)[2] == b"sent"
 
 
-def test_an_old_shipment_does_not_take_the_machine_back(tmp_path: Path) -> None:
+def test_stale_transfer_does_not_roll_back_the_state_machine(tmp_path: Path) -> None:
     snapshots.write(tmp_path / "sent", PREV, LAST, [b"sent"])
     store = SnapshotStore(tmp_path / "own")
     store.applied = lambda: 9
@@ -87,7 +87,7 @@ def test_an_old_shipment_does_not_take_the_machine_back(tmp_path: Path) -> None:
     assert not store.path.exists()
 
 
-def test_r19_a_snapshot_overtaken_by_a_shipped_one_is_dropped(tmp_path: Path) -> None:
+def test_r19_local_snapshot_is_dropped_when_a_newer_one_is_received(tmp_path: Path) -> None:
     snapshots.write(tmp_path / "sent", (b"", 98, 1), (b"", 99, 1), [b"newer"])
     store = SnapshotStore(tmp_path / "own", fork=False)
     store.serialize(((None, lambda: [b"older"]), LAST, PREV, None), PREV[1])
@@ -96,25 +96,23 @@ def test_r19_a_snapshot_overtaken_by_a_shipped_one_is_dropped(tmp_path: Path) ->
     assert _read(store.path)[2] == b"newer"
 
 
-def test_a_snapshot_that_took_long_is_rested_from(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    at = [100.0]
-    monkeypatch.setattr(snapshots, "now", lambda: at[0])
+def test_slow_snapshot_delays_the_next_one(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    clock = [100.0]
+    monkeypatch.setattr(snapshots, "now", lambda: clock[0])
 
     def slow() -> list[bytes]:
-        at[0] += 2.0
+        clock[0] += 2.0
         return [b"large"]
 
     store = SnapshotStore(tmp_path / "own", fork=False)
     store.serialize(((None, slow), LAST, PREV, None), PREV[1])
     assert store.checkSerializing()[0] == SERIALIZER_STATE.SUCCESS
     assert store.checkSerializing() == (SERIALIZER_STATE.SERIALIZING, None)
-    at[0] += 2.0 * snapshots.SNAPSHOT_PAUSE_FACTOR
+    clock[0] += 2.0 * snapshots.SNAPSHOT_PAUSE_FACTOR
     assert store.checkSerializing() == (SERIALIZER_STATE.NOT_SERIALIZING, None)
 
 
-def test_the_machine_is_read_in_the_child_not_in_the_tick_thread(tmp_path: Path) -> None:
+def test_state_is_serialized_in_a_child_process(tmp_path: Path) -> None:
     class Teller(Machine):
         def snapshot(self) -> list[bytes]:
             (tmp_path / "pid").write_text(str(os.getpid()))
@@ -204,7 +202,7 @@ os.kill(os.getpid(), 9)
 
 
 @pytest.mark.parametrize("delay_s", [0.0, 0.9])
-def test_r8_kill_nine_during_the_snapshot_loses_nothing(tmp_path: Path, delay_s: float) -> None:
+def test_r8_sigkill_during_a_snapshot_loses_nothing(tmp_path: Path, delay_s: float) -> None:
     (address,) = free_addresses(1)
     victim = subprocess.run(
         [sys.executable, "-c", _VICTIM, str(tmp_path), address, str(delay_s)],
@@ -215,20 +213,20 @@ def test_r8_kill_nine_during_the_snapshot_loses_nothing(tmp_path: Path, delay_s:
     )
     assert victim.returncode == -signal.SIGKILL, victim.stderr
     assert victim.stdout == "acked\n"
-    again = Member(tmp_path, address)  # at once: the orphan must not hold the port
-    again.must(b"after")
+    restarted = Member(tmp_path, address)  # immediately: the orphan must not hold the port
+    restarted.must(b"after")
     expected = [b"before %d" % n for n in range(200)] + [b"started"]
     expected += [b"during %d" % n for n in range(40)] + [b"after"]
-    assert again.machine.commands() == expected
-    time.sleep(1.2)  # the orphan ends, and must not have put its file in place
-    stop([again])
+    assert restarted.machine.commands() == expected
+    time.sleep(1.2)  # the orphan exits, and must not have installed its snapshot
+    stop([restarted])
     once_more = Member(tmp_path, address)
     once_more.must(b"last")
     assert once_more.machine.commands() == [*expected, b"last"]
     stop([once_more])
 
 
-def test_r8_a_crash_between_naming_and_trimming_keeps_the_tail(tmp_path: Path) -> None:
+def test_r8_crash_between_rename_and_log_trim_keeps_the_tail(tmp_path: Path) -> None:
     (address,) = free_addresses(1)
     member = Member(tmp_path, address)
     for n in range(30):
@@ -239,22 +237,22 @@ def test_r8_a_crash_between_naming_and_trimming_keeps_the_tail(tmp_path: Path) -
     state.log = [(i, raw) for i, raw in member.machine.log if i <= last[1]]
     stop([member])
     snapshots.write(tmp_path / "raft.snapshot", prev, last, state.snapshot())
-    again = Member(tmp_path, address)
-    again.must(b"after")
-    assert again.machine.commands() == [b"%d" % n for n in range(30)] + [b"after"]
-    stop([again])
+    restarted = Member(tmp_path, address)
+    restarted.must(b"after")
+    assert restarted.machine.commands() == [b"%d" % n for n in range(30)] + [b"after"]
+    stop([restarted])
 
 
 def test_r16_a_large_snapshot_reaches_a_member_that_lost_everything(tmp_path: Path) -> None:
     addresses = free_addresses(3)
-    # Long time-outs, so that a machine that is short of CPU does not cost the leadership either.
+    # Use long timeouts, so that a CPU shortage does not cause a leader change.
     patient = {"heartbeat_timeout_us": 3_000_000, "election_timeout_us": 6_000_000}
     members = group(tmp_path, addresses, snapshot_threshold=1_000_000, **patient)
     head = leader(members)
     big = [os.urandom(1 << 20) for _ in range(24)]  # does not compress
     for raw in big:
         head.must(raw)
-    # On a slow machine a command that had no answer in time is proposed, and applied, once more.
+    # On a slow machine, a command that times out is proposed and applied again.
     until(lambda: all(set(big) <= set(m.machine.commands()) for m in members))
     lost = next(m for m in members if m is not head)
     stop([lost])
@@ -266,16 +264,16 @@ def test_r16_a_large_snapshot_reaches_a_member_that_lost_everything(tmp_path: Pa
     until(lambda: all(m.node.status().log_entries < 10 for m in members if m is not lost))
     term = head.node.status().term
     config = lost.node.config
-    again = Member(config.data_dir, config.address, config.peers, **patient)
-    until(lambda: set(big) <= set(again.machine.commands()))
+    restarted = Member(config.data_dir, config.address, config.peers, **patient)
+    until(lambda: set(big) <= set(restarted.machine.commands()))
     head.must(b"after")
-    until(lambda: again.machine.commands() == head.machine.commands())
-    assert again.machine.commands()[-1] == b"after"
+    until(lambda: restarted.machine.commands() == head.machine.commands())
+    assert restarted.machine.commands()[-1] == b"after"
     assert head.node.status().term == term, "shipping must not cost the leadership"
-    stop([m for m in members if m is not lost] + [again])
+    stop([m for m in members if m is not lost] + [restarted])
 
 
-def test_commits_go_on_while_a_large_snapshot_is_written(tmp_path: Path) -> None:
+def test_commits_continue_while_a_large_snapshot_is_written(tmp_path: Path) -> None:
     class Slow(Machine):
         def snapshot(self) -> list[bytes]:
             (tmp_path / "begun").touch()
@@ -295,7 +293,7 @@ def test_commits_go_on_while_a_large_snapshot_is_written(tmp_path: Path) -> None
     stop([member])
 
 
-def test_a_snapshot_that_cannot_be_written_is_told_of_and_tried_again(
+def test_snapshot_write_error_is_reported_and_retried(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     class Full(Machine):

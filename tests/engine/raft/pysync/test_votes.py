@@ -1,4 +1,4 @@
-"""Elections: a healthy leader is left alone, a vote counts once, the lease ends in time."""
+"""Tests for elections: leader stability, vote counting, leases and leadership transfer."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from tests.simulation.raft_sim.world import World, simulated
 
 @pytest.fixture
 def world(tmp_path: Path) -> Iterator[World]:
-    """A calm group with a leader."""
+    """A stable group with a leader."""
     with simulated(1, tmp_path) as calm:
         _pass(calm, 10.0)
         yield calm
@@ -36,7 +36,7 @@ def _isolate(world: World, name: str) -> None:
             world.links.cut(*sorted((name, other)))
 
 
-def test_r7_a_follower_that_returns_deposes_nobody(world: World) -> None:
+def test_r7_returning_follower_does_not_depose_the_leader(world: World) -> None:
     head = _leader(world)
     term = world.replicas[head].raftCurrentTerm
     away = next(n for n in world.names if n != head)
@@ -48,7 +48,7 @@ def test_r7_a_follower_that_returns_deposes_nobody(world: World) -> None:
     assert {r.raftCurrentTerm for r in world.replicas.values()} == {term}
 
 
-def test_a_follower_that_hears_no_leader_knows_none(world: World) -> None:
+def test_isolated_follower_reports_no_leader(world: World) -> None:
     head = _leader(world)
     away = next(n for n in world.names if n != head)
     assert world.replicas[away].leader_heard() == Node(head)
@@ -60,7 +60,7 @@ def test_a_follower_that_hears_no_leader_knows_none(world: World) -> None:
     assert world.replicas[away].leader_heard() == Node(head)
 
 
-def test_a_stalled_follower_reads_its_mail_before_it_stands(world: World) -> None:
+def test_stalled_follower_reads_pending_messages_before_starting_an_election(world: World) -> None:
     head = _leader(world)
     term = world.replicas[head].raftCurrentTerm
     name = next(n for n in world.names if n != head)
@@ -78,7 +78,7 @@ def test_a_stalled_follower_reads_its_mail_before_it_stands(world: World) -> Non
 
 
 @pytest.mark.parametrize("gap", [0.3, 0.6, 0.9])
-def test_nodes_whose_every_tick_is_late_still_elect(world: World, gap: float) -> None:
+def test_leader_is_elected_even_if_every_tick_is_late(world: World, gap: float) -> None:
     head = _leader(world)
     _isolate(world, head)
     others = [n for n in world.names if n != head]
@@ -94,7 +94,7 @@ def test_nodes_whose_every_tick_is_late_still_elect(world: World, gap: float) ->
     pytest.fail("nobody was elected")
 
 
-def test_a_late_tick_puts_off_neither_a_node_alone_nor_an_agreed_election(
+def test_late_tick_does_not_postpone_a_single_node_or_forced_election(
     world: World, tmp_path: Path
 ) -> None:
     follower = next(r for r in world.replicas.values() if not r.lease_ok())
@@ -122,13 +122,13 @@ def test_a_voter_counts_once(world: World) -> None:
     assert replica._SyncObj__raftState != LEADER
 
 
-def test_the_lease_of_a_leader_cut_off_ends_before_another_can_begin(world: World) -> None:
+def test_isolated_leaders_lease_ends_before_the_next_one_begins(world: World) -> None:
     head = _leader(world)
     _isolate(world, head)
     ended = began = 0.0
     start = world.clock[0]
     while not began and world.clock[0] < start + 10:
-        world.step(0.01, smooth=True)  # each step also checks that there is one lease at most
+        world.step(0.01, smooth=True)  # each step also checks that at most one lease is valid
         if not ended and not world.replicas[head].lease_ok():
             ended = world.clock[0]
         if any(r.lease_ok() for n, r in world.replicas.items() if n != head):
@@ -144,14 +144,14 @@ def test_a_transfer_ends_the_lease_at_once(world: World) -> None:
     assert _leader(world) != head
 
 
-def test_a_transfer_waits_until_the_successor_has_all_and_appends_nothing_meanwhile(
+def test_transfer_waits_for_the_successor_to_catch_up_and_blocks_appends(
     world: World,
 ) -> None:
     head = _leader(world)
     replica = world.replicas[head]
     for number in range(3):
         replica.submit(b"before %d" % number, lambda *_: None)
-    replica.doTick(0.0)  # appended and sent, and acknowledged by nobody
+    replica.doTick(0.0)  # appended and sent, but not acknowledged
     replica.transferLeadership()
     replica.submit(b"behind", lambda *_: None)
     replica.doTick(0.0)
@@ -162,7 +162,7 @@ def test_a_transfer_waits_until_the_successor_has_all_and_appends_nothing_meanwh
     assert not replica.handing_over
 
 
-def test_a_transfer_to_nobody_who_can_take_it_leaves_the_leader_at_work(world: World) -> None:
+def test_transfer_to_an_unreachable_node_keeps_the_leader(world: World) -> None:
     head = _leader(world)
     replica = world.replicas[head]
     away = next(n for n in world.names if n != head)
@@ -176,17 +176,22 @@ def test_a_transfer_to_nobody_who_can_take_it_leaves_the_leader_at_work(world: W
     assert not replica.handing_over
 
 
-def test_r18_a_vote_is_refused_while_a_leader_is_heard_unless_it_let_go(world: World) -> None:
+def test_r18_vote_is_refused_while_a_leader_is_active_unless_it_stepped_down(world: World) -> None:
     head = _leader(world)
     voter, candidate = [n for n in world.names if n != head][:2]
     replica = world.replicas[voter]
     term = replica.raftCurrentTerm + 1
     end = replica.journal[-1]
-    ask = {"type": "request_vote", "term": term, "last_log_index": end[1], "last_log_term": end[2]}
-    hear = world.links.ends[voter]._onMessageReceived
-    hear(Node(candidate), dict(ask))
+    request = {
+        "type": "request_vote",
+        "term": term,
+        "last_log_index": end[1],
+        "last_log_term": end[2],
+    }
+    receive = world.links.ends[voter]._onMessageReceived
+    receive(Node(candidate), dict(request))
     assert replica.raftCurrentTerm == term - 1
-    hear(Node(candidate), {"type": "released", "term": term})
-    hear(Node(candidate), dict(ask))
+    receive(Node(candidate), {"type": "released", "term": term})
+    receive(Node(candidate), dict(request))
     assert replica.raftCurrentTerm == term
     assert replica.journal.getVotedForNodeId() == candidate

@@ -1,4 +1,4 @@
-"""The wire: strangers are neither obeyed nor decoded, and cannot take the port away."""
+"""Tests for the Raft transport: authentication, encryption, framing and the listener."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ SECRET = "thirty-two random characters !!!"
 
 @pytest.fixture
 def sealed(tmp_path: Path) -> Iterator[Member]:
-    """One node of a group of three with a secret; its peers are not there."""
+    """One running node of a three-node group that has a secret. Its peers are down."""
     addresses = free_addresses(3)
     member = Member(tmp_path, addresses[0], tuple(addresses[1:]), secret=SECRET)
     until(lambda: _port_open(addresses[0]))
@@ -50,7 +50,7 @@ def _dial(address: str) -> socket.socket:
 
 
 def _hung_up(link: socket.socket) -> bool:
-    """True when the node closed the link without a byte of answer."""
+    """Return whether the node closed the connection without sending anything."""
     try:
         return link.recv(1) == b""
     except ConnectionResetError:
@@ -81,7 +81,7 @@ def _stock_frames(address: str) -> list[bytes]:
     ]
 
 
-def test_s1_s2_a_peer_without_the_secret_gets_nothing_decoded(
+def test_s1_s2_frames_from_a_peer_without_the_secret_are_not_decoded(
     sealed: Member, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     decoded: list[bytes] = []
@@ -95,7 +95,7 @@ def test_s1_s2_a_peer_without_the_secret_gets_nothing_decoded(
     assert not sealed.fatal
 
 
-def test_s1_s2_on_loopback_without_a_secret_strangers_are_not_obeyed(tmp_path: Path) -> None:
+def test_s1_s2_unknown_peers_are_rejected_on_loopback_without_a_secret(tmp_path: Path) -> None:
     (address,) = free_addresses(1)
     member = Member(tmp_path, address)
     member.must(b"mine")
@@ -108,24 +108,24 @@ def test_s1_s2_on_loopback_without_a_secret_strangers_are_not_obeyed(tmp_path: P
     stop([member])
 
 
-def test_s1_what_the_library_would_unpickle_may_name_no_global() -> None:
+def test_s1_unpickling_rejects_globals() -> None:
     assert pysyncobj.pickle.loads(pickle.dumps({"plain": [1, b"x"]})) == {"plain": [1, b"x"]}
     with pytest.raises(pickle.UnpicklingError, match="forbidden"):
         pysyncobj.pickle.loads(pickle.dumps(_Bomb()))
 
 
-def test_s3_a_long_frame_of_a_stranger_is_refused_at_its_first_bytes(sealed: Member) -> None:
+def test_s3_oversized_frame_from_an_unknown_peer_is_rejected_by_its_header(sealed: Member) -> None:
     link = _dial(sealed.node.config.address)
     link.sendall(struct.pack("<I", STRANGER_BYTES_MAX + 1))
     assert _hung_up(link)
 
 
-def test_s3_a_frame_that_unfolds_without_end_is_refused() -> None:
+def test_s3_decompression_bomb_is_rejected() -> None:
     with pytest.raises(ValueError, match="unfolds"):
         unpack(b"\x01" + zlib.compress(bytes(wire.FRAME_BYTES_MAX + 1), 1))
 
 
-def test_frames_are_squeezed_as_any_zlib_does() -> None:
+def test_frames_use_standard_zlib_compression() -> None:
     message = {"type": "append_entries", "entries": [["x" * 2000, 1, 1]]}
     packed = pack(message)
     assert packed[:1] == b"\x01"
@@ -141,14 +141,15 @@ def test_s4_the_listener_survives_a_shortage_of_descriptors(tmp_path: Path) -> N
     host, _, port = address.rpartition(":")
     links = [socket.socket() for _ in range(5)]
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    taken: list[int] = []
+    descriptors: list[int] = []
     resource.setrlimit(resource.RLIMIT_NOFILE, (256, hard))
     try:
         # Another thread may free a descriptor, with which the node then accepts the link.
         for link in links:
-            with pytest.raises(OSError, match="Too many open files"):  # noqa: PT012  # fills up
+            # uses them all up
+            with pytest.raises(OSError, match="Too many open files"):  # noqa: PT012
                 while True:
-                    taken.append(os.open(os.devnull, os.O_RDONLY))
+                    descriptors.append(os.open(os.devnull, os.O_RDONLY))
             link.settimeout(3)
             link.connect((host, int(port)))
             with contextlib.suppress(TimeoutError):
@@ -159,7 +160,7 @@ def test_s4_the_listener_survives_a_shortage_of_descriptors(tmp_path: Path) -> N
     finally:
         for link in links:
             link.close()
-        for fd in taken:
+        for fd in descriptors:
             os.close(fd)
         resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))
     later = _dial(address)
@@ -169,13 +170,13 @@ def test_s4_the_listener_survives_a_shortage_of_descriptors(tmp_path: Path) -> N
     stop([member])
 
 
-def test_s5_nothing_is_sent_to_a_peer_that_did_not_answer_the_hello(tmp_path: Path) -> None:
+def test_s5_nothing_is_sent_to_a_peer_before_the_handshake_completes(tmp_path: Path) -> None:
     with socket.create_server(("127.0.0.1", 0)) as silent:
         silent.settimeout(60)
         peer = f"127.0.0.1:{silent.getsockname()[1]}"
-        own = free_addresses(1)[0].replace("127.0.0.1", "localhost")
-        member = Member(tmp_path, own, (peer,), secret=SECRET)
-        link, _ = silent.accept()  # "localhost" sorts behind, so it is the member that dials
+        own_address = free_addresses(1)[0].replace("127.0.0.1", "localhost")
+        member = Member(tmp_path, own_address, (peer,), secret=SECRET)
+        link, _ = silent.accept()  # "localhost" sorts last, so the member opens the connection
         node = member.node._replica
         until(lambda: node._prevote_term is not None, "it wants to be elected")
         stop([member])
@@ -187,7 +188,7 @@ def test_s5_nothing_is_sent_to_a_peer_that_did_not_answer_the_hello(tmp_path: Pa
     assert len(received) == 4 + size, "the hello, and nothing behind it"
 
 
-def test_members_with_one_secret_agree_and_one_with_another_stays_out(tmp_path: Path) -> None:
+def test_member_with_a_different_secret_is_excluded(tmp_path: Path) -> None:
     addresses = free_addresses(3)
     insiders = [
         Member(tmp_path / a[-5:], a, tuple(b for b in addresses if b != a), secret=SECRET)
@@ -201,24 +202,24 @@ def test_members_with_one_secret_agree_and_one_with_another_stays_out(tmp_path: 
     stop([*insiders, outsider])
 
 
-def test_a_secret_is_replaced_node_by_node_without_losing_the_majority(tmp_path: Path) -> None:
+def test_secret_is_rotated_node_by_node_without_losing_the_majority(tmp_path: Path) -> None:
     new = SECRET[::-1]
     members = group(tmp_path, free_addresses(3), secret=SECRET)
     rounds = ({"secret": new, "previous_secret": SECRET}, {"secret": new})
     sent = []
     for secrets in rounds:
-        for place in range(3):
-            config = members[place].node.config
-            stop([members[place]])
-            rest = [member for member in members if member is not members[place]]
-            leader(rest).must(b"%d" % len(sent))
+        for index in range(3):
+            config = members[index].node.config
+            stop([members[index]])
+            remaining = [member for member in members if member is not members[index]]
+            leader(remaining).must(b"%d" % len(sent))
             sent.append(b"%d" % len(sent))
-            members[place] = Member(config.data_dir, config.address, config.peers, **secrets)
-            until(lambda again=members[place]: again.machine.commands() == sent)
+            members[index] = Member(config.data_dir, config.address, config.peers, **secrets)
+            until(lambda again=members[index]: again.machine.commands() == sent)
     stop(members)
 
 
-def test_nothing_readable_of_a_command_is_on_a_sealed_wire() -> None:
+def test_frames_are_encrypted_and_cannot_be_replayed() -> None:
     sealer = Sealer([SECRET])
     dialler, acceptor = sealer.session(dialled=True), sealer.session(dialled=False)
     a, b = os.urandom(32), os.urandom(32)
@@ -234,7 +235,7 @@ def test_nothing_readable_of_a_command_is_on_a_sealed_wire() -> None:
             acceptor.open(replayed, mine=b, theirs=a)
 
 
-def test_a_flipped_bit_breaks_the_seal() -> None:
+def test_flipped_bit_fails_authentication() -> None:
     session = Session(SECRET.encode(), dialled=True)
     frame = bytearray(session.seal(b"x" * 32, mine=b"r" * 32, theirs=None))
     frame[-1] ^= 1
@@ -266,7 +267,7 @@ def test_a_flipped_bit_breaks_the_seal() -> None:
         {"type": "apply_command_response", "request_id": 1},
     ],
 )
-def test_an_ill_formed_message_is_known_as_such(message: Any) -> None:
+def test_malformed_message_is_detected(message: Any) -> None:
     assert not well_formed(message)
 
 
@@ -277,26 +278,26 @@ def test_a_message_survives_packing_whatever_its_length() -> None:
         assert well_formed(msgspec.msgpack.decode(msgspec.msgpack.encode(message)))
 
 
-def test_a_restarted_member_is_heard_again(tmp_path: Path) -> None:
+def test_restarted_member_reconnects(tmp_path: Path) -> None:
     members = group(tmp_path, free_addresses(3), secret=SECRET)
     head = leader(members)
     head.must(b"x")
     other = next(m for m in members if m is not head)
     config = other.node.config
     stop([other])
-    again = Member(config.data_dir, config.address, config.peers, secret=SECRET)
+    restarted = Member(config.data_dir, config.address, config.peers, secret=SECRET)
     head.must(b"y")
-    until(lambda: again.machine.commands() == [b"x", b"y"])
-    stop([m for m in members if m is not other] + [again])
+    until(lambda: restarted.machine.commands() == [b"x", b"y"])
+    stop([m for m in members if m is not other] + [restarted])
 
 
-def test_addresses_are_written_as_python_writes_them() -> None:
+def test_inet_ntop_keeps_its_standard_format() -> None:
     assert socket.inet_ntop(socket.AF_INET, bytes([127, 0, 0, 1])) == "127.0.0.1"
 
 
 def test_a_listener_whose_port_is_taken_closes_its_socket() -> None:
-    with socket.create_server(("127.0.0.1", 0)) as taken:
-        server = wire.Server(None, *taken.getsockname(), onNewConnection=None)
+    with socket.create_server(("127.0.0.1", 0)) as occupied:
+        server = wire.Server(None, *occupied.getsockname(), onNewConnection=None)
         with pytest.raises(OSError, match="in use"):
             server.bind()
     assert server._TcpServer__socket.fileno() == -1
