@@ -1,6 +1,7 @@
-"""Projects entries until it is killed: `python history_child.py DATA_DIR FIRST`.
+"""Child process that writes history entries until it is killed.
 
-Prints the watermark after each wait, so that the parent knows what was acknowledged.
+Usage: `python history_child.py DATA_DIR FIRST`. It prints the watermark after each wait, so that
+the parent knows what was acknowledged.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ PER_ENTRY = 20
 def main() -> None:
     history = History(Path(sys.argv[1]), node="child", clock=SystemClock())
     history.start()
-    for index in range(history.watermark - 5, ENTRIES):  # from before the watermark: skipped
+    for index in range(history.watermark - 5, ENTRIES):  # entries below the watermark are skipped
         events = [event for position in range(PER_ENTRY) for event in ended(index, position)]
         history.project(committed(index, "RecordExecutions", *events))
         if index % 7 == 0 and history.wait_for(index, 120):

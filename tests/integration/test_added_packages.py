@@ -1,4 +1,4 @@
-"""A package beside Chronos adds one of each on a real node, and broken ones stop nothing."""
+"""Tests for Python plugin packages on a real node, including broken packages."""
 
 from __future__ import annotations
 
@@ -39,11 +39,11 @@ BROKEN = {
     ),
     "older": ("chronos.vaults", "older", "older = print"),
 }
-"""A package: the group and the name of its entry, and what its module says."""
+"""Broken packages by name: entry-point group, entry name and module source."""
 
 
 def install(folder: Path) -> None:
-    """Install the example as people do, and leave beside it what damaged installations have."""
+    """Install the example package with pip, and add the broken packages next to it."""
     command = [sys.executable, "-m", "uv", "pip", "install", "--quiet", "--no-deps"]
     subprocess.run([*command, "--target", str(folder), str(EXAMPLE)], check=True)
     for name, (group, entry, code) in BROKEN.items():
@@ -65,14 +65,14 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
 def node(folder: Path) -> Iterator[Node]:
     install(folder / "packages")
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(Node, "forks", None)  # what is installed is found as a process begins
+        patch.setattr(Node, "forks", None)  # packages are discovered at process start
         patch.setenv("PYTHONPATH", str(folder / "packages"))
         node = Cluster(folder, 1).start().nodes[0]
     yield node
     node.stop()
 
 
-def test_a_protocol_carries_runs(node: Node) -> None:
+def test_a_plugin_protocol_dispatches_runs(node: Node) -> None:
     lines: list[str] = []
 
     class Graphite(socketserver.StreamRequestHandler):
@@ -94,27 +94,29 @@ def test_a_protocol_carries_runs(node: Node) -> None:
         server.shutdown()
     assert lines[0].startswith("shop.runs 1 ")
     dispatch["graphite"] = {"url": url, "metric": "a b"}
-    answer = HTTP.post(f"{node.url}/api/v1/jobs", json=job | {"name": "faulty"}).json()
-    assert answer["error"]["details"][0]["field"] == "dispatch.graphite.metric"
+    response = HTTP.post(f"{node.url}/api/v1/jobs", json=job | {"name": "faulty"}).json()
+    assert response["error"]["details"][0]["field"] == "dispatch.graphite.metric"
 
 
-def test_a_kind_has_all_that_kinds_have(node: Node, folder: Path) -> None:
+def test_a_plugin_kind_works_in_the_api_and_cli(node: Node, folder: Path) -> None:
     contact = {"kind": "contact", "name": "ann", "phone": "+49 30 1234", "services": ["shop"]}
     node.request("POST", "/api/v1/contacts", json=contact)
     command = [sys.executable, "-m", "app.cli.main", "--url", node.url, "get", "contact", "ann"]
-    there = {**os.environ, "PYTHONPATH": str(folder / "packages")}
-    shown = subprocess.run(command, cwd=ROOT, env=there, check=True, capture_output=True, text=True)
-    assert "phone: +49 30 1234" in shown.stdout
+    environment = {**os.environ, "PYTHONPATH": str(folder / "packages")}
+    result = subprocess.run(
+        command, cwd=ROOT, env=environment, check=True, capture_output=True, text=True
+    )
+    assert "phone: +49 30 1234" in result.stdout
 
 
-def test_a_channel_takes_notifications(node: Node, folder: Path) -> None:
+def test_a_plugin_channel_receives_notifications(node: Node, folder: Path) -> None:
     file = folder / "ops.log"
     node.request("POST", "/api/v1/channels", json={"name": "ops", "address": f"logfile://{file}"})
     node.request("POST", "/api/v1/channels/default/ops/-/test")
     assert json.loads(file.read_text())["title"] == "Chronos can reach you here"
 
 
-def test_a_vault_gives_secrets(node: Node, folder: Path) -> None:
+def test_a_plugin_vault_provides_secrets(node: Node, folder: Path) -> None:
     (folder / "secrets").mkdir()
     (folder / "secrets" / "token").write_text("opensesame\n")
     vault = {"name": "files", "provider": "folder", "mount": str(folder / "secrets")}
@@ -130,32 +132,32 @@ def test_a_vault_gives_secrets(node: Node, folder: Path) -> None:
     assert program.headers[0]["X-Token"] == "opensesame"
 
 
-def test_a_detector_judges_runs(node: Node, folder: Path) -> None:
+def test_a_plugin_detector_flags_runs(node: Node, folder: Path) -> None:
     with (folder / "past.csv").open("w", newline="") as file:
         writer = csv.writer(file)
         writer.writerow(["job", "started_at", "duration_ms", "exit_code"])
         for number in range(80):
-            at = rfc3339(1_769_850_000_000_000 + number * 60_000_000)
-            writer.writerow(["old", at, 90_000 if number == 50 else 1_000 + number, 0])
+            started_at = rfc3339(1_769_850_000_000_000 + number * 60_000_000)
+            writer.writerow(["old", started_at, 90_000 if number == 50 else 1_000 + number, 0])
     command = [sys.executable, "-m", "app.cli.main", "--url", node.url, "import", "history"]
     command += [str(folder / "past.csv"), "--label", "cron"]
     subprocess.run(command, cwd=ROOT, check=True, capture_output=True)
 
     def judged() -> Any:
         path = "/api/v1/jobs/default/old/anomalies?detector=tenfold"
-        answer = HTTP.get(node.url + path)
-        data = answer.json()["data"]  # none before the rows are written
-        return data if answer.is_success and len(data["runs"]) == 80 else None
+        response = HTTP.get(node.url + path)
+        data = response.json()["data"]  # None until the rows are written
+        return data if response.is_success and len(data["runs"]) == 80 else None
 
     data = wait_for(judged, what="the past")
-    assert [place for place, run in enumerate(data["runs"]) if run["flagged"]] == [50]
-    known = {one["name"]: one for one in data["detectors"]}
-    assert known["tenfold"]["watching"]
+    assert [index for index, run in enumerate(data["runs"]) if run["flagged"]] == [50]
+    detectors = {detector["name"]: detector for detector in data["detectors"]}
+    assert detectors["tenfold"]["watching"]
 
 
-def test_what_is_broken_is_left_out_and_said(node: Node) -> None:
-    found = node.request("GET", "/api/v1/plugins/-/status")["installed"]
-    assert {one["name"]: one["problem"] for one in found if not one["nodes"]} == {
+def test_broken_packages_are_skipped_and_reported(node: Node) -> None:
+    installed = node.request("GET", "/api/v1/plugins/-/status")["installed"]
+    assert {entry["name"]: entry["problem"] for entry in installed if not entry["nodes"]} == {
         "ends": "cannot be loaded: 3",
         "lacks": "needs a_library_that_nobody_has, which is not installed here",
         "kafka": "cannot be loaded: the protocol kafka is already registered",
@@ -166,14 +168,14 @@ def test_what_is_broken_is_left_out_and_said(node: Node) -> None:
         "tenfold": "cannot be loaded: the detector tenfold already exists",
         "odd": "cannot be loaded: the plural 'odd/{s}' is not valid in a URL",
     }
-    works = [one for one in found if one["nodes"] == ["n1"]]
-    assert {one["package"] for one in works} == {"chronos-example"}
+    works = [entry for entry in installed if entry["nodes"] == ["n1"]]
+    assert {entry["package"] for entry in works} == {"chronos-example"}
     assert len(works) == 6
     assert "is for chronos-cron <0.1" in node.log()
 
 
-def test_a_node_without_the_package_keeps_what_it_brought(node: Node) -> None:
-    """The last one here: whoever leaves a package out, as on some nodes, loses nothing by it."""
+def test_a_node_without_the_package_keeps_its_data(node: Node) -> None:
+    """Must run last in this module, because it restarts the node without the package."""
     node.stop()
     node.start()
     wait_for(node.healthy, what="the node is back")

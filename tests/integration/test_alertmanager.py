@@ -1,4 +1,4 @@
-"""A real Alertmanager takes an incident, and its end."""
+"""Tests that a real Alertmanager receives an incident and its resolution."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from tests.kit.programs import require_program
 
 
 @pytest.mark.external
-def test_an_incident_is_an_alert_until_it_is_over(tmp_path: Path) -> None:
+def test_an_incident_is_an_active_alert_until_it_is_resolved(tmp_path: Path) -> None:
     config = tmp_path / "alertmanager.yaml"
     config.write_text("route: {receiver: nobody}\nreceivers: [{name: nobody}]\n")
     url = f"http://127.0.0.1:{free_ports(1)[0]}"

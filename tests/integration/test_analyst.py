@@ -1,4 +1,4 @@
-"""A real node finds what is unusual in its jobs' runs, and people's judgement survives its end."""
+"""Tests that a real node detects anomalies, and that muting one survives a crash."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def charted(node: Node) -> dict[str, Any]:
     return chart
 
 
-def test_a_failing_job_is_found_judged_and_remembered(
+def test_an_anomaly_is_detected_muted_and_survives_a_crash(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("CHRONOS_ANALYTICS__INTERVAL", "1s")
@@ -43,16 +43,20 @@ def test_a_failing_job_is_found_judged_and_remembered(
         node.kill()
         node.start()
         wait_for(node.healthy)
-        (again,) = found(node)
-        assert (again["id"], again["state"], again["note"]) == (finding["id"], "muted", "known")
+        (restored,) = found(node)
+        assert (restored["id"], restored["state"], restored["note"]) == (
+            finding["id"],
+            "muted",
+            "known",
+        )
         wait_for(lambda: charted(node)["verdict"]["unusual"] > 1, what="a second failure")
         chart = charted(node)
         assert chart["runs"][-1]["flagged"]
         assert chart["verdict"]["latest"] == chart["verdict"]["unusual"]
-        words = chart["verdict"]["words"]
-        assert "runs were outside the expected range, including the latest" in words
-        asked = ("job", "anomalies", "default/bad", "--detector", "failure_spike")
-        told_by_cli = CliRunner().invoke(app, ["--url", node.url, *asked]).stdout
+        summary = chart["verdict"]["words"]
+        assert "runs were outside the expected range, including the latest" in summary
+        args = ("job", "anomalies", "default/bad", "--detector", "failure_spike")
+        told_by_cli = CliRunner().invoke(app, ["--url", node.url, *args]).stdout
         assert "Judged by failure_spike (" in told_by_cli
         assert chart["runs"][-1]["execution_id"] in told_by_cli
 

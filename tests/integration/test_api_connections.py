@@ -1,4 +1,4 @@
-"""Callers that ask nothing make room for those that do; over real sockets."""
+"""Tests over real sockets that idle connections are closed to admit active ones."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from tests.kit.cluster import free_ports, wait_for
 
 
 class Requests:
-    """Those that are under way until they may end."""
+    """Synchronization for requests that block until the test releases them."""
 
     def __init__(self) -> None:
         self.begun = threading.Semaphore(0)
@@ -36,7 +36,7 @@ def requests() -> Requests:
 
 @pytest.fixture
 def port(requests: Requests) -> Iterator[int]:
-    """A server that has four connections at most."""
+    """Port of a server that allows at most four connections."""
     port = free_ports(1)[0]
 
     async def app(scope: Any, receive: Any, send: Any) -> None:
@@ -64,7 +64,7 @@ def ask(port: int, path: str = "/") -> httpx.Response:
     return httpx.get(f"http://127.0.0.1:{port}{path}", trust_env=False, timeout=60)
 
 
-def test_whoever_was_silent_for_longest_leaves_first(port: int) -> None:
+def test_the_longest_idle_connection_is_closed_first(port: int) -> None:
     with contextlib.ExitStack() as callers:
         silent = [
             callers.enter_context(socket.create_connection(("127.0.0.1", port))) for _ in range(4)
@@ -76,11 +76,11 @@ def test_whoever_was_silent_for_longest_leaves_first(port: int) -> None:
         assert silent[3].recv(65536).startswith(b"HTTP/1.1 200")
 
 
-def test_a_crowd_leaves_descriptors_to_others(
+def test_a_burst_of_connections_does_not_exhaust_file_descriptors(
     port: int, requests: Requests, caplog: pytest.LogCaptureFixture
 ) -> None:
-    asking = threading.Thread(target=ask, args=[port, "/stands-still"])
-    asking.start()
+    request_thread = threading.Thread(target=ask, args=[port, "/stands-still"])
+    request_thread.start()
     requests.begun.acquire()
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     with contextlib.ExitStack() as callers:
@@ -93,26 +93,26 @@ def test_a_crowd_leaves_descriptors_to_others(
             assert ask(port).text == "ok"
         finally:
             resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))
-    asking.join()
+    request_thread.join()
     assert "out of system resource" not in caplog.text
 
 
-def test_where_all_are_busy_another_caller_is_told_so(port: int, requests: Requests) -> None:
-    asking = [threading.Thread(target=ask, args=[port, "/slow"]) for _ in range(4)]
-    for thread in asking:
+def test_a_new_caller_gets_429_when_all_connections_are_busy(port: int, requests: Requests) -> None:
+    threads = [threading.Thread(target=ask, args=[port, "/slow"]) for _ in range(4)]
+    for thread in threads:
         thread.start()
         requests.begun.acquire()
-    answer = ask(port)
-    assert (answer.status_code, answer.headers["Retry-After"]) == (429, "1")
-    assert answer.json()["error"]["code"] == "RATE_LIMITED"
+    response = ask(port)
+    assert (response.status_code, response.headers["Retry-After"]) == (429, "1")
+    assert response.json()["error"]["code"] == "RATE_LIMITED"
     requests.may_end.set()
-    for thread in asking:
+    for thread in threads:
         thread.join()
     assert ask(port).text == "ok"
 
 
 @pytest.mark.parametrize("begun", [b"", b"GET / HTTP/1.1\r\nHost: he"])
-def test_a_request_that_never_comes_is_not_waited_for(
+def test_a_connection_without_a_complete_request_times_out(
     port: int, begun: bytes, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(connections, "IDLE_S", 0.2)
@@ -121,7 +121,7 @@ def test_a_request_that_never_comes_is_not_waited_for(
         assert caller.recv(65536) == b""
 
 
-def test_a_node_opens_as_many_files_as_it_may() -> None:
+def test_a_node_raises_its_open_file_limit() -> None:
     program = (
         "import resource, json\n"
         "from app.node.descriptors import raise_limit\n"
@@ -129,8 +129,8 @@ def test_a_node_opens_as_many_files_as_it_may() -> None:
         "resource.setrlimit(resource.RLIMIT_NOFILE, (256, hard))\n"
         "print(json.dumps([raise_limit(), resource.getrlimit(resource.RLIMIT_NOFILE)[0]]))"
     )
-    told = subprocess.run([sys.executable, "-c", program], check=True, capture_output=True)
-    raised, soft = json.loads(told.stdout)
+    result = subprocess.run([sys.executable, "-c", program], check=True, capture_output=True)
+    raised, soft = json.loads(result.stdout)
     assert raised == soft
     hard = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     assert soft == (min(hard, 1 << 20) if hard != resource.RLIM_INFINITY else 1 << 20)

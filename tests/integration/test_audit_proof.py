@@ -1,4 +1,4 @@
-"""The tree over the rows of the audit, and what a check of its export finds."""
+"""Tests for the Merkle tree over the audit log, and for verifying its export."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def signed(tree: AuditTree, size: int) -> AuditHead:
 
 def exported(history: History, tree: AuditTree, *heads: AuditHead, after: int = 0) -> list[bytes]:
     lines = list(proof_lines(history, tree, after, lambda _: True))
-    preface = json.loads(lines[0]) | {"heads": [structs.asdict(one) for one in heads]}
+    preface = json.loads(lines[0]) | {"heads": [structs.asdict(head) for head in heads]}
     return [json.dumps(preface).encode(), *lines[1:]]
 
 
@@ -48,30 +48,33 @@ def history(tmp_path: Path) -> Iterator[History]:
     history.stop()
 
 
-def test_an_untouched_audit_has_no_faults(history: History) -> None:
+def test_an_unmodified_audit_log_verifies(history: History) -> None:
     fill(history, SIZE)
     tree = AuditTree(history)
     heads = [signed(tree, size) for size in (1, 300, 2 * BLOCK, SIZE - 3)]
     checker = check(exported(history, tree, *heads), Checker())
     assert (checker.faults, checker.frontier.size) == ([], SIZE)
     assert (checker.signed, checker.heads) == (SIZE - 3, 4)
-    # What was checked is remembered by full blocks, and only what is new is read.
+    # The verified prefix is saved in full blocks, so only new records are read.
     assert checker.remembered is not None
     assert checker.remembered.size == 3 * BLOCK
     fill(history, 300, first=SIZE)
     now = signed(tree, SIZE + 300)
-    rest = exported(history, tree, now, after=3 * BLOCK)
-    again = check(rest, Checker(checker.remembered, [fingerprint(now.key)]))
+    increment = exported(history, tree, now, after=3 * BLOCK)
+    again = check(increment, Checker(checker.remembered, [fingerprint(now.key)]))
     assert (again.faults, again.signed) == ([], SIZE + 300)
     other = VerifiedPrefix(size=3 * BLOCK, parts=("00" * 32, "11" * 32))
-    assert "signature does not match" in check(rest, Checker(other)).faults[0]
-    assert "not one of the given keys" in check(rest, Checker(checker.remembered, ["x"])).faults[0]
-    # A whole export must still have what was checked before.
-    whole = exported(history, tree, now)
-    assert check(whole, Checker(earlier=checker.remembered)).faults == []
-    assert "not those verified before" in check(whole, Checker(earlier=other)).faults[0]
+    assert "signature does not match" in check(increment, Checker(other)).faults[0]
+    assert (
+        "not one of the given keys"
+        in check(increment, Checker(checker.remembered, ["x"])).faults[0]
+    )
+    # A full export must still contain the prefix that was verified earlier.
+    full_export = exported(history, tree, now)
+    assert check(full_export, Checker(earlier=checker.remembered)).faults == []
+    assert "not those verified before" in check(full_export, Checker(earlier=other)).faults[0]
     longer = VerifiedPrefix(size=99 * BLOCK, parts=other.parts)
-    assert "some are missing" in check(whole, Checker(earlier=longer)).faults[0]
+    assert "some are missing" in check(full_export, Checker(earlier=longer)).faults[0]
 
 
 @pytest.mark.parametrize(
@@ -123,24 +126,22 @@ def test_an_untouched_audit_has_no_faults(history: History) -> None:
         ),
     ],
 )
-def test_what_was_done_to_the_records_is_found(
-    history: History, change: str, told: list[str]
-) -> None:
+def test_tampering_with_records_is_detected(history: History, change: str, told: list[str]) -> None:
     fill(history, SIZE)
     tree = AuditTree(history)
     head = signed(tree, SIZE)
     with history.cursor() as db:
         db.execute(f"CREATE TEMP TABLE hashed AS SELECT who FROM ({HASHED}) WHERE raft_index = 300")
         db.execute(change)
-    faults = check(exported(history, tree, head), Checker()).faults
-    assert len(faults) == len(told)
-    assert all(map(str.startswith, faults, told)), faults
+    errors = check(exported(history, tree, head), Checker()).faults
+    assert len(errors) == len(told)
+    assert all(map(str.startswith, errors, told)), errors
     scan = AuditScan(history)
     assert scan.step(tree.now())
-    assert (scan.count, scan.named) == (len(faults), faults[:3]), "the node finds the same"
+    assert (scan.count, scan.named) == (len(errors), errors[:3]), "the node finds the same"
 
 
-def test_hashes_that_were_changed_as_well_contradict_the_next_head(history: History) -> None:
+def test_recomputed_hashes_do_not_match_the_next_signed_head(history: History) -> None:
     fill(history, SIZE)
     heads = [signed(AuditTree(history), size) for size in (200, 400, SIZE)]
     with history.cursor() as db:
@@ -153,7 +154,7 @@ def test_hashes_that_were_changed_as_well_contradict_the_next_head(history: Hist
     assert checker.unverified[0].startswith(f"no signature matches records 201 to {SIZE}")
 
 
-def test_lines_of_a_file_that_were_changed_are_found(history: History) -> None:
+def test_tampering_with_an_export_file_is_detected(history: History) -> None:
     fill(history, SIZE)
     tree = AuditTree(history)
     lines = exported(history, tree, signed(tree, SIZE))
@@ -161,15 +162,15 @@ def test_lines_of_a_file_that_were_changed_are_found(history: History) -> None:
     assert "records early, after" in check(lines[:-1], Checker()).faults[0]
     block = json.loads(lines[1])
     block["records"][3:5] = block["records"][4:2:-1]
-    told = check([lines[0], json.dumps(block).encode(), *lines[2:]], Checker()).faults
-    assert told == ["record 5-0 is out of order or repeated"]
+    errors = check([lines[0], json.dumps(block).encode(), *lines[2:]], Checker()).faults
+    assert errors == ["record 5-0 is out of order or repeated"]
     forged = json.loads(lines[0])
     forged["heads"][0]["signature"] = "00" * 64
-    told = check([json.dumps(forged).encode(), *lines[1:]], Checker()).faults
-    assert told == [f"the signature of the tree head for {SIZE} records is invalid"]
+    errors = check([json.dumps(forged).encode(), *lines[1:]], Checker()).faults
+    assert errors == [f"the signature of the tree head for {SIZE} records is invalid"]
 
 
-def test_proofs_hold_for_single_records_and_earlier_trees(history: History) -> None:
+def test_inclusion_and_consistency_proofs_verify(history: History) -> None:
     fill(history, SIZE)
     grown = AuditTree(history).now()
     root = grown.root(SIZE)
@@ -195,7 +196,7 @@ TEXT = st.text(st.characters(exclude_categories=["Cs"]), max_size=12)
     suppress_health_check=[HealthCheck.function_scoped_fixture],
 )
 @given(st.tuples(*[TEXT] * 9), st.sampled_from(["", "salt", "=hash"]))
-def test_the_database_hashes_as_whoever_checks(
+def test_the_database_and_the_verifier_compute_the_same_hash(
     history: History, texts: tuple[str, ...], salt: str
 ) -> None:
     actor, action, target, outcome, detail, namespace, address, changes, person = texts

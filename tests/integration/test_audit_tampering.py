@@ -1,4 +1,4 @@
-"""Changes to the audit log are detected, are never signed, and stay detected."""
+"""Tests that changes to the audit log are detected, never signed, and stay detected."""
 
 from __future__ import annotations
 
@@ -65,10 +65,10 @@ async def test_random_tampering_is_detected_and_stays_detected(signed_cluster, t
         assert nodes.signed == signed, change
         checker = victims[-1].verify()
         assert checker.faults, change
-        is_named = any(change.name in fault for fault in checker.faults)
+        is_named = any(change.name in error for error in checker.faults)
         assert is_named or hides_traces, (change, checker.faults)
 
-        for node in victims:  # put everything back
+        for node in victims:  # undo the tampering
             with node.stopped() as db:
                 db.execute("DELETE FROM audit WHERE raft_index <= ?", [len(original.log)])
                 db.execute(f"INSERT INTO audit FROM saved; {REHASH}")
@@ -122,8 +122,8 @@ async def test_a_rewritten_log_is_signed_only_after_an_audited_restart(tmp_path)
         assert nodes.signed > 2
         assert [*node.keeper.alarms()] == []
         assert node.keeper.status().verified is False
-        (fault,) = node.verify().faults
-        assert fault.startswith("signing was restarted")
+        (error,) = node.verify().faults
+        assert error.startswith("signing was restarted")
 
 
 async def test_a_leader_signs_only_records_that_a_majority_has(tmp_path):
@@ -190,7 +190,7 @@ async def test_an_erasure_accounts_only_for_its_own_records(tmp_path, level):
                 [pseudonym],
             )
         checker = node.verify()
-        assert [fault.split()[1] for fault in checker.faults] == ["3-0", "6-0"][level == 3 :]
+        assert [error.split()[1] for error in checker.faults] == ["3-0", "6-0"][level == 3 :]
         assert ("3-0" in str(checker.unverified)) == (level == 3)
 
 
@@ -244,7 +244,7 @@ async def test_an_old_erasure_verifies_once_its_records_are_accepted(tmp_path):
         assert node.keeper.status().verified is False
 
 
-async def test_copies_that_were_made_before_another_erasure_are_refused(tmp_path):
+async def test_an_erasure_planned_before_another_erasure_is_rejected(tmp_path):
     with AuditedNodes(tmp_path, 1) as nodes:
         (node,) = nodes.nodes
         nodes.record("ops", 1, target="user//ann")
@@ -254,7 +254,7 @@ async def test_copies_that_were_made_before_another_erasure_are_refused(tmp_path
         assert nodes.apply(ErasePerson(name="ann", **outdated._asdict())).code == "CONFLICT"
 
 
-async def test_a_node_that_was_away_applies_an_erasure_from_a_peers_rows(tmp_path):
+async def test_a_lagging_node_applies_an_erasure_from_a_peers_rows(tmp_path):
     with AuditedNodes(tmp_path, 2) as nodes:
         peer, away = nodes.nodes
         nodes.record("ann", 1, target="user//ann")

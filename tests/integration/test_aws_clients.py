@@ -1,4 +1,4 @@
-"""AWS's own client of EventBridge Scheduler against a node, whose schedules reach real queues."""
+"""Tests for the EventBridge Scheduler API, using boto3, a real node and SQS queues."""
 
 from __future__ import annotations
 
@@ -33,13 +33,13 @@ def queue(name: str) -> str:
 @pytest.fixture(scope="module")
 def aws(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Ministack]:
     folder = tmp_path_factory.mktemp("aws")
-    made = Ministack(folder / "server", Authority(folder / "tls").issue("server"))
-    made.start()
+    stack = Ministack(folder / "server", Authority(folder / "tls").issue("server"))
+    stack.start()
     for name in ("orders", "failed"):
-        how = {"VisibilityTimeout": "0"}
-        made.client("sqs").create_queue(QueueName=name, Attributes=how)
-    yield made
-    made.stop()
+        attributes = {"VisibilityTimeout": "0"}
+        stack.client("sqs").create_queue(QueueName=name, Attributes=attributes)
+    yield stack
+    stack.stop()
 
 
 @pytest.fixture(scope="module")
@@ -52,19 +52,19 @@ def node(aws: Ministack, tmp_path_factory: pytest.TempPathFactory) -> Iterator[N
     }
     file = folder / "settings.yaml"
     file.write_text(json.dumps(settings))
-    made = Node("n1", folder / "n1", http, raft, flags=("--config", str(file))).start()
+    started = Node("n1", folder / "n1", http, raft, flags=("--config", str(file))).start()
     try:
-        wait_for(made.healthy)
+        wait_for(started.healthy)
         connection = {"name": "aws", "url": f"http://127.0.0.1:{aws.port}", "auth": "aws"}
         connection |= {"username": KEY, "password": SECRET, "scope": f"{REGION}/sqs"}
-        made.request("POST", "/api/v1/connections", json=connection, headers=bearer(ADMIN))
-        yield made
+        started.request("POST", "/api/v1/connections", json=connection, headers=bearer(ADMIN))
+        yield started
     finally:
-        made.stop()
+        started.stop()
 
 
 def client_of(node: Node, key: str, secret: str = "") -> Any:
-    """What a program makes that moves from AWS: only endpoint and keys are others."""
+    """Return a boto3 client that differs from one for AWS only in its endpoint and keys."""
     return boto3.client(
         "scheduler",
         endpoint_url=f"{node.url}/aws",
@@ -81,13 +81,13 @@ def scheduler(node: Node) -> Any:
 
 
 def create(scheduler: Any, name: str, **more: Any) -> dict[str, Any]:
-    said = {
+    defaults = {
         "ScheduleExpression": YEARLY,
         "FlexibleTimeWindow": OFF,
         "Target": {"Arn": queue("orders"), "RoleArn": ROLE},
     }
-    answer: dict[str, Any] = scheduler.create_schedule(Name=name, **said | more)
-    return answer
+    response: dict[str, Any] = scheduler.create_schedule(Name=name, **defaults | more)
+    return response
 
 
 def refused(act: Any, **how: Any) -> tuple[str, str]:
@@ -97,7 +97,7 @@ def refused(act: Any, **how: Any) -> tuple[str, str]:
     return error["Code"], error["Message"]
 
 
-def test_a_schedule_is_read_as_it_was_written(scheduler: Any, node: Node) -> None:
+def test_a_schedule_round_trips(scheduler: Any, node: Node) -> None:
     target = {
         "Arn": queue("orders"),
         "RoleArn": ROLE,
@@ -105,7 +105,7 @@ def test_a_schedule_is_read_as_it_was_written(scheduler: Any, node: Node) -> Non
         "RetryPolicy": {"MaximumEventAgeInSeconds": 3600, "MaximumRetryAttempts": 185},
         "DeadLetterConfig": {"Arn": queue("failed")},
     }
-    said = {
+    fields = {
         "Description": "Counts them",
         "ScheduleExpression": "cron(0 6 ? * MON-FRI *)",
         "ScheduleExpressionTimezone": "Europe/Berlin",
@@ -116,16 +116,16 @@ def test_a_schedule_is_read_as_it_was_written(scheduler: Any, node: Node) -> Non
         "ActionAfterCompletion": "DELETE",
         "Target": target,
     }
-    made = create(scheduler, "whole", **said)
-    assert made["ScheduleArn"] == f"arn:aws:scheduler:{REGION}:{ACCOUNT}:schedule/default/whole"
-    found = scheduler.get_schedule(Name="whole")
-    assert {name: found[name] for name in said} == said
-    assert (found["GroupName"], found["Arn"]) == ("default", made["ScheduleArn"])
+    created = create(scheduler, "whole", **fields)
+    assert created["ScheduleArn"] == f"arn:aws:scheduler:{REGION}:{ACCOUNT}:schedule/default/whole"
+    schedule = scheduler.get_schedule(Name="whole")
+    assert {name: schedule[name] for name in fields} == fields
+    assert (schedule["GroupName"], schedule["Arn"]) == ("default", created["ScheduleArn"])
     job = node.request("GET", "/api/v1/jobs/default/whole", headers=bearer(ADMIN))
     assert (job["timezone"], job["window"], job["enabled"]) == ("Europe/Berlin", "15m", False)
 
 
-def test_what_an_update_leaves_out_is_as_if_it_were_new(scheduler: Any, node: Node) -> None:
+def test_an_update_resets_omitted_fields_to_their_defaults(scheduler: Any, node: Node) -> None:
     create(scheduler, "edited", Description="old", State="DISABLED")
     node.request(
         "PATCH", "/api/v1/jobs/default/edited", json={"tags": {"team": "a"}}, headers=bearer(ADMIN)
@@ -136,14 +136,14 @@ def test_what_an_update_leaves_out_is_as_if_it_were_new(scheduler: Any, node: No
         FlexibleTimeWindow=OFF,
         Target={"Arn": queue("orders"), "RoleArn": ROLE},
     )
-    found = scheduler.get_schedule(Name="edited")
-    assert (found["Description"], found["State"]) == ("", "ENABLED")
-    assert found["ScheduleExpression"] == "rate(5 minutes)"
+    schedule = scheduler.get_schedule(Name="edited")
+    assert (schedule["Description"], schedule["State"]) == ("", "ENABLED")
+    assert schedule["ScheduleExpression"] == "rate(5 minutes)"
     job = node.request("GET", "/api/v1/jobs/default/edited", headers=bearer(ADMIN))
     assert job["tags"] == {"team": "a"}, "what AWS does not know stays"
 
 
-def test_what_is_there_and_what_is_not(scheduler: Any) -> None:
+def test_client_tokens_conflicts_and_missing_schedules_behave_like_aws(scheduler: Any) -> None:
     create(scheduler, "once", ClientToken="one")
     assert create(scheduler, "once", ClientToken="one")["ScheduleArn"].endswith("/once")
     assert refused(create, scheduler=scheduler, name="once")[0] == "ConflictException"
@@ -180,16 +180,18 @@ def test_what_is_there_and_what_is_not(scheduler: Any) -> None:
         ),
     ],
 )
-def test_what_is_refused_is_named(scheduler: Any, said: dict[str, Any], reason: str) -> None:
+def test_validation_errors_name_the_field(
+    scheduler: Any, said: dict[str, Any], reason: str
+) -> None:
     code, message = refused(create, scheduler=scheduler, name="faulty", **said)
     assert code == "ValidationException"
     assert reason in message
 
 
-def test_a_group_is_listed_in_pages_and_goes_with_its_schedules(scheduler: Any, node: Node) -> None:
-    made = scheduler.create_schedule_group(Name="etl", Tags=[{"Key": "team", "Value": "data"}])
+def test_a_group_is_paginated_and_deleted_with_its_schedules(scheduler: Any, node: Node) -> None:
+    created = scheduler.create_schedule_group(Name="etl", Tags=[{"Key": "team", "Value": "data"}])
     assert refused(scheduler.create_schedule_group, Name="etl")[0] == "ConflictException"
-    arn = made["ScheduleGroupArn"]
+    arn = created["ScheduleGroupArn"]
     scheduler.tag_resource(ResourceArn=arn, Tags=[{"Key": "cost", "Value": "7"}])
     scheduler.untag_resource(ResourceArn=arn, TagKeys=["team"])
     tags = scheduler.list_tags_for_resource(ResourceArn=arn)["Tags"]
@@ -199,11 +201,11 @@ def test_a_group_is_listed_in_pages_and_goes_with_its_schedules(scheduler: Any, 
     pages = scheduler.get_paginator("list_schedules").paginate(
         GroupName="etl", NamePrefix="load", PaginationConfig={"PageSize": 2}
     )
-    names = [[one["Name"] for one in page["Schedules"]] for page in pages]
+    names = [[schedule["Name"] for schedule in page["Schedules"]] for page in pages]
     assert names == [["load-0", "load-1"], ["load-2", "load-3"], ["load-4"]]
     assert scheduler.list_schedules(GroupName="etl", State="DISABLED")["Schedules"] == []
     groups = scheduler.list_schedule_groups()["ScheduleGroups"]
-    assert [one["Name"] for one in groups] == ["default", "etl"]
+    assert [group["Name"] for group in groups] == ["default", "etl"]
 
     plain = {"name": "plain", "namespace": "etl", "schedule": "@daily"}
     plain |= {"webhook": {"url": "http://127.0.0.1:9"}}
@@ -219,28 +221,36 @@ def test_a_group_is_listed_in_pages_and_goes_with_its_schedules(scheduler: Any, 
 
 
 def soon() -> str:
-    at = to_datetime(SystemClock().now_us() + 2 * SECOND_US)
-    return f"at({at:%Y-%m-%dT%H:%M:%S})"
+    fire_time = to_datetime(SystemClock().now_us() + 2 * SECOND_US)
+    return f"at({fire_time:%Y-%m-%dT%H:%M:%S})"
 
 
-def test_a_schedule_fires_once_and_is_gone(scheduler: Any, node: Node, aws: Ministack) -> None:
+def test_a_one_time_schedule_fires_and_is_deleted(
+    scheduler: Any, node: Node, aws: Ministack
+) -> None:
     target = {"Arn": queue("orders"), "RoleArn": ROLE}
     target |= {"Input": '{"at": "<aws.scheduler.scheduled-time>"}'}
-    at = soon()
-    create(scheduler, "one", ScheduleExpression=at, ActionAfterCompletion="DELETE", Target=target)
+    expression = soon()
+    create(
+        scheduler,
+        "one",
+        ScheduleExpression=expression,
+        ActionAfterCompletion="DELETE",
+        Target=target,
+    )
     (message,) = wait_for(lambda: aws.messages("orders"))
-    assert json.loads(message["Body"]) == {"at": f"{at[3:-1]}Z"}
+    assert json.loads(message["Body"]) == {"at": f"{expression[3:-1]}Z"}
     jobs = "/api/v1/jobs?q=one"
     wait_for(lambda: not node.request("GET", jobs, headers=bearer(ADMIN))["jobs"])
 
-    def ended() -> list[str]:  # the history follows the state
+    def ended() -> list[str]:  # the history lags behind the state
         runs = node.request("GET", "/api/v1/executions", headers=bearer(ADMIN))["executions"]
-        return [one["status"] for one in runs if one["job_name"] == "one"]
+        return [run["status"] for run in runs if run["job_name"] == "one"]
 
     assert wait_for(ended) == ["success"]
 
 
-def test_what_cannot_be_delivered_gets_into_the_dead_letter_queue(
+def test_an_undeliverable_message_goes_to_the_dead_letter_queue(
     scheduler: Any, aws: Ministack
 ) -> None:
     target = {"Arn": queue("nowhere"), "RoleArn": ROLE, "Input": "late"}
@@ -248,14 +258,14 @@ def test_what_cannot_be_delivered_gets_into_the_dead_letter_queue(
     create(scheduler, "lost", ScheduleExpression=soon(), Target=target)
     (message,) = wait_for(lambda: aws.messages("failed"))
     assert message["Body"] == "late"
-    about = {name: one["StringValue"] for name, one in message["MessageAttributes"].items()}
+    about = {
+        name: attribute["StringValue"] for name, attribute in message["MessageAttributes"].items()
+    }
     assert about["TARGET_ARN"] == queue("nowhere")
     assert "queue does not exist" in about["ERROR_MESSAGE"]
 
 
-def test_nobody_gets_in_without_a_key_and_nobody_gets_further_than_it(
-    scheduler: Any, node: Node
-) -> None:
+def test_requests_need_a_valid_key_with_sufficient_permissions(scheduler: Any, node: Node) -> None:
     for key, secret in (("no-such-key", ""), (ADMIN, "another-secret")):
         stranger = client_of(node, key, secret)
         assert refused(stranger.list_schedules)[0] == "UnrecognizedClientException"

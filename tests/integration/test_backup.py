@@ -1,4 +1,4 @@
-"""A stopped node's data goes into one file and comes back from it."""
+"""Tests for backing up a stopped node to one file and restoring it."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def chronos(*arguments: str) -> subprocess.CompletedProcess[str]:
     )
 
 
-def test_a_node_restored_elsewhere_has_every_job_and_run_and_goes_on(tmp_path: Path) -> None:
+def test_a_node_restored_elsewhere_keeps_its_data_and_runs_jobs(tmp_path: Path) -> None:
     archive = tmp_path / "node.tar.gz"
     with target() as sink:
         with cluster(tmp_path / "old", 1) as nodes:
@@ -46,10 +46,10 @@ def test_a_node_restored_elsewhere_has_every_job_and_run_and_goes_on(tmp_path: P
             assert busy.returncode == 1
             assert "in use by another process" in busy.stderr
             node.stop()
-            made = chronos("backup", str(archive), "--data-dir", str(node.data_dir))
-            assert made.returncode == 0, made.stderr
-        put = chronos("restore", str(archive), "--data-dir", str(tmp_path / "new"))
-        assert put.returncode == 0, put.stderr
+            backup = chronos("backup", str(archive), "--data-dir", str(node.data_dir))
+            assert backup.returncode == 0, backup.stderr
+        restored = chronos("restore", str(archive), "--data-dir", str(tmp_path / "new"))
+        assert restored.returncode == 0, restored.stderr
         again = chronos("restore", str(archive), "--data-dir", str(tmp_path / "new"))
         assert again.returncode == 1
         assert "--replace" in again.stderr
@@ -60,13 +60,13 @@ def test_a_node_restored_elsewhere_has_every_job_and_run_and_goes_on(tmp_path: P
             wait_for(moved.healthy)
             runs = moved.request("GET", "/api/v1/jobs/default%2Fa/executions")["executions"]
             assert [run["id"] for run in runs] == [done["id"]]
-            more = moved.request("POST", "/api/v1/jobs/default%2Fa/trigger?wait=10s")
-            assert more["status"] == "success"
+            next_run = moved.request("POST", "/api/v1/jobs/default%2Fa/trigger?wait=10s")
+            assert next_run["status"] == "success"
         finally:
             moved.stop()
 
 
-def test_a_restored_node_that_is_held_calls_nobody_until_it_is_released(tmp_path: Path) -> None:
+def test_a_restored_standby_node_dispatches_nothing_until_released(tmp_path: Path) -> None:
     archive = tmp_path / "node.tar.gz"
     with target() as sink:
         with cluster(tmp_path / "old", 1) as nodes:
@@ -79,37 +79,37 @@ def test_a_restored_node_that_is_held_calls_nobody_until_it_is_released(tmp_path
             node.kill()
         back_up(node.data_dir, archive, "0")
         restore(archive, tmp_path / "new", replace=False)
-        seen = len(sink.arrivals)
+        arrival_count = len(sink.arrivals)
         http, raft, peer = free_ports(3)
-        held = Node("n1", tmp_path / "new", f"127.0.0.1:{http}", f"127.0.0.1:{raft}")
-        held.peers = [f"127.0.0.1:{peer}"]  # as the settings of the living cluster name them
-        held.flags = ("--held",)
-        held.start()
+        standby = Node("n1", tmp_path / "new", f"127.0.0.1:{http}", f"127.0.0.1:{raft}")
+        standby.peers = [f"127.0.0.1:{peer}"]  # as listed in the settings of the live cluster
+        standby.flags = ("--held",)
+        standby.start()
         try:
-            wait_for(held.healthy)
-            status = held.status()
+            wait_for(standby.healthy)
+            status = standby.status()
             assert status["held"]
-            assert [one["node_id"] for one in status["nodes"]] == ["n1"]
+            assert [member["node_id"] for member in status["nodes"]] == ["n1"]
             assert any("held" in alarm for alarm in status["alarms"])
-            refused = HTTP.post(f"{held.url}/api/v1/jobs/default%2Foften/trigger")
+            refused = HTTP.post(f"{standby.url}/api/v1/jobs/default%2Foften/trigger")
             assert refused.status_code == 409
             time.sleep(2.5)
-            assert len(sink.arrivals) == seen
-            done = held.request("POST", "/api/v1/cluster/release", json={"from_now": True})
+            assert len(sink.arrivals) == arrival_count
+            done = standby.request("POST", "/api/v1/cluster/release", json={"from_now": True})
             assert done["cancelled"] >= 1
-            wait_for(lambda: len(sink.arrivals) > seen)
-            first = sink.arrivals[seen]
+            wait_for(lambda: len(sink.arrivals) > arrival_count)
+            first = sink.arrivals[arrival_count]
             assert first.at - datetime.fromisoformat(first.scheduled).timestamp() < 2
             skipped = wait_for(
-                lambda: [run for run in held.executions() if run["status"] == "skipped"]
+                lambda: [run for run in standby.executions() if run["status"] == "skipped"]
             )
             assert "held" in skipped[0]["reason"]
-            assert not held.status()["held"]
+            assert not standby.status()["held"]
         finally:
-            held.stop()
+            standby.stop()
 
 
-def test_a_second_node_on_the_same_directory_is_refused(tmp_path: Path) -> None:
+def test_a_second_node_on_the_same_directory_is_rejected(tmp_path: Path) -> None:
     with cluster(tmp_path, 1) as nodes:
         node = nodes.leader()
         ports = free_ports(2)
@@ -131,13 +131,13 @@ def data(tmp_path: Path) -> Path:
     return folder
 
 
-def test_a_damaged_backup_changes_nothing(data: Path, tmp_path: Path) -> None:
+def test_restoring_a_corrupt_backup_changes_nothing(data: Path, tmp_path: Path) -> None:
     archive = tmp_path / "b.tar.gz"
     assert back_up(data, archive, "0") == 2
-    whole = archive.read_bytes()
-    middle = len(whole) // 2
-    flipped = whole[:middle] + bytes([whole[middle] ^ 1]) + whole[middle + 1 :]
-    for bad in (whole[:middle], b"", b"not an archive", flipped):
+    intact = archive.read_bytes()
+    middle = len(intact) // 2
+    flipped = intact[:middle] + bytes([intact[middle] ^ 1]) + intact[middle + 1 :]
+    for bad in (intact[:middle], b"", b"not an archive", flipped):
         archive.write_bytes(bad)
         with pytest.raises(CorruptData):
             restore(archive, data, replace=True)
@@ -145,7 +145,7 @@ def test_a_damaged_backup_changes_nothing(data: Path, tmp_path: Path) -> None:
         assert not (data / STAGING).exists()
 
 
-def test_what_is_there_is_replaced_only_when_that_is_said(data: Path, tmp_path: Path) -> None:
+def test_existing_data_is_overwritten_only_with_replace(data: Path, tmp_path: Path) -> None:
     archive = tmp_path / "b.tar.gz"
     back_up(data, archive, "0")
     (data / "history.duckdb").write_bytes(b"newer")
@@ -167,7 +167,7 @@ def test_a_directory_in_use_is_neither_read_nor_written(data: Path, tmp_path: Pa
             restore(archive, data, replace=True)
 
 
-def test_a_folder_that_is_no_node_is_not_backed_up(data: Path, tmp_path: Path) -> None:
+def test_a_directory_without_node_data_is_not_backed_up(data: Path, tmp_path: Path) -> None:
     shutil.rmtree(data / "raft")
     with pytest.raises(DataDirTaken, match="not the data directory"):
         back_up(data, tmp_path / "b.tar.gz", "0")

@@ -1,4 +1,4 @@
-"""The cluster is copied while it runs, and any moment of it is restored."""
+"""Tests for continuous backups and point-in-time restore."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ pytestmark = pytest.mark.slow
 
 
 class Copying:
-    """A node that leads, and has a backup."""
+    """Leader node with one configured backup."""
 
     def __init__(self, door: Door, client: httpx.AsyncClient, folder: Path):
         self.door, self.client = door, client
@@ -55,22 +55,22 @@ class Copying:
         return index
 
     async def look(self) -> dict[str, Any]:
-        (one,) = self.door.store.view.resources("backup")
-        await self.backups.look(one)
-        answer = await self.client.get("/api/v1/backups/night/-/status")
-        found: dict[str, Any] = answer.json()["data"]
-        return found
+        (backup,) = self.door.store.view.resources("backup")
+        await self.backups.look(backup)
+        response = await self.client.get("/api/v1/backups/night/-/status")
+        status: dict[str, Any] = response.json()["data"]
+        return status
 
     async def now(self) -> dict[str, Any]:
-        """Have the state copied now."""
-        answer = await self.client.post("/api/v1/backups/night/-/run", json={})
-        assert answer.status_code == 202, answer.text
+        """Request a full snapshot, run the backup and return its status."""
+        response = await self.client.post("/api/v1/backups/night/-/run", json={})
+        assert response.status_code == 202, response.text
         return await self.look()
 
     async def add(self, name: str) -> None:
         job = {"name": name, "schedule": "@yearly", "webhook": {"url": "http://127.0.0.1:9/"}}
-        answer = await self.client.post("/api/v1/jobs", json=job)
-        assert answer.is_success, answer.text
+        response = await self.client.post("/api/v1/jobs", json=job)
+        assert response.is_success, response.text
 
     async def run(self, name: str) -> None:
         job = self.door.store.view.job(f"default/{name}")
@@ -83,13 +83,13 @@ class Copying:
 @asynccontextmanager
 async def copying(tmp_path: Path, **spec: Any) -> AsyncIterator[Copying]:
     async with open_door(tmp_path / "node") as (door, client):
-        answer = await client.post("/api/v1/backups", json={"name": "night", **spec})
-        assert answer.is_success, answer.text
+        response = await client.post("/api/v1/backups", json={"name": "night", **spec})
+        assert response.is_success, response.text
         yield Copying(door, client, tmp_path / "under-way")
 
 
 def jobs_of(data_dir: Path) -> set[str]:
-    """The jobs of a data directory that was restored."""
+    """Return the names of the jobs in a restored data directory."""
     replica = Replica(watermark=lambda: 1 << 60, on_gap=lambda *_: None)
     with snapshots.open_snapshot(data_dir / "raft" / "raft.snapshot") as (_, last, state):
         replica.restore(state, last[1])
@@ -105,13 +105,13 @@ def hash_of(data_dir: Path, upto: int) -> str:
         history.stop()
 
 
-async def test_any_moment_is_restored_and_equal_to_what_was(tmp_path: Path) -> None:
-    place = tmp_path / "backups"
-    async with copying(tmp_path, place=str(place)) as node:
+async def test_a_point_in_time_restore_matches_the_original_state(tmp_path: Path) -> None:
+    location = tmp_path / "backups"
+    async with copying(tmp_path, place=str(location)) as node:
         await node.add("first")
         await node.run("first")
-        found = await node.look()
-        assert (found["state"], found["fault"]) == ("kept", "")
+        status = await node.look()
+        assert (status["state"], status["fault"]) == ("kept", "")
         await node.add("second")
         between_us = node.door.store.view.now_us
         digest = node.door.plugins.files.keep(plugin())
@@ -120,14 +120,14 @@ async def test_any_moment_is_restored_and_equal_to_what_was(tmp_path: Path) -> N
         await node.run("second")
         await node.now()
         await node.add("third")
-        found = await node.now()
-        shown = (await node.client.get("/metrics")).text
-        assert 'chronos_backup_through_timestamp_seconds{backup="night"} 1.' in shown
+        status = await node.now()
+        metrics = (await node.client.get("/metrics")).text
+        assert 'chronos_backup_through_timestamp_seconds{backup="night"} 1.' in metrics
         upto = node.door.store.view.archived("night").point
         assert node.door.history.wait_for(upto, 60)
-        wanted = node.door.history.content_hash(upto)
+        expected_hash = node.door.history.content_hash(upto)
 
-    storage = Storage(StorageLocation(path=str(place)), tmp_path)
+    storage = Storage(StorageLocation(path=str(location)), tmp_path)
 
     def put_back(name: str, until_us: int | None = None) -> Restored:
         return restore(storage, tmp_path / name, until_us)
@@ -135,31 +135,31 @@ async def test_any_moment_is_restored_and_equal_to_what_was(tmp_path: Path) -> N
     latest = await asyncio.to_thread(put_back, "latest")
     assert latest.entry == upto
     assert jobs_of(tmp_path / "latest") == {"first", "second", "third"}
-    assert hash_of(tmp_path / "latest", upto) == wanted
+    assert hash_of(tmp_path / "latest", upto) == expected_hash
     await asyncio.to_thread(put_back, "between", between_us)
     assert jobs_of(tmp_path / "between") == {"first", "second"}
     assert ModuleFiles(tmp_path / "latest" / "plugins").read(digest) == plugin()
     assert not (tmp_path / "between" / "plugins").exists()
     with pytest.raises(NotInBackup, match="does not cover 1970"):
         put_back("never", 1)
-    rows = min(place.glob("*/rows-*"))
+    rows = min(location.glob("*/rows-*"))
     rows.write_bytes(rows.read_bytes()[:-1])
     with pytest.raises(CorruptData, match=rows.name):
         await asyncio.to_thread(put_back, "truncated")
 
 
-def chains(place: Path) -> list[Path]:
-    return sorted(place.iterdir())
+def chains(location: Path) -> list[Path]:
+    return sorted(location.iterdir())
 
 
-async def test_a_cluster_that_was_put_back_begins_a_chain_of_its_own(tmp_path: Path) -> None:
-    place = tmp_path / "backups"
-    async with copying(tmp_path, place=str(place)) as node:
+async def test_a_restored_cluster_starts_a_new_backup_chain(tmp_path: Path) -> None:
+    location = tmp_path / "backups"
+    async with copying(tmp_path, place=str(location)) as node:
         await node.add("first")
         await node.look()
         await node.now()
-        assert len(chains(place)) == 1
-    storage = Storage(StorageLocation(path=str(place)), tmp_path)
+        assert len(chains(location)) == 1
+    storage = Storage(StorageLocation(path=str(location)), tmp_path)
     restored = await asyncio.to_thread(restore, storage, tmp_path / "again")
     async with open_door(tmp_path / "again") as (door, client):
         with snapshots.open_snapshot(tmp_path / "again" / "raft" / "raft.snapshot") as (
@@ -170,22 +170,22 @@ async def test_a_cluster_that_was_put_back_begins_a_chain_of_its_own(tmp_path: P
             door.replica.restore(state, restored.entry)
         door.store.index = restored.entry
         node = Copying(door, client, tmp_path / "under-way")
-        await asyncio.sleep(1)  # chains are named by the second
+        await asyncio.sleep(1)  # chain names have a resolution of one second
         await node.add("second")
-        found = await node.look()
-        assert (found["state"], len(chains(place))) == ("kept", 2)
-        for kept in chains(place)[-1].iterdir():
-            kept.write_bytes(b"x")
+        status = await node.look()
+        assert (status["state"], len(chains(location))) == ("kept", 2)
+        for file in chains(location)[-1].iterdir():
+            file.write_bytes(b"x")
         await node.add("third")
-        found = await node.now()
-        assert found["state"] == "failing"
-        assert "damaged" in found["fault"]
+        status = await node.now()
+        assert status["state"] == "failing"
+        assert "damaged" in status["fault"]
 
 
-async def test_a_folder_that_the_node_may_not_have_is_refused(tmp_path: Path) -> None:
+async def test_a_directory_outside_backup_folders_is_rejected(tmp_path: Path) -> None:
     async with copying(tmp_path, place="/srv/elsewhere") as node:
-        found = await node.look()
-        assert "cluster.backup_folders" in found["fault"]
+        status = await node.look()
+        assert "cluster.backup_folders" in status["fault"]
         (alarm,) = backup_alarms(node.door.store.view, node.door.clock.now_us(), uptime_s=0)
         assert alarm.startswith("backup night is failing")
 

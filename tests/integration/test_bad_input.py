@@ -1,4 +1,4 @@
-"""Whatever people send, they are told what is wrong, where, and what would be right."""
+"""Tests that invalid requests get an error with the field, the reason and a hint."""
 
 from __future__ import annotations
 
@@ -23,22 +23,22 @@ pytestmark = pytest.mark.asyncio(loop_scope="module")
 
 @pytest_asyncio.fixture(scope="module", loop_scope="module")
 async def client(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[httpx.AsyncClient]:
-    """One node with one job for all tests, because a refused request changes nothing."""
+    """Client of one node with one job, shared because rejected requests change nothing."""
     async with open_door(tmp_path_factory.mktemp("node")) as (_, client):
         (await client.post("/api/v1/jobs", json=JOB)).raise_for_status()
         yield client
 
 
-def webhook(**more: Any) -> dict[str, Any]:
-    return {"webhook": JOB["webhook"] | more}
+def webhook(**fields: Any) -> dict[str, Any]:
+    return {"webhook": JOB["webhook"] | fields}
 
 
-def assert_refusal(answer: httpx.Response, field: str, code: str = "VALIDATION_ERROR") -> None:
-    body = answer.json()
-    assert answer.status_code < 500, answer.text
+def assert_refusal(response: httpx.Response, field: str, code: str = "VALIDATION_ERROR") -> None:
+    body = response.json()
+    assert response.status_code < 500, response.text
     assert body["success"] is False
     assert body["data"] is None
-    assert body["error"]["code"] == code, answer.text
+    assert body["error"]["code"] == code, response.text
     details = body["error"]["details"]
     named = [detail for detail in details if detail["field"] == field]
     assert named, f"{field} is not among {details}"
@@ -121,10 +121,10 @@ async def test_a_bad_job_names_the_field(
         assert_refusal(await client.put("/api/v1/jobs/default/nightly", json=document), field)
 
 
-async def test_all_faults_are_told_at_once(client: httpx.AsyncClient) -> None:
+async def test_all_errors_are_reported_at_once(client: httpx.AsyncClient) -> None:
     document = {"name": "a b", "schedule": "x", "webhook": {"url": "y"}, "timeout": "z"}
-    answer = await client.post("/api/v1/jobs", json=document)
-    fields = {detail["field"] for detail in answer.json()["error"]["details"]}
+    response = await client.post("/api/v1/jobs", json=document)
+    fields = {detail["field"] for detail in response.json()["error"]["details"]}
     assert fields == {"name", "schedule", "webhook.url", "timeout"}
 
 
@@ -148,7 +148,7 @@ PATHS = ["/api/v1/jobs", "/api/v1/jobs/batch", "/api/v1/sql", "/api/v1/cluster/t
 
 @pytest.mark.parametrize("path", PATHS)
 @pytest.mark.parametrize(("body", "code"), BODIES, ids=lambda value: repr(value)[:20])
-async def test_a_body_that_is_no_object_is_told_so(
+async def test_a_body_that_is_not_a_json_object_is_rejected(
     client: httpx.AsyncClient, path: str, body: bytes, code: str
 ) -> None:
     assert_refusal(await client.post(path, content=body), "body", code)
@@ -221,7 +221,7 @@ async def test_a_bad_call_names_the_parameter(
     assert_refusal(await client.request(method, path, json=body), field)
 
 
-async def test_a_bad_wait_is_a_bad_timeout(client: httpx.AsyncClient) -> None:
+async def test_an_invalid_wait_returns_invalid_timeout(client: httpx.AsyncClient) -> None:
     for wait in ("soon", "1y", "11m", ""):
         url = f"/api/v1/jobs/default/nightly/trigger?wait={wait}"
         assert_refusal(await client.post(url), "wait", "INVALID_TIMEOUT")
@@ -229,11 +229,11 @@ async def test_a_bad_wait_is_a_bad_timeout(client: httpx.AsyncClient) -> None:
 
 async def test_bad_headers_are_named(client: httpx.AsyncClient) -> None:
     url = "/api/v1/jobs/default/nightly"
-    answer = await client.put(url, json=JOB, headers={"If-Match": "latest"})
-    assert_refusal(answer, "If-Match")
+    response = await client.put(url, json=JOB, headers={"If-Match": "latest"})
+    assert_refusal(response, "If-Match")
     for key in ("two words", "", "x" * 500):
-        answer = await client.post(f"{url}/enable", headers={"Idempotency-Key": key})
-        assert_refusal(answer, "Idempotency-Key")
+        response = await client.post(f"{url}/enable", headers={"Idempotency-Key": key})
+        assert_refusal(response, "Idempotency-Key")
 
 
 MISSING = [
@@ -259,18 +259,20 @@ MISSING = [
 
 
 @pytest.mark.parametrize(("method", "path", "field"), MISSING, ids=str)
-async def test_what_is_not_there_is_a_404(
+async def test_a_missing_resource_returns_404(
     client: httpx.AsyncClient, method: str, path: str, field: str
 ) -> None:
-    answer = await client.request(method, path, json=JOB if method == "PUT" else None)
-    assert answer.status_code == 404
-    assert_refusal(answer, field, "NOT_FOUND")
+    response = await client.request(method, path, json=JOB if method == "PUT" else None)
+    assert response.status_code == 404
+    assert_refusal(response, field, "NOT_FOUND")
 
 
-async def test_a_wrong_method_says_which_are_possible(client: httpx.AsyncClient) -> None:
-    answer = await client.post("/api/v1/jobs/nightly")
-    assert answer.status_code == 405
-    assert_refusal(answer, "method", "METHOD_NOT_ALLOWED")
+async def test_a_wrong_method_returns_405_with_the_allowed_methods(
+    client: httpx.AsyncClient,
+) -> None:
+    response = await client.post("/api/v1/jobs/nightly")
+    assert response.status_code == 405
+    assert_refusal(response, "method", "METHOD_NOT_ALLOWED")
     possible = "DELETE, GET, HEAD, OPTIONS, PATCH, PUT"
-    assert answer.json()["error"]["details"][0]["hint"] == f"possible: {possible}"
-    assert answer.headers["Allow"] == possible
+    assert response.json()["error"]["details"][0]["hint"] == f"possible: {possible}"
+    assert response.headers["Allow"] == possible

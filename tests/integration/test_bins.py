@@ -1,4 +1,4 @@
-"""Bins over real sockets: each byte is kept, also in a burst and over a restart."""
+"""Tests for request bins over real sockets: exact bytes, bursts and restarts."""
 
 from __future__ import annotations
 
@@ -36,33 +36,33 @@ def client(served: Served) -> Iterator[httpx.Client]:
 
 
 def made(client: httpx.Client, name: str, **more: Any) -> str:
-    """The path of a new bin."""
-    answer = client.post("/api/v1/bins", json={"name": name, **more})
-    assert answer.status_code == 201, answer.text
-    return str(answer.json()["data"]["capture_path"])
+    """Create a request bin and return its capture path."""
+    response = client.post("/api/v1/bins", json={"name": name, **more})
+    assert response.status_code == 201, response.text
+    return str(response.json()["data"]["capture_path"])
 
 
 def said(url: str, *pieces: bytes) -> bytes:
-    """What a server answers to these bytes, sent one after the other, until it hangs up."""
+    """Send the pieces in order, and return all bytes received until the server closes."""
     parts = urlsplit(url)
     with socket.create_connection((parts.hostname, parts.port), 60) as link:
         for piece in pieces:
             link.sendall(piece)
             time.sleep(0.01)
-        heard = b""
-        while more := link.recv(65536):
-            heard += more
-    return heard
+        received = b""
+        while chunk := link.recv(65536):
+            received += chunk
+    return received
 
 
-def raw(client: httpx.Client, name: str, part: str = "all", place: int = 0) -> bytes:
-    """The bytes of one of the latest captures."""
-    found = client.get(f"/api/v1/bins/{name}/-/captures").json()["data"]["captures"]
-    url = f"/api/v1/bins/{name}/-/captures/{found[place]['id']}/raw"
+def raw(client: httpx.Client, name: str, part: str = "all", index: int = 0) -> bytes:
+    """Return the raw bytes of a recent capture."""
+    captures = client.get(f"/api/v1/bins/{name}/-/captures").json()["data"]["captures"]
+    url = f"/api/v1/bins/{name}/-/captures/{captures[index]['id']}/raw"
     return client.get(url, params={"part": part}).content
 
 
-def test_what_comes_is_kept_to_the_byte(served: Served, client: httpx.Client) -> None:
+def test_a_request_is_captured_byte_for_byte(served: Served, client: httpx.Client) -> None:
     path = made(client, "bytes").encode()
     head = (
         b"BREW %b/a%%20b//c?x=1&x=%%FF HTTP/1.1\r\nHost: here\r\nX-Twice: 1\r\nx-TWICE: 2\r\n"
@@ -73,19 +73,19 @@ def test_what_comes_is_kept_to_the_byte(served: Served, client: httpx.Client) ->
     assert b" 200 " in said(served.url, head, length + body[:9], body[9:])
     assert raw(client, "bytes") == head + length + body
     chunked = b"Transfer-Encoding: chunked\r\n\r\n"
-    pieces = b"".join(b"%x\r\n%b\r\n" % (len(one), one) for one in (body[:7], body[7:], b""))
+    pieces = b"".join(b"%x\r\n%b\r\n" % (len(chunk), chunk) for chunk in (body[:7], body[7:], b""))
     assert b" 200 " in said(served.url, head + chunked, pieces[:20], pieces[20:])
     assert raw(client, "bytes") == head + chunked + body
 
 
-def test_it_answers_as_it_is_told(served: Served, client: httpx.Client) -> None:
-    answers = [
+def test_a_bin_returns_its_configured_responses(served: Served, client: httpx.Client) -> None:
+    responses = [
         {"status": 418, "headers": {"X-A": "b", "Content-Type": "text/html"}, "body": "<script>"},
         {"drop": "before"},
         {"body": "x" * 1000, "drop": "within"},
         {"body": "slow", "body_time": "200ms", "delay": "100ms"},
     ]
-    path = made(client, "answers", answers=answers)
+    path = made(client, "answers", answers=responses)
     first = client.post(path)
     assert (first.status_code, first.text, first.headers["x-a"]) == (418, "<script>", "b")
     assert first.headers["content-security-policy"].startswith("sandbox;")
@@ -93,15 +93,15 @@ def test_it_answers_as_it_is_told(served: Served, client: httpx.Client) -> None:
     for _ in range(2):
         with pytest.raises(httpx.RemoteProtocolError):
             client.get(path)
-    for _ in range(2):  # the last one is played again and again
+    for _ in range(2):  # the last response repeats
         begun = time.monotonic()
         assert client.put(path).text == "slow"
         assert time.monotonic() - begun > 0.29
     listed = client.get("/api/v1/bins/answers/-/captures").json()["data"]["captures"]
-    assert [one["status"] for one in reversed(listed)] == [418, None, 200, 200, 200]
+    assert [capture["status"] for capture in reversed(listed)] == [418, None, 200, 200, 200]
 
 
-def test_a_burst_loses_nothing_and_is_there_after_a_restart(tmp_path: Path) -> None:
+def test_a_burst_is_fully_captured_and_survives_a_restart(tmp_path: Path) -> None:
     number = 300
     served = Served(tmp_path)
     try:
@@ -111,11 +111,11 @@ def test_a_burst_loses_nothing_and_is_there_after_a_restart(tmp_path: Path) -> N
 
         def send(first: int) -> None:
             with httpx.Client(base_url=served.url, trust_env=False, timeout=60) as client:
-                for place in range(first, number, 8):
-                    body = hashlib.shake_128(b"%d" % place).digest(1 + place % 3000)
-                    answer = client.post(path, content=body)
-                    assert answer.status_code == 200
-                    sent[answer.headers["x-chronos-capture"]] = body
+                for index in range(first, number, 8):
+                    body = hashlib.shake_128(b"%d" % index).digest(1 + index % 3000)
+                    response = client.post(path, content=body)
+                    assert response.status_code == 200
+                    sent[response.headers["x-chronos-capture"]] = body
 
         threads = [threading.Thread(target=send, args=[first]) for first in range(8)]
         for thread in threads:
@@ -127,58 +127,60 @@ def test_a_burst_loses_nothing_and_is_there_after_a_restart(tmp_path: Path) -> N
     assert len(sent) == number
     store = Served(tmp_path)
     try:
-        kept = store.door.studio.store
-        found = {one.id: one for one in kept.latest("default/burst", number + 1)}
-        assert found.keys() == sent.keys()
+        capture_store = store.door.studio.store
+        captures = {
+            capture.id: capture for capture in capture_store.latest("default/burst", number + 1)
+        }
+        assert captures.keys() == sent.keys()
         for identity, body in sent.items():
-            whole = kept.one("default/burst", int(identity.partition("-")[0]))
-            assert whole is not None
-            assert whole.body == body
+            full = capture_store.one("default/burst", int(identity.partition("-")[0]))
+            assert full is not None
+            assert full.body == body
     finally:
         store.stop()
 
 
-def test_a_capture_is_sent_again_changed_and_signed_anew(client: httpx.Client) -> None:
+def test_a_capture_is_resent_with_changes_and_a_new_signature(client: httpx.Client) -> None:
     secret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"
     path = made(client, "again", webhook="standard", secret=secret)
     body = b"\x00\xff${secret:nothing}"
     client.post(path, content=body, headers={"X-Api-Key": "k", "webhook-id": "msg_1"})
-    (one,) = client.get("/api/v1/bins/again/-/captures").json()["data"]["captures"]
-    assert one["signed"] is False
-    url = f"/api/v1/bins/again/-/captures/{one['id']}"
-    with speaking(GOOD, GOOD) as (target, heard):
-        wanted: dict[str, Any] = {"url": f"{target}/hook", "sign": "standard"}
-        came = client.post(f"{url}/send", json=wanted).json()["data"]
-        assert (came["status_code"], came["body"], came["success"]) == (200, "ok", True)
+    (capture,) = client.get("/api/v1/bins/again/-/captures").json()["data"]["captures"]
+    assert capture["signed"] is False
+    url = f"/api/v1/bins/again/-/captures/{capture['id']}"
+    with speaking(GOOD, GOOD) as (target, received):
+        options: dict[str, Any] = {"url": f"{target}/hook", "sign": "standard"}
+        result = client.post(f"{url}/send", json=options).json()["data"]
+        assert (result["status_code"], result["body"], result["success"]) == (200, "ok", True)
         changed = {"url": target, "method": "PUT", "body": "new", "headers": {"X-Api-Key": None}}
         assert client.post(f"{url}/send", json=changed).json()["data"]["success"]
-    head, _, sent = heard[0].partition(b"\r\n\r\n")
+    head, _, sent = received[0].partition(b"\r\n\r\n")
     assert sent == body
     lines = [line.partition(": ") for line in head.decode().split("\r\n")[1:]]
     hook = Hook({name.lower(): text for name, _, text in lines}, sent)
     assert (hook.said("x-api-key"), hook.said("webhook-id")) == ("k", "msg_1")
-    at = int(SCHEMES["standard"].said(hook).at) * 1_000_000
-    assert diagnose("standard", secret, hook, at).is_signed
-    assert heard[1].startswith(b"PUT / HTTP/1.1")
-    assert heard[1].endswith(b"\r\n\r\nnew")
-    assert b"x-api-key" not in heard[1].lower()
+    signed_us = int(SCHEMES["standard"].said(hook).at) * 1_000_000
+    assert diagnose("standard", secret, hook, signed_us).is_signed
+    assert received[1].startswith(b"PUT / HTTP/1.1")
+    assert received[1].endswith(b"\r\n\r\nnew")
+    assert b"x-api-key" not in received[1].lower()
 
 
-def test_nothing_is_sent_where_jobs_may_not_call(client: httpx.Client) -> None:
+def test_resending_respects_the_denied_hosts_of_the_namespace(client: httpx.Client) -> None:
     path = made(client, "walled", namespace="walled")
     client.post(path)
     wall = {"name": "walled", "denied_hosts": ["127.0.0.1"]}
     assert client.post("/api/v1/namespaces", json=wall).is_success
-    (one,) = client.get("/api/v1/bins/walled%2Fwalled/-/captures").json()["data"]["captures"]
+    (capture,) = client.get("/api/v1/bins/walled%2Fwalled/-/captures").json()["data"]["captures"]
     with socket.create_server(("127.0.0.1", 0)) as target:
         target.setblocking(False)
-        place = f"http://127.0.0.1:{target.getsockname()[1]}"
-        url = f"/api/v1/bins/walled%2Fwalled/-/captures/{one['id']}/send"
-        came = client.post(url, json={"url": place}).json()["data"]
-        tried = {"url": place, "namespace": "walled"}
+        target_url = f"http://127.0.0.1:{target.getsockname()[1]}"
+        url = f"/api/v1/bins/walled%2Fwalled/-/captures/{capture['id']}/send"
+        result = client.post(url, json={"url": target_url}).json()["data"]
+        tried = {"url": target_url, "namespace": "walled"}
         other = client.post("/api/v1/webhooks/test", json=tried).json()["data"]
         with pytest.raises(BlockingIOError):
             target.accept()
-    assert not came["success"]
-    assert "127.0.0.1" in came["error"]
+    assert not result["success"]
+    assert "127.0.0.1" in result["error"]
     assert not other["success"]

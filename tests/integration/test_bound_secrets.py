@@ -1,4 +1,4 @@
-"""A secret that is for some hosts goes nowhere else, whatever leads there."""
+"""Tests that a secret restricted to certain hosts is never sent to another host."""
 
 from __future__ import annotations
 
@@ -28,13 +28,13 @@ BODY = {"method": "POST", "body": '{"token": "${secret:slack}"}'}
 
 @contextlib.contextmanager
 def working(*hosts: str, where: str = "", **settings: Any) -> Iterator[Bench]:
-    """A worker that has the secret `slack` for these hosts, and `where` for all."""
-    known = {"default/slack": Secret(VALUE, hosts), "default/where": Secret(where)}
+    """Yield a worker with the secret `slack` limited to `hosts`, and `where` unrestricted."""
+    secrets = {"default/slack": Secret(VALUE, hosts), "default/where": Secret(where)}
 
     def opened(name: str) -> Secret:
-        if name not in known:
+        if name not in secrets:
             raise ChronosError(f"there is no secret {name}")
-        return known[name]
+        return secrets[name]
 
     http = partial(HttpDispatcher, settings=HttpSettings(follows_redirects=True, **settings))
     bench = Bench(own={"http": http}, open_secret=opened)
@@ -43,23 +43,23 @@ def working(*hosts: str, where: str = "", **settings: Any) -> Iterator[Bench]:
 
 
 def elsewhere(url: str) -> str:
-    """The same machine under a name that the secret is not for."""
+    """Return the same URL with a host name that the secret does not allow."""
     return url.replace("127.0.0.1", "localhost")
 
 
-def test_it_goes_to_its_hosts() -> None:
-    with speaking(GOOD) as (url, heard), working("127.0.0.1") as bench:
+def test_a_secret_is_sent_to_an_allowed_host() -> None:
+    with speaking(GOOD) as (url, received), working("127.0.0.1") as bench:
         result = bench.one(webhook=BODY | {"url": url})
     assert result.outcome is AttemptOutcome.SUCCESS
-    assert VALUE.encode() in heard[0]
+    assert VALUE.encode() in received[0]
 
 
-def test_no_redirect_takes_it_elsewhere_and_nothing_is_tried_again() -> None:
+def test_a_redirect_to_another_host_fails_without_a_retry() -> None:
     with serving(GOOD) as (other, stolen), working("127.0.0.1") as bench:
         away = answer("307 Moved", f"Location: {elsewhere(other)}/b")
-        with speaking(answer("307 Moved", "Location: /a"), away) as (url, heard):
+        with speaking(answer("307 Moved", "Location: /a"), away) as (url, received):
             result = bench.one(webhook=BODY | {"url": url})
-        assert (len(heard), stolen) == (2, [])
+        assert (len(received), stolen) == (2, [])
     assert (result.outcome, result.retry_after_us) == (AttemptOutcome.FAILED, None)
     assert result.error.endswith("is not among the hosts of the secret default/slack")
     assert "localhost" in result.error
@@ -67,7 +67,7 @@ def test_no_redirect_takes_it_elsewhere_and_nothing_is_tried_again() -> None:
 
 @pytest.mark.parametrize("how", ["a changed URL", "a secret in the host", "a name of its own"])
 def test_nothing_is_sent_to_another_host(how: str) -> None:
-    with serving(GOOD) as (url, heard):
+    with serving(GOOD) as (url, received):
         host = elsewhere(url).removeprefix("http://")
         webhook = {
             "a changed URL": {"url": f"http://{host}/"},
@@ -76,36 +76,36 @@ def test_nothing_is_sent_to_another_host(how: str) -> None:
         }[how]
         with working("127.0.0.1", where=f"{host}/") as bench:
             result = bench.one(webhook=BODY | webhook)
-        assert heard == []
+        assert received == []
     assert (result.outcome, result.retry_after_us) == (AttemptOutcome.FAILED, None)
     assert (result.reached, "default/slack" in result.error) == (False, True)
     assert host not in result.error or how == "a changed URL"
 
 
 @pytest.mark.parametrize("is_moved", [False, True])
-def test_no_status_url_asks_another_host_with_it(is_moved: bool) -> None:
+def test_a_status_url_cannot_send_the_secret_to_another_host(is_moved: bool) -> None:
     with serving(GOOD) as (other, stolen), working("127.0.0.1") as bench:
         away = f"{elsewhere(other)}/runs"
-        with serving(answer("302 There", f"Location: {away}/1")) as (url, heard):
+        with serving(answer("302 There", f"Location: {away}/1")) as (url, received):
             status_url = ("/runs" if is_moved else away) + "/{execution_id}"
             webhook = BODY | {"url": url, "status_url": status_url}
-            asked = request("exe_1", webhook=webhook, guarantee="effect_once")
-            execution = structs.replace(asked.execution, attempt=2, asks_first=True)
-            bench.worker.submit([structs.replace(asked, execution=execution)])
+            attempt = request("exe_1", webhook=webhook, guarantee="effect_once")
+            execution = structs.replace(attempt.execution, attempt=2, asks_first=True)
+            bench.worker.submit([structs.replace(attempt, execution=execution)])
             wait_for(lambda: bench.results)
-        assert (len(heard), stolen) == (int(is_moved), [])
+        assert (len(received), stolen) == (int(is_moved), [])
     (result,) = bench.results
     assert (result.outcome, result.retry_after_us) == (AttemptOutcome.FAILED, None)
     assert "default/slack" in result.error
 
 
-def test_a_proxy_is_no_way_around() -> None:
-    with serving(GOOD) as (proxy, asked):
+def test_a_proxy_does_not_bypass_the_host_restriction() -> None:
+    with serving(GOOD) as (proxy, received):
         with working("api.test", proxy=proxy, no_proxy="none.test") as bench:
             bench.worker.submit([request("exe_1", webhook=BODY | {"url": "http://other.test/"})])
             wait_for(lambda: bench.results)
-            assert asked == []
+            assert received == []
             bench.worker.submit([request("exe_2", webhook=BODY | {"url": "http://api.test/"})])
             wait_for(lambda: len(bench.results) == 2)
-        assert asked[0].startswith(b"POST http://api.test/ HTTP/1.1")
-    assert [one.outcome for one in bench.results] == ["failed", "success"]
+        assert received[0].startswith(b"POST http://api.test/ HTTP/1.1")
+    assert [result.outcome for result in bench.results] == ["failed", "success"]

@@ -1,4 +1,4 @@
-"""A run that failed is repaired by a change, on a real node that is stopped and started again."""
+"""Tests for replaying a failed run with changes on a real node, across a restart."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def test_a_failed_run_succeeds_with_another_url_and_body(node: Node) -> None:
     change = {"url": f"{node.url}/echo?token=***", "body": '{"day": 2, "password": "***"}'}
     path = f"/api/v1/executions/{original}/replay"
     preview = node.request("POST", path, json={"change": change}, params={"dry_run": "true"})
-    assert [one["field"] for one in preview["differences"]] == ["url", "body"]
+    assert [difference["field"] for difference in preview["differences"]] == ["url", "body"]
     assert not preview["replay_execution_id"]
     replay = node.request("POST", path, json={"change": change})["replay_execution_id"]
     run = wait_for(lambda: ended(node, replay), 60)
@@ -53,10 +53,10 @@ def test_a_failed_run_succeeds_with_another_url_and_body(node: Node) -> None:
     assert run["change"] == change
     assert run["request"]["body"] == '{"day": 2, "password": "***"}'
     assert run["differences"] == preview["differences"]
-    answers = [run.pop("response"), run.pop("attempts_detail")]
-    assert str(answers).count("hunter2") == 4, "the target got both, and said so twice"
+    responses = [run.pop("response"), run.pop("attempts_detail")]
+    assert str(responses).count("hunter2") == 4, "the target got both, and said so twice"
     assert "hunter2" not in str(run)
-    assert [one["id"] for one in node.request("GET", f"/api/v1/executions/{original}")["replays"]]
+    assert [item["id"] for item in node.request("GET", f"/api/v1/executions/{original}")["replays"]]
     assert "503" in node.request("GET", f"/api/v1/jobs/{job}")["webhook"]["url"]
 
 
@@ -76,18 +76,18 @@ def test_a_change_survives_a_restart(node: Node) -> None:
     node.stop()
     node.start()
     wait_for(node.healthy, 60)
-    kept = wait_for(lambda: read(node, replay), 60)
-    assert kept["change"] == change
-    assert {one["field"] for one in kept["differences"]} == {"url", "timeout"}
+    restored = wait_for(lambda: read(node, replay), 60)
+    assert restored["change"] == change
+    assert {difference["field"] for difference in restored["differences"]} == {"url", "timeout"}
 
 
-def test_a_wrong_change_names_its_field(node: Node) -> None:
+def test_an_invalid_change_names_its_field(node: Node) -> None:
     _, original = failed_run(node)
-    answer = httpx.post(
+    response = httpx.post(
         f"{node.url}/api/v1/executions/{original}/replay", json={"change": {"url": "nowhere"}}
     )
-    assert answer.status_code == 400
-    assert answer.json()["error"]["details"][0]["field"] == "change.url"
+    assert response.status_code == 400
+    assert response.json()["error"]["details"][0]["field"] == "change.url"
 
 
 def read(node: Node, execution: str) -> Any:

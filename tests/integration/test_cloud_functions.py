@@ -1,4 +1,4 @@
-"""Functions that are called as `docs/how-to/call-cloud-functions.md` says, by who checks it."""
+"""Tests for calling cloud functions as documented, against fakes that check auth."""
 
 from __future__ import annotations
 
@@ -29,14 +29,17 @@ KEY = "canary-function-key"
 
 @pytest.fixture
 def clouds() -> Iterator[Clouds]:
-    made = Clouds()
-    yield made
-    made.stop()
+    fake = Clouds()
+    yield fake
+    fake.stop()
 
 
 @contextmanager
 def functions(lets_in: Callable[[str, Mapping[str, str]], bool]) -> Iterator[str]:
-    """The URL of an app that asks who calls; `/orchestrators` begins what takes longer."""
+    """Serve an authenticated function app and yield its URL.
+
+    Requests to `/orchestrators` start a long-running operation.
+    """
     states = ["Pending", "Running", "Completed"]
 
     class Handler(BaseHTTPRequestHandler):
@@ -54,8 +57,8 @@ def functions(lets_in: Callable[[str, Mapping[str, str]], bool]) -> Iterator[str
             state = states.pop(0)
             self.say(200 if state == "Completed" else 202, {"runtimeStatus": state})
 
-        def say(self, status: int, said: dict[str, str], location: str = "") -> None:
-            body = json.dumps(said).encode()
+        def say(self, status: int, payload: dict[str, str], location: str = "") -> None:
+            body = json.dumps(payload).encode()
             self.send_response(status)
             self.send_header("Content-Length", str(len(body)))
             if location:
@@ -78,7 +81,7 @@ def bearer(headers: Mapping[str, str]) -> str:
     return headers.get("Authorization", "").removeprefix("Bearer ")
 
 
-def test_a_service_of_google_knows_the_account_that_calls_it(clouds: Clouds) -> None:
+def test_a_google_service_is_called_with_a_service_account_token(clouds: Clouds) -> None:
     def lets_in(url: str, headers: Mapping[str, str]) -> bool:
         return clouds.calls(bearer(headers), url)
 
@@ -90,7 +93,7 @@ def test_a_service_of_google_knows_the_account_that_calls_it(clouds: Clouds) -> 
             assert bench.run("exe_2", url="/weekly").status_code == 401
 
 
-def test_a_function_of_google_is_named_by_its_audience(clouds: Clouds) -> None:
+def test_a_google_function_is_called_with_its_audience(clouds: Clouds) -> None:
     def lets_in(url: str, headers: Mapping[str, str]) -> bool:
         return clouds.calls(bearer(headers), f"{url}/nightly")
 
@@ -100,7 +103,7 @@ def test_a_function_of_google_is_named_by_its_audience(clouds: Clouds) -> None:
             assert bench.run(url="").outcome is AttemptOutcome.SUCCESS, bench.results[0].error
 
 
-def test_a_function_of_azure_takes_a_key_or_an_application(clouds: Clouds) -> None:
+def test_an_azure_function_accepts_a_key_or_an_application_token(clouds: Clouds) -> None:
     def lets_in(_: str, headers: Mapping[str, str]) -> bool:
         return headers.get("x-functions-key") == KEY or bearer(headers) in clouds.tokens
 
@@ -115,7 +118,7 @@ def test_a_function_of_azure_takes_a_key_or_an_application(clouds: Clouds) -> No
             assert bench.run("exe_2", url="/stock").outcome is AttemptOutcome.SUCCESS
 
 
-def test_an_orchestration_is_followed_to_its_end() -> None:
+def test_an_orchestration_is_polled_until_it_completes() -> None:
     def lets_in(_: str, headers: Mapping[str, str]) -> bool:
         return headers.get("x-functions-key") == KEY
 
@@ -134,8 +137,8 @@ def test_an_orchestration_is_followed_to_its_end() -> None:
             orchestrator = {"connection": "shop", "url": "/orchestrators/restock"}
             run = request("exe_1", webhook={**orchestrator, "accepted": {"timeout": "3h"}})
             worker.submit([run])
-            for asked in range(1, 4):  # as often as the log has it asked
-                wait_for(lambda asked=asked: len(results) == asked)
+            for count in range(1, 4):  # one iteration per poll that the log would schedule
+                wait_for(lambda asked=count: len(results) == asked)
                 assert results[-1].lease is not UNSET
                 execution = structs.replace(run.execution, lease=results[-1].lease)
                 worker.submit([structs.replace(run, execution=execution)])

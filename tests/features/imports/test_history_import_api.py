@@ -1,4 +1,4 @@
-"""Executions of the past arrive over REST, each once, and each fault is told by its row."""
+"""Tests for importing run history over REST: deduplication and per-row errors."""
 
 from __future__ import annotations
 
@@ -30,9 +30,9 @@ def past(minute: int = 0, **fields: Any) -> dict[str, Any]:
 
 async def send(client: httpx.AsyncClient, *rows: Any, **fields: Any) -> dict[str, Any]:
     body = {"label": "old", "executions": list(rows), **fields}
-    answer = await client.post("/api/v1/history/import", json=body)
-    assert answer.status_code == 200, answer.text
-    data: dict[str, Any] = answer.json()["data"]
+    response = await client.post("/api/v1/history/import", json=body)
+    assert response.status_code == 200, response.text
+    data: dict[str, Any] = response.json()["data"]
     return data
 
 
@@ -42,7 +42,7 @@ async def listed(door: Door, client: httpx.AsyncClient) -> dict[str, Any]:
     return data
 
 
-async def test_imported_executions_are_listed_in_their_time(
+async def test_imported_runs_are_listed_by_completion_time(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     done = await send(client, past(1), past(3), past(2, status="failed", error="boom"))
@@ -53,11 +53,11 @@ async def test_imported_executions_are_listed_in_their_time(
     assert (middle["status"], middle["error"]) == ("failed", "boom")
     assert (middle["node_id"], middle["trigger"]) == ("import:old", "schedule")
     assert middle["lateness_ms"] == 1000
-    one = (await client.get(f"/api/v1/executions/{middle['id']}")).json()["data"]
-    assert one["attempts_detail"] == []
+    detail = (await client.get(f"/api/v1/executions/{middle['id']}")).json()["data"]
+    assert detail["attempts_detail"] == []
 
 
-async def test_the_same_rows_again_add_nothing_whatever_their_batches(
+async def test_duplicate_rows_are_skipped_across_batches(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     await send(client, past(1), past(2))
@@ -67,12 +67,12 @@ async def test_the_same_rows_again_add_nothing_whatever_their_batches(
     assert (await listed(door, client))["total"] == 3
 
 
-async def test_a_row_that_stands_twice_in_a_batch_counts_once(client: httpx.AsyncClient) -> None:
+async def test_a_duplicate_row_within_a_batch_counts_once(client: httpx.AsyncClient) -> None:
     done = await send(client, past(1), past(1))
     assert (done["imported"], done["duplicate_rows"]) == (1, [1])
 
 
-async def test_two_imports_at_once_do_not_double_a_row(
+async def test_concurrent_imports_do_not_duplicate_rows(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     rows = [past(minute) for minute in range(20)]
@@ -81,13 +81,13 @@ async def test_two_imports_at_once_do_not_double_a_row(
     assert (await listed(door, client))["total"] == 20
 
 
-async def test_another_label_is_another_import(door: Door, client: httpx.AsyncClient) -> None:
+async def test_deduplication_is_per_label(door: Door, client: httpx.AsyncClient) -> None:
     await send(client, past(1))
     assert (await send(client, past(1), label="other"))["imported"] == 1
     assert (await listed(door, client))["total"] == 2
 
 
-async def test_a_dry_run_says_what_would_come_and_writes_nothing(
+async def test_a_dry_run_reports_counts_and_writes_nothing(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     await send(client, past(1))
@@ -98,22 +98,22 @@ async def test_a_dry_run_says_what_would_come_and_writes_nothing(
     assert door.store.index == before
 
 
-async def test_bad_rows_are_told_and_do_not_hold_up_the_good_ones(
+async def test_invalid_rows_are_reported_and_valid_rows_imported(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     done = await send(
         client, past(1), past(2, status="odd"), 7, past(3, started_at="2027-01-01T00:00:00Z")
     )
     assert (done["imported"], done["refused"]) == (1, 3)
-    assert [(fault["row"], fault["field"]) for fault in done["refusals"]] == [
+    assert [(error["row"], error["field"]) for error in done["refusals"]] == [
         (1, "status"),
         (2, ""),
         (3, "started_at"),
     ]
-    assert all(fault["hint"] for fault in done["refusals"])
+    assert all(error["hint"] for error in done["refusals"])
 
 
-async def test_an_existing_job_gets_its_runs_by_name_and_by_id(
+async def test_runs_are_matched_to_an_existing_job_by_name_or_id(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     job = (await client.post("/api/v1/jobs", json=JOB | {"tags": {"team": "web"}})).json()["data"]
@@ -129,7 +129,7 @@ async def test_an_existing_job_gets_its_runs_by_name_and_by_id(
     assert stats["runs"] == 0  # they ended long before the window
 
 
-async def test_a_job_that_is_not_here_is_grouped_under_one_id(
+async def test_runs_of_an_unknown_job_share_one_job_id(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     await send(client, past(1, job_name="shop/till"), past(2, job_name="till", namespace="shop"))
@@ -138,7 +138,7 @@ async def test_a_job_that_is_not_here_is_grouped_under_one_id(
     assert {row["namespace"] for row in rows} == {"shop"}
 
 
-async def test_a_row_without_a_schedule_was_due_when_it_started(
+async def test_the_scheduled_time_defaults_to_the_start_time(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     await send(
@@ -170,21 +170,21 @@ async def test_a_row_without_a_schedule_was_due_when_it_started(
         ({"rows": []}, "rows"),
     ],
 )
-async def test_a_request_of_another_shape_is_refused_whole(
+async def test_a_malformed_request_is_rejected(
     client: httpx.AsyncClient, change: dict[str, Any], field: str
 ) -> None:
     body = {"label": "old", "executions": [past(1)], **change}
-    answer = await client.post("/api/v1/history/import", json=body)
-    assert answer.status_code == 400
-    assert [detail["field"] for detail in answer.json()["error"]["details"]] == [field]
+    response = await client.post("/api/v1/history/import", json=body)
+    assert response.status_code == 400
+    assert [detail["field"] for detail in response.json()["error"]["details"]] == [field]
 
 
-async def test_too_many_bytes_are_refused_with_the_way_out(client: httpx.AsyncClient) -> None:
+async def test_an_oversized_request_is_rejected_with_a_hint(client: httpx.AsyncClient) -> None:
     rows = [past(1, error="é" * 3000) for _ in range(2000)]
     body = {"label": "old", "executions": rows}
-    answer = await client.post("/api/v1/history/import", json=body)
-    assert answer.status_code == 400
-    assert "several batches" in answer.json()["error"]["details"][0]["hint"]
+    response = await client.post("/api/v1/history/import", json=body)
+    assert response.status_code == 400
+    assert "several batches" in response.json()["error"]["details"][0]["hint"]
 
 
 @pytest.mark.parametrize(
@@ -211,27 +211,27 @@ async def test_too_many_bytes_are_refused_with_the_way_out(client: httpx.AsyncCl
         ({"colour": "red"}, "'colour'"),
     ],
 )
-async def test_each_fault_of_a_row_names_its_field(
+async def test_each_row_error_names_its_field(
     client: httpx.AsyncClient, change: dict[str, Any], field: str
 ) -> None:
     done = await send(client, past(1) | change)
     assert done["imported"] == 0
-    assert field in [fault["field"] for fault in done["refusals"]]
+    assert field in [error["field"] for error in done["refusals"]]
 
 
-async def test_a_node_that_looked_too_early_looks_again(
+async def test_the_duplicate_check_is_repeated_after_a_concurrent_import(
     door: Door, client: httpx.AsyncClient
 ) -> None:
-    known = door.gate.imports._find
+    original_find = door.gate.imports._find
     looks: list[int] = []
 
     def late(label: str, ids: Any, through: int, wait_s: float) -> tuple[int, set[str]]:
-        found = known(label, ids, through, wait_s)
-        looks.append(found[0])
-        if len(looks) == 1:  # somebody else's import arrives between the look and the proposal
-            other: ImportExecutions = batch("old", run(1), known_upto=found[0])
+        result = original_find(label, ids, through, wait_s)
+        looks.append(result[0])
+        if len(looks) == 1:  # another import commits between the duplicate check and the proposal
+            other: ImportExecutions = batch("old", run(1), known_upto=result[0])
             door.store.apply(other)
-        return found
+        return result
 
     door.gate.imports._find = late
     assert (await send(client, past(1)))["imported"] == 1
@@ -239,16 +239,16 @@ async def test_a_node_that_looked_too_early_looks_again(
     assert looks[1] > looks[0]
 
 
-async def test_a_key_repeats_one_intention_and_never_swallows_another(
+async def test_a_reused_idempotency_key_does_not_drop_different_rows(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     counts = []
     for minute in (1, 1, 2):
-        answer = await client.post(
+        response = await client.post(
             "/api/v1/history/import",
             json={"label": "old", "executions": [past(minute)]},
             headers={"Idempotency-Key": "always-the-same"},
         )
-        counts.append(answer.json()["data"]["imported"])
+        counts.append(response.json()["data"]["imported"])
     assert counts == [1, 0, 1]
     assert (await listed(door, client))["total"] == 2

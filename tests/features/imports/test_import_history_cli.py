@@ -1,4 +1,4 @@
-"""Files of the past, good and bad, through `chronosctl` into a real history."""
+"""Tests for `chronosctl import history` with valid and invalid files."""
 
 from __future__ import annotations
 
@@ -38,8 +38,8 @@ def write(tmp_path: Path) -> Callable[[str, str | bytes], str]:
 Write = Callable[[str, str | bytes], str]
 
 
-def reported(run: Run, *given: str) -> dict[str, Any]:
-    result = run("import", "history", *given, "-o", "json")
+def reported(run: Run, *args: str) -> dict[str, Any]:
+    result = run("import", "history", *args, "-o", "json")
     assert result.exit_code in (0, 1), result.output
     report: dict[str, Any] = json.loads(result.stdout)
     return report
@@ -54,9 +54,7 @@ def rows(door: Door) -> list[tuple[Any, ...]]:
         ).fetchall()
 
 
-def test_a_csv_goes_into_the_history_and_again_adds_nothing(
-    run: Run, served_door: Door, write: Write
-) -> None:
+def test_importing_a_csv_file_is_idempotent(run: Run, served_door: Door, write: Write) -> None:
     file = write("old cron.csv", HEAD + GOOD + NEXT)
     first = run("import", "history", file)
     assert first.exit_code == 0
@@ -70,7 +68,7 @@ def test_a_csv_goes_into_the_history_and_again_adds_nothing(
     assert len(rows(served_door)) == 2
 
 
-def test_a_file_that_grew_brings_only_what_is_new(
+def test_reimporting_a_longer_file_adds_only_new_rows(
     run: Run, served_door: Door, write: Write
 ) -> None:
     reported(run, write("a.csv", HEAD + GOOD))
@@ -78,20 +76,22 @@ def test_a_file_that_grew_brings_only_what_is_new(
     assert (report["imported"], report["duplicates"]) == (1, 1)
 
 
-def test_two_runs_of_one_second_are_two(run: Run, served_door: Door, write: Write) -> None:
+def test_two_runs_that_start_in_the_same_second_are_distinct(
+    run: Run, served_door: Door, write: Write
+) -> None:
     twin = GOOD.replace("09:00:05", "09:00:09").replace("success", "failed")
     without = write("a.csv", HEAD + GOOD + twin)
     assert reported(run, without)["imported"] == 2
     assert reported(run, without)["duplicates"] == 2
     named = HEAD.replace("job", "run_id,job") + f"1,{GOOD}2,{twin}3,{twin}"
-    report = reported(run, write("a.csv", named))  # as known by their ends
+    report = reported(run, write("a.csv", named))  # identified by their end times
     assert (report["imported"], report["duplicates"]) == (0, 3)
     assert reported(run, write("b.csv", named))["imported"] == 3
     assert reported(run, write("b.csv", named))["duplicates"] == 3
     assert [row[2] for row in rows(served_door)].count("failed") == 3
 
 
-def test_a_fire_time_has_one_run_also_when_it_ended_anew(
+def test_a_fire_time_is_imported_once_even_if_the_end_time_differs(
     run: Run, served_door: Door, write: Write
 ) -> None:
     head = HEAD.replace("job", "due,job")
@@ -100,7 +100,7 @@ def test_a_fire_time_has_one_run_also_when_it_ended_anew(
     assert reported(run, write("a.csv", f"{head}2026-01-31T09:00:00Z,{later}"))["duplicates"] == 1
 
 
-def test_parquet_and_json_lines_say_the_same_as_csv(
+def test_parquet_json_lines_and_csv_import_the_same_run(
     run: Run, served_door: Door, write: Write
 ) -> None:
     start, end = datetime(2026, 1, 31, 9, tzinfo=UTC), datetime(2026, 1, 31, 9, 0, 5, tzinfo=UTC)
@@ -119,7 +119,7 @@ def test_parquet_and_json_lines_say_the_same_as_csv(
     assert {row[5] for row in rows(served_door)} == {"import:a", "import:b", "import:c"}
 
 
-def test_columns_job_namespace_label_and_zone_can_be_said(
+def test_options_set_columns_job_namespace_label_and_time_zone(
     run: Run, served_door: Door, write: Write
 ) -> None:
     file = write("x.csv", "von;bis;wie\n2026-07-01 09:00:00;2026-07-01 09:00:07;ok\n")
@@ -137,17 +137,19 @@ def test_a_dry_run_writes_nothing(run: Run, served_door: Door, write: Write) -> 
     assert rows(served_door) == []
 
 
-def test_more_rows_than_a_batch_holds_all_arrive(run: Run, served_door: Door, write: Write) -> None:
+def test_a_file_larger_than_one_batch_is_fully_imported(
+    run: Run, served_door: Door, write: Write
+) -> None:
     lines = "".join(
         f"orders,{1769850000 + n * 60},{1769850000 + n * 60 + 5},ok\n" for n in range(4_500)
     )
     report = reported(run, write("many.csv", HEAD + lines + "orders,x,y,z\n"))
     assert (report["imported"], report["refused"], report["lines"]) == (4_500, 1, 4_501)
-    assert {fault["line"] for fault in report["refusals"]} == {4_502}
+    assert {error["line"] for error in report["refusals"]} == {4_502}
     assert len(rows(served_door)) == 4_500
 
 
-def test_standard_input_is_read_when_its_form_is_said(run: Run, served_door: Door) -> None:
+def test_standard_input_is_read_when_the_format_is_given(run: Run, served_door: Door) -> None:
     result = run("import", "history", "-", "--format", "csv", stdin=HEAD + GOOD)
     assert result.exit_code == 0, result.output
     assert len(rows(served_door)) == 1
@@ -173,7 +175,7 @@ def test_standard_input_is_read_when_its_form_is_said(run: Run, served_door: Doo
         ("orders,1899-01-01,1900-01-01,ok\n", 3, "1970"),
     ],
 )
-def test_a_bad_row_is_told_by_its_line_and_the_others_come_in(
+def test_an_invalid_row_is_reported_by_line_and_the_rest_imported(
     run: Run, served_door: Door, write: Write, bad: str | bytes, line: int, word: str
 ) -> None:
     middle = bad.encode() if isinstance(bad, str) else bad
@@ -201,7 +203,7 @@ def test_a_bad_row_is_told_by_its_line_and_the_others_come_in(
         ("a.csv.gz", gzip.compress(b"a", mtime=0), "unpack it first"),
     ],
 )
-def test_a_file_that_is_none_is_refused_whole(
+def test_an_invalid_file_is_rejected(
     run: Run, served_door: Door, write: Write, name: str, data: str | bytes, word: str
 ) -> None:
     result = run("import", "history", write(name, data))
@@ -220,7 +222,7 @@ def test_a_file_that_is_none_is_refused_whole(
         (["--format", "excel"], "not a supported format"),
     ],
 )
-def test_wrong_options_are_wrong_usage(
+def test_invalid_options_are_usage_errors(
     run: Run, served_door: Door, write: Write, options: list[str], word: str
 ) -> None:
     result = run("import", "history", write("a.csv", HEAD + GOOD), *options)
@@ -228,7 +230,7 @@ def test_wrong_options_are_wrong_usage(
     assert word in result.stderr
 
 
-def test_a_file_that_is_not_there_and_a_bad_label(run: Run, write: Write) -> None:
+def test_a_missing_file_and_an_invalid_label_fail(run: Run, write: Write) -> None:
     assert run("import", "history", "/nowhere/a.csv").exit_code == 2
     result = run("import", "history", write("a.csv", HEAD + GOOD), "--label", "a b")
     assert result.exit_code == 1
@@ -238,16 +240,16 @@ def test_a_file_that_is_not_there_and_a_bad_label(run: Run, write: Write) -> Non
 @pytest.mark.parametrize(
     "bad", ["{", "7", '"x"', "[]", '{"job": {"a": 1}, "end": [], "status": 1}']
 )
-def test_a_bad_json_line_is_told_by_its_number(
+def test_an_invalid_json_line_is_reported_by_line_number(
     run: Run, served_door: Door, write: Write, bad: str
 ) -> None:
     good = json.dumps({"job": "a", "end": 1769850000, "status": "ok"})
     report = reported(run, write("a.jsonl", f"{good}\n{bad}\n\n"))
     assert (report["imported"], report["refused"]) == (1, 1)
-    assert {fault["line"] for fault in report["refusals"]} == {2}
+    assert {error["line"] for error in report["refusals"]} == {2}
 
 
-def test_a_damaged_parquet_file_brings_what_can_be_read(
+def test_a_corrupt_parquet_file_is_reported_as_damaged(
     run: Run, served_door: Door, write: Write
 ) -> None:
     sink = io.BytesIO()

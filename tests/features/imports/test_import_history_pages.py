@@ -1,4 +1,4 @@
-"""The page that takes a file of the past in, against a client that only remembers."""
+"""Tests for the history import page, using a recording client."""
 
 from __future__ import annotations
 
@@ -42,11 +42,11 @@ def upload(at: AppTest, text: str | bytes = CSV, name: str = "old.csv") -> AppTe
 
 
 def press(at: AppTest, label: str) -> AppTest:
-    return next(one for one in at.button if one.label == label).click().run(timeout=30)
+    return next(button for button in at.button if button.label == label).click().run(timeout=30)
 
 
 def told(at: AppTest) -> str:
-    return "\n".join(str(one.value) for one in (*at.caption, *at.markdown, *at.error))
+    return "\n".join(str(element.value) for element in (*at.caption, *at.markdown, *at.error))
 
 
 def mapped(at: AppTest) -> dict[str, str]:
@@ -57,15 +57,13 @@ def test_every_field_of_the_import_can_be_chosen() -> None:
     assert set(FIELDS) == set(GUESSES)
 
 
-def test_without_a_file_the_page_says_what_it_wants(page: AppTest) -> None:
+def test_the_page_shows_instructions_before_an_upload(page: AppTest) -> None:
     assert not page.exception
     assert "one row per run" in told(page)
     assert not page.button
 
 
-def test_a_file_is_shown_as_it_would_be_read_and_nothing_is_sent(
-    page: AppTest, recorder: Any
-) -> None:
+def test_an_upload_is_previewed_without_being_sent(page: AppTest, recorder: Any) -> None:
     at = upload(page)
     assert not at.exception
     assert mapped(at) == {
@@ -81,7 +79,7 @@ def test_a_file_is_shown_as_it_would_be_read_and_nothing_is_sent(
     assert recorder.called("import_history") == []
 
 
-def test_a_dry_run_tells_the_counts_and_the_bad_lines(page: AppTest, recorder: Any) -> None:
+def test_a_dry_run_shows_counts_and_invalid_lines(page: AppTest, recorder: Any) -> None:
     at = press(upload(page), "Dry run")
     assert not at.exception
     (((label, rows), options),) = recorder.called("import_history")
@@ -93,19 +91,19 @@ def test_a_dry_run_tells_the_counts_and_the_bad_lines(page: AppTest, recorder: A
     assert "nothing was written" in told(at)
 
 
-def test_an_import_leads_to_the_executions(page: AppTest, recorder: Any, pages: Any) -> None:
+def test_an_import_links_to_the_runs_page(page: AppTest, recorder: Any, pages: Any) -> None:
     at = press(upload(page), "Import")
     assert recorder.called("import_history")[0][1]["dry_run"] is False
     press(at, "Executions")
     assert pages.went == [("executions", {})]
 
 
-def test_a_column_can_be_read_as_something_else(page: AppTest, recorder: Any) -> None:
+def test_columns_can_be_mapped_manually(page: AppTest, recorder: Any) -> None:
     at = upload(page, "who,when,how\nx,2026-01-31,ok\n")
     assert "no column" in told(at)
     assert not at.button
     for label, field in (("who", "job_name"), ("when", "completed_at"), ("how", "status")):
-        box = next(one for one in at.selectbox if one.label == label)
+        box = next(selectbox for selectbox in at.selectbox if selectbox.label == label)
         at = box.select(field).run(timeout=30)
     assert not at.exception
     press(at, "Import")
@@ -121,7 +119,7 @@ def test_a_column_can_be_read_as_something_else(page: AppTest, recorder: Any) ->
         ("a.csv", "a,a\n1,2\n", "twice"),
     ],
 )
-def test_a_file_that_is_none_is_told(
+def test_an_invalid_file_shows_an_error(
     page: AppTest, name: str, data: str | bytes, word: str
 ) -> None:
     at = upload(page, data, name)
@@ -129,9 +127,9 @@ def test_a_file_that_is_none_is_told(
     assert word in told(at)
 
 
-def test_a_zone_that_is_none_is_told_and_the_rest_stays(page: AppTest) -> None:
+def test_an_unknown_time_zone_shows_an_error(page: AppTest) -> None:
     at = upload(page)
-    zone = next(one for one in at.text_input if one.label == "Time zone")
+    zone = next(text_input for text_input in at.text_input if text_input.label == "Time zone")
     at = zone.set_value("Mars").run(timeout=30)
     assert not at.exception
     assert "not a known time zone" in told(at)
@@ -144,7 +142,7 @@ def test_a_zone_that_is_none_is_told_and_the_rest_stays(page: AppTest) -> None:
         (Unreachable("http://x", "refused"), "import the file again"),
     ],
 )
-def test_a_refusal_and_silence_are_told(
+def test_api_and_connection_errors_are_shown(
     page: AppTest, recorder: Any, error: Exception, word: str
 ) -> None:
     recorder.refuse("import_history", error)
@@ -154,9 +152,7 @@ def test_a_refusal_and_silence_are_told(
     assert not at.metric
 
 
-def test_an_imported_execution_says_why_its_attempts_are_not_known(
-    pages: Any, recorder: Any
-) -> None:
+def test_an_imported_run_explains_why_it_has_no_attempts(pages: Any, recorder: Any) -> None:
     recorder.answers["execution"] = {
         **recorder.answers["execution"],
         "node_id": "import:old",
@@ -168,7 +164,7 @@ def test_an_imported_execution_says_why_its_attempts_are_not_known(
     assert "Request" not in told(at)
 
 
-def test_a_file_of_another_encoding_is_read_once_a_person_names_it(page: AppTest) -> None:
+def test_the_file_encoding_is_detected_or_can_be_selected(page: AppTest) -> None:
     text = CSV.replace("orders", "Köln")
     at = upload(page, text.encode("utf-16"))
     assert at.dataframe[0].value["job"][0] == "Köln"
@@ -179,7 +175,7 @@ def test_a_file_of_another_encoding_is_read_once_a_person_names_it(page: AppTest
     assert at.dataframe[0].value["job"][0] == "Köln"
 
 
-def test_words_and_hints_are_told_as_this_page_has_them(page: AppTest) -> None:
+def test_status_mappings_and_hints_use_the_terms_of_the_page(page: AppTest) -> None:
     rows = "orders,2026-01-31T09:00:00Z,2026-01-31T09:00:05Z,UNSTABLE\na,1,03/04/2026,Yellow\n"
     at = press(upload(page, f"task,start,end,state\n{rows}"), "Dry run")
     assert "UNSTABLE as failed (1)" in told(at)

@@ -1,4 +1,4 @@
-"""Other schedulers' jobs are compared on a page, and created once somebody says so."""
+"""Tests for the page that previews and imports jobs from other schedulers."""
 
 from __future__ import annotations
 
@@ -41,30 +41,28 @@ def opened(pages: Any, client: Any, system: str) -> AppTest:
     return at
 
 
-def test_a_system_says_how_it_exports_its_jobs(pages: Any, recorder: Any) -> None:
+def test_the_page_shows_the_export_command_of_the_source_system(pages: Any, recorder: Any) -> None:
     at = opened(pages, recorder, "Kubernetes")
     assert "kubectl get cronjobs" in at.code[0].value
     assert recorder.called("import_jobs") == []
 
 
-def test_each_thing_is_shown_before_its_job_is_created(pages: Any, recorder: Any) -> None:
+def test_items_are_previewed_before_jobs_are_created(pages: Any, recorder: Any) -> None:
     at = upload(opened(pages, recorder, "systemd"), "[Timer]\n", "units.txt")
     at = at.segmented_control(key="import_runner").set_value("host").run(timeout=30)
     at = at.text_input(key="import_host").set_value("db1").run(timeout=30)
     assert at.dataframe[0].value["is"].tolist() == [["the same"], ["not carried over"]]
     assert "before you import" in told(at)
-    assert all(how["dry_run"] for _, how in recorder.called("import_jobs"))
+    assert all(options["dry_run"] for _, options in recorder.called("import_jobs"))
     press(at, "Create 1 job")
-    (system, data), how = recorder.called("import_jobs")[-1]
-    assert (system, data, how["host"]) == ("systemd", b"[Timer]\n", "db1")
-    assert "dry_run" not in how
-    assert how["idempotency_key"]
+    (system, data), options = recorder.called("import_jobs")[-1]
+    assert (system, data, options["host"]) == ("systemd", b"[Timer]\n", "db1")
+    assert "dry_run" not in options
+    assert options["idempotency_key"]
     assert pages.went == [("jobs", {"jobs_tag": "source:systemd"})]
 
 
-def test_a_file_that_cannot_be_read_is_said_to_be_one(
-    pages: Any, recorder: Any, refusal: ApiError
-) -> None:
+def test_an_unreadable_file_shows_an_error(pages: Any, recorder: Any, refusal: ApiError) -> None:
     at = opened(pages, recorder, "Kubernetes")
     recorder.refuse("import_jobs", refusal)
     at = upload(at, "hello", "a.yaml")
@@ -72,12 +70,12 @@ def test_a_file_that_cannot_be_read_is_said_to_be_one(
     assert not at.dataframe
 
 
-def test_what_both_sides_changed_is_shown_with_both_values(pages: Any, recorder: Any) -> None:
+def test_a_conflict_shows_both_values(pages: Any, recorder: Any) -> None:
     at = opened(pages, recorder, "Kubernetes")
     change = {"field": "schedule", "here": "0 3 * * *", "there": "0 4 * * *"}
-    again = {"outcome": "conflict", "changes": [change | {"field": "timeout"}]}
+    conflict = {"outcome": "conflict", "changes": [change | {"field": "timeout"}]}
     counts = {"equal": 0, "differs": 0, "refused": 0, "known": 0, "conflict": 1}
-    item = ITEM | again | {"conflicts": [change]}
+    item = ITEM | conflict | {"conflicts": [change]}
     recorder.answers |= {"import_jobs": REPORT | {"counts": counts, "items": [item]}}
     at = upload(at, "kind: CronJob\n", "a.yaml")
     rows = at.dataframe[1].value

@@ -1,4 +1,4 @@
-"""Airflow's DAGs start when Airflow says, and their tasks follow each other as there."""
+"""Tests that imported Airflow DAGs keep their fire times and task dependencies."""
 
 from __future__ import annotations
 
@@ -24,25 +24,25 @@ RECORDED = [
     ("0/15 3 * * *", SPRING, "29 01:00, 29 01:15, 29 01:30, 29 01:45, 30 01:00"),
     ("0 0 */5 * 1", AUTUMN, "25 23:00, 30 23:00, 31 23:00"),
 ]
-"""What the CronTriggerTimetable of Airflow 3.3.2 said in Europe/Berlin: days and times in UTC."""
+"""Fire times from Airflow 3.3.2's CronTriggerTimetable for Europe/Berlin, in UTC."""
 
 
 def dag(cron: str, *tasks: dict[str, Any], kind: str = "CronTriggerTimetable") -> dict[str, Any]:
-    known = {"expression": cron, "timezone": "Europe/Berlin"}
-    timetable = {"__type": f"airflow.timetables.trigger.{kind}", "__var": known}
-    return {"dag_id": "d", "timetable": timetable, "tasks": [{"__var": one} for one in tasks]}
+    settings = {"expression": cron, "timezone": "Europe/Berlin"}
+    timetable = {"__type": f"airflow.timetables.trigger.{kind}", "__var": settings}
+    return {"dag_id": "d", "timetable": timetable, "tasks": [{"__var": task} for task in tasks]}
 
 
 @pytest.mark.parametrize(("cron", "start", "times"), RECORDED)
-def test_a_dag_starts_there_when_airflow_said(cron: str, start: str, times: str) -> None:
+def test_fire_times_match_those_recorded_from_airflow(cron: str, start: str, times: str) -> None:
     (timetable,) = timetables_of(dag(cron))
     assert timetable.fires is not None
     expected = times.split(", ")
-    found = timetable.fires(from_datetime(datetime.fromisoformat(start)), len(expected))
-    assert [f"{to_datetime(at):%d %H:%M}" for at in found] == expected
+    fire_times = timetable.fires(from_datetime(datetime.fromisoformat(start)), len(expected))
+    assert [f"{to_datetime(fire_time):%d %H:%M}" for fire_time in fire_times] == expected
 
 
-def test_tasks_follow_each_other_by_their_rules() -> None:
+def test_tasks_and_trigger_rules_become_steps_and_edges() -> None:
     graph = dag(
         "0 4 * * *",
         {"task_id": "a.b", "task_type": "BashOperator", "bash_command": "date", "retries": 2}
@@ -62,7 +62,7 @@ def test_tasks_follow_each_other_by_their_rules() -> None:
     ]
 
 
-def test_a_run_is_about_the_interval_before_it_where_it_was_so_there() -> None:
+def test_a_data_interval_timetable_passes_the_previous_interval() -> None:
     task = {"task_id": "c", "task_type": "PythonOperator"}
     graph = dag("0 4 * * *", task, kind="CronDataIntervalTimetable")
     (node,) = steps_of("d", graph, {}, timetables_of(graph)[0], Options()).nodes.values()

@@ -15,60 +15,60 @@ def document(name: str = "nightly", **more: Any) -> dict[str, Any]:
 
 
 async def create(client: httpx.AsyncClient, name: str = "nightly", **more: Any) -> dict[str, Any]:
-    answer = await client.post("/api/v1/jobs", json=document(name, **more))
-    assert answer.status_code == 201, answer.text
-    data: dict[str, Any] = answer.json()["data"]
+    response = await client.post("/api/v1/jobs", json=document(name, **more))
+    assert response.status_code == 201, response.text
+    data: dict[str, Any] = response.json()["data"]
     return data
 
 
 async def test_a_created_job_is_found_by_id_and_by_name(client: httpx.AsyncClient) -> None:
     job = await create(client, namespace="ops", enabled=True)
     for ref in (job["id"], "ops/nightly", "ops%2Fnightly"):
-        answer = await client.get(f"/api/v1/jobs/{ref}")
-        assert answer.json() == {"success": True, "data": job, "error": None}
+        response = await client.get(f"/api/v1/jobs/{ref}")
+        assert response.json() == {"success": True, "data": job, "error": None}
     assert job["next_run"] is not None
     assert job["updated_by"] == "anonymous"
 
 
-async def test_a_dry_run_creates_nothing_and_shows_what_would_come(
+async def test_a_dry_run_creates_nothing_and_lists_next_fire_times(
     client: httpx.AsyncClient,
 ) -> None:
-    answer = await client.post("/api/v1/jobs?dry_run=true", json=document())
-    assert answer.status_code == 200
-    assert len(answer.json()["data"]["next"]) == 5
+    response = await client.post("/api/v1/jobs?dry_run=true", json=document())
+    assert response.status_code == 200
+    assert len(response.json()["data"]["next"]) == 5
     assert (await client.get("/api/v1/jobs")).json()["data"]["total"] == 0
 
 
-async def test_a_repeated_key_creates_one_job(client: httpx.AsyncClient) -> None:
+async def test_a_repeated_idempotency_key_creates_one_job(client: httpx.AsyncClient) -> None:
     headers = {"Idempotency-Key": "once"}
     ids = set()
     for _ in range(2):
-        answer = await client.post("/api/v1/jobs", json=document(), headers=headers)
-        assert answer.status_code == 201
-        ids.add(answer.json()["data"]["id"])
+        response = await client.post("/api/v1/jobs", json=document(), headers=headers)
+        assert response.status_code == 201
+        ids.add(response.json()["data"]["id"])
     assert len(ids) == 1
 
 
-async def test_a_taken_name_is_a_conflict(client: httpx.AsyncClient) -> None:
+async def test_a_duplicate_name_is_a_conflict(client: httpx.AsyncClient) -> None:
     await create(client)
-    answer = await client.post("/api/v1/jobs", json=document())
-    assert answer.status_code == 409
-    assert answer.json()["error"]["code"] == "CONFLICT"
+    response = await client.post("/api/v1/jobs", json=document())
+    assert response.status_code == 409
+    assert response.json()["error"]["code"] == "CONFLICT"
 
 
 async def test_a_batch_is_all_or_nothing(client: httpx.AsyncClient) -> None:
     bad = {"jobs": [document("a"), document("b", schedule="61 * * * *")]}
-    answer = await client.post("/api/v1/jobs/batch", json=bad)
-    assert answer.status_code == 400
-    assert answer.json()["error"]["details"][0]["field"] == "jobs[1].schedule"
+    response = await client.post("/api/v1/jobs/batch", json=bad)
+    assert response.status_code == 400
+    assert response.json()["error"]["details"][0]["field"] == "jobs[1].schedule"
     good = {"jobs": [document("a"), document("b")]}
-    answer = await client.post("/api/v1/jobs/batch", json=good)
-    assert answer.status_code == 201
-    assert answer.json()["data"]["created"] == 2
+    response = await client.post("/api/v1/jobs/batch", json=good)
+    assert response.status_code == 201
+    assert response.json()["data"]["created"] == 2
     assert (await client.get("/api/v1/jobs")).json()["data"]["total"] == 2
 
 
-async def test_an_update_needs_the_current_version_when_it_names_one(
+async def test_a_stale_if_match_header_is_a_conflict(
     client: httpx.AsyncClient,
 ) -> None:
     job = await create(client)
@@ -83,7 +83,7 @@ async def test_an_update_needs_the_current_version_when_it_names_one(
     assert stale.status_code == 409
 
 
-async def test_a_known_etag_is_answered_without_a_body(client: httpx.AsyncClient) -> None:
+async def test_a_matching_etag_returns_304(client: httpx.AsyncClient) -> None:
     await create(client)
     first = await client.get("/api/v1/jobs")
     again = await client.get("/api/v1/jobs", headers={"If-None-Match": first.headers["ETag"]})
@@ -91,23 +91,23 @@ async def test_a_known_etag_is_answered_without_a_body(client: httpx.AsyncClient
     assert again.content == b""
 
 
-async def test_switching_and_deleting_answer_the_job(client: httpx.AsyncClient) -> None:
+async def test_enable_disable_and_delete_return_the_job(client: httpx.AsyncClient) -> None:
     await create(client)
     enabled = await client.post("/api/v1/jobs/default/nightly/enable")
     assert enabled.json()["data"]["enabled"] is True
     disabled = await client.post("/api/v1/jobs/default/nightly/disable")
     assert disabled.json()["data"]["enabled"] is False
-    gone = await client.delete("/api/v1/jobs/default/nightly")
-    assert gone.status_code == 200
-    assert gone.json()["data"]["name"] == "nightly"
+    deleted = await client.delete("/api/v1/jobs/default/nightly")
+    assert deleted.status_code == 200
+    assert deleted.json()["data"]["name"] == "nightly"
     assert (await client.get("/api/v1/jobs/default/nightly")).status_code == 404
 
 
-async def test_a_job_may_be_called_like_a_part_of_a_job(client: httpx.AsyncClient) -> None:
+async def test_a_job_may_be_named_like_a_subresource(client: httpx.AsyncClient) -> None:
     for name in ("next", "stats", "executions", "versions", "trigger", "batch"):
         job = await create(client, name)
-        answer = await client.get(f"/api/v1/jobs/default/{name}")
-        assert answer.json()["data"]["id"] == job["id"], name
+        response = await client.get(f"/api/v1/jobs/default/{name}")
+        assert response.json()["data"]["id"] == job["id"], name
 
 
 async def test_lists_filter_sort_and_page_without_gaps(client: httpx.AsyncClient) -> None:
@@ -116,14 +116,14 @@ async def test_lists_filter_sort_and_page_without_gaps(client: httpx.AsyncClient
         await create(client, f"job-{number}", tags=tags, enabled=number > 3)
 
     async def names(query: str) -> list[str]:
-        found: list[str] = []
+        collected: list[str] = []
         cursor = ""
         while True:
             data = (await client.get(f"/api/v1/jobs?{query}&limit=2{cursor}")).json()["data"]
-            found += [job["name"] for job in data["jobs"]]
+            collected += [job["name"] for job in data["jobs"]]
             if data["next_cursor"] is None:
-                assert len(found) == data["total"]
-                return found
+                assert len(collected) == data["total"]
+                return collected
             cursor = f"&cursor={data['next_cursor']}"
 
     everything = [f"job-{number}" for number in range(7)]
@@ -141,7 +141,9 @@ async def test_lists_filter_sort_and_page_without_gaps(client: httpx.AsyncClient
     assert await names("namespace=elsewhere") == []
 
 
-async def test_coming_fires_are_told_in_utc_and_in_the_zone(client: httpx.AsyncClient) -> None:
+async def test_next_fire_times_are_returned_in_utc_and_local_time(
+    client: httpx.AsyncClient,
+) -> None:
     job = await create(client, timezone="Asia/Kolkata")
     data = (await client.get(f"/api/v1/jobs/{job['id']}/next?count=3")).json()["data"]
     assert len(data["next"]) == 3
@@ -149,12 +151,12 @@ async def test_coming_fires_are_told_in_utc_and_in_the_zone(client: httpx.AsyncC
     assert data["next"][0]["local"].endswith("T02:25:00+05:30")
 
 
-async def test_secrets_are_never_given_back(client: httpx.AsyncClient) -> None:
+async def test_secrets_are_redacted_in_responses(client: httpx.AsyncClient) -> None:
     auth = {"type": "bearer", "token": "very-secret"}
     job = await create(client, webhook=HTTP_SERVICE | {"auth": auth})
     assert job["webhook"]["auth"]["token"] == "***"
-    seen = await client.get(f"/api/v1/jobs/{job['id']}/versions")
-    assert "very-secret" not in seen.text
+    response = await client.get(f"/api/v1/jobs/{job['id']}/versions")
+    assert "very-secret" not in response.text
 
 
 async def test_versions_are_listed_and_restored(client: httpx.AsyncClient) -> None:
@@ -171,34 +173,36 @@ async def test_versions_are_listed_and_restored(client: httpx.AsyncClient) -> No
     assert (await client.post(f"{url}/rollback/9")).status_code == 404
 
 
-async def test_a_write_without_a_leader_asks_to_come_again(
+async def test_a_write_without_a_leader_returns_503_with_retry_after(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     door.store.is_ready = False
-    answer = await client.post("/api/v1/jobs", json=document())
-    assert answer.status_code == 503
-    assert answer.json()["error"]["code"] == "NO_LEADER"
-    assert answer.headers["Retry-After"] == "1"
+    response = await client.post("/api/v1/jobs", json=document())
+    assert response.status_code == 503
+    assert response.json()["error"]["code"] == "NO_LEADER"
+    assert response.headers["Retry-After"] == "1"
 
 
-async def test_a_linearizable_read_asks_the_log(door: Door, client: httpx.AsyncClient) -> None:
+async def test_a_linearizable_read_goes_through_the_log(
+    door: Door, client: httpx.AsyncClient
+) -> None:
     before = door.store.index
     assert (await client.get("/api/v1/jobs?consistency=linearizable")).status_code == 200
     assert door.store.index == before + 1
 
 
-async def test_a_confirmed_read_finds_the_job_that_has_the_name_by_then(
+async def test_a_linearizable_read_resolves_the_name_after_catching_up(
     door: Door, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     before = await create(client, "next")
 
     async def catch_up() -> None:
-        """The others deleted it and made a new one, which this node hears of now."""
+        """Simulate catching up on entries that deleted and recreated the job."""
         await door.gate.jobs.delete(before["id"], actor="ann", request_id="req_1")
         document = {key: before[key] for key in ("name", "schedule", "webhook")}
         await door.gate.jobs.create([document], actor="ann", request_id="req_2")
 
     monkeypatch.setattr(door.gate.proposer, "barrier", catch_up)
-    found = await client.get("/api/v1/jobs/default/next?consistency=linearizable")
-    assert found.status_code == 200
-    assert found.json()["data"]["id"] != before["id"]
+    response = await client.get("/api/v1/jobs/default/next?consistency=linearizable")
+    assert response.status_code == 200
+    assert response.json()["data"]["id"] != before["id"]

@@ -1,4 +1,4 @@
-"""One thing done to many jobs, looked at before and taken back after."""
+"""Tests for bulk operations on jobs, including dry runs and undo."""
 
 from __future__ import annotations
 
@@ -12,24 +12,27 @@ from tests.features.jobs.test_api import create
 
 async def bulk(client: httpx.AsyncClient, dry_run: bool = False, **request: Any) -> Any:
     params = {"dry_run": "true"} if dry_run else {}
-    answer = await client.post("/api/v1/bulk", json=request, params=params)
-    assert answer.status_code == 200, answer.text
-    return answer.json()["data"]
+    response = await client.post("/api/v1/bulk", json=request, params=params)
+    assert response.status_code == 200, response.text
+    return response.json()["data"]
 
 
 async def fields(client: httpx.AsyncClient, ref: str) -> Any:
     return (await client.get(f"/api/v1/jobs/{ref}")).json()["data"]
 
 
-async def test_many_jobs_are_changed_and_taken_back_together(client: httpx.AsyncClient) -> None:
+async def test_a_bulk_change_is_previewed_applied_and_undone(client: httpx.AsyncClient) -> None:
     ids = [
         (await create(client, name=f"job-{number}", tags={"team": "web", "tier": "1"}))["id"]
         for number in range(3)
     ]
     change = {"timezone": "Asia/Tokyo", "tags": {"team": "data", "tier": None}}
     plan = await bulk(client, dry_run=True, do="change", jobs=[*ids, "job_gone"], change=change)
-    assert [one["field"] for one in plan["changed"][0]["differences"]] == ["timezone", "tags"]
-    assert [one["reason"] for one in plan["skipped"]] == ["there is no such job"]
+    assert [difference["field"] for difference in plan["changed"][0]["differences"]] == [
+        "timezone",
+        "tags",
+    ]
+    assert [item["reason"] for item in plan["skipped"]] == ["there is no such job"]
     assert (await fields(client, ids[0]))["timezone"] != "Asia/Tokyo"
 
     done = await bulk(client, do="change", jobs=ids, change=change, note="to Tokyo")
@@ -45,7 +48,7 @@ async def test_many_jobs_are_changed_and_taken_back_together(client: httpx.Async
     assert (await fields(client, ids[0]))["tags"] == {"team": "web", "tier": "1"}
 
 
-async def test_a_repeated_request_tells_what_it_did(client: httpx.AsyncClient) -> None:
+async def test_a_repeated_request_reports_the_original_changes(client: httpx.AsyncClient) -> None:
     job = (await create(client))["id"]
     request = {"do": "change", "jobs": [job], "change": {"timeout": "9s"}}
     first, again = [
@@ -56,10 +59,10 @@ async def test_a_repeated_request_tells_what_it_did(client: httpx.AsyncClient) -
     assert again.json()["data"]["undo"] == first.json()["data"]["undo"]
     assert (await fields(client, job))["version"] == 2
     other = await bulk(client, **request)
-    assert [one["reason"] for one in other["skipped"]] == ["is already in that state"]
+    assert [item["reason"] for item in other["skipped"]] == ["is already in that state"]
 
 
-async def test_a_pause_and_a_switch_say_how_to_take_them_back(client: httpx.AsyncClient) -> None:
+async def test_bulk_pause_and_enable_can_be_undone(client: httpx.AsyncClient) -> None:
     job = (await create(client))["id"]
     for request, field in (
         ({"do": "pause", "pause": {"note": "upgrade"}}, "paused"),
@@ -85,13 +88,13 @@ async def test_a_pause_and_a_switch_say_how_to_take_them_back(client: httpx.Asyn
         {"do": "pause", "jobs": ["a"], "pause": {"scope": "all"}},
     ],
 )
-async def test_half_a_request_is_refused(client: httpx.AsyncClient, request_: Any) -> None:
+async def test_an_incomplete_request_is_rejected(client: httpx.AsyncClient, request_: Any) -> None:
     for params in ({}, {"dry_run": "true"}):
-        answer = await client.post("/api/v1/bulk", json=request_, params=params)
-        assert answer.status_code == 400
+        response = await client.post("/api/v1/bulk", json=request_, params=params)
+        assert response.status_code == 400
 
 
-async def test_a_dry_run_takes_nothing_back(client: httpx.AsyncClient) -> None:
+async def test_a_dry_run_of_an_undo_changes_nothing(client: httpx.AsyncClient) -> None:
     job = (await create(client))["id"]
     for request in (
         {"do": "change", "change": {"timeout": "9s"}},
@@ -100,25 +103,25 @@ async def test_a_dry_run_takes_nothing_back(client: httpx.AsyncClient) -> None:
         undo = (await bulk(client, jobs=[job], **request))["undo"]
         before = await fields(client, job)
         plan = await bulk(client, dry_run=True, **undo)
-        assert [one["job_id"] for one in plan["changed"]] == [job]
+        assert [item["job_id"] for item in plan["changed"]] == [job]
         if request["do"] == "change":
             (row,) = plan["changed"][0]["differences"]
             assert (row["field"], row["before"]) == ("timeout", "9s")
         assert await fields(client, job) == before
 
 
-async def test_a_job_that_is_so_already_gets_no_version(client: httpx.AsyncClient) -> None:
+async def test_an_unchanged_job_gets_no_new_version(client: httpx.AsyncClient) -> None:
     token = {"url": "https://api.example.org/run", "auth": {"type": "bearer", "token": "old"}}
     job = (await create(client, timeout="9s", webhook=token))["id"]
     done = await bulk(client, do="change", jobs=[job], change={"timeout": "9s"})
-    assert [one["reason"] for one in done["skipped"]] == ["is already in that state"]
+    assert [item["reason"] for item in done["skipped"]] == ["is already in that state"]
     assert (await fields(client, job))["version"] == 1
     secret = {"webhook": {"auth": {"token": "new"}}}
     done = await bulk(client, do="change", jobs=[job], change=secret)
-    assert [one["version"] for one in done["changed"]] == [2]
+    assert [item["version"] for item in done["changed"]] == [2]
 
 
-async def test_a_repeated_request_gets_the_first_answer(client: httpx.AsyncClient) -> None:
+async def test_a_repeated_request_returns_the_first_response(client: httpx.AsyncClient) -> None:
     job = (await create(client))["id"]
 
     async def send(key: str, **request: Any) -> httpx.Response:
@@ -143,7 +146,7 @@ async def test_a_repeated_request_gets_the_first_answer(client: httpx.AsyncClien
         undo.update(first["data"]["undo"] or {})
 
 
-async def test_a_repeated_request_leaves_alone_what_it_left_alone(
+async def test_a_repeated_request_skips_the_jobs_it_first_skipped(
     client: httpx.AsyncClient,
 ) -> None:
     changed, same = [
@@ -153,10 +156,10 @@ async def test_a_repeated_request_leaves_alone_what_it_left_alone(
     request["change"] = {"timeout": "9s"}
 
     async def send() -> tuple[list[str], list[str]]:
-        answer = await client.post("/api/v1/bulk", json=request, headers={"Idempotency-Key": "1"})
-        done = answer.json()["data"]
-        return [one["job_id"] for one in done["changed"]], [
-            one["reason"] for one in done["skipped"]
+        response = await client.post("/api/v1/bulk", json=request, headers={"Idempotency-Key": "1"})
+        done = response.json()["data"]
+        return [item["job_id"] for item in done["changed"]], [
+            item["reason"] for item in done["skipped"]
         ]
 
     first = await send()
@@ -164,6 +167,6 @@ async def test_a_repeated_request_leaves_alone_what_it_left_alone(
     assert await send() == first
     await create(client, "later")
     await client.patch(f"/api/v1/jobs/{same}", json={"timeout": "7s"})
-    left = "was skipped when this request was first sent"
-    assert await send() == ([changed], [left, left])
+    reason = "was skipped when this request was first sent"
+    assert await send() == ([changed], [reason, reason])
     assert (await fields(client, same))["timeout"] == "7s"

@@ -1,4 +1,4 @@
-"""Jobs that wait for others, over REST."""
+"""Tests for job dependencies over REST."""
 
 from __future__ import annotations
 
@@ -23,11 +23,13 @@ async def pair(tmp_path: Path) -> AsyncIterator[Pair]:
 
 
 async def waits(client: httpx.AsyncClient, name: str) -> list[str]:
-    found = (await client.get(f"/api/v1/jobs/default%2F{name}")).json()["data"]["dependencies"]
-    return list(found["depends_on"]) if found else []
+    dependencies = (await client.get(f"/api/v1/jobs/default%2F{name}")).json()["data"][
+        "dependencies"
+    ]
+    return list(dependencies["depends_on"]) if dependencies else []
 
 
-async def test_a_run_says_what_it_waits_for_and_each_job_whom_it_concerns(pair: Pair) -> None:
+async def test_runs_and_jobs_report_their_dependencies_and_dependents(pair: Pair) -> None:
     door, client = pair
     report = job("report", dependencies=["extract"], enabled=True)
     ids = (await made(client, "jobs/batch", {"jobs": [report, job("extract", enabled=True)]}))[
@@ -36,20 +38,25 @@ async def test_a_run_says_what_it_waits_for_and_each_job_whom_it_concerns(pair: 
     extract = (await client.get(f"/api/v1/jobs/{ids[1]}")).json()["data"]
     assert extract["waited_for_by"] == ["default/report"]
     view = door.store.view
-    fires = tuple(Fire(one, 1, view.next_us(one) or 0, None) for one in ids)
+    fires = tuple(Fire(job_id, 1, view.next_us(job_id) or 0, None) for job_id in ids)
     (run,) = door.store.apply(StartExecutions(epoch=view.epoch, fires=fires)).value
     (waiting,) = view.open_executions(ids[0])
-    shown = (await client.get(f"/api/v1/executions/{waiting.id}")).json()["data"]
-    at = extract["next_run"]
-    assert (shown["status"], shown["reason"]) == ("pending", f"waits for default/extract of {at}")
-    why = (await client.get(f"/api/v1/jobs/{ids[0]}/why", params={"at": at})).json()["data"]
-    assert f"at most for default/extract of {at}" in why["words"]
+    execution = (await client.get(f"/api/v1/executions/{waiting.id}")).json()["data"]
+    fire_time = extract["next_run"]
+    assert (execution["status"], execution["reason"]) == (
+        "pending",
+        f"waits for default/extract of {fire_time}",
+    )
+    explanation = (await client.get(f"/api/v1/jobs/{ids[0]}/why", params={"at": fire_time})).json()[
+        "data"
+    ]
+    assert f"at most for default/extract of {fire_time}" in explanation["words"]
     door.finish(run)
     door.begin(waiting.id)
     assert view.open_executions(ids[0])[0].started_us
 
 
-async def test_a_set_is_written_whatever_its_order_and_never_in_a_circle(pair: Pair) -> None:
+async def test_jobs_are_applied_in_any_order_and_cycles_are_rejected(pair: Pair) -> None:
     _, client = pair
     chain = [job("a", dependencies="b"), job("b", dependencies="c"), job("c")]
     await made(client, "jobs/apply", {"jobs": chain})
@@ -62,7 +69,7 @@ async def test_a_set_is_written_whatever_its_order_and_never_in_a_circle(pair: P
     assert [await waits(client, name) for name in "abc"] == [[], ["a"], ["b"]]
 
 
-async def test_jobs_that_wait_for_each_other_are_deleted_together(pair: Pair) -> None:
+async def test_a_dependency_can_be_deleted_only_with_its_dependents(pair: Pair) -> None:
     _, client = pair
     await made(client, "jobs/apply", {"jobs": [job("a"), job("b", dependencies="a")]})
     refused = await client.delete("/api/v1/jobs/default%2Fa")
@@ -71,14 +78,14 @@ async def test_jobs_that_wait_for_each_other_are_deleted_together(pair: Pair) ->
     assert (len(done["changed"]), done["skipped"]) == (2, [])
 
 
-async def test_whoever_waits_for_jobs_of_others_may_see_their_runs(tmp_path: Path) -> None:
+async def test_a_dependency_in_another_namespace_requires_read_permission(tmp_path: Path) -> None:
     async with open_door(tmp_path, guarded(str(tmp_path))) as (_, client):
         root = bearer(ADMIN)
         await made(client, "jobs", job("close", namespace="theirs"), headers=root)
         key = await give_key(client, "dev", ["developer"], "mine")
-        wanted = job("report", namespace="mine", dependencies=["theirs/close"])
-        refused = await client.post("/api/v1/jobs", json=wanted, headers=key)
+        dependent = job("report", namespace="mine", dependencies=["theirs/close"])
+        refused = await client.post("/api/v1/jobs", json=dependent, headers=key)
         assert (refused.status_code, "execution:read" in refused.text) == (403, True)
-        await made(client, "jobs", wanted, headers=root)
-        seen = (await client.get("/api/v1/jobs/mine%2Freport", headers=key)).json()["data"]
-        assert seen["dependencies"]["depends_on"] == ["theirs/close"]
+        await made(client, "jobs", dependent, headers=root)
+        stored = (await client.get("/api/v1/jobs/mine%2Freport", headers=key)).json()["data"]
+        assert stored["dependencies"]["depends_on"] == ["theirs/close"]

@@ -1,4 +1,4 @@
-"""Jobs that wait for others: the way to these, and their fields in the editor."""
+"""Tests for job dependencies in the console: links and editor fields."""
 
 from __future__ import annotations
 
@@ -11,9 +11,9 @@ from tests.kit.fixtures.responses.jobs import EXECUTION, JOB
 GIVEN = {"depends_on": ["extract", "billing/close"], "condition": "any_success", "timeout": "2h"}
 
 
-def test_a_job_leads_to_those_before_and_after_it(pages: Any, recorder: Any) -> None:
-    found = JOB | {"dependencies": GIVEN, "waited_for_by": ["etl/report"]}
-    recorder.answers["job"] = found
+def test_a_job_links_to_its_dependencies_and_dependents(pages: Any, recorder: Any) -> None:
+    job = JOB | {"dependencies": GIVEN, "waited_for_by": ["etl/report"]}
+    recorder.answers["job"] = job
     at = pages.open("operate.job", id="job_a")
     assert "Begins once one succeeded" in texts(at)
     for name in ("default/extract", "billing/close", "etl/report"):
@@ -25,14 +25,14 @@ def test_a_job_leads_to_those_before_and_after_it(pages: Any, recorder: Any) -> 
     ]
 
 
-def test_a_run_leads_to_the_job_that_it_waits_for(pages: Any, recorder: Any) -> None:
+def test_a_pending_run_links_to_its_dependency(pages: Any, recorder: Any) -> None:
     reason = "waits for etl/extract of 2026-12-23T02:00:00Z"
     recorder.answers["execution"] = EXECUTION | {"status": "pending", "reason": reason}
     press(pages.open("operate.execution", id="exe_a"), "The job etl/extract")
     assert pages.went == [("job", {"id": "etl/extract"})]
 
 
-def test_the_editor_keeps_and_changes_what_a_job_waits_for(pages: Any, recorder: Any) -> None:
+def test_the_editor_loads_and_saves_dependencies(pages: Any, recorder: Any) -> None:
     recorder.answers["job"] = JOB | {"dependencies": GIVEN}
     for label, value in (("Waits at most", "3h"), ("Waits for jobs", "")):
         at = pages.open("build.editor", id="job_a")

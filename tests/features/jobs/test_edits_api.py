@@ -1,4 +1,4 @@
-"""Edits: in part, as a whole, without a change, under one key, and of secrets that were hidden."""
+"""Tests for editing jobs: patches, no-op updates, idempotency and redacted secrets."""
 
 from __future__ import annotations
 
@@ -20,14 +20,14 @@ SECRETS: list[dict[str, Any]] = [
 
 
 async def patched(client: httpx.AsyncClient, patch: Any, path: str = JOB, **how: Any) -> Any:
-    answer = await client.patch(path, json=patch, **how)
-    assert answer.status_code == 200, answer.text
-    return answer.json()["data"]
+    response = await client.patch(path, json=patch, **how)
+    assert response.status_code == 200, response.text
+    return response.json()["data"]
 
 
-async def test_a_patch_changes_what_it_names_and_keeps_the_rest(client: httpx.AsyncClient) -> None:
-    more = {"guarantee": "at_most_once", "timezone": "Europe/Berlin", "dialect": "kubernetes"}
-    before = await create(client, enabled=True, tags={"team": "data", "tier": "1"}, **more)
+async def test_a_patch_changes_only_the_given_fields(client: httpx.AsyncClient) -> None:
+    fields = {"guarantee": "at_most_once", "timezone": "Europe/Berlin", "dialect": "kubernetes"}
+    before = await create(client, enabled=True, tags={"team": "data", "tier": "1"}, **fields)
     after = await patched(
         client, {"timeout": "2m", "tags": {"tier": None, "x": "y"}, "webhook": {"body": "{}"}}
     )
@@ -39,7 +39,7 @@ async def test_a_patch_changes_what_it_names_and_keeps_the_rest(client: httpx.As
     assert (await patched(client, {"timeout": None}))["timeout"] == "5m"
 
 
-async def test_a_patch_of_another_kind_or_with_a_fault_is_refused(
+async def test_an_unsupported_invalid_or_stale_patch_is_rejected(
     client: httpx.AsyncClient,
 ) -> None:
     await create(client)
@@ -51,7 +51,7 @@ async def test_a_patch_of_another_kind_or_with_a_fault_is_refused(
     assert stale.status_code == 409
 
 
-async def test_calendars_and_queries_are_patched_alike(client: httpx.AsyncClient) -> None:
+async def test_calendars_and_queries_can_be_patched(client: httpx.AsyncClient) -> None:
     calendar = {"name": "office", "weekend": ["SAT", "SUN"], "dates": ["2027-01-04"]}
     await client.post("/api/v1/calendars", json=calendar)
     after = await patched(client, {"description": "Berlin"}, "/api/v1/calendars/office")
@@ -61,23 +61,23 @@ async def test_calendars_and_queries_are_patched_alike(client: httpx.AsyncClient
     assert (after["sql"], after["title"], after["version"]) == ("SELECT 2", "One", 2)
 
 
-async def test_writing_back_what_was_read_makes_no_version(client: httpx.AsyncClient) -> None:
+async def test_writing_back_an_unchanged_job_creates_no_version(client: httpx.AsyncClient) -> None:
     codes = ["200", "204-204", "301-302"]
     await create(client, webhook={**PLAIN, "success_codes": codes, "headers": {"X-Key": "k"}})
     job = (await client.get(JOB)).json()["data"]
     assert job["webhook"]["success_codes"] == [200, 204, "301-302"]
-    answer = await client.put(JOB, json=job)
-    assert answer.json()["data"]["version"] == 1
+    response = await client.put(JOB, json=job)
+    assert response.json()["data"]["version"] == 1
     versions = (await client.get(f"{JOB}/versions")).json()["data"]
     assert versions["total"] == 1
-    told = await client.put(f"{JOB}?comment=reviewed", json=job)
-    assert told.json()["data"]["version"] == 2
+    commented = await client.put(f"{JOB}?comment=reviewed", json=job)
+    assert commented.json()["data"]["version"] == 2
 
 
 async def test_calendars_and_queries_get_no_version_without_a_change(
     client: httpx.AsyncClient,
 ) -> None:
-    """And what goes by a calendar goes on: a backfill would be cancelled by an edit."""
+    """A no-op update must not cancel a backfill that uses the calendar, as an edit would."""
     await client.post("/api/v1/calendars", json={"name": "office", "weekend": ["SAT", "SUN"]})
     await client.post("/api/v1/queries", json={"name": "one", "sql": "SELECT 1"})
     await create(client, calendar="office")
@@ -86,43 +86,47 @@ async def test_calendars_and_queries_get_no_version_without_a_change(
     for path in ("/api/v1/calendars/office", "/api/v1/queries/one"):
         read = (await client.get(path)).json()["data"]
         written = {name: read[name] for name in ("name", "weekend", "sql") if name in read}
-        for how in ({"json": written}, {"json": written, "headers": {"If-Match": '"1"'}}):
-            assert (await client.put(path, **how)).json()["data"] == read  # type: ignore[arg-type]
+        for options in ({"json": written}, {"json": written, "headers": {"If-Match": '"1"'}}):
+            assert (await client.put(path, **options)).json()["data"] == read  # type: ignore[arg-type]
     (running,) = (await client.get("/api/v1/backfills")).json()["data"]["backfills"]
     assert running["state"] == "running"
 
 
-async def test_a_job_that_names_no_success_codes_shows_none(client: httpx.AsyncClient) -> None:
+async def test_success_codes_default_to_an_empty_list(client: httpx.AsyncClient) -> None:
     assert (await create(client))["webhook"]["success_codes"] == []
 
 
 @pytest.mark.parametrize("webhook", SECRETS, ids=["url", "headers", "auth"])
-async def test_a_hidden_secret_stays_with_its_endpoint(
+async def test_a_redacted_secret_cannot_be_moved_to_another_origin(
     client: httpx.AsyncClient, door: Door, webhook: dict[str, Any]
 ) -> None:
     await create(client, webhook=webhook)
-    shown = (await client.get(JOB)).json()["data"]["webhook"]
-    assert "s3cret" not in str(shown)
-    for there in (
+    redacted = (await client.get(JOB)).json()["data"]["webhook"]
+    assert "s3cret" not in str(redacted)
+    for other_url in (
         "https://evil.example/run",
         "http://api.example.org/run",
         "https://api.example.org:8443/",
     ):
-        moved = shown | {"url": shown["url"].replace("https://api.example.org/run", there)}
+        moved = redacted | {
+            "url": redacted["url"].replace("https://api.example.org/run", other_url)
+        }
         refused = await client.put(JOB, json=document(webhook=moved))
-        assert refused.status_code == 400, there
-        (told,) = refused.json()["error"]["details"]
-        assert "belongs to https://api.example.org:443" in told["reason"]
+        assert refused.status_code == 400, other_url
+        (detail,) = refused.json()["error"]["details"]
+        assert "belongs to https://api.example.org:443" in detail["reason"]
         assert (await client.patch(JOB, json={"webhook": {"url": moved["url"]}})).status_code == 400
-    asked = {"webhook": {"status_url": "https://evil.example/{execution_id}"}}
-    assert (await client.patch(JOB, json=asked)).status_code == 400
-    path = shown["url"].replace("/run", "/other")
+    patch = {"webhook": {"status_url": "https://evil.example/{execution_id}"}}
+    assert (await client.patch(JOB, json=patch)).status_code == 400
+    path = redacted["url"].replace("/run", "/other")
     assert (await client.patch(JOB, json={"webhook": {"url": path}})).status_code == 200
     (job,) = door.store.view.jobs()
     assert "s3cret" in str(job.spec.webhook)
 
 
-async def test_a_key_that_stands_for_another_request_is_refused(client: httpx.AsyncClient) -> None:
+async def test_reusing_an_idempotency_key_for_another_request_is_rejected(
+    client: httpx.AsyncClient,
+) -> None:
     once = {"Idempotency-Key": "once"}
     first = await client.post("/api/v1/jobs", json=document("a", timeout="1m"), headers=once)
     again = await client.post("/api/v1/jobs", json=document("a", timeout="1m"), headers=once)
@@ -132,7 +136,7 @@ async def test_a_key_that_stands_for_another_request_is_refused(client: httpx.As
     assert (await client.get("/api/v1/jobs")).json()["data"]["total"] == 1
 
 
-async def test_a_key_stands_for_one_request_where_the_answer_is_known_without_the_log(
+async def test_idempotency_keys_apply_to_pauses_replays_and_backfills(
     client: httpx.AsyncClient, door: Door
 ) -> None:
     await create(client, concurrency="allow")
@@ -154,26 +158,26 @@ async def test_a_key_stands_for_one_request_where_the_answer_is_known_without_th
         assert refused.status_code == 422
 
 
-async def test_pages_are_found_by_offset_as_by_cursor(client: httpx.AsyncClient) -> None:
+async def test_jobs_can_be_paginated_by_offset(client: httpx.AsyncClient) -> None:
     jobs = [document(f"j{number:03}") for number in range(130)]
     await client.post("/api/v1/jobs/batch", json={"jobs": jobs})
-    whole = (await client.get("/api/v1/jobs")).json()["data"]
-    assert (len(whole["jobs"]), whole["next_cursor"]) == (130, None)
+    listing = (await client.get("/api/v1/jobs")).json()["data"]
+    assert (len(listing["jobs"]), listing["next_cursor"]) == (130, None)
     for sort in ("name", "-name", "created_at", "-created_at"):
         params: dict[str, Any] = {"sort": sort, "limit": 50}
         everything = (await client.get("/api/v1/jobs", params={"sort": sort})).json()["data"][
             "jobs"
         ]
-        found = []
+        collected = []
         for offset in (0, 50, 100, 150):
-            answer = await client.get("/api/v1/jobs", params={**params, "offset": offset})
-            found += answer.json()["data"]["jobs"]
-        assert found == everything
+            response = await client.get("/api/v1/jobs", params={**params, "offset": offset})
+            collected += response.json()["data"]["jobs"]
+        assert collected == everything
     both = {"offset": 5, "cursor": "x"}
     assert (await client.get("/api/v1/jobs", params=both)).status_code == 400
 
 
-async def test_executions_are_found_by_offset(client: httpx.AsyncClient, door: Door) -> None:
+async def test_runs_can_be_paginated_by_offset(client: httpx.AsyncClient, door: Door) -> None:
     await create(client, concurrency="allow")
     for number in range(5):
         run = (await client.post(f"{JOB}/trigger")).json()["data"]["id"]
@@ -182,9 +186,11 @@ async def test_executions_are_found_by_offset(client: httpx.AsyncClient, door: D
             door.finish(run)
     assert door.history.wait_for(door.store.index, 60)
     path = "/api/v1/executions"
-    whole = [one["id"] for one in (await client.get(path)).json()["data"]["executions"]]
-    assert len(whole) == 5
+    all_ids = [
+        execution["id"] for execution in (await client.get(path)).json()["data"]["executions"]
+    ]
+    assert len(all_ids) == 5
     for offset in range(7):
         params = {"limit": 2, "offset": offset}
         page = (await client.get(path, params=params)).json()["data"]
-        assert [one["id"] for one in page["executions"]] == whole[offset : offset + 2]
+        assert [execution["id"] for execution in page["executions"]] == all_ids[offset : offset + 2]

@@ -66,7 +66,7 @@ async def test_documents_are_applied_and_deleted_in_any_order(node):
     assert not door.store.view.jobs()
 
 
-def test_a_file_of_several_requests_sends_referenced_jobs_first(tmp_path, monkeypatch):
+def test_referenced_jobs_are_sent_in_earlier_batches(tmp_path, monkeypatch):
     monkeypatch.setattr(kinds, "BATCH_SIZE", 1)
     file = tmp_path / "all.yaml"
     documents = [workflow("w", "b"), job("b", dependencies=["a"]), job("a")]

@@ -1,4 +1,4 @@
-"""Which jobs are retried after a response that another request would get again, such as 404."""
+"""Tests for which jobs are retried after a permanent error response such as 404."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ STATED = {"retry_policy": {"max_attempts": 3}}
 
 @pytest.fixture
 def is_retried(door) -> Iterator:
-    """Sends a stored job to a target that responds with 404, and says whether a retry follows."""
+    """Function that dispatches a job to a 404 target and returns whether it is retried."""
     bench = Bench()
 
     def is_retried(ref: str = "default/nightly") -> bool:
@@ -44,7 +44,7 @@ def is_retried(door) -> Iterator:
     bench.worker.stop(SECOND)
 
 
-async def test_a_stated_policy_counts_although_it_equals_the_default(client, is_retried) -> None:
+async def test_an_explicit_policy_applies_even_if_it_equals_the_default(client, is_retried) -> None:
     (await client.post(JOBS, json=DOCUMENT | STATED)).raise_for_status()
     assert is_retried()
     (await client.patch(JOB, json={"timeout": "2m"})).raise_for_status()
@@ -53,7 +53,7 @@ async def test_a_stated_policy_counts_although_it_equals_the_default(client, is_
     assert not is_retried()
 
 
-async def test_a_job_has_no_policy_of_its_own_until_one_is_stated(client, is_retried) -> None:
+async def test_a_job_has_no_explicit_policy_until_one_is_set(client, is_retried) -> None:
     (await client.post(JOBS, json=DOCUMENT)).raise_for_status()
     assert not is_retried()
     read_back = (await client.get(JOB)).json()["data"]
@@ -63,7 +63,7 @@ async def test_a_job_has_no_policy_of_its_own_until_one_is_stated(client, is_ret
     assert is_retried()
 
 
-async def test_a_job_of_an_earlier_release_may_have_stated_its_policy(
+async def test_a_job_from_an_earlier_release_is_treated_as_having_an_explicit_policy(
     door, client, is_retried
 ) -> None:
     door.store.apply(CreateJobs(jobs=(new_job("nightly", door.clock.now_us() + 3600 * SECOND),)))
@@ -74,7 +74,7 @@ async def test_a_job_of_an_earlier_release_may_have_stated_its_policy(
     assert is_retried()
 
 
-async def test_a_workflow_step_has_the_policy_that_it_states(door, client, is_retried) -> None:
+async def test_each_workflow_step_has_its_own_retry_policy(door, client, is_retried) -> None:
     step = {"type": "http", "config": DOCUMENT["webhook"]}
     workflow = {"type": "workflow", "workflow": {"nodes": {"plain": step, "own": step | STATED}}}
     created = await client.post(

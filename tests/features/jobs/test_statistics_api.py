@@ -1,4 +1,4 @@
-"""Statistics of one job over REST, on the demo's planted facts."""
+"""Tests for job statistics over REST, using known patterns in the demo data."""
 
 from __future__ import annotations
 
@@ -15,28 +15,28 @@ async def past(door: Door, client: httpx.AsyncClient) -> None:
 
 
 @pytest.mark.usefixtures("past")
-async def test_the_week_of_a_job_shows_its_best_and_its_worst_hour(
+async def test_weekly_statistics_show_the_best_and_worst_hour(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     path = "/api/v1/jobs/demo/report-build/statistics"
-    found = (await client.get(path)).json()["data"]
-    assert (found["runs"], len(found["week"])) == (30 * 24, 168)
-    by_hour = {(cell["weekday"], cell["hour"]): cell for cell in found["week"]}
+    statistics = (await client.get(path)).json()["data"]
+    assert (statistics["runs"], len(statistics["week"])) == (30 * 24, 168)
+    by_hour = {(cell["weekday"], cell["hour"]): cell for cell in statistics["week"]}
     for day in range(7):
         assert by_hour[day, 5]["failed"] == 0
         assert by_hour[day, 5]["duration_mean_ms"] == pytest.approx(20_000, rel=0.25)
         assert by_hour[day, 14]["duration_mean_ms"] > 180_000
-    assert found["duration_ms"]["p50"] == pytest.approx(60_000, rel=0.25)
-    assert found["duration_ms"]["p99"] <= found["duration_ms"]["max"]
-    assert len(found["failure_rates"]) == 500 - 19
+    assert statistics["duration_ms"]["p50"] == pytest.approx(60_000, rel=0.25)
+    assert statistics["duration_ms"]["p99"] <= statistics["duration_ms"]["max"]
+    assert len(statistics["failure_rates"]) == 500 - 19
     door.history.deriving.run_once()
-    again = (await client.get(path)).json()["data"]
-    for kept, counted in zip(again["week"], found["week"], strict=True):
-        assert kept == pytest.approx(counted), "the same from kept sums as from the rows"
+    aggregated = (await client.get(path)).json()["data"]
+    for cell, counted in zip(aggregated["week"], statistics["week"], strict=True):
+        assert cell == pytest.approx(counted), "the same from kept sums as from the rows"
 
 
 @pytest.mark.usefixtures("past")
-async def test_a_drift_is_told_in_words_and_a_steady_job_has_none(
+async def test_a_steady_job_reports_no_drift(
     client: httpx.AsyncClient,
 ) -> None:
     steady = (await client.get("/api/v1/jobs/demo/cache-warm/statistics")).json()["data"]
@@ -47,8 +47,8 @@ async def test_a_drift_is_told_in_words_and_a_steady_job_has_none(
 async def test_a_job_that_never_ran_has_empty_statistics(client: httpx.AsyncClient) -> None:
     body = {"name": "a", "schedule": "@every 1h", "webhook": {"url": "http://127.0.0.1:9/"}}
     await client.post("/api/v1/jobs", json=body)
-    found = (await client.get("/api/v1/jobs/default/a/statistics")).json()["data"]
-    assert (found["runs"], found["week"], found["drift"]) == (0, [], None)
-    assert found["duration_ms"]["mean"] is None
-    assert "Too few" in found["drift_words"]
+    statistics = (await client.get("/api/v1/jobs/default/a/statistics")).json()["data"]
+    assert (statistics["runs"], statistics["week"], statistics["drift"]) == (0, [], None)
+    assert statistics["duration_ms"]["mean"] is None
+    assert "Too few" in statistics["drift_words"]
     assert (await client.get("/api/v1/jobs/default/b/statistics")).status_code == 404

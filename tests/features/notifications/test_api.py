@@ -1,4 +1,4 @@
-"""Channels, rules and incidents over REST."""
+"""Tests for channels, alert rules and incidents over REST."""
 
 from __future__ import annotations
 
@@ -16,26 +16,28 @@ from tests.kit.incidents import incident
 ADDRESS = "https://hooks.slack.com/services/T0/B0/s3cret"
 
 
-async def test_a_channel_shows_where_it_leads_and_not_its_address(
+async def test_a_channel_shows_its_host_and_redacts_its_address(
     client: httpx.AsyncClient,
 ) -> None:
-    made = await client.post("/api/v1/channels", json={"name": "ops", "address": ADDRESS})
-    assert made.status_code == 201, made.text
-    shown = made.json()["data"]
-    assert (shown["address"], shown["where"]) == ("***", "https://hooks.slack.com")
-    again = await client.put("/api/v1/channels/ops", json=shown | {"description": "chat"})
-    assert again.json()["data"]["where"] == "https://hooks.slack.com"
+    created = await client.post("/api/v1/channels", json={"name": "ops", "address": ADDRESS})
+    assert created.status_code == 201, created.text
+    channel = created.json()["data"]
+    assert (channel["address"], channel["where"]) == ("***", "https://hooks.slack.com")
+    updated = await client.put("/api/v1/channels/ops", json=channel | {"description": "chat"})
+    assert updated.json()["data"]["where"] == "https://hooks.slack.com"
     bad = await client.post("/api/v1/channels", json={"name": "b", "address": "ops@example.com"})
     assert "is not a valid address" in bad.json()["error"]["message"]
 
 
-async def test_a_rule_names_channels_that_exist(client: httpx.AsyncClient) -> None:
+async def test_an_alert_rule_is_validated_and_needs_existing_channels(
+    client: httpx.AsyncClient,
+) -> None:
     rule = {"name": "r", "channels": ["ops"], "done_by": "3:00", "jobs": ["backup"]}
     missing = await client.post("/api/v1/rules", json=rule)
     assert missing.status_code == 409
     await client.post("/api/v1/channels", json={"name": "ops", "address": ADDRESS})
-    made = await client.post("/api/v1/rules", json=rule)
-    assert made.status_code == 201, made.text
+    created = await client.post("/api/v1/rules", json=rule)
+    assert created.status_code == 201, created.text
     channel = (await client.get("/api/v1/channels/ops")).json()["data"]
     assert channel["used_by"] == ["rule/default/r"]
     assert (await client.delete("/api/v1/channels/ops")).status_code == 409
@@ -49,28 +51,30 @@ async def test_a_rule_names_channels_that_exist(client: httpx.AsyncClient) -> No
         {"remind_every": "0s"},
         {"on": ["forecast"]},
     ):
-        answer = await client.post("/api/v1/rules", json={"name": "w"} | wrong)
-        assert answer.status_code == 400, wrong
+        response = await client.post("/api/v1/rules", json={"name": "w"} | wrong)
+        assert response.status_code == 400, wrong
 
 
-async def test_who_was_told_and_who_answered(door: Door, client: httpx.AsyncClient) -> None:
+async def test_an_incident_is_listed_acknowledged_and_resolved(
+    door: Door, client: httpx.AsyncClient
+) -> None:
     key = "channel/default/ops"
-    told = incident()
-    message = told.message(key, NotificationReason.OPENED, 2_000_000)
-    told = structs.replace(told, messages=(message,))
-    door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=(told,)))
+    record = incident()
+    message = record.message(key, NotificationReason.OPENED, 2_000_000)
+    record = structs.replace(record, messages=(message,))
+    door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=(record,)))
     listed = (await client.get("/api/v1/incidents?state=open")).json()["data"]
-    assert [one["title"] for one in listed["incidents"]] == ["a failed"]
+    assert [item["title"] for item in listed["incidents"]] == ["a failed"]
     assert listed["incidents"][0]["messages"][0]["state"] == "waiting"
-    answered = await client.post("/api/v1/incidents/inc_1/acknowledge?note=on+it")
-    assert answered.json()["data"]["state"] == "acknowledged"
-    assert answered.json()["data"]["note"] == "on it"
+    acknowledged = await client.post("/api/v1/incidents/inc_1/acknowledge?note=on+it")
+    assert acknowledged.json()["data"]["state"] == "acknowledged"
+    assert acknowledged.json()["data"]["note"] == "on it"
     over = await client.post("/api/v1/incidents/inc_1/resolve")
     assert over.json()["data"]["state"] == "resolved"
     assert (await client.get("/api/v1/incidents/none")).status_code == 404
 
 
-async def test_a_channel_is_tried(client: httpx.AsyncClient) -> None:
+async def test_a_failed_channel_test_is_reported(client: httpx.AsyncClient) -> None:
     assert (await client.post("/api/v1/channels/ops/-/test")).status_code == 404
     address = "http://127.0.0.1:9/hook"
     await client.post("/api/v1/channels", json={"name": "ops", "address": address})
@@ -79,36 +83,38 @@ async def test_a_channel_is_tried(client: httpx.AsyncClient) -> None:
     assert "could not be delivered" in refused.json()["error"]["message"]
 
 
-async def test_whoever_got_a_message_answers_by_its_link(
+async def test_an_incident_can_be_acknowledged_by_its_link(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     await client.post("/api/v1/channels", json={"name": "ops", "address": ADDRESS})
-    told = incident(title="<a> failed")
-    door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=(told,)))
-    path = acknowledgement_path(door.keyring, told, "channel/default/ops")
-    asked = await client.get(path)
-    assert "&lt;a&gt; failed" in asked.text
-    assert "<button>" in asked.text
+    record = incident(title="<a> failed")
+    door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=(record,)))
+    path = acknowledgement_path(door.keyring, record, "channel/default/ops")
+    page = await client.get(path)
+    assert "&lt;a&gt; failed" in page.text
+    assert "<button>" in page.text
     state = (await client.get("/api/v1/incidents/inc_1")).json()["data"]["state"]
     assert state == "open", "a mail program that looks at links answers nothing"
     assert "Nobody else will be paged" in (await client.post(path)).text
-    answered = (await client.get("/api/v1/incidents/inc_1")).json()["data"]
-    assert (answered["state"], answered["by"]) == ("acknowledged", "default/ops")
+    acknowledged = (await client.get("/api/v1/incidents/inc_1")).json()["data"]
+    assert (acknowledged["state"], acknowledged["by"]) == ("acknowledged", "default/ops")
     assert "default/ops, since" in (await client.post(path)).text
     assert (await client.get(path[:-4] + "AAAA")).status_code == 404
 
 
-async def test_a_rota_names_channels_and_a_rule_names_it(client: httpx.AsyncClient) -> None:
+async def test_an_on_call_schedule_is_validated_and_usable_in_a_rule(
+    client: httpx.AsyncClient,
+) -> None:
     rota = {"name": "week", "channels": ["ops"], "since": "2026-12-21 09:00"}
     assert (await client.post("/api/v1/rotas", json=rota)).status_code == 409
     await client.post("/api/v1/channels", json={"name": "ops", "address": ADDRESS})
     assert (await client.post("/api/v1/rotas", json=rota)).status_code == 201
-    made = await client.post("/api/v1/rules", json={"name": "r", "channels": ["@week"]})
-    assert made.status_code == 201, made.text
+    created = await client.post("/api/v1/rules", json={"name": "r", "channels": ["@week"]})
+    assert created.status_code == 201, created.text
     assert (await client.delete("/api/v1/rotas/week")).status_code == 409
     for wrong in ({"since": "soon"}, {"turn": "1m"}, {"instead": {"x": "ops"}}, {"channels": []}):
-        answer = await client.post("/api/v1/rotas", json=rota | {"name": "w"} | wrong)
-        assert answer.status_code == 400, wrong
+        response = await client.post("/api/v1/rotas", json=rota | {"name": "w"} | wrong)
+        assert response.status_code == 400, wrong
 
 
 async def test_reminders_are_refused_until_all_nodes_are_upgraded(door, client):
@@ -132,5 +138,5 @@ async def test_a_team_keeps_its_incident_when_one_of_the_jobs_is_deleted(tmp_pat
         door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=(shared,)))
         red, blue = [await give_key(client, team, ["operator"], team) for team in ("red", "blue")]
         assert (await client.get("/api/v1/incidents/inc_1", headers=blue)).status_code == 404
-        answered = await client.post("/api/v1/incidents/inc_1/acknowledge", headers=red)
-        assert answered.json()["data"]["recovered"] == ["job_deleted"]
+        acknowledged = await client.post("/api/v1/incidents/inc_1/acknowledge", headers=red)
+        assert acknowledged.json()["data"]["recovered"] == ["job_deleted"]

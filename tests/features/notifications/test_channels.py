@@ -1,4 +1,4 @@
-"""Each kind of channel against what receives its messages."""
+"""Tests for each channel type against a local receiver."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ OVER = NOTE._replace(
 )
 
 
-def test_a_mail_reaches_all_and_an_incident_is_one_thread() -> None:
+def test_email_reaches_all_recipients_in_one_thread_per_incident() -> None:
     with mailbox() as box:
         address = f"smtp://127.0.0.1:{box.port}?to=a@example.com,b@example.com"
         backend_for(address)(address, NOTE)
@@ -63,13 +63,13 @@ def test_a_mail_reaches_all_and_an_incident_is_one_thread() -> None:
 
 @contextmanager
 def receiver(status: int = 200) -> Iterator[tuple[str, list[Any]]]:
-    """A web server that keeps what it is sent, and its host."""
-    got: list[Any] = []
+    """Run an HTTP server, and yield its host and the list of requests it receives."""
+    received: list[Any] = []
 
     class Handler(BaseHTTPRequestHandler):
         def do_POST(self) -> None:
             body = self.rfile.read(int(self.headers["Content-Length"]))
-            got.append((self.path, dict(self.headers), body))
+            received.append((self.path, dict(self.headers), body))
             self.send_response(status)
             self.send_header("Content-Length", "0")
             self.end_headers()
@@ -80,18 +80,18 @@ def receiver(status: int = 200) -> Iterator[tuple[str, list[Any]]]:
     server = HTTPServer(("127.0.0.1", 0), Handler)
     threading.Thread(target=server.serve_forever, daemon=True).start()
     try:
-        yield f"127.0.0.1:{server.server_address[1]}", got
+        yield f"127.0.0.1:{server.server_address[1]}", received
     finally:
         server.shutdown()
         server.server_close()
 
 
-def test_a_webhook_is_signed_as_the_standard_has_it() -> None:
+def test_a_webhook_has_a_standard_webhooks_signature() -> None:
     secret = base64.b64encode(b"0123456789abcdef01234567").decode()
-    with receiver() as (host, got):
+    with receiver() as (host, received):
         address = f"http://{host}/hook#whsec_{secret}"
         backend_for(address)(address, NOTE)
-    ((path, headers, body),) = got
+    ((path, headers, body),) = received
     assert path == "/hook"
     assert json.loads(body) == DOCUMENT
     signed = f"{headers['webhook-id']}.{headers['webhook-timestamp']}.".encode() + body
@@ -131,7 +131,7 @@ STRUCTURED_TEXT = {
     },
     "telegram": {"entities": []},
 }
-"""Where channels differ from the job templates for the same services, which send markup."""
+"""Fields in which channels differ from the same services' job templates, which send markup."""
 
 
 @pytest.mark.parametrize(
@@ -143,34 +143,34 @@ STRUCTURED_TEXT = {
         ("telegram", "/bot1:a/sendMessage?chat_id=-100123"),
     ],
 )
-def test_a_service_takes_its_message(service: str, path: str) -> None:
-    """What it takes is written after its documentation."""
+def test_the_payload_matches_the_api_of_the_service(service: str, path: str) -> None:
+    """The expected payloads are based on each service's documentation."""
     with peer() as stand_in:
-        wanted = SERVICES[f"notification/{service}-message"]
-        stand_in.expect(replace(wanted, body=wanted.body | STRUCTURED_TEXT.get(service, {})))
+        expected = SERVICES[f"notification/{service}-message"]
+        stand_in.expect(replace(expected, body=expected.body | STRUCTURED_TEXT.get(service, {})))
         address = f"{service}+{stand_in.url}{path}"
         backend_for(address)(address, NOTE)
         assert (stand_in.calls, stand_in.faults) == (1, [])
-    host = wanted.host.replace("\\", "")
+    host = expected.host.replace("\\", "")
     assert payload_builder_for(f"https://{host}/") is PAYLOAD_BUILDERS[service]
 
 
-def test_pagerduty_and_alertmanager_know_an_incident_by_its_id() -> None:
-    with receiver(202) as (host, got):
+def test_pagerduty_and_alertmanager_deduplicate_by_incident_id() -> None:
+    with receiver(202) as (host, received):
         for note in (NOTE, OVER):
             for address in (f"pagerduty+http://key@{host}", f"alertmanager+http://{host}"):
                 backend_for(address)(address, note)
-    events = [json.loads(body) for path, _, body in got if path == "/v2/enqueue"]
-    assert [one["event_action"] for one in events] == ["trigger", "resolve"]
-    assert {one["dedup_key"] for one in events} == {"inc_1"}
-    assert {one["routing_key"] for one in events} == {"key"}
-    alerts = [json.loads(body)[0] for path, _, body in got if path == "/api/v2/alerts"]
+    events = [json.loads(body) for path, _, body in received if path == "/v2/enqueue"]
+    assert [event["event_action"] for event in events] == ["trigger", "resolve"]
+    assert {event["dedup_key"] for event in events} == {"inc_1"}
+    assert {event["routing_key"] for event in events} == {"key"}
+    alerts = [json.loads(body)[0] for path, _, body in received if path == "/api/v2/alerts"]
     assert alerts[0]["labels"] == alerts[1]["labels"]
     assert alerts[0]["endsAt"] > "2027"
     assert alerts[1]["endsAt"] == "2026-12-21T08:10:00Z"
 
 
-def test_a_refusal_is_told_with_its_reason() -> None:
+def test_a_failed_delivery_reports_its_reason() -> None:
     with receiver(403) as (host, _), pytest.raises(Undelivered, match="HTTP 403"):
         backend_for("http://x")(f"http://{host}/", NOTE)
     with pytest.raises(Undelivered) as caught:
@@ -178,14 +178,14 @@ def test_a_refusal_is_told_with_its_reason() -> None:
     assert caught.value.is_final
 
 
-def test_a_phone_reads_what_the_push_service_cannot() -> None:
+def test_web_push_messages_are_encrypted_for_the_subscriber() -> None:
     phone = Subscription()
-    with receiver(201) as (host, got):
+    with receiver(201) as (host, received):
         address = phone.address(f"http://{host}/push/1")
         many = DOCUMENT | {"cause": "größe " * 1000, "jobs_total": 200}
         backend_for(address)(address, NOTE._replace(answer="/answer/x", document=many))
         backend_for(address)(address, OVER)
-    (path, headers, body), (_, later, end) = got
+    (path, headers, body), (_, later, end) = received
     assert path == "/push/1"
     assert len(body) < 4096
     message = phone.read(body)
@@ -204,7 +204,7 @@ def test_a_phone_reads_what_the_push_service_cannot() -> None:
 
 
 @pytest.mark.parametrize(("status", "is_final"), [(410, True), (404, True), (429, False)])
-def test_a_phone_that_unsubscribed_is_not_tried_again(status: int, is_final: bool) -> None:
+def test_an_expired_push_subscription_is_not_retried(status: int, is_final: bool) -> None:
     with receiver(status) as (host, _):
         address = Subscription().address(f"http://{host}/push/1")
         with pytest.raises(Undelivered) as caught:
@@ -212,9 +212,9 @@ def test_a_phone_that_unsubscribed_is_not_tried_again(status: int, is_final: boo
     assert caught.value.is_final is is_final
 
 
-def test_an_address_that_no_phone_gave_is_refused_for_good() -> None:
-    for rest in ("", "#p256dh=AAAA&auth=AAAA&key=AAAA&from=x"):
-        address = f"webpush+https://127.0.0.1:9/push{rest}"
+def test_an_invalid_push_address_is_a_permanent_error() -> None:
+    for fragment in ("", "#p256dh=AAAA&auth=AAAA&key=AAAA&from=x"):
+        address = f"webpush+https://127.0.0.1:9/push{fragment}"
         with pytest.raises(Undelivered, match="/phone") as caught:
             backend_for(address)(address, NOTE)
         assert caught.value.is_final

@@ -1,4 +1,4 @@
-"""Which part of a run's response a notification shows."""
+"""Tests for the excerpt of a run's response that a notification includes."""
 
 import json
 
@@ -33,5 +33,5 @@ async def test_a_truncated_response_is_shown_from_its_beginning(tmp_path, lines,
         door.begin("exe_1")
         door.store.apply(RecordExecutions(results=(result,)))
         assert door.history.wait_for(door.store.index, 60)
-        shown = output_tail(recorded_output(door.history, door.store.view, "exe_1")).split("\n")
-    assert (shown[0], shown[-1]) == (first, last)
+        excerpt = output_tail(recorded_output(door.history, door.store.view, "exe_1")).split("\n")
+    assert (excerpt[0], excerpt[-1]) == (first, last)

@@ -1,4 +1,4 @@
-"""Injected failures have their own incident, and leave real incidents alone."""
+"""Tests that injected failures get their own incident, separate from real ones."""
 
 import pytest
 
@@ -37,8 +37,8 @@ class Drill(Story):
 
     def attempts(self, name, *attempts):
         key = self.start(name)
-        for what in attempts:
-            self.answer(key, what)
+        for outcome in attempts:
+            self.answer(key, outcome)
 
     def workflow(self, *edges, **fields):
         document = {"name": "flow", "nodes": {"a": STEP, "b": STEP}, "edges": [*edges]} | fields
@@ -47,7 +47,7 @@ class Drill(Story):
             CreateJobs(jobs=(NewJob(id="job_flow", spec=workflow, enabled=True, next_us=None),))
         )
 
-    def steps(self, **answers):
+    def steps(self, **outcomes):
         self.begin(self.start("flow"))
         while True:
             due = DueWorkflowRuns(self.view)
@@ -57,10 +57,10 @@ class Drill(Story):
                 return
             self.do(command)
             for run in self.view.open_executions():
-                what = answers.get(run.part.node, 200) if run.part else None
-                while what and self.view.execution(run.id):
-                    self.answer(run.id, what)
-                    what = None if what == "hangs" else what
+                outcome = outcomes.get(run.part.node, 200) if run.part else None
+                while outcome and self.view.execution(run.id):
+                    self.answer(run.id, outcome)
+                    outcome = None if outcome == "hangs" else outcome
 
     @property
     def open(self):
@@ -87,13 +87,15 @@ def test_the_jobs_of_an_experiment_share_an_incident_until_they_recover():
 @pytest.mark.parametrize("is_one_round", [True, False])
 def test_a_real_failure_has_its_own_incident(order, is_one_round):
     story = Drill("a")
-    for what in order:
-        story.attempts("a", what)
+    for outcome in order:
+        story.attempts("a", outcome)
         if not is_one_round:
             assert settle(story) == OPENED
     settle(story)
     assert story.open == {"experiment": ["job_a"], "failed": ["job_a"]}
-    assert [one.cause for one in story.view.incidents() if one.kind == "failed"] == ["HTTP 500"]
+    assert [incident.cause for incident in story.view.incidents() if incident.kind == "failed"] == [
+        "HTTP 500"
+    ]
     assert story.view.last_run("job_a").failures == 1
     state = story.log.state
     assert decode_state(encode_state(state)).last_runs == state.last_runs
@@ -140,7 +142,7 @@ def test_runs_that_hang_and_are_replaced_belong_to_the_experiment():
     assert story.open == {"experiment": ["job_a"]}
 
 
-def test_skips_behind_an_injected_failure_belong_to_the_experiment():
+def test_skips_caused_by_an_injected_failure_belong_to_the_experiment():
     story = Drill("a")
     waits = {"dependencies": {"depends_on": ["a"]}}
     story.log.with_jobs(*(new_job(name, next_us=30 * DAY, **waits) for name in "bc"))

@@ -1,4 +1,4 @@
-"""A batch that will probably be late is reported in time, once, and no longer than it lasts."""
+"""Tests for alerts about batches that are forecast to miss their deadline."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ COPY (
 
 
 class Nights(Story):
-    """Two jobs at two o'clock, which took an hour and five minutes so far."""
+    """Two jobs at 02:00 whose past runs took 60 minutes and 5 minutes."""
 
     def __init__(self, folder: Path):
         super().__init__("load", "mail", schedule="0 2 * * *")
@@ -52,14 +52,14 @@ class Nights(Story):
         self.log.ok(TriggerJob(job_id="job_load", execution_id="exe_x"))
         self.log.ok(StartExecutions(epoch=self.log.state.epoch, begins=(Begin("exe_x", 1),)))
 
-    def look(self, at: int) -> list[tuple[str, str]]:
-        """What is said of what the forecasts say."""
-        self.log.now = at
-        batches, found = active_batches(self.view, rules_of(self.view), at)
-        for one in batches:
-            ends = foresee(self.folder, one.batch)
-            found += [alert for end in ends if (alert := forecast_alert(self.view, one, end))]
-        self.foreseen = found
+    def look(self, now_us: int) -> list[tuple[str, str]]:
+        """Run the forecasts at the given time and return the resulting messages."""
+        self.log.now = now_us
+        batches, alerts = active_batches(self.view, rules_of(self.view), now_us)
+        for active in batches:
+            ends = foresee(self.folder, active.batch)
+            alerts += [alert for end in ends if (alert := forecast_alert(self.view, active, end))]
+        self.foreseen = alerts
         return self.round() + self.round(GROUP_WAIT_US)
 
 
@@ -68,19 +68,19 @@ def nights(tmp_path: Path) -> Nights:
     return Nights(tmp_path)
 
 
-def test_a_run_that_takes_too_long_makes_the_batch_late_until_it_has_ended(nights: Nights) -> None:
+def test_a_slow_run_opens_a_forecast_incident_until_it_ends(nights: Nights) -> None:
     assert nights.look(NIGHT + HOUR) == [], "it has not begun"
     nights.begin(NIGHT + 2 * HOUR + SECOND)
     assert nights.look(NIGHT + 2 * HOUR + HOUR // 2) == []
     assert nights.look(NIGHT + 5 * HOUR + HOUR // 2) == OPENED
-    one = nights.incident
-    assert one.title == "The batch of night will probably not be done by 06:00"
-    assert one.cause == (
+    incident = nights.incident
+    assert incident.title == "The batch of night will probably not be done by 06:00"
+    assert incident.cause == (
         "it is expected to end at 06:30, between 06:30 and 06:30 (UTC); 100% chance of being "
         "late; load makes it late"
     )
-    assert one.jobs == ("job_load",)
-    nights.foreseen = None  # another node leads, and has not looked
+    assert incident.jobs == ("job_load",)
+    nights.foreseen = None  # a new leader has not computed a forecast yet
     assert nights.round(HOUR // 2) == []
     assert nights.look(NIGHT + 7 * HOUR) == [], "it is late, and still the same"
     assert "expected to end at 08:00" in nights.incident.cause
@@ -89,12 +89,12 @@ def test_a_run_that_takes_too_long_makes_the_batch_late_until_it_has_ended(night
     assert len(nights.view.incidents()) == 1
 
 
-def test_a_run_that_waits_for_a_slow_one_ends_behind_it(nights: Nights) -> None:
+def test_the_forecast_includes_dependents_of_a_slow_run(nights: Nights) -> None:
     state = nights.log.state
     mail = state.jobs["job_mail"]
-    given = Dependencies(depends_on=("default/load",))
+    dependencies = Dependencies(depends_on=("default/load",))
     state.jobs["job_mail"] = structs.replace(
-        mail, spec=structs.replace(mail.spec, dependencies=given)
+        mail, spec=structs.replace(mail.spec, dependencies=dependencies)
     )
     nights.begin(NIGHT + 2 * HOUR + SECOND)
     state.executions["exe_m"] = structs.replace(
@@ -109,15 +109,15 @@ def test_a_run_that_waits_for_a_slow_one_ends_behind_it(nights: Nights) -> None:
     assert "mail makes it late" in nights.incident.cause
 
 
-def test_a_forecast_that_changes_its_mind_is_one_incident_a_day(nights: Nights) -> None:
+def test_a_flapping_forecast_opens_one_incident_per_day(nights: Nights) -> None:
     nights.begin(NIGHT + 2 * HOUR + SECOND)
-    [one], _ = active_batches(nights.view, rules_of(nights.view), NIGHT + 3 * HOUR)
+    [active], _ = active_batches(nights.view, rules_of(nights.view), NIGHT + 3 * HOUR)
 
-    def said(late: float, at: int) -> list[tuple[str, str]]:
-        end = SimpleNamespace(late=late, p10=at, p50=at, p90=at, last="job_load")
-        now = one._replace(batch=structs.replace(one.batch, now_us=at))
+    def said(late: float, now_us: int) -> list[tuple[str, str]]:
+        end = SimpleNamespace(late=late, p10=now_us, p50=now_us, p90=now_us, last="job_load")
+        now = active._replace(batch=structs.replace(active.batch, now_us=now_us))
         alert: Alert | None = forecast_alert(nights.view, now, end)  # type: ignore[arg-type]
-        nights.log.now, nights.foreseen = at, [alert] if alert else []
+        nights.log.now, nights.foreseen = now_us, [alert] if alert else []
         return nights.round() + nights.round(GROUP_WAIT_US)
 
     assert said(0.4, NIGHT + 3 * HOUR) == []
@@ -128,7 +128,7 @@ def test_a_forecast_that_changes_its_mind_is_one_incident_a_day(nights: Nights) 
     assert len(nights.view.incidents()) == 1
 
 
-async def test_the_leader_has_it_foreseen_in_a_process_beside_it(nights: Nights) -> None:
+async def test_the_forecaster_runs_in_a_subprocess(nights: Nights) -> None:
     nights.begin(NIGHT + 2 * HOUR + SECOND)
     store: Any = SimpleNamespace(view=nights.view)
     clock: Any = SimpleNamespace(now_us=lambda: NIGHT + 5 * HOUR + HOUR // 2)
@@ -136,7 +136,7 @@ async def test_the_leader_has_it_foreseen_in_a_process_beside_it(nights: Nights)
     assert alert.key == "forecast:rule/default/night:1970-01-21"
 
 
-def test_a_rule_about_too_many_jobs_says_so(nights: Nights, monkeypatch: Any) -> None:
+def test_a_rule_with_too_many_jobs_opens_an_incident(nights: Nights, monkeypatch: Any) -> None:
     assert JOBS_MAX > 2
     monkeypatch.setattr("app.features.forecasts.batches.JOBS_MAX", 1)
     assert nights.look(NIGHT + 3 * HOUR) == OPENED

@@ -1,4 +1,4 @@
-"""Every job that fails unattended is announced, and its incident lasts until it recovers."""
+"""Tests that each unattended job failure is notified and tracked until recovery."""
 
 import pytest
 from msgspec import structs
@@ -32,7 +32,7 @@ STEP = {"type": "http", "config": {"url": "http://127.0.0.1:9/"}}
 
 
 def settle(story):
-    """The messages of the rounds that it takes to announce or resolve something."""
+    """Run enough notifier rounds to open or resolve an incident; return the messages."""
     return story.round() + story.round(GROUP_WAIT_US) + story.round()
 
 
@@ -41,7 +41,7 @@ def open_titles(story):
 
 
 def deliver(story):
-    """Record that all messages have arrived."""
+    """Mark all messages as delivered."""
     done = {"due_us": None, "delivered_us": story.log.now}
     messages = tuple(structs.replace(message, **done) for message in story.incident.messages)
     incident = structs.replace(story.incident, messages=messages)
@@ -49,7 +49,7 @@ def deliver(story):
 
 
 def tick(story, name, interval=10 * SECOND, skip=""):
-    """Let a job's next fire time come, and either fire or skip it."""
+    """Advance to a job's next fire time, and fire or skip it."""
     log, job = story.log, story.view.job(f"job_{name}")
     due = story.view.next_us(job.id)
     log.live(due - log.now)
@@ -72,7 +72,7 @@ def ping(story, name):
 
 
 def outage(*others):
-    """A story in which the jobs `SIX` share an incident that has been announced."""
+    """Return a scenario in which the jobs `SIX` share one announced incident."""
     story = Story(*SIX, *others)
     for name in SIX:
         story.run(name, 503)
@@ -137,7 +137,7 @@ def test_jobs_that_fail_one_by_one_cause_few_messages_and_none_is_left_out():
     assert [job.notified for job in jobs] == [("channel/default/ops",)] * len(names)
 
 
-def test_jobs_beyond_the_size_of_an_incident_are_tracked_in_another(monkeypatch):
+def test_jobs_beyond_the_incident_size_limit_go_into_a_new_incident(monkeypatch):
     monkeypatch.setattr("app.features.notifications.grouping.JOBS_MAX", 4)
     story = Story(*SIX)
     for name in SIX:
@@ -155,7 +155,7 @@ def test_a_new_leader_does_not_report_a_resolved_outage_again():
     assert settle(story) == []
 
 
-def test_a_host_that_responds_to_another_job_is_not_called_down():
+def test_a_host_that_responds_to_another_job_is_not_reported_as_down():
     story = Story(*SIX, "healthy")
     story.run("healthy")
     for name in SIX:
@@ -187,7 +187,7 @@ def test_each_namespace_has_its_own_incident():
         (Trigger.MANUAL, "@daily", []),
     ],
 )
-def test_a_disabled_job_alerts_unless_a_user_is_trying_it(trigger, schedule, expected):
+def test_a_disabled_job_alerts_unless_a_user_is_testing_it(trigger, schedule, expected):
     story = Story()
     disabled = spec("a", schedule=schedule, retry_policy={"max_attempts": 1})
     story.log.ok(CreateJobs(jobs=(NewJob(id="job_a", spec=disabled, enabled=False, next_us=None),)))
@@ -262,7 +262,7 @@ def test_deliberate_and_occasional_skips_raise_no_alert():
 
 
 class WorkflowStory(Story):
-    """A story whose log runs the workflow `nightly`; the steps in `broken` fail."""
+    """Scenario that runs the workflow `nightly`. The steps in `broken` fail."""
 
     def __init__(self, *edges, pay=STEP, **fields):
         super().__init__()
@@ -295,7 +295,7 @@ class WorkflowStory(Story):
 
 
 def running_job(name, *edges):
-    """A story in which the step `pay` runs the job `name`, given as `namespace/pay`."""
+    """Return a scenario whose step `pay` runs the job `name`, given as `namespace/pay`."""
     story = WorkflowStory(*edges, pay={"type": "job", "config": {"job": name}})
     namespace, once = name.partition("/")[0], {"max_attempts": 1}
     story.log.job(name="pay", namespace=namespace, webhook=STEP["config"], retry_policy=once)
@@ -318,7 +318,7 @@ def test_a_failed_step_and_its_enclosing_workflows_share_an_incident():
 
 
 def restart_from_snapshot(story):
-    """Replace the notifier's memory with the failures that the history has."""
+    """Replace the notifier's in-memory state with the failures from the history."""
     failures = [
         PastFailure(
             job_id=event.job.id,
@@ -440,7 +440,7 @@ def test_a_workflow_is_announced_if_its_job_was_already_failing_and_must_recover
         ("bank/pay", "pay -> b: failure", []),
     ],
 )
-def test_a_rule_for_a_workflow_reaches_the_jobs_it_runs_in_its_namespace(job, edge, titles):
+def test_a_workflow_rule_covers_the_jobs_it_runs_in_its_namespace(job, edge, titles):
     story = running_job(job, edge)
     story.define("rule", "default", enabled=False)
     story.define("rule", "own", jobs=["default/nightly"])
@@ -459,7 +459,7 @@ def test_the_incident_of_a_step_is_resolved_when_the_workflow_retries_it():
     assert settle(story) == RESOLVED
 
 
-def test_another_entry_of_the_same_workflow_run_does_not_resolve_an_incident():
+def test_another_fan_out_item_of_the_same_run_does_not_resolve_an_incident():
     fan_out = {"type": "job", "config": {"job": "default/pay"}, "each": "[1, 2, 3]", "parallel": 1}
     story = WorkflowStory(pay=fan_out)
     story.log.job(name="pay", webhook=STEP["config"], retry_policy={"max_attempts": 1})
@@ -552,7 +552,7 @@ def test_during_an_upgrade_incidents_use_only_what_older_nodes_can_read():
     assert settle(story) == RESOLVED
 
 
-def test_a_rule_for_a_workflow_also_takes_its_steps_from_the_default_rule():
+def test_a_workflow_rule_overrides_the_default_rule_for_its_steps():
     story = WorkflowStory("pay -> b")
     story.define("channel", "team")
     story.define("rule", "default", channels=["ops"])

@@ -1,4 +1,4 @@
-"""Jobs that tell people something: what arrives, and what does not."""
+"""Tests for jobs whose target is a notification channel."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def request(name: str, **options: Any) -> Request:
     return Request(execution=run, job=job)
 
 
-async def test_a_channel_tells_what_a_job_says(tmp_path: Path) -> None:
+async def test_a_notification_job_sends_to_its_channel_or_fails_without_one(tmp_path: Path) -> None:
     async with open_door(tmp_path) as (door, client):
         results: list[AttemptResult] = []
         worker = Worker(
@@ -49,7 +49,7 @@ async def test_a_channel_tells_what_a_job_says(tmp_path: Path) -> None:
             worker.submit([request("b", channel="nobody", title="Loaded")])
             wait_for(lambda: len(results) == 2)
             worker.stop(0)
-        arrived, lost = sorted(results, key=lambda one: one.execution_id)
+        arrived, lost = sorted(results, key=lambda result: result.execution_id)
         assert arrived.outcome is AttemptOutcome.SUCCESS
         ((receivers, mail),) = box.mails
         assert receivers == ["ops@example.com"]

@@ -1,4 +1,4 @@
-"""Users' text stays text in every type of channel."""
+"""Tests that user-supplied text is never rendered as markup in any channel type."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ NO_MARKUP = {"alertmanager", "http", "https", "pagerduty", "webpush"}
 
 
 def rendered(markdown):
-    """The kinds of markup that a Markdown parser finds, and the text outside code blocks."""
+    """Parse Markdown, and return its markup token types and the text outside code blocks."""
     blocks = MarkdownIt().enable(["strikethrough", "table"]).parse(markdown)
     tokens = [*blocks, *(child for block in blocks for child in block.children or ())]
     plain = {"paragraph_open", "inline", "text", "softbreak"}

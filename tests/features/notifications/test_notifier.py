@@ -1,4 +1,4 @@
-"""A restart of the notifier repeats no message and loses no failure."""
+"""Tests that restarting the notifier neither repeats messages nor loses failures."""
 
 import asyncio
 from functools import partial
@@ -44,7 +44,9 @@ async def test_a_message_that_was_sent_but_not_recorded_is_not_sent_again(tmp_pa
 
         def is_recorded():
             incidents = store.view.incidents()
-            return any(message.delivered_us for found in incidents for message in found.messages)
+            return any(
+                message.delivered_us for incident in incidents for message in incident.messages
+            )
 
         task = spawn("notifier", notifier.run)
         async with asyncio.timeout(60):
@@ -100,12 +102,12 @@ async def test_a_failure_that_only_a_snapshot_covers_is_reported(tmp_path, monke
                 await asyncio.sleep(0.01)
         task.cancel()
         await asyncio.wait([task])
-        incidents = [(found.title, found.cause) for found in store.view.incidents()]
+        incidents = [(incident.title, incident.cause) for incident in store.view.incidents()]
     assert incidents == [("backup failed", "HTTP 404")]
     assert sent[0].execution_id == "exe_backup"
 
 
-async def test_a_failure_that_is_applied_just_after_a_recovery_was_noted_is_reported():
+async def test_a_failure_applied_just_after_a_recovery_is_reported():
     story = Story("a")
     log = story.log
 

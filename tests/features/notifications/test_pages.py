@@ -1,4 +1,4 @@
-"""The page of notifications: who is told is added there."""
+"""Tests for adding channels and alert rules on the notifications page."""
 
 from __future__ import annotations
 
@@ -10,14 +10,16 @@ from tests.kit.fixtures.pages import RecordingClient
 
 def test_a_channel_is_added_by_name_and_address(pages: Any, recorder: RecordingClient) -> None:
     at = pages.open("operate.notifications")
-    (name,) = (one for one in at.text_input if one.label == "Name" and one.placeholder == "ops")
-    (address,) = (one for one in at.text_input if one.label == "Address")
+    (name,) = (
+        field for field in at.text_input if field.label == "Name" and field.placeholder == "ops"
+    )
+    (address,) = (field for field in at.text_input if field.label == "Address")
     name.set_value("chat")
     address.set_value("https://ntfy.sh/topic")
     press(at, "Add")
-    ((args, how),) = recorder.called("save_resource")
+    ((args, options),) = recorder.called("save_resource")
     assert args == ("channels", {"name": "chat", "address": "https://ntfy.sh/topic"})
-    assert how["idempotency_key"]
+    assert options["idempotency_key"]
 
 
 def test_a_rule_is_saved_with_a_reminder_interval(pages, recorder):

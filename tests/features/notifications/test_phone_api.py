@@ -1,4 +1,4 @@
-"""The web app for phones is there for everybody; what it shows is not."""
+"""Tests that the mobile web app is public but its data requires authentication."""
 
 from __future__ import annotations
 
@@ -9,12 +9,12 @@ from app.config.load import load_config
 from tests.kit.door import open_door
 
 
-async def test_anybody_may_open_the_page_and_nobody_sees_incidents_without_a_key(
+async def test_the_page_is_public_but_incidents_require_a_key(
     tmp_path: Path,
 ) -> None:
     keys = [{"name": "ops", "key": "k" * 16}]
-    given = {"cluster": {"data_dir": str(tmp_path)}, "auth": {"type": "api_key", "keys": keys}}
-    async with open_door(tmp_path, load_config(None, given)) as (_, client):
+    settings = {"cluster": {"data_dir": str(tmp_path)}, "auth": {"type": "api_key", "keys": keys}}
+    async with open_door(tmp_path, load_config(None, settings)) as (_, client):
         page = await client.get("/phone")
         assert page.status_code == 200
         assert "default-src 'none'" in page.headers["content-security-policy"]

@@ -1,4 +1,4 @@
-"""One cause, one incident, one message: what the leader makes of failed runs and all else."""
+"""Tests for how the leader groups alerts into incidents and plans their messages."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ HOUR = 3600 * SECOND
 
 
 class Story:
-    """A log with jobs, and a notifier's rounds over it."""
+    """In-memory log with jobs, on which notifier rounds can be run."""
 
     def __init__(self, *jobs: str, **fields: Any):
         self.log = Log()
@@ -86,17 +86,21 @@ class Story:
         self.heard.take(log.do(RecordExecutions(results=(result,))))
 
     def round(self, later: int = 0) -> list[tuple[str, str]]:
-        """Time goes by, and the notifier looks; what it says: each channel and its news."""
+        """Advance time, run a notifier round, and return (channel, reason) per new message."""
         self.log.now += later
         now, rules = self.log.now, rules_of(self.view)
         self.number, alerts = self.heard.after(self.number, now)
-        said = self.foreseen, self.spent
-        alerts += ongoing_alerts(self.view, rules, lambda: self.alarms, self.tallies, now, *said)
-        before = {m.id for one in self.view.incidents() for m in one.messages}
+        forecasts_and_budgets = self.foreseen, self.spent
+        alerts += ongoing_alerts(
+            self.view, rules, lambda: self.alarms, self.tallies, now, *forecasts_and_budgets
+        )
+        before = {m.id for incident in self.view.incidents() for m in incident.messages}
         incidents = tuple(plan(self.view, rules, alerts, now))
         self.log.ok(RecordIncidents(epoch=self.log.state.epoch, incidents=incidents))
-        new = [m for one in self.view.incidents() for m in one.messages if m.id not in before]
-        return [(one.channel.rpartition("/")[2], one.news.value) for one in new]
+        new = [
+            m for incident in self.view.incidents() for m in incident.messages if m.id not in before
+        ]
+        return [(message.channel.rpartition("/")[2], message.news.value) for message in new]
 
     @property
     def incident(self) -> Incident:
@@ -106,10 +110,10 @@ class Story:
 OPENED, RESOLVED = [("ops", "opened")], [("ops", "resolved")]
 
 
-def test_a_failure_is_reported_once_and_so_is_its_end() -> None:
+def test_a_failure_and_its_recovery_are_each_reported_once() -> None:
     story = Story("a")
     story.run("a", 500)
-    assert story.round() == []  # it gathers
+    assert story.round() == []  # still within the grouping delay
     assert story.round(GROUP_WAIT_US) == OPENED
     assert (story.incident.title, story.incident.cause) == ("a failed", "HTTP 500")
     for _ in range(3):
@@ -120,7 +124,7 @@ def test_a_failure_is_reported_once_and_so_is_its_end() -> None:
     assert story.round(HOUR) == []
 
 
-def test_channels_that_no_rule_names_hear_of_their_own_namespace() -> None:
+def test_channels_without_a_rule_are_notified_for_their_namespace() -> None:
     story = Story("a", namespace="red")
     story.define("channel", "red", "red")
     story.define("channel", "blue", "blue")
@@ -157,7 +161,7 @@ def test_a_target_that_is_down_is_one_incident() -> None:
     assert story.round() == RESOLVED
 
 
-def test_many_failing_jobs_of_a_target_are_one_incident_and_few_are_not() -> None:
+def test_failing_jobs_of_a_target_are_grouped_above_a_threshold() -> None:
     story = Story(*"abcdefgh")
     for name in "ab":
         story.run(name, 500)
@@ -170,34 +174,34 @@ def test_many_failing_jobs_of_a_target_are_one_incident_and_few_are_not() -> Non
     assert story.incident.title == "Jobs that call 127.0.0.1:9 fail"
 
 
-def test_what_comes_and_goes_is_reported_twice_at_most_in_ten_minutes() -> None:
+def test_a_flapping_job_is_reported_at_most_twice_in_ten_minutes() -> None:
     story = Story("a")
-    said = []
+    messages = []
     for _ in range(20):
         story.run("a", 500)
-        said += story.round(3 * SECOND)
-        said += story.round(3 * SECOND)
+        messages += story.round(3 * SECOND)
+        messages += story.round(3 * SECOND)
         story.run("a")
-        said += story.round(3 * SECOND)
-    assert said == [*OPENED, *RESOLVED, *OPENED]
+        messages += story.round(3 * SECOND)
+    assert messages == [*OPENED, *RESOLVED, *OPENED]
     assert story.round(RECURRENCE_WINDOW_US) == RESOLVED
 
 
-def test_the_next_leader_goes_on_where_the_last_one_stopped() -> None:
+def test_a_new_leader_continues_without_repeating_messages() -> None:
     story = Story("a", "b")
     story.run("a", 500)
     story.round()
     story.round(GROUP_WAIT_US)
     story.run("a")
     story.round()
-    story.run("b", 500)  # nobody has looked yet
-    story.number = 0  # another leader has heard it all, and reads what was made of it
+    story.run("b", 500)  # not yet processed by a round
+    story.number = 0  # a new leader sees all alerts again, along with the recorded incidents
     assert story.round() == []
     assert story.round(GROUP_WAIT_US) == OPENED
-    assert [one.title for one in story.view.incidents()] == ["a failed", "b failed"]
+    assert [incident.title for incident in story.view.incidents()] == ["a failed", "b failed"]
 
 
-def test_who_answers_is_noted_and_nobody_else_is_called() -> None:
+def test_an_incident_escalates_unless_it_is_acknowledged() -> None:
     story = Story("a")
     story.define("channel", "boss")
     story.define(
@@ -205,7 +209,7 @@ def test_who_answers_is_noted_and_nobody_else_is_called() -> None:
     )
     story.run("a", 500)
     story.round()
-    assert story.round(GROUP_WAIT_US) == []  # one failure is none, by this rule
+    assert story.round(GROUP_WAIT_US) == []  # this rule requires two failures
     story.run("a", 500)
     assert story.round() == OPENED
     assert story.round(10 * 60 * SECOND) == []
@@ -236,7 +240,7 @@ def test_who_answers_is_noted_and_nobody_else_is_called() -> None:
         ({"quiet": "22:00-07:00", "timezone": "Asia/Tokyo"}, True),
     ],
 )
-def test_a_rule_is_about_what_it_says(rule: dict[str, Any], is_told: bool) -> None:
+def test_a_rule_applies_only_where_its_filters_match(rule: dict[str, Any], is_told: bool) -> None:
     story = Story("a", tags={"team": "data"})
     story.define("rule", "default", **rule)
     story.run("a", 500)
@@ -274,7 +278,7 @@ def test_an_incident_ends_when_another_region_has_handled_a_later_run() -> None:
     assert story.round() == RESOLVED
 
 
-def test_a_job_that_did_not_run_by_three_is_reported_until_it_has() -> None:
+def test_a_missed_deadline_is_an_incident_until_the_job_runs() -> None:
     story = Story("backup", "other", schedule="0 2 * * *")
     story.define("rule", "default", enabled=False)
     story.define("rule", "by-three", jobs=["backup"], done_by="03:00")
@@ -284,7 +288,7 @@ def test_a_job_that_did_not_run_by_three_is_reported_until_it_has() -> None:
     story.log.now += 3 * HOUR
     story.round()
     assert story.round(GROUP_WAIT_US) == []
-    story.log.now += DAY  # it did not run on this one
+    story.log.now += DAY  # the job does not run on this day
     story.round()
     assert story.round(GROUP_WAIT_US) == OPENED
     assert story.incident.title == "backup was not done by 03:00"
@@ -292,7 +296,7 @@ def test_a_job_that_did_not_run_by_three_is_reported_until_it_has() -> None:
     assert story.round() == RESOLVED
 
 
-def test_a_run_that_takes_too_long_and_an_alarm_last_while_they_do() -> None:
+def test_long_run_and_alarm_incidents_last_as_long_as_their_cause() -> None:
     story = Story("a")
     story.define("rule", "slow", longer_than="30m")
     story.alarms = ["the disk of n1 has not completed a flush for 7 s"]
@@ -310,11 +314,11 @@ def test_a_run_that_takes_too_long_and_an_alarm_last_while_they_do() -> None:
     assert story.incident.title == "a has run for more than 30m"
 
 
-def test_a_version_that_a_rule_rolled_back_is_reported_and_a_persons_rollback_is_not() -> None:
+def test_an_automatic_rollback_is_reported_and_a_manual_one_is_not() -> None:
     story = Story("a", "b", concurrency="allow")
-    for name, node in (("b", "n1"), ("a", "alice")):  # who writes the log
-        known = {"raft_address": node, "http_address": "", "version": "1"}
-        story.log.ok(RegisterNode(node=node, **known))
+    for name, node in (("b", "n1"), ("a", "alice")):  # the actor of the log entries
+        node_fields = {"raft_address": node, "http_address": "", "version": "1"}
+        story.log.ok(RegisterNode(node=node, **node_fields))
         changed = spec(name, concurrency="allow", webhook={"url": "http://127.0.0.1:9/new"})
         tried = {"id": f"job_{name}", "enabled": True, "next_us": None}
         story.log.ok(UpdateJob(spec=changed, canary=CanaryRule(steps=(50,)), **tried))
@@ -330,7 +334,7 @@ def test_a_version_that_a_rule_rolled_back_is_reported_and_a_persons_rollback_is
     assert story.round() == RESOLVED
 
 
-def test_who_is_on_call_is_told_and_then_the_next() -> None:
+def test_the_on_call_channel_is_notified_and_again_after_a_handover() -> None:
     story = Story("a")
     for name in ("ann", "bob"):
         story.define("channel", name)
@@ -343,7 +347,7 @@ def test_who_is_on_call_is_told_and_then_the_next() -> None:
     assert story.round(DAY) == [("bob", "opened")]
 
 
-def test_an_objective_is_missed_when_its_room_is_used_up() -> None:
+def test_an_objective_is_missed_when_its_error_budget_is_exhausted() -> None:
     story = Story("a")
     story.define("rule", "slo", objective=99.0, jobs=["a"])
     story.tallies = {"job_a": (1_000, 10)}
@@ -356,28 +360,28 @@ def test_an_objective_is_missed_when_its_room_is_used_up() -> None:
     assert story.round(HOUR) == [("ops", "resolved")]
 
 
-def test_runs_that_wait_for_a_target_are_an_incident_of_it_until_it_is_back() -> None:
+def test_an_open_circuit_is_one_incident_until_the_waiting_runs_succeed() -> None:
     story = Story("a", "b")
     log, epoch = story.log, story.log.state.epoch
-    why = "10 of 10 calls failed, the last with no answer"
-    circuit = Circuit(target="127.0.0.1:9", is_open=True, reason=why)
+    reason = "10 of 10 calls failed, the last with no answer"
+    circuit = Circuit(target="127.0.0.1:9", is_open=True, reason=reason)
     log.ok(RecordTargets(epoch=epoch, opened=(circuit,)))
     for name in "ab":
         log.ok(TriggerJob(job_id=f"job_{name}", execution_id=f"exe_{name}"))
         log.ok(StartExecutions(epoch=epoch, begins=(Begin(f"exe_{name}", 1),)))
-        one = PutOff(f"exe_{name}", 1, log.now, "127.0.0.1:9", "", log.now + HOUR)
-        log.ok(PutOffAttempts(epoch=epoch, attempts=(one,)))
+        deferred = PutOff(f"exe_{name}", 1, log.now, "127.0.0.1:9", "", log.now + HOUR)
+        log.ok(PutOffAttempts(epoch=epoch, attempts=(deferred,)))
     story.round()
     assert story.round(GROUP_WAIT_US) == OPENED
-    assert (story.incident.title, story.incident.cause) == ("127.0.0.1:9 is not responding", why)
+    assert (story.incident.title, story.incident.cause) == ("127.0.0.1:9 is not responding", reason)
     assert story.incident.jobs_total == 2
     log.ok(RecordTargets(epoch=epoch, closed=("127.0.0.1:9",)))
     assert story.round(SECOND) == []
     for run, expected in (("exe_b", []), ("exe_a", RESOLVED)):
         log.ok(StartExecutions(epoch=epoch, begins=(Begin(run, 1),)))
-        success, at = AttemptOutcome.SUCCESS, log.now
+        success, now_us = AttemptOutcome.SUCCESS, log.now
         result = AttemptResult(
-            execution_id=run, attempt=1, outcome=success, started_us=at, finished_us=at
+            execution_id=run, attempt=1, outcome=success, started_us=now_us, finished_us=now_us
         )
         log.ok(RecordExecutions(results=(result,)))
         assert story.round(SECOND) == expected
@@ -393,8 +397,8 @@ def test_a_heartbeat_that_fails_during_a_pause_raises_no_alert() -> None:
             pause=Pause(id="pau_1", scope=scope, from_us=log.now, until_us=until, note="", by="ann")
         )
     )
-    for at, expected in ((log.now, []), (until, OPENED)):
-        log.now = at
-        ping = Ping(job_id="job_a", execution_id=f"exe_{at}", signal=Signal.FAIL, at_us=at)
+    for now_us, expected in ((log.now, []), (until, OPENED)):
+        log.now = now_us
+        ping = Ping(job_id="job_a", execution_id=f"exe_{now_us}", signal=Signal.FAIL, at_us=now_us)
         story.heard.take(log.do(RecordPings(pings=(ping,))))
         assert story.round() + story.round(GROUP_WAIT_US) == expected

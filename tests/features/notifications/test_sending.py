@@ -1,4 +1,4 @@
-"""What a message says, and who hears that all is well."""
+"""Tests for notification content and for the external heartbeat."""
 
 from __future__ import annotations
 
@@ -22,57 +22,61 @@ from tests.kit.incidents import incident
 from tests.kit.jobs import Log, new_job
 
 
-async def test_a_message_says_what_helps(tmp_path: Path) -> None:
+async def test_a_message_includes_the_cause_jobs_and_links(tmp_path: Path) -> None:
     keyring = Keyring(tmp_path / "keys")
     await keyring.ready()
     view = View(Log().with_jobs(new_job("a")).state, threading.Lock())
     sender = Sender(view, keyring, "http://c/", "http://api", lambda _: {"job_a": 60_000_000})
-    told = incident(opened_us=90_000_000, jobs=("job_a",), jobs_total=1, execution_id="exe_1")
-    note = sender.note(told, told.message("channel/default/ops", NotificationReason.OPENED, 0))
-    cause, jobs, since, good, run, steps, again, answer, link = note.text.splitlines()
-    assert set(note.links) == {line.split()[-1] for line in (run, steps, again, answer, link)}
+    record = incident(opened_us=90_000_000, jobs=("job_a",), jobs_total=1, execution_id="exe_1")
+    note = sender.note(record, record.message("channel/default/ops", NotificationReason.OPENED, 0))
+    cause, jobs, since, good, run, steps, rerun, acknowledge, link = note.text.splitlines()
+    assert set(note.links) == {line.split()[-1] for line in (run, steps, rerun, acknowledge, link)}
     assert (cause, jobs, since) == ("HTTP 500", "Jobs: default/a", "Since 1970-01-01T00:01:30Z")
     assert good == "Last successful run: 1970-01-01T00:01:00Z"
     assert run == "The run: http://c/execution?id=exe_1"
-    assert (steps.split()[-1], again.split()[-1]) == (
+    assert (steps.split()[-1], rerun.split()[-1]) == (
         "http://c/replay?id=exe_1",
         "http://c/again?id=exe_1",
     )
-    assert answer.startswith("Acknowledge: http://api/answer/")
+    assert acknowledge.startswith("Acknowledge: http://api/answer/")
     assert link == "http://c/notifications?incident=inc_1"
 
 
-async def test_a_message_leads_to_the_trace_of_a_run_that_failed(tmp_path: Path) -> None:
+async def test_a_message_links_to_the_trace_of_a_failed_run(tmp_path: Path) -> None:
     keyring = Keyring(tmp_path / "keys")
     await keyring.ready()
     view = View(Log().with_jobs(new_job("a")).state, threading.Lock())
     sender = Sender(view, keyring, trace=lambda run: f"http://traces/{run}")
-    told = incident(jobs=("job_a",), jobs_total=1, execution_id="exe_1")
-    text = sender.note(told, told.message("channel/default/ops", NotificationReason.OPENED, 0)).text
+    record = incident(jobs=("job_a",), jobs_total=1, execution_id="exe_1")
+    text = sender.note(
+        record, record.message("channel/default/ops", NotificationReason.OPENED, 0)
+    ).text
     assert "Its trace: http://traces/exe_1" in text.splitlines()
 
 
-async def test_a_channel_is_told_no_names_of_other_namespaces(tmp_path: Path) -> None:
+async def test_a_message_omits_job_names_of_other_namespaces(tmp_path: Path) -> None:
     keyring = Keyring(tmp_path / "keys")
     await keyring.ready()
     jobs = (new_job("a", namespace="red"), new_job("b", namespace="blue"))
     view = View(Log().with_jobs(*jobs).state, threading.Lock())
     sender = Sender(view, keyring, "http://c", output=lambda _: "output of blue")
-    told = incident(jobs=("job_a", "job_b"), jobs_total=2, execution_id="exe_blue")
+    record = incident(jobs=("job_a", "job_b"), jobs_total=2, execution_id="exe_blue")
     assert (
         "blue"
-        not in sender.note(told, told.message("channel/red/x", NotificationReason.OPENED, 0)).text
+        not in sender.note(
+            record, record.message("channel/red/x", NotificationReason.OPENED, 0)
+        ).text
     )
-    said = [
+    job_lines = [
         sender.note(
-            told, told.message(f"channel/{place}/x", NotificationReason.OPENED, 0)
+            record, record.message(f"channel/{namespace}/x", NotificationReason.OPENED, 0)
         ).text.splitlines()[1]
-        for place in ("default", "red")
+        for namespace in ("default", "red")
     ]
-    assert said == ["Jobs: red/a, blue/b", "Jobs: red/a and 1 more"]
+    assert job_lines == ["Jobs: red/a, blue/b", "Jobs: red/a and 1 more"]
 
 
-async def test_what_a_server_repeats_of_its_address_is_hidden(tmp_path: Path) -> None:
+async def test_a_channel_address_echoed_in_an_error_is_redacted(tmp_path: Path) -> None:
     keyring = Keyring(tmp_path / "keys")
     await keyring.ready()
 
@@ -93,14 +97,14 @@ async def test_what_a_server_repeats_of_its_address_is_hidden(tmp_path: Path) ->
     log = Log()
     log.ok(ApplyResources(save=(ops,)))
     sender = Sender(View(log.state, threading.Lock()), keyring)
-    told = incident()
+    record = incident()
     with pytest.raises(Undelivered) as refused:
-        sender.send(told, told.message("channel/default/ops", NotificationReason.OPENED, 0))
+        sender.send(record, record.message("channel/default/ops", NotificationReason.OPENED, 0))
     server.server_close()
     assert str(refused.value) == "HTTP 404: nobody is at ***"
 
 
-async def test_a_watcher_outside_hears_only_of_a_cluster_that_is_well() -> None:
+async def test_the_external_heartbeat_is_sent_only_while_healthy() -> None:
     calls: list[str] = []
 
     class Handler(BaseHTTPRequestHandler):
@@ -122,7 +126,7 @@ async def test_a_watcher_outside_hears_only_of_a_cluster_that_is_well() -> None:
     tasks = [asyncio.create_task(watcher.run()) for watcher in watchers]
     try:
         await asyncio.to_thread(wait_for, lambda: calls)
-        await asyncio.sleep(0.1)  # time for a wrong call to arrive
+        await asyncio.sleep(0.1)  # allow time for an unexpected request to arrive
     finally:
         for task in tasks:
             task.cancel()

@@ -1,4 +1,4 @@
-"""The timeline and the calendar over REST."""
+"""Tests for the timeline and calendar endpoints."""
 
 from __future__ import annotations
 
@@ -23,29 +23,29 @@ JOB = {
 
 
 async def create(client: httpx.AsyncClient, **fields: Any) -> None:
-    answer = await client.post("/api/v1/jobs", json=JOB | fields)
-    assert answer.status_code == 201, answer.text
+    response = await client.post("/api/v1/jobs", json=JOB | fields)
+    assert response.status_code == 201, response.text
 
 
 async def trigger(client: httpx.AsyncClient, ref: str = "default/nightly") -> str:
-    answer = await client.post(f"/api/v1/jobs/{ref}/trigger")
-    return str(answer.json()["data"]["id"])
+    response = await client.post(f"/api/v1/jobs/{ref}/trigger")
+    return str(response.json()["data"]["id"])
 
 
 async def board(door: Door, client: httpx.AsyncClient, ahead: int = 0, **params: Any) -> Any:
     assert door.history.wait_for(door.store.index, 120)
     if ahead:
         params["until"] = rfc3339(door.clock.now_us() + ahead * 1_000_000)
-    answer = await client.get("/api/v1/timeline", params=params)
-    assert answer.status_code == 200, answer.text
-    return answer.json()["data"]
+    response = await client.get("/api/v1/timeline", params=params)
+    assert response.status_code == 200, response.text
+    return response.json()["data"]
 
 
 def kinds(lane: Any) -> list[str]:
     return [mark["kind"] for mark in lane["marks"]]
 
 
-async def test_a_lane_holds_what_ended_what_runs_and_what_is_planned(
+async def test_a_lane_has_finished_open_and_planned_runs(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     await create(client)
@@ -68,16 +68,16 @@ async def test_a_lane_holds_what_ended_what_runs_and_what_is_planned(
     assert not lane["planned_more"]
 
 
-async def test_what_is_planned_is_bounded_and_says_that_there_is_more(
+async def test_planned_runs_are_limited_and_flagged_as_truncated(
     door: Door, client: httpx.AsyncClient
 ) -> None:
-    since = rfc3339(door.clock.now_us())  # this machine may take seconds until it asks
+    since = rfc3339(door.clock.now_us())  # a slow machine may take seconds to send the request
     for number in range(4):
         await create(client, name=f"fast-{number}", schedule="@every 1s")
-    found = await board(door, client, ahead=3600, since=since, q="fast")
-    marks = [mark for lane in found["lanes"] for mark in lane["marks"]]
+    timeline = await board(door, client, ahead=3600, since=since, q="fast")
+    marks = [mark for lane in timeline["lanes"] for mark in lane["marks"]]
     assert len(marks) == route.PLANNED_MAX
-    assert all(lane["planned_more"] for lane in found["lanes"])
+    assert all(lane["planned_more"] for lane in timeline["lanes"])
 
 
 async def test_filters_apply_to_every_kind_of_mark(door: Door, client: httpx.AsyncClient) -> None:
@@ -112,7 +112,7 @@ async def test_lanes_can_be_namespaces_or_values_of_a_tag(
     assert [lane["label"] for lane in by_team] == ["", "data"]
 
 
-async def test_lanes_without_room_are_counted(
+async def test_runs_beyond_the_lane_limit_are_counted(
     door: Door, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(route, "OPEN_MAX", 3)
@@ -121,9 +121,9 @@ async def test_lanes_without_room_are_counted(
     for ref in ("default/nightly", "default/other"):
         for _ in range(2):
             door.begin(await trigger(client, ref))
-    found = await board(door, client, lanes=1)
-    assert len(found["lanes"]) == 1
-    assert found["open_more"] + found["lanes"][0]["runs"] == 4
+    timeline = await board(door, client, lanes=1)
+    assert len(timeline["lanes"]) == 1
+    assert timeline["open_more"] + timeline["lanes"][0]["runs"] == 4
 
 
 @pytest.mark.parametrize(
@@ -139,22 +139,22 @@ async def test_lanes_without_room_are_counted(
         ({"status": "late"}, "status"),
     ],
 )
-async def test_a_window_that_means_nothing_is_refused(
+async def test_invalid_timeline_parameters_are_rejected(
     client: httpx.AsyncClient, params: dict[str, str], field: str
 ) -> None:
-    answer = await client.get("/api/v1/timeline", params=params)
-    assert answer.status_code == 400
-    assert answer.json()["error"]["details"][0]["field"] == field
+    response = await client.get("/api/v1/timeline", params=params)
+    assert response.status_code == 400
+    assert response.json()["error"]["details"][0]["field"] == field
 
 
-async def test_the_calendar_counts_what_ran_today(door: Door, client: httpx.AsyncClient) -> None:
+async def test_the_calendar_counts_todays_runs(door: Door, client: httpx.AsyncClient) -> None:
     await create(client)
     identity = await trigger(client)
     door.begin(identity)
     door.finish(identity)
     assert door.history.wait_for(door.store.index, 120)
-    answer = await client.get("/api/v1/calendar", params={"job_id": "default/nightly"})
-    data = answer.json()["data"]
+    response = await client.get("/api/v1/calendar", params={"job_id": "default/nightly"})
+    data = response.json()["data"]
     today = to_datetime(door.clock.now_us())
     assert data["year"] in (today.year, (today - timedelta(minutes=1)).year)
     (day,) = data["days"]
@@ -168,9 +168,9 @@ async def test_the_calendar_counts_what_ran_today(door: Door, client: httpx.Asyn
 @pytest.mark.parametrize(
     ("params", "field"), [({"year": "12"}, "year"), ({"zone": "Mars/Base"}, "zone")]
 )
-async def test_a_calendar_that_means_nothing_is_refused(
+async def test_invalid_calendar_parameters_are_rejected(
     client: httpx.AsyncClient, params: dict[str, str], field: str
 ) -> None:
-    answer = await client.get("/api/v1/calendar", params=params)
-    assert answer.status_code == 400
-    assert answer.json()["error"]["details"][0]["field"] == field
+    response = await client.get("/api/v1/calendar", params=params)
+    assert response.status_code == 400
+    assert response.json()["error"]["details"][0]["field"] == field

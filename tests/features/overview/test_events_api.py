@@ -1,4 +1,4 @@
-"""Events over REST: the newest at once, and a stream over a real connection."""
+"""Tests for the recent events endpoint, and the event stream over a real connection."""
 
 from __future__ import annotations
 
@@ -35,29 +35,27 @@ def served(tmp_path: Path) -> Iterator[Served]:
 
 
 def create(served: Served, name: str) -> None:
-    answer = httpx.post(f"{served.url}/api/v1/jobs", json=JOB | {"name": name})
-    assert answer.status_code == 201, answer.text
+    response = httpx.post(f"{served.url}/api/v1/jobs", json=JOB | {"name": name})
+    assert response.status_code == 201, response.text
 
 
 async def recent(client: httpx.AsyncClient, **params: Any) -> Any:
-    answer = await client.get("/api/v1/events/recent", params=params)
-    assert answer.status_code == 200, answer.text
-    return answer.json()["data"]
+    response = await client.get("/api/v1/events/recent", params=params)
+    assert response.status_code == 200, response.text
+    return response.json()["data"]
 
 
 async def a_failed_run(door: Door, client: httpx.AsyncClient) -> str:
     await client.post("/api/v1/jobs", json=JOB)
-    answer = await client.post("/api/v1/jobs/default/nightly/trigger")
-    identity = str(answer.json()["data"]["id"])
+    response = await client.post("/api/v1/jobs/default/nightly/trigger")
+    identity = str(response.json()["data"]["id"])
     door.begin(identity)
     door.finish(identity, AttemptOutcome.FAILED)
     wait_for(lambda: door.live.newest.entry == door.store.index)
     return identity
 
 
-async def test_the_newest_events_tell_a_run_from_its_end_to_its_beginning(
-    door: Door, client: httpx.AsyncClient
-) -> None:
+async def test_recent_events_are_listed_newest_first(door: Door, client: httpx.AsyncClient) -> None:
     identity = await a_failed_run(door, client)
     data = await recent(client)
     kinds = [event["kind"] for event in data["events"]]
@@ -70,7 +68,7 @@ async def test_the_newest_events_tell_a_run_from_its_end_to_its_beginning(
     assert not data["missed"]
 
 
-async def test_events_are_asked_for_by_place_kind_namespace_and_text(
+async def test_events_are_filtered_by_position_kind_namespace_and_text(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     await a_failed_run(door, client)
@@ -91,37 +89,37 @@ async def test_events_are_asked_for_by_place_kind_namespace_and_text(
 @pytest.mark.parametrize(
     ("params", "field"), [({"kind": "nothing"}, "kind"), ({"after": "x"}, "after")]
 )
-async def test_a_filter_that_means_nothing_is_refused(
+async def test_an_invalid_filter_is_rejected(
     client: httpx.AsyncClient, params: dict[str, str], field: str
 ) -> None:
     for path in ("/api/v1/events/recent", "/api/v1/events"):
-        answer = await client.get(path, params=params)
-        assert answer.status_code == 400
-        assert answer.json()["error"]["details"][0]["field"] == field
+        response = await client.get(path, params=params)
+        assert response.status_code == 400
+        assert response.json()["error"]["details"][0]["field"] == field
 
 
-def test_a_follower_hears_what_happens_and_goes_on_where_it_was(served: Served) -> None:
+def test_a_stream_delivers_events_and_resumes_from_an_id(served: Served) -> None:
     client = Client(served.url)
     create(served, "first")
     wait_for(lambda: served.door.live.newest.entry == served.door.store.index)
     newest = client.recent_events()["newest"]
     following = client.follow_events(newest)
     create(served, "second")
-    heard = next(following)
-    assert (heard["kind"], heard["job_name"]) == ("job_created", "second")
+    event = next(following)
+    assert (event["kind"], event["job_name"]) == ("job_created", "second")
     following.close()
     create(served, "third")
-    again = client.follow_events(heard["id"])
-    assert next(again)["job_name"] == "third"
-    again.close()
+    resumed = client.follow_events(event["id"])
+    assert next(resumed)["job_name"] == "third"
+    resumed.close()
     client.close()
     wait_for(lambda: served.door.live.followers == 0, what="nobody follows any more")
 
 
-def test_a_follower_that_comes_too_late_is_told_of_the_gap(served: Served) -> None:
+def test_resuming_from_an_expired_position_reports_a_gap(served: Served) -> None:
     jobs = [JOB | {"name": f"job-{number}"} for number in range(2_100)]
-    answer = httpx.post(f"{served.url}/api/v1/jobs/batch", json={"jobs": jobs}, timeout=60)
-    assert answer.status_code == 201
+    response = httpx.post(f"{served.url}/api/v1/jobs/batch", json={"jobs": jobs}, timeout=60)
+    assert response.status_code == 201
     wait_for(lambda: served.door.live.newest.entry == served.door.store.index)
     client = Client(served.url)
     following = client.follow_events("1-0", q="job-2099")
@@ -131,14 +129,14 @@ def test_a_follower_that_comes_too_late_is_told_of_the_gap(served: Served) -> No
     client.close()
 
 
-def test_silence_is_broken_by_a_sign_of_life_that_carries_the_place(
+def test_an_idle_stream_sends_heartbeats_with_its_position(
     served: Served, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(events_api, "HEARTBEAT_S", 0.05)
-    with httpx.stream("GET", f"{served.url}/api/v1/events?kind=retrying") as answer:
-        assert answer.headers["content-type"].startswith("text/event-stream")
+    with httpx.stream("GET", f"{served.url}/api/v1/events?kind=retrying") as response:
+        assert response.headers["content-type"].startswith("text/event-stream")
         create(served, "unheard")
-        lines = answer.iter_lines()
+        lines = response.iter_lines()
         assert next(line for line in lines if line.startswith(":"))
         wait_for(lambda: next(lines) == f"id: {served.door.live.newest}")
 
@@ -154,7 +152,7 @@ def impatient(tmp_path: Path) -> Iterator[Served]:
     served.stop()
 
 
-def test_a_reader_that_takes_nothing_is_let_go(
+def test_a_stalled_reader_is_disconnected(
     impatient: Served, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(events_api, "HEARTBEAT_S", 0.05)
@@ -172,29 +170,31 @@ def test_a_reader_that_takes_nothing_is_let_go(
         wait_for(lambda: served.door.live.followers == 0, what="the reader is let go")
 
 
-async def test_there_is_a_last_stream(
+async def test_the_number_of_streams_is_limited(
     client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(events_api, "STREAMS_MAX", 0)
-    answer = await client.get("/api/v1/events")
-    assert answer.status_code == 429
-    assert answer.headers["Retry-After"]
-    assert json.loads(answer.text)["error"]["code"] == "RATE_LIMITED"
+    response = await client.get("/api/v1/events")
+    assert response.status_code == 429
+    assert response.headers["Retry-After"]
+    assert json.loads(response.text)["error"]["code"] == "RATE_LIMITED"
 
 
-def test_nobody_takes_all_streams(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_number_of_streams_is_limited_per_caller(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     keys = [{"name": name, "key": name[0] * 32} for name in ("bob", "eve")]
-    given = {"cluster": {"data_dir": str(tmp_path)}, "auth": {"type": "api_key", "keys": keys}}
+    settings = {"cluster": {"data_dir": str(tmp_path)}, "auth": {"type": "api_key", "keys": keys}}
     monkeypatch.setattr(events_api, "STREAMS_PER_CALLER_MAX", 1)
-    served = Served(tmp_path / "node", load_config(None, given))
-    url, (bob, eve) = f"{served.url}/api/v1/events", ({"X-API-Key": one["key"]} for one in keys)
+    served = Served(tmp_path / "node", load_config(None, settings))
+    url, (bob, eve) = f"{served.url}/api/v1/events", ({"X-API-Key": key["key"]} for key in keys)
     try:
         with httpx.stream("GET", url, headers=bob):
             wait_for(lambda: served.door.live.followers == 1)
             refused = httpx.get(url, headers=bob)
             assert refused.status_code == 429
             assert "one caller" in refused.json()["error"]["message"]
-            with httpx.stream("GET", url, headers=eve) as answer:
-                assert answer.status_code == 200
+            with httpx.stream("GET", url, headers=eve) as response:
+                assert response.status_code == 200
     finally:
         served.stop()

@@ -1,4 +1,4 @@
-"""Timeline, Calendar and Live: what they ask for, and where a choice leads."""
+"""Tests for the requests and navigation of the Timeline, Calendar and Live pages."""
 
 from __future__ import annotations
 
@@ -20,12 +20,12 @@ def asked(client: Any, method: str) -> dict[str, Any]:
 
 
 def named(elements: Any, label: str) -> Any:
-    (found,) = (element for element in elements if element.label == label)
-    return found
+    (match,) = (element for element in elements if element.label == label)
+    return match
 
 
 def pick(at: AppTest, selection: dict[str, Any]) -> AppTest:
-    """Select in the chart of the window from SINCE to UNTIL."""
+    """Make a selection in the chart for the window from SINCE to UNTIL."""
     at.session_state[f"timeline_chart_{SINCE}_{UNTIL}_1:00:00"] = {"selection": selection}
     return at.run(timeout=30)
 
@@ -33,14 +33,16 @@ def pick(at: AppTest, selection: dict[str, Any]) -> AppTest:
 # ---- timeline -----------------------------------------------------------------------------------
 
 
-def test_a_window_follows_now_and_shows_a_sixth_ahead(pages: Any, recorder: Any) -> None:
+def test_a_window_follows_the_current_time_and_extends_a_sixth_ahead(
+    pages: Any, recorder: Any
+) -> None:
     pages.open("operate.timeline", timeline_window="6h")
     window = asked(recorder, "timeline")
     length = datetime.fromisoformat(window["until"]) - datetime.fromisoformat(window["since"])
     assert length == timedelta(hours=7)
 
 
-def test_a_link_to_a_window_is_shown_as_it_says(pages: Any, recorder: Any) -> None:
+def test_url_parameters_set_the_window_and_filters(pages: Any, recorder: Any) -> None:
     pages.open(
         "operate.timeline",
         timeline_from=SINCE,
@@ -64,7 +66,7 @@ def test_a_link_to_a_window_is_shown_as_it_says(pages: Any, recorder: Any) -> No
 @pytest.mark.parametrize(
     ("since", "until"), [("yesterday", UNTIL), (UNTIL, SINCE), (SINCE, ""), ("2026-11-25", UNTIL)]
 )
-def test_a_window_that_means_nothing_follows_now(
+def test_an_invalid_window_falls_back_to_the_current_time(
     pages: Any, recorder: Any, since: str, until: str
 ) -> None:
     at = pages.open("operate.timeline", timeline_from=since, timeline_to=until)
@@ -81,7 +83,7 @@ def test_a_window_that_means_nothing_follows_now(
         ("Wider", "2026-11-25T13:30:00+00:00", "2026-11-25T15:30:00+00:00"),
     ],
 )
-def test_a_window_is_moved_and_stretched(
+def test_buttons_pan_and_zoom_the_window(
     pages: Any, recorder: Any, label: str, since: str, until: str
 ) -> None:
     press(pages.open("operate.timeline", timeline_from=SINCE, timeline_to=UNTIL), label)
@@ -89,7 +91,7 @@ def test_a_window_is_moved_and_stretched(
     assert (window["since"], window["until"]) == (since, until)
 
 
-def test_now_follows_again(pages: Any, recorder: Any) -> None:
+def test_the_now_button_returns_to_the_current_time(pages: Any, recorder: Any) -> None:
     at = press(pages.open("operate.timeline", timeline_from=SINCE, timeline_to=UNTIL), "Now")
     assert "timeline_from" not in at.query_params
     assert asked(recorder, "timeline")["until"] != UNTIL
@@ -102,7 +104,7 @@ def test_now_follows_again(pages: Any, recorder: Any) -> None:
         ("job:job_a", "job", {"id": "job_a"}),
     ],
 )
-def test_a_click_opens_what_it_points_at(
+def test_clicking_a_mark_opens_its_run_or_job(
     pages: Any, go: str, page: str, params: dict[str, str]
 ) -> None:
     at = pages.open("operate.timeline", timeline_from=SINCE, timeline_to=UNTIL)
@@ -117,7 +119,7 @@ def test_a_click_opens_what_it_points_at(
         {"chosen": [{"go": "zoom:650000:1150000"}]},
     ],
 )
-def test_a_drag_and_a_click_on_many_runs_look_closer(
+def test_dragging_or_clicking_a_group_of_runs_zooms_in(
     pages: Any, recorder: Any, selection: dict[str, Any]
 ) -> None:
     at = pages.open("operate.timeline", timeline_from=SINCE, timeline_to=UNTIL)
@@ -127,7 +129,7 @@ def test_a_drag_and_a_click_on_many_runs_look_closer(
     assert window["until"] == "2026-11-25T14:20:00+00:00"
 
 
-def test_an_empty_window_says_what_to_do(pages: Any, recorder: Any) -> None:
+def test_an_empty_window_shows_a_notice(pages: Any, recorder: Any) -> None:
     recorder.answers["timeline"] = {**recorder.answers["timeline"], "lanes": [], "lanes_total": 0}
     assert "Nothing in this window" in texts(pages.open("operate.timeline"))
 
@@ -135,19 +137,19 @@ def test_an_empty_window_says_what_to_do(pages: Any, recorder: Any) -> None:
 # ---- calendar -----------------------------------------------------------------------------------
 
 
-def test_the_calendar_asks_for_the_year_and_the_zone(pages: Any, recorder: Any) -> None:
+def test_the_calendar_request_includes_the_zone_and_job(pages: Any, recorder: Any) -> None:
     pages.open("operate.calendar", calendar_zone="Asia/Tokyo", calendar_job="default/x")
     year = asked(recorder, "calendar")
     assert (year["zone"], year["job_id"], year["namespace"]) == ("Asia/Tokyo", "default/x", None)
 
 
-def test_a_zone_that_is_none_is_named(pages: Any, recorder: Any) -> None:
+def test_an_unknown_time_zone_shows_a_warning(pages: Any, recorder: Any) -> None:
     at = pages.open("operate.calendar", calendar_zone="Mars/Base")
     assert "Mars/Base" in at.warning[0].value
     assert not recorder.called("calendar")
 
 
-def test_a_chosen_day_leads_to_its_timeline_and_its_executions(pages: Any) -> None:
+def test_a_selected_day_links_to_its_timeline_and_runs(pages: Any) -> None:
     at = pages.open("operate.calendar")
     at = named(at.date_input, "Day").set_value(date(2026, 11, 25)).run(timeout=30)
     assert "3 runs, 1 failed" in texts(at)
@@ -168,14 +170,16 @@ def test_a_chosen_day_leads_to_its_timeline_and_its_executions(pages: Any) -> No
     ]
 
 
-def test_a_chosen_day_comes_from_the_address(pages: Any) -> None:
+def test_the_selected_day_is_read_from_the_url(pages: Any) -> None:
     assert "3 runs, 1 failed" in texts(pages.open("operate.calendar", calendar_day="2026-11-25"))
     elsewhere = pages.open("operate.calendar", calendar_day="2025-11-25")
     assert not elsewhere.exception
     assert named(elsewhere.date_input, "Day").value is None
 
 
-def test_executions_of_a_stretch_are_asked_for_and_left_again(pages: Any, recorder: Any) -> None:
+def test_the_time_range_filter_of_runs_is_set_cleared_and_validated(
+    pages: Any, recorder: Any
+) -> None:
     at = pages.open("operate.executions", executions_since=SINCE, executions_until=UNTIL)
     assert asked(recorder, "executions")["until"] == UNTIL.replace("+00:00", "Z")
     at.text_input(key="executions_until").set_value("").run(timeout=30)
@@ -184,7 +188,7 @@ def test_executions_of_a_stretch_are_asked_for_and_left_again(pages: Any, record
     assert "is not a time" in texts(at)
 
 
-def test_a_year_without_runs_says_so(pages: Any, recorder: Any) -> None:
+def test_a_year_without_runs_shows_a_notice(pages: Any, recorder: Any) -> None:
     recorder.answers["calendar"] = {**recorder.answers["calendar"], "days": [], "hours": []}
     assert "Nothing ran in 2026" in texts(pages.open("operate.calendar"))
 
@@ -192,7 +196,7 @@ def test_a_year_without_runs_says_so(pages: Any, recorder: Any) -> None:
 # ---- live ---------------------------------------------------------------------------------------
 
 
-def test_events_are_asked_for_from_where_one_was(pages: Any, recorder: Any) -> None:
+def test_polling_continues_from_the_last_event(pages: Any, recorder: Any) -> None:
     at = pages.open("operate.live", live_kind="ended", live_q="night")
     ((args, kwargs),) = recorder.called("recent_events")
     assert args == (None,)
@@ -203,21 +207,21 @@ def test_events_are_asked_for_from_where_one_was(pages: Any, recorder: Any) -> N
     assert len(table.value) == 2
 
 
-def test_a_pause_keeps_what_is_shown(pages: Any, recorder: Any) -> None:
+def test_pausing_stops_polling_and_keeps_the_table(pages: Any, recorder: Any) -> None:
     at = pages.open("operate.live", live_pause="true")
     at.run(timeout=30)
     assert len(recorder.called("recent_events")) == 1
     assert len(at.dataframe) == 1
 
 
-def test_other_filters_begin_anew(pages: Any, recorder: Any) -> None:
+def test_changing_a_filter_resets_the_position(pages: Any, recorder: Any) -> None:
     at = pages.open("operate.live")
     at = named(at.text_input, "Namespace").set_value("ops").run(timeout=30)
     args, kwargs = recorder.called("recent_events")[-1]
     assert (args, kwargs["namespace"]) == ((None,), "ops")
 
 
-def test_the_row_that_was_chosen_is_opened_whatever_came_since(pages: Any, recorder: Any) -> None:
+def test_the_selected_row_is_opened_even_if_new_events_arrived(pages: Any, recorder: Any) -> None:
     at = pages.open("operate.live")
     event = recorder.answers["recent_events"]["events"][0]
     newer = {**event, "id": "8-0", "execution_id": "exe_b"}
@@ -227,7 +231,9 @@ def test_the_row_that_was_chosen_is_opened_whatever_came_since(pages: Any, recor
     assert pages.went == [("execution", {"id": "exe_a"})]
 
 
-def test_lost_events_and_silence_are_said(pages: Any, recorder: Any, silence: Exception) -> None:
+def test_missed_events_and_connection_errors_are_shown(
+    pages: Any, recorder: Any, silence: Exception
+) -> None:
     recorder.answers["recent_events"] = {"events": [], "newest": "9-0", "missed": True}
     at = pages.open("operate.live")
     assert "too many" in at.warning[0].value

@@ -1,4 +1,4 @@
-"""Pauses over REST, and why a job ran at a moment or did not."""
+"""Tests for pauses over REST, and for the endpoint that explains a fire time."""
 
 from __future__ import annotations
 
@@ -29,18 +29,18 @@ JOB = {
 }
 
 
-async def created(client: httpx.AsyncClient, **more: Any) -> dict[str, Any]:
-    answer = await client.post("/api/v1/jobs", json=JOB | more)
-    assert answer.status_code == 201, answer.text
-    data: dict[str, Any] = answer.json()["data"]
+async def created(client: httpx.AsyncClient, **fields: Any) -> dict[str, Any]:
+    response = await client.post("/api/v1/jobs", json=JOB | fields)
+    assert response.status_code == 201, response.text
+    data: dict[str, Any] = response.json()["data"]
     return data
 
 
-async def why(client: httpx.AsyncClient, at: int | str, ref: str = "default/hourly") -> Any:
-    text = at if isinstance(at, str) else rfc3339(at)
-    answer = await client.get(f"/api/v1/jobs/{ref}/why", params={"at": text})
-    assert answer.status_code == 200, answer.text
-    return answer.json()["data"]
+async def why(client: httpx.AsyncClient, when: int | str, ref: str = "default/hourly") -> Any:
+    text = when if isinstance(when, str) else rfc3339(when)
+    response = await client.get(f"/api/v1/jobs/{ref}/why", params={"at": text})
+    assert response.status_code == 200, response.text
+    return response.json()["data"]
 
 
 def decide(door: Door, job_id: str, **command: Any) -> list[str]:
@@ -49,32 +49,32 @@ def decide(door: Door, job_id: str, **command: Any) -> list[str]:
     return list(result.value)
 
 
-async def test_a_pause_holds_a_job_until_it_is_resumed(client: httpx.AsyncClient) -> None:
+async def test_a_job_stays_paused_until_it_is_resumed(client: httpx.AsyncClient) -> None:
     job = await created(client)
     assert job["paused"] is None
     body = {"scope": "job:default/hourly", "for": "5h", "note": "disk is full"}
-    answer = await client.post("/api/v1/pauses", json=body)
-    assert answer.status_code == 201, answer.text
-    pause = answer.json()["data"]
+    response = await client.post("/api/v1/pauses", json=body)
+    assert response.status_code == 201, response.text
+    pause = response.json()["data"]
     assert (pause["scope"], pause["job_name"]) == (f"job:{job['id']}", "default/hourly")
-    held = (await client.get("/api/v1/jobs/default/hourly")).json()["data"]
-    assert held["paused"]["note"] == "disk is full"
-    assert held["next_run"] >= pause["until"] > job["next_run"]
-    # What was read can be written again.
-    assert (await client.put(f"/api/v1/jobs/{job['id']}", json=held)).status_code == 200
+    paused = (await client.get("/api/v1/jobs/default/hourly")).json()["data"]
+    assert paused["paused"]["note"] == "disk is full"
+    assert paused["next_run"] >= pause["until"] > job["next_run"]
+    # The response can be sent back as an update.
+    assert (await client.put(f"/api/v1/jobs/{job['id']}", json=paused)).status_code == 200
     assert (await client.delete(f"/api/v1/pauses/{pause['id']}")).status_code == 200
-    again = (await client.get("/api/v1/jobs/default/hourly")).json()["data"]
-    assert (again["paused"], again["next_run"]) == (None, job["next_run"])
+    resumed = (await client.get("/api/v1/jobs/default/hourly")).json()["data"]
+    assert (resumed["paused"], resumed["next_run"]) == (None, job["next_run"])
     assert (await client.get("/api/v1/pauses")).json()["data"]["pauses"] == []
     [past] = (await client.get("/api/v1/pauses?past=true")).json()["data"]["pauses"]
     assert past["state"] == "over"
 
 
-async def test_a_repeated_key_pauses_once(client: httpx.AsyncClient) -> None:
+async def test_a_repeated_idempotency_key_creates_one_pause(client: httpx.AsyncClient) -> None:
     headers = {"Idempotency-Key": "once"}
     for _ in range(2):
-        answer = await client.post("/api/v1/pauses", json={"scope": "all"}, headers=headers)
-        assert answer.status_code == 201
+        response = await client.post("/api/v1/pauses", json={"scope": "all"}, headers=headers)
+        assert response.status_code == 201
     assert (await client.get("/api/v1/pauses")).json()["data"]["total"] == 1
 
 
@@ -86,17 +86,17 @@ async def test_a_repeated_key_pauses_once(client: httpx.AsyncClient) -> None:
         ({"scope": "all", "for": "later"}, 400, "for"),
     ],
 )
-async def test_a_pause_that_means_nothing_is_refused(
+async def test_an_invalid_pause_is_rejected(
     client: httpx.AsyncClient, body: dict[str, str], status: int, field: str | None
 ) -> None:
-    answer = await client.post("/api/v1/pauses", json=body)
-    assert answer.status_code == status
-    details = answer.json()["error"]["details"]
+    response = await client.post("/api/v1/pauses", json=body)
+    assert response.status_code == status
+    details = response.json()["error"]["details"]
     assert [detail["field"] for detail in details] == ([field] if field else [])
     assert (await client.delete("/api/v1/pauses/pau_none")).status_code == 404
 
 
-async def test_why_tells_what_became_of_each_fire_time(
+async def test_why_explains_the_outcome_of_each_fire_time(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     job = await created(client)
@@ -121,7 +121,7 @@ async def test_why_tells_what_became_of_each_fire_time(
     assert (await why(client, fires[6] + 1))["verdict"] == "no_fire_time"
 
 
-async def test_why_tells_of_a_fire_time_that_waits_for_the_run_before(
+async def test_why_explains_a_fire_time_queued_behind_an_earlier_run(
     door: Door, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     job = await created(client, concurrency="forbid", missed_run_policy="execute_all")
@@ -135,7 +135,7 @@ async def test_why_tells_of_a_fire_time_that_waits_for_the_run_before(
     assert waits["words"].startswith("Queued: missed runs")
 
 
-async def test_why_tells_of_pauses_edits_and_times_at_which_the_job_was_not(
+async def test_why_explains_paused_disabled_and_not_yet_created_jobs(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     job = await created(client)
@@ -144,9 +144,9 @@ async def test_why_tells_of_pauses_edits_and_times_at_which_the_job_was_not(
     body = {"scope": "namespace:default", "note": "moving house"}
     await client.post("/api/v1/pauses", json=body)
     assert door.history.wait_for(door.store.index, 60)
-    held = await why(client, first)
-    assert held["verdict"] == "paused"
-    assert "paused by anonymous (namespace:default): moving house" in held["words"]
+    paused = await why(client, first)
+    assert paused["verdict"] == "paused"
+    assert "paused by anonymous (namespace:default): moving house" in paused["words"]
     before = await why(client, "2020-01-01T00:00:00Z")
     assert before["verdict"] == "not_created"
     assert "created at" in before["words"]
@@ -157,7 +157,7 @@ async def test_why_tells_of_pauses_edits_and_times_at_which_the_job_was_not(
     assert "by anonymous" in off["words"]
 
 
-async def test_why_without_a_moment_is_about_the_latest_fire_time(
+async def test_why_defaults_to_the_latest_fire_time(
     client: httpx.AsyncClient,
 ) -> None:
     await created(client)
@@ -168,7 +168,7 @@ async def test_why_without_a_moment_is_about_the_latest_fire_time(
     assert (await client.get("/api/v1/jobs/default/hourly/why?at=noon")).status_code == 400
 
 
-async def test_a_fire_time_that_an_edit_overtook_is_superseded(
+async def test_a_fire_time_undecided_before_an_edit_is_superseded(
     door: Door, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     await created(client, schedule="* * * * * *")
@@ -177,28 +177,28 @@ async def test_a_fire_time_that_an_edit_overtook_is_superseded(
     edited = JOB | {"schedule": "0 0 1 1 *"}
     await client.put("/api/v1/jobs/default/hourly", json=edited)
     assert door.history.wait_for(door.store.index, 60)
-    found = await why(client, start // 1_000_000 * 1_000_000 + 5_000_000)
-    assert found["verdict"] == "superseded"
-    assert "version 2 by anonymous came before it was decided" in found["words"]
+    explanation = await why(client, start // 1_000_000 * 1_000_000 + 5_000_000)
+    assert explanation["verdict"] == "superseded"
+    assert "version 2 by anonymous came before it was decided" in explanation["words"]
 
 
-async def test_what_an_older_node_does_not_understand_waits_for_its_upgrade(
+async def test_new_features_are_rejected_until_all_nodes_are_upgraded(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     old = RegisterNode(node="n2", raft_address="n2:7000", http_address="", version="0.0.9")
     door.store.apply(old)
-    answer = await client.post("/api/v1/pauses", json={"scope": "all"})
-    assert answer.status_code == 409
-    assert answer.json()["error"]["message"] == "pauses: n2 must be upgraded first"
-    answer = await client.post("/api/v1/jobs", json=JOB | {"dst": "skip"})
-    assert answer.status_code == 409
-    assert "the field dst of a job" in answer.json()["error"]["message"]
+    response = await client.post("/api/v1/pauses", json={"scope": "all"})
+    assert response.status_code == 409
+    assert response.json()["error"]["message"] == "pauses: n2 must be upgraded first"
+    response = await client.post("/api/v1/jobs", json=JOB | {"dst": "skip"})
+    assert response.status_code == 409
+    assert "the field dst of a job" in response.json()["error"]["message"]
     assert (await client.post("/api/v1/jobs", json=JOB)).status_code == 201
     door.store.apply(replace(old, level=LEVEL))
     assert (await client.post("/api/v1/pauses", json={"scope": "all"})).status_code == 201
 
 
-async def test_why_knows_what_a_stretch_is_about_and_what_a_backfill_ran(
+async def test_why_explains_skipped_ranges_and_backfilled_fire_times(
     door: Door, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     job = await created(client)
@@ -210,8 +210,8 @@ async def test_why_knows_what_a_stretch_is_about_and_what_a_backfill_ran(
     monkeypatch.setattr(door.clock, "now_us", lambda: first + 3 * HOUR - 1)
     assert (await why(client, first + HOUR + 1))["verdict"] == "no_fire_time"
     body = {"from": rfc3339(first + HOUR), "until": rfc3339(first + 2 * HOUR)}
-    answer = await client.post("/api/v1/jobs/default/hourly/backfill", json=body)
-    assert answer.status_code == 202, answer.text
+    response = await client.post("/api/v1/jobs/default/hourly/backfill", json=body)
+    assert response.status_code == 202, response.text
     commands, _ = plan_backfills(
         door.store.view, epoch=door.store.view.epoch, now=door.clock.now_us()
     )

@@ -1,4 +1,4 @@
-"""Plugins over REST, and what a node makes of what they say."""
+"""Tests for plugins over REST, and for how a node applies the results of hooks."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ JOB = {
 
 @pytest.fixture
 def made(pair: tuple[Door, httpx.AsyncClient]) -> Any:
-    """Gives a plugin that always answers the same, and its name."""
+    """Factory that installs a plugin with a fixed response and returns its name."""
     door, client = pair
 
     async def make(answer: Any, hook: str = "validate", **fields: Any) -> str:
@@ -42,20 +42,20 @@ def made(pair: tuple[Door, httpx.AsyncClient]) -> Any:
         else:
             data = answering(answer if isinstance(answer, str) else json.dumps(answer), hook)
         door.plugins.files.keep(data)
-        compile_into(door.plugins.files, data)  # the process that does it takes a second to begin
+        compile_into(door.plugins.files, data)  # the compiler process takes a second to start
         sent = await client.post(f"{PATH}/-/modules", content=data)
         assert sent.status_code == 200, sent.text
         name = f"p{door.store.index}"
         document = {"name": name, "module": sent.json()["data"]["module"], **fields}
-        kept = await client.post(PATH, json=document)
-        assert kept.status_code == 201, kept.text
+        created = await client.post(PATH, json=document)
+        assert created.status_code == 201, created.text
         return name
 
     return make
 
 
 async def begun(door: Door, client: httpx.AsyncClient) -> Request:
-    """An attempt of a new job."""
+    """Create and trigger a job, and return the request of its first attempt."""
     job = (await client.post("/api/v1/jobs", json=JOB)).json()["data"]
     run = (await client.post(f"/api/v1/jobs/{job['id']}/trigger")).json()["data"]
     door.begin(run["id"])
@@ -66,12 +66,12 @@ async def begun(door: Door, client: httpx.AsyncClient) -> Request:
 
 
 def prepared(door: Door, request: Request) -> Request | Unsendable:
-    found: list[Request | Unsendable] = []
+    results: list[Request | Unsendable] = []
     done = threading.Event()
     assert door.plugins.prepares(request)
-    door.plugins.prepare(request, lambda ready: (found.append(ready), done.set()))
+    door.plugins.prepare(request, lambda ready: (results.append(ready), done.set()))
     assert done.wait(60)
-    return found[0]
+    return results[0]
 
 
 def judged(door: Door, request: Request, status: int, body: str) -> AttemptResult:
@@ -84,14 +84,14 @@ def judged(door: Door, request: Request, status: int, body: str) -> AttemptResul
         status_code=status,
         response=body,
     )
-    found: list[AttemptResult] = []
+    results: list[AttemptResult] = []
     done = threading.Event()
-    door.plugins.judge(request, result, lambda said: (found.append(said), done.set()))
+    door.plugins.judge(request, result, lambda updated: (results.append(updated), done.set()))
     assert done.wait(60)
-    return found[0]
+    return results[0]
 
 
-async def test_a_document_passes_if_no_plugin_finds_fault(
+async def test_a_validate_hook_can_reject_a_job(
     pair: tuple[Door, httpx.AsyncClient], made: Any
 ) -> None:
     _, client = pair
@@ -104,11 +104,11 @@ async def test_a_document_passes_if_no_plugin_finds_fault(
     assert (await client.patch(f"{PATH}/{name}", json={"enabled": False})).is_success
     assert (await client.post("/api/v1/jobs", json=JOB)).is_success
     assert (await client.patch(f"{PATH}/{name}", json={"enabled": True})).is_success
-    again = await client.patch("/api/v1/jobs/default/orders", json={"timeout": "2m"})
-    assert again.status_code == 400
+    patched = await client.patch("/api/v1/jobs/default/orders", json={"timeout": "2m"})
+    assert patched.status_code == 400
 
 
-async def test_a_plugin_that_breaks_does_what_its_declaration_says(
+async def test_a_plugin_error_is_handled_according_to_on_error(
     pair: tuple[Door, httpx.AsyncClient], made: Any
 ) -> None:
     _, client = pair
@@ -118,11 +118,11 @@ async def test_a_plugin_that_breaks_does_what_its_declaration_says(
     refused = await client.post("/api/v1/jobs", json=JOB | {"name": "second"})
     assert refused.status_code == 400
     assert f"the plugin {name} failed: it gave up" in refused.text
-    found = (await client.get(f"{PATH}/-/status")).json()["data"]["plugins"][0]
-    assert (found["state"], found["calls"]["validate"]["faults"]) == ("on", 2)
+    status = (await client.get(f"{PATH}/-/status")).json()["data"]["plugins"][0]
+    assert (status["state"], status["calls"]["validate"]["faults"]) == ("on", 2)
 
 
-async def test_a_request_is_changed_as_a_job_may_say_it(
+async def test_a_request_hook_changes_headers_and_body(
     pair: tuple[Door, httpx.AsyncClient], made: Any
 ) -> None:
     door, client = pair
@@ -138,26 +138,28 @@ async def test_a_request_is_changed_as_a_job_may_say_it(
     assert 'chronos_plugin_own_total{name="n",plugin=' in metrics
 
 
-async def test_an_answer_that_is_none_is_a_fault(
+async def test_an_invalid_hook_response_is_a_plugin_error(
     pair: tuple[Door, httpx.AsyncClient], made: Any
 ) -> None:
     door, client = pair
     request = await begun(door, client)
-    for answer, reason in (
+    for hook_response, reason in (
         ({"request": {"method": "FETCH"}}, "the request that it returned is invalid"),
         ({"request": {"timeout_of": 3}}, "is not a known field"),
         ({"requests": {}}, "unknown field `requests`"),
         ("no JSON", "its response cannot be parsed"),
         ({"count": {"Not a name": 1}}, "is not a valid metric name"),
     ):
-        name = await made(answer, "request", on_error="fail")
+        name = await made(hook_response, "request", on_error="fail")
         ready = prepared(door, request)
         assert isinstance(ready, Unsendable)
         assert reason in str(ready)
         await client.delete(f"{PATH}/{name}")
 
 
-async def test_a_run_is_refused_for_good(pair: tuple[Door, httpx.AsyncClient], made: Any) -> None:
+async def test_a_refusal_by_the_before_hook_is_final(
+    pair: tuple[Door, httpx.AsyncClient], made: Any
+) -> None:
     door, client = pair
     name = await made({"refuse": "the shop is closed"}, "before")
     ready = prepared(door, await begun(door, client))
@@ -165,7 +167,7 @@ async def test_a_run_is_refused_for_good(pair: tuple[Door, httpx.AsyncClient], m
     assert (str(ready), ready.is_final) == (f"the plugin {name}: the shop is closed", True)
 
 
-async def test_an_answer_counts_as_a_plugin_says(
+async def test_a_response_hook_can_override_the_outcome(
     pair: tuple[Door, httpx.AsyncClient], made: Any
 ) -> None:
     door, client = pair
@@ -188,7 +190,7 @@ async def test_an_answer_counts_as_a_plugin_says(
     )
 
 
-async def test_what_is_no_plugin_is_refused_in_words(
+async def test_an_invalid_module_is_rejected_with_a_reason(
     pair: tuple[Door, httpx.AsyncClient],
 ) -> None:
     door, client = pair
@@ -205,10 +207,10 @@ async def test_what_is_no_plugin_is_refused_in_words(
     lost = await client.post(PATH, json={"name": "lost", "module": "0" * 64})
     assert "was not found on any reachable node" in lost.text
     keeping.cancel()
-    await asyncio.gather(keeping, return_exceptions=True)  # its process has ended then
+    await asyncio.gather(keeping, return_exceptions=True)  # waits until its subprocess has exited
 
 
-async def test_a_node_without_the_library_does_what_the_declaration_says(
+async def test_a_node_without_wasmtime_follows_on_error(
     pair: tuple[Door, httpx.AsyncClient], made: Any
 ) -> None:
     door, client = pair
@@ -216,17 +218,17 @@ async def test_a_node_without_the_library_does_what_the_declaration_says(
     door.plugins.lacking = "wasmtime is not installed here"
     refused = await client.post("/api/v1/jobs", json=JOB)
     assert "wasmtime is not installed here" in refused.text
-    found = (await client.get(f"{PATH}/-/status")).json()["data"]
-    assert found["lacking"] == door.plugins.lacking
+    status = (await client.get(f"{PATH}/-/status")).json()["data"]
+    assert status["lacking"] == door.plugins.lacking
     door.plugins.lacking = ""
     request = await begun(door, client)
-    digest = found["plugins"][0]["module"]
+    digest = status["plugins"][0]["module"]
     door.plugins.files.forget(digest)
     door.plugins._hooks.clear()
     assert not door.plugins.prepares(request), "it is known to have no such hook"
 
 
-async def test_a_new_version_is_called_though_the_last_one_rests(
+async def test_a_new_version_of_a_suspended_plugin_is_called(
     pair: tuple[Door, httpx.AsyncClient], made: Any
 ) -> None:
     _, client = pair
@@ -248,25 +250,25 @@ async def test_a_run_that_needs_a_plugin_waits_until_its_module_is_compiled(
     pair: tuple[Door, httpx.AsyncClient], made: Any
 ) -> None:
     door, client = pair
-    answer = {"request": {"body": "new"}}
-    await made(answer, "request", on_error="fail")
-    files, data = door.plugins.files, answering(json.dumps(answer), "request")
-    (digest,) = (one.spec.module for one in door.plugins.book.plugins)
+    hook_response = {"request": {"body": "new"}}
+    await made(hook_response, "request", on_error="fail")
+    files, data = door.plugins.files, answering(json.dumps(hook_response), "request")
+    (digest,) = (entry.spec.module for entry in door.plugins.book.plugins)
     files.forget(digest)
     request = await begun(door, client)
-    found: list[Request | Unsendable] = []
+    results: list[Request | Unsendable] = []
     done = threading.Event()
-    door.plugins.prepare(request, lambda ready: (found.append(ready), done.set()))
-    assert not found
+    door.plugins.prepare(request, lambda ready: (results.append(ready), done.set()))
+    assert not results
     compile_into(files, data)
     door.plugins.warm()
     assert done.wait(60)
-    assert isinstance(found[0], Request)
-    assert found[0].job.spec.webhook.body == "new"
+    assert isinstance(results[0], Request)
+    assert results[0].job.spec.webhook.body == "new"
 
 
 @pytest.mark.parametrize("selector", [{"tags": ["team:etl"]}, {"jobs": ["nightly"]}])
-async def test_a_plugin_that_selects_a_workflow_reaches_every_step(pair, made, selector):
+async def test_a_plugin_that_selects_a_workflow_applies_to_every_step(pair, made, selector):
     door, client = pair
     await create_nightly(client)
     await made({"request": {"body": "signed", "method": "POST"}}, "request", **selector)

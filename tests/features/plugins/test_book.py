@@ -1,4 +1,4 @@
-"""Which plugins are about which jobs."""
+"""Tests for which plugins apply to which jobs."""
 
 from __future__ import annotations
 
@@ -29,18 +29,18 @@ def plugin(name: str, **fields: Any) -> Resource:
         ({"of a later release": 1}, False),
     ],
 )
-def test_a_plugin_is_about_the_jobs_that_it_names(fields: dict[str, Any], is_about: bool) -> None:
+def test_a_plugin_applies_to_the_jobs_it_selects(fields: dict[str, Any], is_about: bool) -> None:
     job = JobSpec(name="load-a", namespace="shop", schedule="@daily", tags={"team": "data"})
     book = PluginCatalog(lambda _: [plugin("p", **fields)], lambda: 1)
     assert bool(book.about(job)) is is_about
 
 
-def test_plugins_are_read_again_once_one_has_changed() -> None:
-    found, changes = [plugin("b"), plugin("a")], 1
-    book = PluginCatalog(lambda _: found, lambda: changes)
+def test_plugins_are_reloaded_after_a_change() -> None:
+    resources, changes = [plugin("b"), plugin("a")], 1
+    book = PluginCatalog(lambda _: resources, lambda: changes)
     first = book.plugins
-    assert [one.name for one in first] == ["a", "b"]
+    assert [entry.name for entry in first] == ["a", "b"]
     changes = 2
     assert book.plugins is first
-    found, changes = [plugin("c")], 3
-    assert [one.name for one in book.plugins] == ["c"]
+    resources, changes = [plugin("c")], 3
+    assert [entry.name for entry in book.plugins] == ["c"]

@@ -1,4 +1,4 @@
-"""`chronosctl plugin`: a module is tried, sent to the nodes, switched and listed."""
+"""Tests for `chronosctl plugin`: checking, adding, disabling and listing plugins."""
 
 from __future__ import annotations
 
@@ -11,26 +11,26 @@ from tests.kit.fixtures.cli import Run
 from tests.kit.modules import answering, plugin
 
 
-def test_an_author_hears_what_a_module_says_and_what_is_wrong(run: Run, tmp_path: Path) -> None:
+def test_check_reports_hook_results_and_errors(run: Run, tmp_path: Path) -> None:
     file = tmp_path / "own.wasm"
     file.write_bytes(answering('{"problems":[]}'))
-    found = run("plugin", "check", str(file))
-    assert found.exit_code == 0
-    assert "validate: works" in found.output
+    result = run("plugin", "check", str(file))
+    assert result.exit_code == 0
+    assert "validate: works" in result.output
     file.write_bytes(plugin("unreachable", hook="before"))
-    found = run("plugin", "check", str(file), "-o", "json")
-    assert found.exit_code == 1
-    (call,) = json.loads(found.output)["calls"]
+    result = run("plugin", "check", str(file), "-o", "json")
+    assert result.exit_code == 1
+    (call,) = json.loads(result.output)["calls"]
     assert call["fault"].startswith("it executed an unreachable instruction")
     assert call["given"]["request"]["method"] == "POST"
     file.write_bytes(b"<html>")
-    found = run("plugin", "check", str(file))
-    assert "it is not a WebAssembly module" in found.output
+    result = run("plugin", "check", str(file))
+    assert "it is not a WebAssembly module" in result.output
     missing = run("plugin", "check", str(tmp_path / "none.wasm"))
     assert (missing.exit_code, "cannot be read" in missing.stderr) == (2, True)
 
 
-def test_a_plugin_is_added_changed_and_switched(
+def test_a_plugin_is_added_updated_and_disabled(
     run: Run, served_door: Door, tmp_path: Path
 ) -> None:
     file = tmp_path / "own.wasm"
@@ -50,8 +50,8 @@ def test_a_plugin_is_added_changed_and_switched(
 
 def test_each_language_has_an_example(run: Run, tmp_path: Path) -> None:
     for language in ("rust", "go", "c", "assemblyscript"):
-        made = run("plugin", "new", str(tmp_path / language), "--language", language)
-        assert made.exit_code == 0
+        result = run("plugin", "new", str(tmp_path / language), "--language", language)
+        assert result.exit_code == 0
         assert [*(tmp_path / language).iterdir()]
     again = run("plugin", "new", str(tmp_path / "c"))
     assert "is there already" in again.stderr

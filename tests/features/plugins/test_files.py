@@ -1,4 +1,4 @@
-"""What is kept of modules, and for how long."""
+"""Tests for the retention of plugin module files."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from app.features.plugins.files import UNUSED_RETENTION_S, ModuleFiles
 from tests.kit.modules import answering
 
 
-def test_a_module_that_no_plugin_names_goes_after_a_month(tmp_path: Path) -> None:
+def test_an_unused_module_is_deleted_after_a_month(tmp_path: Path) -> None:
     files = ModuleFiles(tmp_path / "plugins")
     named, recent, old = (answering(text) for text in ("1", "2", "3"))
     for data in (named, recent, old):
@@ -21,12 +21,12 @@ def test_a_module_that_no_plugin_names_goes_after_a_month(tmp_path: Path) -> Non
         path = files.path(digests[data])
         since = path.stat().st_mtime - UNUSED_RETENTION_S - 60
         os.utime(path, (since, since))
-    other = files.compiled(digests[named]).with_name(f"{digests[named]}-0.1-0.code")
-    other.write_bytes(b"of an earlier release")
+    outdated = files.compiled(digests[named]).with_name(f"{digests[named]}-0.1-0.code")
+    outdated.write_bytes(b"of an earlier release")
     files.keep_to([digests[named]])
     assert [files.has(digests[data]) for data in (named, recent, old)] == [True, True, False]
     assert files.compiled(digests[named]).exists()
     assert not files.compiled(digests[old]).exists()
-    assert not other.exists()
+    assert not outdated.exists()
     files.keep_to([])
     assert files.has(digests[named]), "an earlier version of its plugin can be put back"

@@ -1,4 +1,4 @@
-"""The process that runs plugins: it may end, and a module may have to be compiled anew."""
+"""Tests for the plugin subprocess: restarts and corrupt compiled modules."""
 
 from __future__ import annotations
 
@@ -33,21 +33,19 @@ def kept(files: ModuleFiles, data: bytes) -> str:
 
 
 def call(lane: PluginProcess, digest: str) -> PluginCallResult:
-    found: list[PluginCallResult] = []
+    results: list[PluginCallResult] = []
     done = threading.Event()
 
-    def take(answer: PluginCallResult) -> None:
-        found.append(answer)
+    def take(result: PluginCallResult) -> None:
+        results.append(result)
         done.set()
 
     lane.ask(PluginCall(digest=digest, hook="validate", given=b"{}", terms=CallLimits()), take)
     assert done.wait(120)
-    return found[0]
+    return results[0]
 
 
-def test_a_process_that_ended_is_followed_by_another(
-    lane: PluginProcess, files: ModuleFiles
-) -> None:
+def test_the_process_is_restarted_after_it_exits(lane: PluginProcess, files: ModuleFiles) -> None:
     digest = kept(files, answering("{}"))
     assert call(lane, digest).answer == b"{}"
     assert lane._process is not None
@@ -56,13 +54,13 @@ def test_a_process_that_ended_is_followed_by_another(
     assert call(lane, digest).answer == b"{}"
 
 
-def test_damaged_machine_code_is_told_from_a_fault_of_the_plugin(
+def test_corrupt_machine_code_is_distinguished_from_a_plugin_error(
     lane: PluginProcess, files: ModuleFiles
 ) -> None:
     damaged, broken = kept(files, answering("{}")), kept(files, plugin("unreachable"))
     files.compiled(damaged).write_bytes(b"no machine code")
-    found = call(lane, damaged)
-    assert (found.is_stale, "has to be recompiled" in found.fault) == (True, True)
+    result = call(lane, damaged)
+    assert (result.is_stale, "has to be recompiled" in result.fault) == (True, True)
     assert not call(lane, broken).is_stale
     files.forget(damaged)
     assert files.waiting() == [damaged]

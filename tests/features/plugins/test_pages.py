@@ -1,4 +1,4 @@
-"""The page of plugins: what each costs, its switch, and where a module is added."""
+"""Tests for the plugins page: call statistics, disabling and adding a plugin."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from tests.kit.fixtures.pages import RecordingClient
 from tests.kit.fixtures.responses.operation import PLUGIN_STATE, PLUGINS
 
 
-def test_it_says_what_a_plugin_costs_and_why_it_rests(pages: Any) -> None:
+def test_the_page_shows_call_statistics_and_why_a_plugin_is_suspended(pages: Any) -> None:
     at = pages.open("platform.plugins")
     costs = at.dataframe[1].value.iloc[0]
     assert (costs["when"], costs["calls"], costs["p99_us"]) == ("a request is sent", 12_000, 2_400)
@@ -19,14 +19,14 @@ def test_it_says_what_a_plugin_costs_and_why_it_rests(pages: Any) -> None:
     assert "pulsar" in at.dataframe[2].value.to_string()
 
 
-def test_a_plugin_is_switched_off(pages: Any, recorder: RecordingClient) -> None:
+def test_a_plugin_can_be_disabled(pages: Any, recorder: RecordingClient) -> None:
     at = pages.open("platform.plugins")
     at.toggle[0].set_value(False).run(timeout=30)
-    (((plural, name, said), _),) = recorder.called("patch_resource")
-    assert (plural, name, said) == ("plugins", "sign", {"enabled": False})
+    (((plural, name, patch), _),) = recorder.called("patch_resource")
+    assert (plural, name, patch) == ("plugins", "sign", {"enabled": False})
 
 
-def test_a_module_becomes_a_plugin(pages: Any, recorder: RecordingClient) -> None:
+def test_an_uploaded_module_creates_a_plugin(pages: Any, recorder: RecordingClient) -> None:
     recorder.answers["plugin_states"] = PLUGINS | {"plugins": [], "installed": [], "total": 0}
     recorder.answers["set_resource"] = {"name": "new"}
     at = pages.open("platform.plugins")
@@ -35,11 +35,11 @@ def test_a_module_becomes_a_plugin(pages: Any, recorder: RecordingClient) -> Non
     at.file_uploader[0].set_value(("new.wasm", b"\0asm", "application/wasm")).run(timeout=30)
     press(at, "Add")
     assert recorder.called("send_plugin_module") == [((b"\0asm",), {})]
-    (((plural, name, said), _),) = recorder.called("set_resource")
-    assert (plural, name, said) == ("plugins", "new", {"module": "1" * 64})
+    (((plural, name, document), _),) = recorder.called("set_resource")
+    assert (plural, name, document) == ("plugins", "new", {"module": "1" * 64})
 
 
-def test_a_node_without_the_library_says_so(pages: Any, recorder: RecordingClient) -> None:
-    lacking = "wasmtime is not installed here"
-    recorder.answers["plugin_states"] = PLUGINS | {"plugins": [PLUGIN_STATE], "lacking": lacking}
-    assert lacking in pages.open("platform.plugins").warning[0].value
+def test_a_node_without_wasmtime_shows_a_warning(pages: Any, recorder: RecordingClient) -> None:
+    reason = "wasmtime is not installed here"
+    recorder.answers["plugin_states"] = PLUGINS | {"plugins": [PLUGIN_STATE], "lacking": reason}
+    assert reason in pages.open("platform.plugins").warning[0].value

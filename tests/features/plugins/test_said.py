@@ -1,4 +1,4 @@
-"""What plugins answer, as it is read."""
+"""Tests for parsing the responses of plugin hooks."""
 
 import pytest
 
@@ -13,10 +13,10 @@ from app.features.plugins import payloads
         (b'{"request": {"body": ' + b"[" * 100_000 + b"]" * 100_000 + b"}}", "nested too deeply"),
     ],
 )
-def test_an_answer_that_cannot_be_read_is_a_fault_with_its_reason(answer, reason):
+def test_an_unparsable_response_raises_with_a_reason(answer, reason):
     with pytest.raises(ValueError, match=reason):
         payloads.read(answer)
 
 
-def test_no_answer_changes_nothing():
+def test_an_empty_response_changes_nothing():
     assert payloads.read(b"") == payloads.EMPTY_OUTPUT

@@ -1,4 +1,4 @@
-"""What modules try that want more than they were granted, each in the sandbox of the product."""
+"""Tests that the plugin sandbox contains modules that exceed their grants or limits."""
 
 from __future__ import annotations
 
@@ -20,8 +20,8 @@ LOOP = "(loop $on (br $on))"
 ENDLESS = "did not finish within"
 
 
-def importing(what: str) -> bytes:
-    return plugin(imports=what)
+def importing(imports: str) -> bytes:
+    return plugin(imports=imports)
 
 
 REFUSED = {
@@ -46,14 +46,16 @@ REFUSED = {
 
 
 @pytest.mark.parametrize(("data", "reason"), REFUSED.values(), ids=REFUSED)
-def test_what_a_module_cannot_have_is_refused_in_words(data: bytes, reason: str) -> None:
-    found, loaded = compile_and_inspect(new_engine(), data)
+def test_a_module_with_forbidden_features_is_rejected_with_a_reason(
+    data: bytes, reason: str
+) -> None:
+    inspection, loaded = compile_and_inspect(new_engine(), data)
     assert loaded is None
-    assert reason in " ".join(found.problems)
+    assert reason in " ".join(inspection.problems)
 
 
 HELD = {
-    # files, environment, sockets: there are none
+    # No access to files, the environment or sockets.
     "open a file": (
         calling(
             "path_open", 3, 0, 0, 9, 0, 0, 0, 0, 0, takes="i32 i32 i32 i32 i32 i64 i64 i32 i32"
@@ -98,7 +100,7 @@ HELD = {
         ),
         "it exited with code 3",
     ),
-    # memory: its own, and as much as it may have
+    # Memory bounds and limits.
     "read behind its memory": (plugin("(i64.load (i32.const 65536))"), "outside of its memory"),
     "write before its memory": (
         plugin("(i32.store (i32.const -4) (i32.const 1)) (i64.const 0)"),
@@ -140,7 +142,7 @@ HELD = {
         plugin("(call_indirect (result i64) (i32.const 7))", more="(table 1 funcref)"),
         "outside of its table",
     ),
-    # time
+    # Time limits.
     "never end": (plugin(f"{LOOP} unreachable"), ENDLESS),
     "never end by calls": (
         plugin("(return_call $f)", more="(func $f (result i64) (return_call $f))"),
@@ -163,7 +165,7 @@ HELD = {
         plugin("(call $f)", more="(func $f (result i64) (i64.add (call $f) (i64.const 1)))"),
         "it overflowed its stack",
     ),
-    # answers
+    # Invalid responses and allocations.
     "answer with what is not its own": (
         plugin(f"(i64.const {0xFFFF0000 << 32 | 64})"),
         "its response is not in its memory",
@@ -180,9 +182,9 @@ def sandbox() -> Sandbox:
 
 
 def _loaded(engine: wasmtime.Engine, digest: str) -> wasmtime.Module:
-    found, loaded = compile_and_inspect(engine, MODULES[digest])
+    inspection, loaded = compile_and_inspect(engine, MODULES[digest])
     if loaded is None:
-        raise PluginCallError(" ".join(found.problems))
+        raise PluginCallError(" ".join(inspection.problems))
     return loaded
 
 
@@ -195,7 +197,7 @@ SEARCHING = plugin(
       (br_if $on (i32.lt_u (local.get $size) (i32.const 65532))))
     (call $say (i32.const 0))"""
 )
-"""Looks through all of its memory for `his!`."""
+"""Module that searches its whole memory for `his!`."""
 COUNTING = plugin(
     """
     (global.set $n (i32.add (global.get $n) (i32.const 1)))
@@ -203,7 +205,7 @@ COUNTING = plugin(
     (call $say (global.get $n))""",
     more="(global $n (mut i32) (i32.const 0))",
 )
-"""Remembers its calls, and breaks with the third."""
+"""Module that counts its calls and traps on the third."""
 CHANCE = plugin(
     "(drop (call $asked (i32.const 64) (i32.const 8))) (i64.const 0x4000000008)",
     imports=f'(import "{WASI}" "random_get" (func $asked (param i32 i32) (result i32)))',
@@ -226,35 +228,35 @@ def run(
 @pytest.mark.parametrize("name", HELD)
 def test_a_module_gets_nothing_that_was_not_granted(sandbox: Sandbox, name: str) -> None:
     done = run(sandbox, name)
-    wanted = HELD[name][1]
-    assert wanted == done.answer.decode() or wanted in done.fault
+    expected = HELD[name][1]
+    assert expected == done.answer.decode() or expected in done.fault
 
 
-def test_a_module_finds_nothing_of_what_others_were_given(sandbox: Sandbox) -> None:
+def test_a_module_cannot_read_the_input_of_another_module(sandbox: Sandbox) -> None:
     assert run(sandbox, "keeping", b"his! " * 900).answer == b"kept"
     assert run(sandbox, "searching").answer == b"0"
     assert run(sandbox, "searching", b"his!").answer == b"1"
 
 
-def test_an_instance_that_broke_is_forgotten(sandbox: Sandbox) -> None:
-    answers = [run(sandbox, "counting") for _ in range(5)]
-    assert [one.answer for one in answers] == [b"1", b"2", b"", b"1", b"2"]
-    assert "it executed an unreachable instruction" in answers[2].fault
+def test_an_instance_that_trapped_is_discarded(sandbox: Sandbox) -> None:
+    results = [run(sandbox, "counting") for _ in range(5)]
+    assert [result.answer for result in results] == [b"1", b"2", b"", b"1", b"2"]
+    assert "it executed an unreachable instruction" in results[2].fault
 
 
-def test_chance_repeats_itself_unless_it_is_granted(sandbox: Sandbox) -> None:
+def test_random_numbers_are_deterministic_without_the_random_grant(sandbox: Sandbox) -> None:
     other, granted = CallLimits(timeout_ms=49), CallLimits(grants=("random",))
     assert run(sandbox, "chance").answer == run(sandbox, "chance", terms=other).answer
     assert run(sandbox, "chance").answer != run(sandbox, "chance", terms=granted).answer
 
 
-def test_the_time_is_known_only_where_it_is_granted(sandbox: Sandbox) -> None:
+def test_the_real_time_requires_the_clock_grant(sandbox: Sandbox) -> None:
     now = int.from_bytes(run(sandbox, "time", terms=CallLimits(grants=("clock",))).answer, "little")
     assert abs(now / 1e9 - time.time()) < 3600
     assert int.from_bytes(run(sandbox, "time").answer, "little") / 1e9 == pytest.approx(946684800)
 
 
-def test_a_long_document_is_given_whole_and_one_that_is_too_long_is_not(sandbox: Sandbox) -> None:
+def test_large_inputs_are_passed_intact_up_to_the_size_limit(sandbox: Sandbox) -> None:
     MODULES["echo"] = plugin(
         "(i64.or (i64.shl (i64.extend_i32_u (local.get $at)) (i64.const 32))"
         "(i64.extend_i32_u (local.get $size)))",
@@ -262,12 +264,12 @@ def test_a_long_document_is_given_whole_and_one_that_is_too_long_is_not(sandbox:
     )
     terms = CallLimits(memory_mib=16)
     for size in (10, 100_000, 20, 2_000_000):
-        given = b"a" * (size - 1) + b"b"
-        assert run(sandbox, "echo", given, terms).answer == given
+        payload = b"a" * (size - 1) + b"b"
+        assert run(sandbox, "echo", payload, terms).answer == payload
     assert "the maximum is 4,194,304" in run(sandbox, "echo", b"a" * (5 << 20), terms).fault
 
 
-def test_the_instances_that_were_called_last_are_kept(sandbox: Sandbox) -> None:
+def test_the_instance_cache_is_bounded(sandbox: Sandbox) -> None:
     sandbox.call(
         PluginCall(digest="keeping", hook="validate", given=b"", terms=CallLimits(memory_mib=3))
     )

@@ -1,4 +1,4 @@
-"""`chronosctl policy` and `exception`."""
+"""Tests for `chronosctl policy` and `chronosctl exception`."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ tests:
 JOB = "{name: a, schedule: '@daily', timeout: 5m, webhook: {url: 'http://h/'}}"
 
 
-def test_a_policy_is_tried_tested_applied_and_warns(run: Run, tmp_path: Path) -> None:
+def test_a_policy_is_previewed_tested_applied_and_warns(run: Run, tmp_path: Path) -> None:
     policy, job = tmp_path / "hurry.yaml", tmp_path / "job.yaml"
     policy.write_text(POLICY)
     job.write_text(JOB)

@@ -1,4 +1,4 @@
-"""The page of policies: tried first, then saved; exceptions are approved there."""
+"""Tests for the policies page: preview, saving and approving exceptions."""
 
 from __future__ import annotations
 
@@ -8,15 +8,13 @@ from tests.app.pages.test_pages import plainly, press
 from tests.kit.fixtures.pages import RecordingClient
 
 
-def test_a_policy_is_tried_and_saved_as_it_is_written(
-    pages: Any, recorder: RecordingClient
-) -> None:
+def test_a_library_policy_is_previewed_and_saved(pages: Any, recorder: RecordingClient) -> None:
     at = pages.open("govern.policies")
     at.selectbox(key="policy").select("library owner-tag").run()
     assert "version" not in at.text_area(key="policy_text").value
     at = press(at, "Preview")
     assert "Denies 14 of 3,102 jobs" in plainly(at)
-    warnings = " ".join(one.value for one in at.warning).replace("\\", "")
+    warnings = " ".join(warning.value for warning in at.warning).replace("\\", "")
     assert "contradicts **plain**" in warnings
     assert "did you mean webhook?" in warnings
     press(at, "Save")
@@ -28,7 +26,7 @@ def test_a_policy_is_tried_and_saved_as_it_is_written(
     )
 
 
-def test_what_is_no_document_is_said_and_not_sent(pages: Any, recorder: RecordingClient) -> None:
+def test_invalid_yaml_shows_an_error_and_is_not_sent(pages: Any, recorder: RecordingClient) -> None:
     at = pages.open("govern.policies")
     at.text_area(key="policy_text").set_value("a: [").run()
     at = press(at, "Preview")

@@ -1,4 +1,4 @@
-"""Quotas and semaphores over REST."""
+"""Tests for quotas and semaphores over REST."""
 
 from __future__ import annotations
 
@@ -28,21 +28,21 @@ def job(name: str, **fields: Any) -> dict[str, Any]:
 
 
 async def made(client: httpx.AsyncClient, path: str, body: Any, **how: Any) -> Any:
-    answer = await client.post(f"/api/v1/{path}", json=body, **how)
-    assert answer.is_success, answer.text
-    return answer.json()["data"]
+    response = await client.post(f"/api/v1/{path}", json=body, **how)
+    assert response.is_success, response.text
+    return response.json()["data"]
 
 
-async def test_a_run_waits_for_its_semaphore_and_says_so(pair: Pair) -> None:
+async def test_a_run_reports_that_it_waits_for_a_semaphore(pair: Pair) -> None:
     door, client = pair
     await made(client, "semaphores", {"name": "db", "description": "the warehouse"})
-    one = await made(client, "jobs", job("a", semaphores=["db"]))
-    assert (one["semaphores"], one["on_full"]) == (["db"], "wait")
-    first, second = [await made(client, f"jobs/{one['id']}/trigger", {}) for _ in range(2)]
+    created = await made(client, "jobs", job("a", semaphores=["db"]))
+    assert (created["semaphores"], created["on_full"]) == (["db"], "wait")
+    first, second = [await made(client, f"jobs/{created['id']}/trigger", {}) for _ in range(2)]
     door.begin(first["id"])
     door.begin(second["id"])
-    shown = (await client.get(f"/api/v1/executions/{second['id']}")).json()["data"]
-    assert shown["reason"] == "waits for the semaphore default/db"
+    execution = (await client.get(f"/api/v1/executions/{second['id']}")).json()["data"]
+    assert execution["reason"] == "waits for the semaphore default/db"
     (use,) = (await client.get("/api/v1/semaphores/-/usage")).json()["data"]["semaphores"]
     assert (use["taken"], use["permits"], use["waiting"]) == (1, 1, 1)
     assert [run["execution_id"] for run in use["holders"] + use["line"]] == [
@@ -53,8 +53,8 @@ async def test_a_run_waits_for_its_semaphore_and_says_so(pair: Pair) -> None:
     door.begin(second["id"])
     door.finish(second["id"])
     assert door.history.wait_for(door.store.index, 60)
-    shown = (await client.get(f"/api/v1/executions/{second['id']}")).json()["data"]
-    assert (shown["status"], shown["reason"]) == (
+    execution = (await client.get(f"/api/v1/executions/{second['id']}")).json()["data"]
+    assert (execution["status"], execution["reason"]) == (
         "success",
         "waited for the semaphore default/db",
     )
@@ -62,22 +62,24 @@ async def test_a_run_waits_for_its_semaphore_and_says_so(pair: Pair) -> None:
     assert (refused.status_code, "the job default/a" in refused.text) == (409, True)
 
 
-async def test_why_names_who_has_what_a_run_waits_for(pair: Pair) -> None:
+async def test_why_names_the_holder_of_the_semaphore(pair: Pair) -> None:
     door, client = pair
     await made(client, "semaphores", {"name": "db"})
     jobs = [await made(client, "jobs", job(k, semaphores=["db"], enabled=True)) for k in "ab"]
     view = door.store.view
-    fires = [(one["id"], 1, view.next_us(one["id"]), None) for one in jobs]
-    claims = StartExecutions(epoch=view.epoch, fires=tuple(Fire(*one) for one in fires))
+    fires = [(created["id"], 1, view.next_us(created["id"]), None) for created in jobs]
+    claims = StartExecutions(epoch=view.epoch, fires=tuple(Fire(*fire) for fire in fires))
     (holder,) = door.store.apply(claims).value
     assert door.history.wait_for(door.store.index, 60)
-    asked = {"at": jobs[1]["next_run"]}
-    why = (await client.get(f"/api/v1/jobs/{jobs[1]['id']}/why", params=asked)).json()["data"]
-    assert why["words"] == "Waits for the semaphore default/db"
-    assert f"default/a holds a permit of default/db ({holder})" in str(why["facts"])
+    params = {"at": jobs[1]["next_run"]}
+    explanation = (await client.get(f"/api/v1/jobs/{jobs[1]['id']}/why", params=params)).json()[
+        "data"
+    ]
+    assert explanation["words"] == "Waits for the semaphore default/db"
+    assert f"default/a holds a permit of default/db ({holder})" in str(explanation["facts"])
 
 
-async def test_a_quota_of_jobs_says_what_is_left(pair: Pair) -> None:
+async def test_exceeding_the_job_quota_reports_the_remainder(pair: Pair) -> None:
     _, client = pair
     await made(client, "namespaces", {"name": "default", "quotas": {"max_jobs": 1}})
     await made(client, "jobs", job("a"))
@@ -94,16 +96,16 @@ async def test_a_quota_of_jobs_says_what_is_left(pair: Pair) -> None:
     assert "to run nothing, pause the namespace" in wrong.text
 
 
-async def test_semaphores_of_others_need_a_permission(tmp_path: Path) -> None:
+async def test_a_semaphore_in_another_namespace_requires_permission(tmp_path: Path) -> None:
     async with open_door(tmp_path, guarded(str(tmp_path))) as (_, client):
         root = bearer(ADMIN)
-        for place in ("mine", "theirs"):
-            body = {"name": "db", "namespace": place}
+        for namespace in ("mine", "theirs"):
+            body = {"name": "db", "namespace": namespace}
             await made(client, "semaphores", body, headers=root)
         key = await give_key(client, "dev", ["developer"], "mine")
-        wanted = job("a", namespace="mine", semaphores=["db", "theirs/db"])
-        refused = await client.post("/api/v1/jobs", json=wanted, headers=key)
+        document = job("a", namespace="mine", semaphores=["db", "theirs/db"])
+        refused = await client.post("/api/v1/jobs", json=document, headers=key)
         assert (refused.status_code, "semaphore:use" in refused.text) == (403, True)
-        await made(client, "jobs", wanted | {"semaphores": ["db"]}, headers=key)
+        await made(client, "jobs", document | {"semaphores": ["db"]}, headers=key)
         use = (await client.get("/api/v1/semaphores/-/usage", headers=key)).json()["data"]
-        assert [one["namespace"] for one in use["semaphores"]] == ["mine"]
+        assert [semaphore["namespace"] for semaphore in use["semaphores"]] == ["mine"]

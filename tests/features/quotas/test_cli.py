@@ -1,4 +1,4 @@
-"""`chronosctl quota` and `chronosctl semaphore`."""
+"""Tests for `chronosctl quota` and `chronosctl semaphore`."""
 
 from __future__ import annotations
 
@@ -8,15 +8,15 @@ from tests.kit.fixtures.cli import Run
 JOB = "{name: a, schedule: '@daily', webhook: {url: 'http://h/'}, semaphores: [db]}"
 
 
-def test_quotas_are_set_shown_and_lifted(run: Run) -> None:
+def test_quotas_are_set_listed_and_removed(run: Run) -> None:
     assert run("quota", "set", "etl", "max_jobs=5", "max_concurrent_jobs=2").exit_code == 0
-    said = run("quota", "set", "etl", "max_jobs=").output
-    assert said == "etl: max_concurrent_jobs 2\n"
+    output = run("quota", "set", "etl", "max_jobs=").output
+    assert output == "etl: max_concurrent_jobs 2\n"
     assert "0 of 2" in run("quota", "list").output
     assert run("quota", "set", "etl", "jobs=5").exit_code == 2
 
 
-def test_who_has_a_semaphore(run: Run, served_door: Door) -> None:
+def test_semaphore_who_lists_the_holders(run: Run, served_door: Door) -> None:
     assert run("semaphore", "set", "db", "--permits", "2").output == "default/db has 2 permits\n"
     assert run("job", "create", "-f", "-", stdin=JOB).exit_code == 0
     assert run("job", "trigger", "default/a").exit_code == 0

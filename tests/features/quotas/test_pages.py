@@ -1,4 +1,4 @@
-"""The page of namespaces: quotas and semaphores."""
+"""Tests for quotas and semaphores on the namespaces page."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from tests.app.pages.test_pages import press, texts
 from tests.kit.fixtures.pages import RecordingClient
 
 
-def test_a_quota_is_saved_beside_what_was_there(pages: Any, recorder: RecordingClient) -> None:
+def test_saving_a_quota_preserves_the_other_fields(pages: Any, recorder: RecordingClient) -> None:
     recorder.answers["resource"] = {
         "name": "etl",
         "title": "Nightly loads",

@@ -1,4 +1,4 @@
-"""What rules and Prometheus hear of regions."""
+"""Tests for region alarms and metrics."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from tests.kit.door import Door
 from tests.kit.lost_region import lose_region
 
 
-async def test_a_lost_region_is_an_alarm_and_its_jobs_count_elsewhere(
+async def test_a_lost_region_raises_an_alarm_and_its_jobs_count_elsewhere(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     assert [*region_alarms(door.store.view, None)] == []
@@ -32,7 +32,7 @@ async def test_a_lost_region_is_an_alarm_and_its_jobs_count_elsewhere(
     assert 'chronos_region_jobs{region="eu"} 1.0' in metrics
 
 
-async def test_a_silent_region_is_down_although_no_majority_can_agree_on_that(
+async def test_an_unresponsive_region_is_down_even_without_a_majority(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     lose_region(door, (Member(name="eu"), Member(name="us")))
@@ -42,7 +42,7 @@ async def test_a_silent_region_is_down_although_no_majority_can_agree_on_that(
     assert 'chronos_region_up{region="eu"} 1.0' in metrics
 
 
-def test_regions_without_a_majority_say_what_does_not_run(door: Door) -> None:
+def test_alarms_without_a_majority_state_which_jobs_do_not_run(door: Door) -> None:
     lose_region(door, (Member(name="eu"), Member(name="us")))
 
     def alarms(silence_us: int, *, holds: bool) -> list[str]:

@@ -1,4 +1,4 @@
-"""`chronosctl region` and `chronosctl placement`, on a cluster whose other region is away."""
+"""Tests for `chronosctl region` and `placement` while the other region is down."""
 
 from __future__ import annotations
 
@@ -14,13 +14,13 @@ from tests.kit.served import Served
 @pytest.fixture(autouse=True)
 def regions(run: Run, served: Served) -> None:
     assert run("region", "set", "eu", "--country", "DE", "--latitude", "50.1").exit_code == 1
-    said = ("--country", "DE", "--latitude", "50.1", "--longitude", "-8.7")
-    assert "eu saved" in run("region", "set", "eu", *said).output
+    options = ("--country", "DE", "--latitude", "50.1", "--longitude", "-8.7")
+    assert "eu saved" in run("region", "set", "eu", *options).output
     assert run("placement", "set", "all", "--mode", "failover", "--region", "us").exit_code == 0
     lose_region(served.door)
 
 
-def test_it_says_who_took_over_and_where_a_job_runs_and_why(run: Run, served: Served) -> None:
+def test_status_and_jobs_show_the_takeover_and_placement_reasons(run: Run, served: Served) -> None:
     webhook = {"url": f"{served.url}/echo"}
     document = {"name": "orders", "schedule": "@daily", "webhook": webhook, "enabled": True}
     assert run("job", "create", "-f", "-", stdin=json.dumps(document)).exit_code == 0

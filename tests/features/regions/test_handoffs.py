@@ -1,4 +1,4 @@
-"""Jobs move between regions only when that is confirmed, and no run is lost in silence."""
+"""Tests that jobs move between regions only when confirmed, and missed runs are recorded."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def played(scenario, names=("ap", "eu", "us")):
 
 
 async def outcomes(federation, name, seconds=8):
-    """Where a job runs during the next seconds."""
+    """Return the regions in which a job runs during the next few seconds."""
     first = federation.second + 2
     await sleep(seconds + 6)
     return federation.ran_in(name, range(first, first + seconds))
@@ -60,7 +60,7 @@ def test_existing_jobs_follow_a_new_placement_without_losing_a_run(monkeypatch):
     played(scenario, TWO)
 
 
-def test_a_workflow_runs_where_its_steps_may():
+def test_a_workflow_runs_in_a_region_that_allows_its_steps():
     async def scenario(federation):
         eu = federation.regions["eu"]
         await eu.apply("placement", "all", **PREFER_US)
@@ -74,7 +74,7 @@ def test_a_workflow_runs_where_its_steps_may():
     played(scenario, TWO)
 
 
-def test_a_job_with_an_inline_secret_keeps_running_in_its_region_even_if_that_is_cut_off():
+def test_a_job_with_an_inline_secret_stays_in_its_region_even_if_isolated():
     async def scenario(federation):
         eu = federation.regions["eu"]
         await eu.create_job("inline", **JOBS["inline"])
@@ -101,7 +101,7 @@ def test_a_job_moves_once_the_other_region_has_its_secret():
     played(scenario)
 
 
-def test_the_loss_of_the_only_region_with_a_secret_is_an_alarm_and_no_run_is_claimed():
+def test_losing_the_only_region_with_a_secret_raises_an_alarm_and_claims_no_run():
     async def scenario(federation):
         ap, eu, _ = federation.regions.values()
         await ap.apply("placement", "all", **PREFER_US)
@@ -122,7 +122,7 @@ def test_the_loss_of_the_only_region_with_a_secret_is_an_alarm_and_no_run_is_cla
 
 
 @pytest.mark.parametrize("secret", ["inline", "stored"])
-def test_a_job_returns_when_an_edit_cannot_follow_it(secret):
+def test_a_job_moves_back_when_an_edit_cannot_be_replicated(secret):
     async def scenario(federation):
         eu = federation.regions["eu"]
         await eu.apply("placement", "all", **PREFER_US)
@@ -166,7 +166,7 @@ def test_a_job_is_not_handed_to_a_region_that_has_stopped_responding():
     played(scenario, TWO)
 
 
-def test_runs_that_wait_for_a_silent_region_are_an_alarm():
+def test_runs_waiting_for_an_unresponsive_region_raise_an_alarm():
     async def scenario(federation):
         eu, us = federation.regions.values()
         await eu.apply("placement", "all", **PREFER_US)
@@ -284,7 +284,7 @@ def test_the_deletion_of_the_last_placement_reaches_other_regions():
     played(scenario, TWO)
 
 
-def test_a_pause_warns_that_it_is_local_and_its_runs_are_not_made_up_after_a_handoff():
+def test_a_pause_warns_that_it_is_local_and_no_catch_up_follows_a_handoff():
     async def scenario(federation):
         eu = federation.regions["eu"]
         await eu.apply("placement", "all", mode="failover", regions=["eu", "us"])
@@ -292,7 +292,9 @@ def test_a_pause_warns_that_it_is_local_and_its_runs_are_not_made_up_after_a_han
         await sleep(5)
         REQUEST_WARNINGS.set(warnings := {})
         await eu.gate.pauses.pause({"scope": "all"}, actor="test", request_id="pause")
-        assert ["only in the region eu" in one.message for one in warnings.values()] == [True]
+        assert ["only in the region eu" in warning.message for warning in warnings.values()] == [
+            True
+        ]
         paused = range(federation.second + 1, federation.second + 6)
         await sleep(6)
         await eu.apply("placement", "all", **PREFER_US)
@@ -302,7 +304,7 @@ def test_a_pause_warns_that_it_is_local_and_its_runs_are_not_made_up_after_a_han
     played(scenario, TWO)
 
 
-def test_an_edit_does_not_deny_the_runs_of_another_region(monkeypatch):
+def test_after_an_edit_skips_still_name_the_assigned_region(monkeypatch):
     monkeypatch.setattr(planner, "PAUSED_STRETCH_US", 60 * SECOND_US)
 
     async def scenario(federation):
@@ -331,7 +333,7 @@ def test_a_takeover_lasts_although_the_lost_region_had_a_later_edit():
     played(scenario)
 
 
-def test_a_job_is_taken_from_a_region_that_lacks_it_but_not_while_it_is_being_deleted():
+def test_a_region_that_lacks_a_job_loses_it_unless_it_is_being_deleted():
     async def scenario(federation):
         eu, us = federation.regions.values()
         await eu.apply("placement", "all", **PREFER_US)
@@ -340,7 +342,7 @@ def test_a_job_is_taken_from_a_region_that_lacks_it_but_not_while_it_is_being_de
         await sleep(6)
         await us.delete_job("deleted")
         assert await outcomes(federation, "deleted", 3) == {""}
-        us.tasks[-1].cancel()  # it no longer syncs, so the next deletion is its own
+        us.tasks[-1].cancel()  # stop replication, so the next deletion stays local
         await us.delete_job("lost")
         await sleep(30)
         assert await outcomes(federation, "lost") == {"eu"}

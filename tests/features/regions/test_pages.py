@@ -1,4 +1,4 @@
-"""Where a job may run, in the editor."""
+"""Tests for a job's region settings in the editor."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from tests.kit.fixtures.responses.jobs import JOB
 GIVEN = {"data_residency": ["DE", "FR"], "latitude": 50.1, "longitude": 8.7}
 
 
-def test_the_editor_keeps_and_changes_where_a_job_may_run(pages: Any, recorder: Any) -> None:
+def test_the_editor_loads_and_saves_region_config(pages: Any, recorder: Any) -> None:
     recorder.answers["job"] = JOB | {"region_config": GIVEN}
     at = pages.open("build.editor", id="job_a")
     assert field(at, "text_input", "Runs only in the countries").value == "DE, FR"
@@ -29,9 +29,7 @@ def test_the_editor_keeps_and_changes_where_a_job_may_run(pages: Any, recorder: 
     }
 
 
-def test_a_job_that_says_nothing_of_regions_goes_on_saying_nothing(
-    pages: Any, recorder: Any
-) -> None:
+def test_saving_a_job_without_region_config_adds_none(pages: Any, recorder: Any) -> None:
     recorder.answers["job"] = JOB
     press(pages.open("build.editor", id="job_a"), "Save")
     [(args, _)] = recorder.called("update_job")

@@ -1,4 +1,4 @@
-"""Where a job may run, over REST."""
+"""Tests for a job's `region_config` over REST."""
 
 from __future__ import annotations
 
@@ -11,12 +11,12 @@ from tests.kit.door import open_door
 GIVEN = {"data_residency": ["DE", "FR"], "routing": "fixed", "regions": ["frankfurt"]}
 
 
-async def test_a_job_says_in_which_countries_it_may_run(tmp_path: Path) -> None:
+async def test_data_residency_countries_are_normalized_and_validated(tmp_path: Path) -> None:
     async with open_door(tmp_path) as (_, client):
-        said = GIVEN | {"data_residency": ["de", "France"]}
-        await made(client, "jobs", job("close", region_config=said))
-        found = (await client.get("/api/v1/jobs/default%2Fclose")).json()["data"]
-        assert found["region_config"] == GIVEN
+        config = GIVEN | {"data_residency": ["de", "France"]}
+        await made(client, "jobs", job("close", region_config=config))
+        stored = (await client.get("/api/v1/jobs/default%2Fclose")).json()["data"]
+        assert stored["region_config"] == GIVEN
         refused = await client.post(
             "/api/v1/jobs", json=job("pay", region_config={"data_residency": ["EU"]})
         )
@@ -24,7 +24,7 @@ async def test_a_job_says_in_which_countries_it_may_run(tmp_path: Path) -> None:
         assert (refused.status_code, detail["field"]) == (400, "region_config.data_residency[0]")
 
 
-async def test_the_steps_of_a_workflow_stay_in_its_countries(tmp_path: Path) -> None:
+async def test_workflow_steps_inherit_data_residency(tmp_path: Path) -> None:
     nodes = {"load": {"type": "http", "config": {"url": "http://127.0.0.1:9/load"}}}
     flow = {"schedule": "@daily", "dispatch": {"type": "workflow", "workflow": {"nodes": nodes}}}
     async with open_door(tmp_path) as (door, client):

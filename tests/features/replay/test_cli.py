@@ -34,14 +34,14 @@ def exported(tmp_path: Path, **changes: object) -> str:
 
 
 def walked(*lines: str, stops: tuple[str, ...] = ()) -> list[str]:
-    said: list[str] = []
+    output: list[str] = []
     session = Session(recording_of(retried()), 0, tuple(map(parse_breakpoint, stops)))
-    Stepper(session, said.append).run(lines, prompt=False)
-    return said
+    Stepper(session, output.append).run(lines, prompt=False)
+    return output
 
 
-def places(said: list[str]) -> list[str]:
-    return [line.split()[1] for line in said if line.startswith("step ")]
+def places(output: list[str]) -> list[str]:
+    return [line.split()[1] for line in output if line.startswith("step ")]
 
 
 def test_an_execution_is_stepped_through_by_commands(run: Run, served_door: Door) -> None:
@@ -54,90 +54,90 @@ def test_an_execution_is_stepped_through_by_commands(run: Run, served_door: Door
     assert places(result.stdout.splitlines()) == ["0/2", "1/2", "2/2"]
 
 
-def test_each_key_moves_as_it_says() -> None:
+def test_each_key_moves_the_cursor() -> None:
     assert places(walked("n", "", "b", "g 9", "r", "c", "q", "n")) == [
         *("0/11", "1/11", "2/11", "1/11", "9/11", "0/11", "11/11"),
     ]
 
 
-def test_it_plays_step_by_step_until_a_breakpoint_and_the_end() -> None:
+def test_play_advances_until_a_breakpoint_or_the_end() -> None:
     waited: list[float] = []
-    said: list[str] = []
+    output: list[str] = []
     stops = (parse_breakpoint("error"),)
-    stepper = Stepper(Session(recording_of(retried()), 0, stops), said.append, waited.append)
+    stepper = Stepper(Session(recording_of(retried()), 0, stops), output.append, waited.append)
     stepper.run(["p 10", "p", "g 9", "play 4", "p", "p fast", "p 0"], prompt=False)
-    assert places(said) == [
+    assert places(output) == [
         *("0/11", "1/11", "2/11", "3/11", "4/11", "5/11", "9/11", "10/11", "11/11"),
     ]
     assert waited == [0.1] * 3 + [0.25]
-    assert sum(line.endswith("  running") for line in said) == 4
-    assert "this is the end" in said
-    assert "'fast' is not a valid speed; give steps per second, from 1 to 1000" in said
-    assert "'0' is not a valid speed; give steps per second, from 1 to 1000" in said
+    assert sum(line.endswith("  running") for line in output) == 4
+    assert "this is the end" in output
+    assert "'fast' is not a valid speed; give steps per second, from 1 to 1000" in output
+    assert "'0' is not a valid speed; give steps per second, from 1 to 1000" in output
 
 
-def test_ctrl_c_pauses_a_play_and_the_walk_goes_on() -> None:
-    said: list[str] = []
+def test_ctrl_c_pauses_playback_without_exiting() -> None:
+    output: list[str] = []
 
     def interrupted(_: float) -> None:
         raise KeyboardInterrupt
 
-    Stepper(Session(recording_of(retried())), said.append, interrupted).run(
+    Stepper(Session(recording_of(retried())), output.append, interrupted).run(
         ["p", "n"], prompt=False
     )
-    assert "paused" in said
-    assert places(said) == ["0/11", "1/11", "2/11"]
+    assert "paused" in output
+    assert places(output) == ["0/11", "1/11", "2/11"]
 
 
-def test_at_the_ends_it_says_so_and_stays() -> None:
+def test_moving_past_either_end_prints_a_notice() -> None:
     assert "this is before the first step" in walked("b")
     assert "this is the end" in walked("c", "n")
 
 
-def test_breakpoints_and_watches_are_added_on_the_way() -> None:
-    said = walked("break error", "w state.failures", "c", "c", "break step.knd", "w 1 +")
-    assert places(said) == ["0/11", "4/11", "5/11"]
-    assert "  state.failures = 1" in said
-    assert "  changed: status - → 503, response - → 4" in said
-    assert any("step has no 'knd'" in line for line in said)
-    assert any("at character 4" in line for line in said)
+def test_breakpoints_and_watches_can_be_added_interactively() -> None:
+    output = walked("break error", "w state.failures", "c", "c", "break step.knd", "w 1 +")
+    assert places(output) == ["0/11", "4/11", "5/11"]
+    assert "  state.failures = 1" in output
+    assert "  changed: status - → 503, response - → 4" in output
+    assert any("step has no 'knd'" in line for line in output)
+    assert any("at character 4" in line for line in output)
 
 
-def test_state_list_and_help_are_a_letter_away() -> None:
-    said = "\n".join(walked("g 4", "s", "l", "help", "dance"))
-    assert '"failures": 0' in said
-    assert ">  4     1        response" in said
-    assert "continue to the next breakpoint" in said
-    assert "'dance' is not a command" in said
+def test_the_state_list_and_help_commands_print_output() -> None:
+    output = "\n".join(walked("g 4", "s", "l", "help", "dance"))
+    assert '"failures": 0' in output
+    assert ">  4     1        response" in output
+    assert "continue to the next breakpoint" in output
+    assert "'dance' is not a command" in output
 
 
-def test_of_a_long_walk_the_steps_around_are_listed_unless_all_are_asked_for() -> None:
-    said: list[str] = []
+def test_list_shows_nearby_steps_unless_all_are_requested() -> None:
+    output: list[str] = []
     steps = [step("retry", n) for n in range(500)]
     session = Session(recording_of(execution(attempt(1, *steps))), 250)
-    Stepper(session, said.append).run(["l"], prompt=False)
-    assert "40 of 500 steps; l all lists every step" in said
-    assert len(said) < 60
-    Stepper(session, said.append).run(["l all"], prompt=False)
-    assert len(said) > 540
+    Stepper(session, output.append).run(["l"], prompt=False)
+    assert "40 of 500 steps; l all lists every step" in output
+    assert len(output) < 60
+    Stepper(session, output.append).run(["l all"], prompt=False)
+    assert len(output) > 540
 
 
-def test_what_others_wrote_does_not_steer_the_terminal() -> None:
-    said: list[str] = []
+def test_terminal_control_characters_are_not_printed() -> None:
+    output: list[str] = []
     recording = recording_of(retried(job_name="\x1b[2Jx\x9b"))
-    Stepper(Session(recording), said.append).run(["s"], prompt=False)
-    assert not any(ord(sign) in (0x1B, 0x9B) for line in said for sign in line)
+    Stepper(Session(recording), output.append).run(["s"], prompt=False)
+    assert not any(ord(sign) in (0x1B, 0x9B) for line in output for sign in line)
 
 
 def test_two_executions_are_compared(run: Run, served_door: Door) -> None:
-    one, other = ended(run, served_door), ended(run, served_door)
-    same = run("replay", "compare", one, other)
+    first, second = ended(run, served_door), ended(run, served_door)
+    same = run("replay", "compare", first, second)
     assert same.exit_code == 0, same.output
     assert "both did the same" in same.stdout
-    worse = run("replay", "compare", one, ended(run, served_door, AttemptOutcome.FAILED))
+    worse = run("replay", "compare", first, ended(run, served_door, AttemptOutcome.FAILED))
     assert worse.exit_code == 1
     assert "first difference: attempt 1, outcome" in worse.stdout
-    assert json.loads(run("replay", "compare", one, other, "-o", "json").stdout)["rows"]
+    assert json.loads(run("replay", "compare", first, second, "-o", "json").stdout)["rows"]
 
 
 def test_an_export_is_written_and_stepped_through_without_a_node(
@@ -156,14 +156,14 @@ def test_an_export_is_written_and_stepped_through_without_a_node(
     assert "stops at: complete" in walk.stdout
 
 
-def test_a_file_on_standard_input_is_shown_whole(run: Run, tmp_path: Path) -> None:
+def test_a_session_on_standard_input_is_printed_in_full(run: Run, tmp_path: Path) -> None:
     result = run("replay", "import", "-", stdin=Path(exported(tmp_path)).read_text())
     assert result.exit_code == 0
     assert "step 11/11" in result.stdout
     assert SECRET not in result.stdout
 
 
-def test_what_cannot_be_imported_is_refused_with_its_place(run: Run, tmp_path: Path) -> None:
+def test_an_invalid_import_is_rejected_with_the_error_location(run: Run, tmp_path: Path) -> None:
     file = exported(tmp_path, cursor=-1, breakpoints=["step.knd"])
     result = run("replay", "import", file)
     assert result.exit_code == 2
@@ -174,6 +174,6 @@ def test_what_cannot_be_imported_is_refused_with_its_place(run: Run, tmp_path: P
     assert run("replay", "import", exported(tmp_path), "-b", "1 <").exit_code == 2
 
 
-def test_an_execution_that_is_not_there_is_refused(run: Run) -> None:
+def test_an_unknown_run_fails(run: Run) -> None:
     assert run("replay", "step", "exe_none", stdin="").exit_code == 1
     assert run("replay", "export", "exe_none", "--format", "json").exit_code == 1

@@ -1,4 +1,4 @@
-"""Messages of editors, and of whatever else comes; lines that steps point at."""
+"""Tests for the debug adapter: message framing, bad input and step-to-line mapping."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def sent(*messages: dict[str, Any]) -> bytes:
     return stream.getvalue()
 
 
-def test_messages_come_as_they_were_sent() -> None:
+def test_messages_round_trip() -> None:
     messages = [{"seq": 1, "text": "ä€\n"}, {"seq": 2, "text": "\ud800"}]
     stream = io.BytesIO(sent(*messages))
     assert read_message(stream) == messages[0]
@@ -49,20 +49,20 @@ def test_messages_come_as_they_were_sent() -> None:
         ),
     ],
 )
-def test_what_is_no_message_ends_the_session(head: str) -> None:
+def test_a_malformed_header_is_rejected(head: str) -> None:
     with pytest.raises(MalformedMessage):
         read_message(io.BytesIO(f"{head}{{}}".encode()))
 
 
-def test_damaged_bytes_are_read_or_refused_and_never_more() -> None:
+def test_corrupt_input_raises_only_malformed_message() -> None:
     chance = random.Random(23)
-    whole = sent(*({"seq": seq, "type": "request", "command": "next"} for seq in range(3)))
+    intact = sent(*({"seq": seq, "type": "request", "command": "next"} for seq in range(3)))
     refused = 0
     for _ in range(3_000):
-        damaged = bytearray(whole)
+        damaged = bytearray(intact)
         for _ in range(chance.randint(1, 4)):
-            at = chance.randrange(len(damaged))
-            damaged[at : at + chance.randint(0, 3)] = chance.randbytes(chance.randint(0, 3))
+            offset = chance.randrange(len(damaged))
+            damaged[offset : offset + chance.randint(0, 3)] = chance.randbytes(chance.randint(0, 3))
         stream = io.BytesIO(damaged)
         try:
             while (message := read_message(stream)) is not None:
@@ -72,7 +72,7 @@ def test_damaged_bytes_are_read_or_refused_and_never_more() -> None:
     assert refused > 1_000
 
 
-def test_any_request_is_answered_once() -> None:
+def test_every_request_gets_exactly_one_response() -> None:
     chance = random.Random(23)
     adapter = Adapter(lambda _: pytest.fail("nothing asks for a node"))
     config = {"name": "a", "namespace": "b", "schedule": "@daily", "webhook": {"url": "http://h"}}
@@ -85,12 +85,12 @@ def test_any_request_is_answered_once() -> None:
         }
         command = chance.choice(COMMANDS)
         message = {"seq": seq, "type": "request", "command": command, "arguments": arguments}
-        answer, *events = adapter.take(message)
-        assert (answer["type"], answer["request_seq"]) == ("response", seq)
-        assert {one["type"] for one in events} <= {"event"}
+        response, *events = adapter.take(message)
+        assert (response["type"], response["request_seq"]) == ("response", seq)
+        assert {event["type"] for event in events} <= {"event"}
 
 
-def test_steps_point_at_what_the_job_says_of_them() -> None:
+def test_steps_map_to_the_matching_lines_of_the_job_document() -> None:
     config = {
         "name": "report",
         "namespace": "default",
@@ -109,7 +109,7 @@ def test_steps_point_at_what_the_job_says_of_them() -> None:
     assert "the moon" in unknown.text, "a newer node may know more"
 
 
-def test_the_extension_of_vs_code_starts_this_program(run: Run, tmp_path: Path) -> None:
+def test_the_vs_code_extension_launches_the_debug_command(run: Run, tmp_path: Path) -> None:
     result = run("debug", "--vscode", str(tmp_path))
     assert result.stdout == f"code --install-extension {tmp_path / 'chronos.vsix'}\n"
     with zipfile.ZipFile(tmp_path / "chronos.vsix") as packed:

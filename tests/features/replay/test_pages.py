@@ -1,4 +1,4 @@
-"""The Replay page walks with the real rules behind its client."""
+"""Tests for the Replay page, with a fake client backed by the real replay logic."""
 
 from __future__ import annotations
 
@@ -30,14 +30,15 @@ OTHER = execution(succeeded(1), id="exe_b", job_name="nightly-backup")
 
 def refused(error: InvalidDocument) -> ApiError:
     details = [
-        {"field": one.field, "reason": one.reason, "hint": one.hint} for one in error.problems
+        {"field": problem.field, "reason": problem.reason, "hint": problem.hint}
+        for problem in error.problems
     ]
     return ApiError("VALIDATION_ERROR", str(error.problems[0]), details, 400)
 
 
-def answering(client: Any, shown: dict[str, Any]) -> None:
-    """Let the client answer as a node does that has these two executions."""
-    recording = recording_of(shown)
+def answering(client: Any, run: dict[str, Any]) -> None:
+    """Make the client respond like a node that has the given run and `OTHER`."""
+    recording = recording_of(run)
     sent: dict[str, Recording] = {}
 
     def walked(identity: str | None, session: Any, name: str | None) -> Recording:
@@ -74,7 +75,7 @@ def answering(client: Any, shown: dict[str, Any]) -> None:
     client.forget_sessions = sent.clear
     client.answers |= {
         "evaluate_replay": evaluate,
-        "executions": {"executions": [shown, OTHER], "total": 2, "next_cursor": None},
+        "executions": {"executions": [run, OTHER], "total": 2, "next_cursor": None},
         "compare_executions": lambda *_: {
             "left": dict(recording.execution),
             "right": dict(recording_of(OTHER).execution),
@@ -94,7 +95,7 @@ def exported(stops: tuple[Breakpoint, ...] = ()) -> dict[str, Any]:
 
 
 def times_sent(client: Any) -> int:
-    return sum("session" in how for _, how in client.called("evaluate_replay"))
+    return sum("session" in options for _, options in client.called("evaluate_replay"))
 
 
 def texts(at: AppTest) -> str:
@@ -107,11 +108,11 @@ def press(at: AppTest, key: str) -> AppTest:
 
 
 def step_of(at: AppTest) -> str:
-    found = at.query_params.get("step", ["0"])
-    return found if isinstance(found, str) else found[0]
+    value = at.query_params.get("step", ["0"])
+    return value if isinstance(value, str) else value[0]
 
 
-def test_it_begins_before_the_first_step(pages: Any) -> None:
+def test_a_replay_starts_before_the_first_step(pages: Any) -> None:
     at = pages.open("operate.replay", id="exe_a")
     assert not at.exception
     assert "Before the first step" in texts(at)
@@ -120,7 +121,7 @@ def test_it_begins_before_the_first_step(pages: Any) -> None:
     assert not at.button(key="replay_forward").disabled
 
 
-def test_the_controls_move_and_the_address_remembers(pages: Any) -> None:
+def test_the_controls_move_the_cursor_and_update_the_url(pages: Any) -> None:
     at = press(pages.open("operate.replay", id="exe_a"), "replay_forward")
     assert step_of(at) == "1"
     at = press(press(at, "replay_forward"), "replay_back")
@@ -132,7 +133,7 @@ def test_the_controls_move_and_the_address_remembers(pages: Any) -> None:
     assert step_of(press(at, "replay_restart")) == "0"
 
 
-def test_a_link_leads_to_its_step(pages: Any) -> None:
+def test_a_link_opens_its_step(pages: Any) -> None:
     at = pages.open("operate.replay", id="exe_a", step="5")
     assert "HTTP 503" in texts(at)
     assert number_of(at).value == 5
@@ -142,7 +143,7 @@ def test_a_link_leads_to_its_step(pages: Any) -> None:
     assert not pages.open("operate.replay", id="exe_a", step="x").exception
 
 
-def test_a_step_is_gone_to_by_its_number_and_shown_on_the_timeline(pages: Any) -> None:
+def test_entering_a_step_number_moves_the_cursor_on_the_timeline(pages: Any) -> None:
     at = pages.open("operate.replay", id="exe_a")
     at = number_of(at).set_value(7).run(timeout=30)
     assert step_of(at) == "7"
@@ -171,14 +172,14 @@ def test_continue_stops_at_a_breakpoint_that_was_added_until_it_is_removed(pages
     assert step_of(press(at, "replay_continue")) == "11"
 
 
-def test_a_breakpoint_that_means_nothing_is_not_kept_and_says_why(pages: Any) -> None:
+def test_an_invalid_breakpoint_is_rejected_with_a_reason(pages: Any) -> None:
     at = pages.open("operate.replay", id="exe_a")
     at = at.text_input(key="replay_add_breakpoints").set_value("step.knd").run(timeout=30)
     assert "no 'knd'" in at.error[0].value.replace("\\", "")
-    assert not [one for one in at.button if one.key == "replay_remove_breakpoints_0"]
+    assert not [button for button in at.button if button.key == "replay_remove_breakpoints_0"]
 
 
-def test_a_watch_shows_its_value_or_its_fault(pages: Any) -> None:
+def test_a_watch_shows_its_value_or_its_error(pages: Any) -> None:
     at = pages.open("operate.replay", id="exe_a", step="5")
     at = at.text_input(key="replay_add_watches").set_value("state.failures").run(timeout=30)
     at = at.text_input(key="replay_add_watches").set_value("step.knd").run(timeout=30)
@@ -188,9 +189,7 @@ def test_a_watch_shows_its_value_or_its_fault(pages: Any) -> None:
     assert "state\\.failures = 1" not in texts(at)
 
 
-def test_another_execution_is_compared_with_the_first_difference_named(
-    pages: Any, recorder: Any
-) -> None:
+def test_a_comparison_shows_the_first_difference(pages: Any, recorder: Any) -> None:
     at = pages.open("operate.replay", id="exe_a", other="exe_b")
     assert recorder.called("compare_executions") == [(("exe_a", "exe_b"), {})]
     assert "First difference" in texts(at)
@@ -203,7 +202,7 @@ def test_another_execution_is_compared_with_the_first_difference_named(
     assert pages.went == [("replay", {"id": "exe_b", "other": "exe_a"})]
 
 
-def test_a_row_that_is_chosen_is_shown_from_both_sides(pages: Any) -> None:
+def test_a_selected_row_is_shown_side_by_side(pages: Any) -> None:
     at = pages.open("operate.replay", id="exe_a", other="exe_b")
     at.session_state["replay_compared_exe_a_exe_b"] = {"selection": {"rows": [1]}}
     at = at.run(timeout=30)
@@ -213,17 +212,17 @@ def test_a_row_that_is_chosen_is_shown_from_both_sides(pages: Any) -> None:
     assert "2 prepare" in texts(at)
 
 
-def test_what_one_side_alone_has_stands_beside_nothing(pages: Any) -> None:
+def test_a_step_on_only_one_side_is_shown_next_to_a_placeholder(pages: Any) -> None:
     at = pages.open("operate.replay", id="exe_a", other="exe_b")
     rows = compare(recording_of(retried()), recording_of(OTHER)).document()["rows"]
-    alone = next(place for place, row in enumerate(rows) if row["kind"] == "retry")
+    alone = next(index for index, row in enumerate(rows) if row["kind"] == "retry")
     at.session_state["replay_compared_exe_a_exe_b"] = {"selection": {"rows": [alone]}}
     at = at.run(timeout=30)
     assert at.code[-1].value == "+ nothing on this side"
     assert '"next_attempt": 2' in at.code[-2].value
 
 
-def test_lines_that_the_other_side_has_not_are_marked() -> None:
+def test_differing_lines_are_marked() -> None:
     left, right = side_by_side({"a": 1, "b": 2}, {"a": 1, "b": 3})
     assert left == [
         f"{UNCHANGED_PREFIX} {{",
@@ -239,25 +238,25 @@ def test_lines_that_the_other_side_has_not_are_marked() -> None:
     ]
 
 
-def test_what_a_step_changed_of_the_state_is_told(pages: Any) -> None:
+def test_the_state_change_of_a_step_is_shown_as_a_diff(pages: Any) -> None:
     at = pages.open("operate.replay", id="exe_a", step="5")
-    (told,) = [block.value for block in at.code if block.language == "diff"]
-    assert told.split("\n") == [
+    (diff,) = [block.value for block in at.code if block.language == "diff"]
+    assert diff.split("\n") == [
         *("+ error: HTTP 503", "- failures: 0", "+ failures: 1"),
         *("- outcome: running", "+ outcome: failed"),
     ]
     at = pages.open("operate.replay", id="exe_a")
-    (told,) = [block.value for block in at.code if block.language == "diff"]
-    assert told == "nothing yet"
+    (diff,) = [block.value for block in at.code if block.language == "diff"]
+    assert diff == "nothing yet"
 
 
-def test_a_comparison_that_is_refused_says_so(pages: Any, recorder: Any) -> None:
+def test_a_failed_comparison_shows_an_error(pages: Any, recorder: Any) -> None:
     recorder.refuse("compare_executions", ApiError("NOT_FOUND", "there is no execution", [], 404))
     at = pages.open("operate.replay", id="exe_a", other="exe_x")
     assert "there is no execution" in at.error[0].value
 
 
-def test_an_execution_without_steps_says_why(pages: Any, recorder: Any) -> None:
+def test_a_run_without_steps_shows_a_notice(pages: Any, recorder: Any) -> None:
     answering(recorder, execution(attempt(1, outcome="lost")))
     at = pages.open("operate.replay", id="exe_a")
     assert not at.exception
@@ -271,7 +270,7 @@ def test_a_long_recording_shows_the_steps_around_the_cursor(pages: Any, recorder
     assert "steps 221 to 280 of 500" in texts(at)
 
 
-def test_what_others_wrote_is_never_markdown(pages: Any, recorder: Any) -> None:
+def test_user_text_is_not_rendered_as_markdown(pages: Any, recorder: Any) -> None:
     hostile = "![x](http://127.0.0.1:9/beacon)"
     run = retried(job_name=hostile, status=hostile)
     run["attempts_detail"][0]["steps"][4]["detail"]["error"] = hostile
@@ -282,7 +281,7 @@ def test_what_others_wrote_is_never_markdown(pages: Any, recorder: Any) -> None:
     assert "![x](" not in marked
 
 
-def test_the_execution_is_a_step_away_and_leads_back(pages: Any) -> None:
+def test_the_replay_and_run_pages_link_to_each_other(pages: Any) -> None:
     press(pages.open("operate.replay", id="exe_a"), "open_execution")
     press(pages.open("operate.execution", id="exe_a"), "open_replay")
     assert [page for page, _ in pages.went] == ["execution", "replay"]
@@ -301,10 +300,10 @@ def test_without_an_execution_a_file_can_be_opened(pages: Any) -> None:
     assert "from\\-afar" in texts(at)
     at = press(at, "replay_forward")
     assert step_of(at) == "1"
-    assert step_of(press(at, "replay_continue")) == "6"  # the file's own breakpoint
+    assert step_of(press(at, "replay_continue")) == "6"  # the breakpoint stored in the file
 
 
-def test_a_file_is_sent_once_and_again_when_the_node_forgot_it(pages: Any, recorder: Any) -> None:
+def test_a_file_is_uploaded_once_and_again_after_eviction(pages: Any, recorder: Any) -> None:
     (field,) = (at := pages.open("operate.replay")).file_uploader
     at = field.set_value(("run.json", json.dumps(exported()).encode(), "application/json"))
     at = press(at.run(timeout=30), "replay_forward")
@@ -316,21 +315,21 @@ def test_a_file_is_sent_once_and_again_when_the_node_forgot_it(pages: Any, recor
 
 
 @pytest.mark.parametrize(("content", "said"), [(b"{", "is not JSON"), (b"[]", "not an object")])
-def test_a_file_of_something_else_is_refused(pages: Any, content: bytes, said: str) -> None:
+def test_an_invalid_file_is_rejected(pages: Any, content: bytes, said: str) -> None:
     (field,) = (at := pages.open("operate.replay")).file_uploader
     at = field.set_value(("run.json", content, "application/json")).run(timeout=30)
     assert said in at.error[0].value
     assert not at.exception
 
 
-def test_a_node_that_falls_silent_on_a_move_is_said(pages: Any, recorder: Any) -> None:
+def test_a_connection_error_during_a_move_is_shown(pages: Any, recorder: Any) -> None:
     at = pages.open("operate.replay", id="exe_a", step="3")
     evaluate = recorder.answers["evaluate_replay"]
 
-    def silent(**how: Any) -> Any:
-        if "move" in how:
+    def silent(**options: Any) -> Any:
+        if "move" in options:
             raise Unreachable("http://127.0.0.1:8080", "connection refused")
-        return evaluate(**how)
+        return evaluate(**options)
 
     recorder.answers["evaluate_replay"] = silent
     at = press(at, "replay_forward")
@@ -340,11 +339,11 @@ def test_a_node_that_falls_silent_on_a_move_is_said(pages: Any, recorder: Any) -
 
 
 def in_url(at: AppTest, name: str) -> list[str]:
-    found = at.query_params.get(name, [])
-    return [found] if isinstance(found, str) else list(found)
+    value = at.query_params.get(name, [])
+    return [value] if isinstance(value, str) else list(value)
 
 
-def test_breakpoints_and_watches_are_in_the_address(pages: Any) -> None:
+def test_breakpoints_and_watches_are_stored_in_the_url(pages: Any) -> None:
     at = pages.open("operate.replay", id="exe_a")
     for text in ("error", "detail.status >= 500"):
         at = at.text_input(key="replay_add_breakpoints").set_value(text).run(timeout=30)
@@ -357,7 +356,7 @@ def test_breakpoints_and_watches_are_in_the_address(pages: Any) -> None:
     assert in_url(at, "breakpoint") == in_url(at, "watch") == []
 
 
-def test_a_link_brings_its_breakpoints_and_watches(pages: Any) -> None:
+def test_a_link_restores_its_breakpoints_and_watches(pages: Any) -> None:
     at = pages.open("operate.replay", id="exe_a", breakpoint="error", watch="state.failures")
     at = press(press(at, "replay_continue"), "replay_continue")
     assert step_of(at) == "5"
@@ -365,7 +364,7 @@ def test_a_link_brings_its_breakpoints_and_watches(pages: Any) -> None:
     assert "state\\.failures = 1" in texts(at)
 
 
-def test_a_link_with_a_breakpoint_that_means_nothing_says_so_and_leads_on(pages: Any) -> None:
+def test_a_link_with_an_invalid_breakpoint_shows_a_recoverable_error(pages: Any) -> None:
     at = pages.open("operate.replay", id="exe_a", step="4", breakpoint="step.knd", watch="attempt")
     assert not at.exception
     assert "no 'knd'" in at.error[0].value.replace("\\", "")
@@ -380,28 +379,28 @@ def playing(at: AppTest) -> bool:
 
 
 def number_of(at: AppTest) -> Any:
-    return next(one for one in at.number_input if one.label == "Step")
+    return next(widget for widget in at.number_input if widget.label == "Step")
 
 
 def place_of(at: AppTest) -> int:
     return int(number_of(at).value)
 
 
-def test_it_plays_a_step_each_tick_and_pauses_where_it_is(pages: Any) -> None:
+def test_playback_advances_one_step_per_tick_and_can_be_paused(pages: Any) -> None:
     at = press(pages.open("operate.replay", id="exe_a", step="1"), "replay_play")
     assert playing(at)
     assert "running" in texts(at)
     first = place_of(at)
-    at = at.run(timeout=30)  # as a tick does
+    at = at.run(timeout=30)  # simulate a timer tick
     assert place_of(at) == first + 1
-    assert step_of(at) == "1"  # the address is told at the end
+    assert step_of(at) == "1"  # the URL is updated only when playback stops
     at = press(at, "replay_play")
     assert not playing(at)
     assert place_of(at) == first + 1
     assert step_of(at) == str(first + 1)
 
 
-def test_playing_stops_at_a_breakpoint_and_goes_on_from_there_to_the_end(pages: Any) -> None:
+def test_playback_stops_at_each_breakpoint_and_can_resume(pages: Any) -> None:
     at = pages.open("operate.replay", id="exe_a")
     at = at.text_input(key="replay_add_breakpoints").set_value("response").run(timeout=30)
     stops = []
@@ -414,7 +413,7 @@ def test_playing_stops_at_a_breakpoint_and_goes_on_from_there_to_the_end(pages: 
     assert "completed" in texts(at)
 
 
-def test_a_faster_walk_takes_several_steps_a_tick_and_passes_no_breakpoint(pages: Any) -> None:
+def test_fast_playback_takes_several_steps_per_tick_and_stops_at_breakpoints(pages: Any) -> None:
     at = pages.open("operate.replay", id="exe_a", replay_speed="10×")
     at = press(at, "replay_play")
     assert place_of(at) == 4
@@ -425,15 +424,15 @@ def test_a_faster_walk_takes_several_steps_a_tick_and_passes_no_breakpoint(pages
     assert not playing(at)
 
 
-def test_any_move_ends_the_playing(pages: Any) -> None:
+def test_a_manual_move_stops_playback(pages: Any) -> None:
     at = press(pages.open("operate.replay", id="exe_a", step="5"), "replay_play")
-    here = place_of(at)
+    cursor = place_of(at)
     at = press(at, "replay_back")
     assert not playing(at)
-    assert place_of(at) == here - 1
+    assert place_of(at) == cursor - 1
 
 
-def test_a_link_to_another_step_ends_the_playing(pages: Any) -> None:
+def test_a_link_to_another_step_stops_playback(pages: Any) -> None:
     at = press(pages.open("operate.replay", id="exe_a", step="5"), "replay_play")
     at.query_params["step"] = "2"
     at = at.run(timeout=30)
@@ -441,22 +440,22 @@ def test_a_link_to_another_step_ends_the_playing(pages: Any) -> None:
     assert place_of(at) == 2
 
 
-def test_a_tick_with_the_address_from_before_does_not_lead_back(pages: Any) -> None:
+def test_a_tick_with_a_stale_url_does_not_move_the_cursor_back(pages: Any) -> None:
     at = press(pages.open("operate.replay", id="exe_a", step="5"), "replay_play")
     at = press(at, "replay_play")
-    here = place_of(at)
+    cursor = place_of(at)
     at.query_params["step"] = "5"
-    assert place_of(at.run(timeout=30)) == here
+    assert place_of(at.run(timeout=30)) == cursor
 
 
-def test_a_node_that_falls_silent_ends_the_playing(pages: Any, recorder: Any) -> None:
+def test_a_connection_error_stops_playback(pages: Any, recorder: Any) -> None:
     at = press(pages.open("operate.replay", id="exe_a", step="2"), "replay_play")
     evaluate = recorder.answers["evaluate_replay"]
 
-    def silent(**how: Any) -> Any:
-        if "move" in how:
+    def silent(**options: Any) -> Any:
+        if "move" in options:
             raise Unreachable("http://127.0.0.1:8080", "connection refused")
-        return evaluate(**how)
+        return evaluate(**options)
 
     recorder.answers["evaluate_replay"] = silent
     at = at.run(timeout=30)
@@ -464,7 +463,7 @@ def test_a_node_that_falls_silent_ends_the_playing(pages: Any, recorder: Any) ->
     assert "No response from the node" in at.error[0].value
 
 
-def test_of_many_attempts_three_are_drawn(pages: Any, recorder: Any) -> None:
+def test_the_chart_shows_at_most_three_attempts(pages: Any, recorder: Any) -> None:
     answering(recorder, execution(*[failed(number) for number in range(1, 9)]))
     at = pages.open("operate.replay", id="exe_a", step="23")
     (chart,) = at.get("vega_lite_chart")

@@ -23,7 +23,7 @@ async def taken(recordings: RecentRecordings, document: Any) -> str:
     return name
 
 
-async def test_what_was_sent_is_found_by_its_name_and_read_once() -> None:
+async def test_an_uploaded_session_is_parsed_once_and_found_by_name() -> None:
     recordings = RecentRecordings()
     first, name = await recordings.load_session(session(), field="session")
     again, same = await recordings.load_session(session(), field="session")
@@ -33,16 +33,16 @@ async def test_what_was_sent_is_found_by_its_name_and_read_once() -> None:
     assert recordings.of_execution(str(name)) is None
 
 
-async def test_the_longest_unused_goes_first_when_there_is_no_room() -> None:
+async def test_the_least_recently_used_session_is_evicted_first() -> None:
     recordings = RecentRecordings(bytes_max=5 * len(json.dumps(session())) // 2)
     first, second = [await taken(recordings, session(id=identity)) for identity in "ab"]
     assert recordings.of_name(first)
     third = await taken(recordings, session(id="c"))
-    kept = [recordings.of_name(name) is not None for name in (first, second, third)]
-    assert kept == [True, False, True]
+    is_cached = [recordings.of_name(name) is not None for name in (first, second, third)]
+    assert is_cached == [True, False, True]
 
 
-async def test_the_newest_stays_however_large_it_is() -> None:
+async def test_the_newest_session_is_cached_regardless_of_size() -> None:
     recordings = RecentRecordings(bytes_max=1)
     first = await taken(recordings, session(id="a"))
     second = await taken(recordings, session(id="b"))
@@ -50,14 +50,14 @@ async def test_the_newest_stays_however_large_it_is() -> None:
     assert recordings.of_name(second) is not None
 
 
-async def test_what_is_at_fault_is_refused_each_time() -> None:
+async def test_an_invalid_session_is_rejected_every_time() -> None:
     recordings = RecentRecordings()
     for _ in range(2):
         with pytest.raises(InvalidDocument):
             await recordings.load_session({**session(), "version": 9}, field="session")
 
 
-async def test_what_is_nested_too_deep_to_be_named_is_walked_all_the_same() -> None:
+async def test_a_deeply_nested_session_is_loaded_without_a_name() -> None:
     deep: list[Any] = []
     for _ in range(300):
         deep = [deep]
@@ -67,7 +67,7 @@ async def test_what_is_nested_too_deep_to_be_named_is_walked_all_the_same() -> N
     assert (len(recording), name) == (11, None)
 
 
-def test_only_an_execution_that_is_over_is_kept() -> None:
+def test_only_finished_runs_are_cached() -> None:
     recordings = RecentRecordings()
     recordings.load_execution(retried(id="exe_open", completed_at=None))
     recordings.load_execution(execution(id="exe_over"))

@@ -1,4 +1,4 @@
-"""Programs that declare things, as Terraform does, find them as they wrote them."""
+"""Tests that declarative clients such as Terraform read back what they wrote."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ SEMAPHORE = {"name": "db-load", "namespace": "ops", "permits": 3}
 
 
 def lacks(document: dict[str, Any], written: dict[str, Any]) -> list[str]:
-    """The fields that are not as they were written."""
+    """Return the names of the fields that differ from what was written."""
     return [
         name
         for name, value in written.items()
@@ -35,34 +35,37 @@ def lacks(document: dict[str, Any], written: dict[str, Any]) -> list[str]:
     [("jobs", JOB, {"timeout": "2m"}), ("semaphores", SEMAPHORE, {"permits": 4})],
     ids=["job", "semaphore"],
 )
-async def test_a_thing_is_created_kept_changed_adopted_and_destroyed(
+async def test_a_resource_is_created_read_updated_imported_and_deleted(
     client: httpx.AsyncClient, path: str, document: dict[str, Any], change: dict[str, Any]
 ) -> None:
     created = await client.post(f"/api/v1/{path}", json=document)
     assert created.status_code == 201, created.text
-    place = created.headers["Location"]
-    read = await client.get(place)
+    location = created.headers["Location"]
+    read = await client.get(location)
     assert lacks(read.json()["data"], document) == []
     assert read.json() == created.json()
 
-    same = await client.put(place, json=document)
+    same = await client.put(location, json=document)
     assert (same.status_code, same.json()) == (200, read.json())
-    assert (await client.get(place)).headers["ETag"] == read.headers["ETag"]
+    assert (await client.get(location)).headers["ETag"] == read.headers["ETag"]
 
     changed = await client.put(
-        place, json=document | change, headers={"If-Match": read.headers["ETag"]}
+        location, json=document | change, headers={"If-Match": read.headers["ETag"]}
     )
     assert changed.status_code == 200, changed.text
     assert lacks(changed.json()["data"], document | change) == []
-    late = await client.put(place, json=document, headers={"If-Match": read.headers["ETag"]})
+    late = await client.put(location, json=document, headers={"If-Match": read.headers["ETag"]})
     assert late.status_code == 409
 
     adopted = await client.get(f"/api/v1/{path}/ops/{document['name']}")
-    assert adopted.json() == (await client.get(place)).json()
+    assert adopted.json() == (await client.get(location)).json()
     assert adopted.json()["data"].get("id") == created.json()["data"].get("id")
 
-    assert (await client.delete(place)).status_code == 200
-    assert [(await client.get(place)).status_code, (await client.delete(place)).status_code] == [
+    assert (await client.delete(location)).status_code == 200
+    assert [
+        (await client.get(location)).status_code,
+        (await client.delete(location)).status_code,
+    ] == [
         404,
         404,
     ]

@@ -1,4 +1,7 @@
-"""`chronosctl apply`, `diff`, `get`, `edit`, `history`, `rollback`, `delete` and `explain`."""
+"""Tests for the `chronosctl` commands that work on any resource kind.
+
+These are `apply`, `diff`, `get`, `edit`, `history`, `rollback`, `delete` and `explain`.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +13,7 @@ import pytest
 from tests.kit.fixtures.cli import Run
 
 
-def test_a_folder_of_things_is_applied_shown_and_deleted(run: Run, tmp_path: Path) -> None:
+def test_a_directory_of_resources_is_applied_listed_and_deleted(run: Run, tmp_path: Path) -> None:
     (tmp_path / "told").mkdir()
     (tmp_path / "a.yaml").write_text("{name: a, schedule: '@daily', webhook: {url: 'http://h/'}}")
     (tmp_path / "told" / "channels.yml").write_text(
@@ -29,7 +32,7 @@ def test_a_folder_of_things_is_applied_shown_and_deleted(run: Run, tmp_path: Pat
     assert run("delete", "job", "a").exit_code == 0
 
 
-def test_fields_are_explained_where_they_are_declared(run: Run) -> None:
+def test_explain_describes_kinds_and_fields(run: Run) -> None:
     assert "Where messages go." in run("explain").output
     assert "How long each channel stays on call." in run("explain", "rota.turn").output
     assert "schedule" in run("explain", "job").output
@@ -41,7 +44,7 @@ def test_fields_are_explained_where_they_are_declared(run: Run) -> None:
     assert "did you mean turn?" in wrong.stderr
 
 
-def test_a_thing_is_followed_compared_edited_and_taken_back(
+def test_a_resource_is_diffed_edited_and_rolled_back(
     run: Run, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     file = tmp_path / "week.yaml"
@@ -68,7 +71,7 @@ def test_a_thing_is_followed_compared_edited_and_taken_back(
     assert "deleted by" in run("history", "rota", "week").output
 
 
-def test_what_is_at_fault_is_shown_in_the_editor_and_the_text_is_kept(
+def test_a_rejected_edit_is_saved_to_a_file_with_its_errors(
     run: Run, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
@@ -78,9 +81,9 @@ def test_what_is_at_fault_is_shown_in_the_editor_and_the_text_is_kept(
     monkeypatch.setenv("VISUAL", "sed -i s/@daily/soon/")
     refused = run("edit", "job", "a")
     assert refused.exit_code == 1
-    (kept,) = tmp_path.glob("chronos-*.yaml")
-    assert str(kept) in refused.stderr
-    assert kept.read_text().startswith("# not saved: schedule: ")
+    (draft,) = tmp_path.glob("chronos-*.yaml")
+    assert str(draft) in refused.stderr
+    assert draft.read_text().startswith("# not saved: schedule: ")
     monkeypatch.setenv("VISUAL", "sed -i s/@daily/@hourly/")
     assert "job a is at version 2" in run("edit", "job", "a").output
     assert run("history", "job", "a").exit_code == 0

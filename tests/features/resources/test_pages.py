@@ -1,4 +1,4 @@
-"""The page of all kinds: its form and its text say the same, and secrets are in neither."""
+"""Tests for the resource editor: the form and YAML stay in sync and hide secrets."""
 
 from __future__ import annotations
 
@@ -16,13 +16,11 @@ ROTA_TEXT = "kind: rota\nname: week  # the first\nnamespace: default\nchannels: 
 
 
 def field(at: Any, kind: str, label: str) -> Any:
-    (found,) = (one for one in at.get(kind) if one.label.removesuffix(" ∗") == label)
-    return found
+    (match,) = (element for element in at.get(kind) if element.label.removesuffix(" ∗") == label)
+    return match
 
 
-def test_the_form_edits_the_text_and_the_text_the_form(
-    pages: Any, recorder: RecordingClient
-) -> None:
+def test_the_form_and_the_yaml_stay_in_sync(pages: Any, recorder: RecordingClient) -> None:
     at = pages.open("build.resources", id="rota/default/week")
     write(at, ROTA_TEXT)
     assert field(at, "text_input", "Since").value == "now"
@@ -30,13 +28,15 @@ def test_the_form_edits_the_text_and_the_text_the_form(
     assert written(at) == ROTA_TEXT + "turn: 1d\n"
     assert "Not saved yet" in texts(at)
     press(at, "Save")
-    ((args, how),) = recorder.called("replace_resource")
+    ((args, options),) = recorder.called("replace_resource")
     assert args[:2] == ("rotas", "default/week")
-    assert (args[2]["turn"], how["version"]) == ("1d", 1)
+    assert (args[2]["turn"], options["version"]) == ("1d", 1)
     assert pages.went == [("resources", {"id": "rota/default/week"})]
 
 
-def test_text_that_cannot_be_read_stays_and_says_why(pages: Any, recorder: RecordingClient) -> None:
+def test_invalid_yaml_is_preserved_and_shows_an_error(
+    pages: Any, recorder: RecordingClient
+) -> None:
     at = pages.open("build.resources", id="rota/default/week")
     write(at, "kind: [rota")
     assert field(at, "text_input", "Turn").disabled
@@ -59,7 +59,7 @@ def test_a_secret_is_saved_and_never_in_the_text(pages: Any, recorder: Recording
     assert args[1] == {"kind": "secret", "name": "slack", "namespace": "default", "value": "s3cret"}
 
 
-def test_faults_stand_beside_their_fields_and_what_was_written_stays(
+def test_errors_are_shown_at_their_fields_and_input_is_preserved(
     pages: Any, recorder: RecordingClient
 ) -> None:
     details = [
@@ -78,9 +78,7 @@ def test_faults_stand_beside_their_fields_and_what_was_written_stays(
     assert field(at, "text_input", "Turn").value == "1m"
 
 
-def test_what_policies_warn_of_is_said_once_it_is_saved(
-    pages: Any, recorder: RecordingClient
-) -> None:
+def test_policy_warnings_are_shown_after_saving(pages: Any, recorder: RecordingClient) -> None:
     def replace(*_: Any, **__: Any) -> dict[str, Any]:
         hear('[{"policy": "turns", "message": "A turn should be a week"}]')
         return ROTA | {"version": 2}
@@ -93,9 +91,7 @@ def test_what_policies_warn_of_is_said_once_it_is_saved(
     assert "A turn should be a week" in toast.value
 
 
-def test_an_earlier_version_is_compared_and_taken_back(
-    pages: Any, recorder: RecordingClient
-) -> None:
+def test_an_earlier_version_is_compared_and_restored(pages: Any, recorder: RecordingClient) -> None:
     at = pages.open("build.resources", id="rota/default/week")
     assert "-turn: 1d\n+turn: 2d" in texts(at)
     press(at, "Roll back to version 1")
@@ -103,7 +99,7 @@ def test_an_earlier_version_is_compared_and_taken_back(
     assert args == ("rotas", "default/week", 1)
 
 
-def test_the_list_is_filtered_and_leads_to_pages_of_their_own(pages: Any) -> None:
+def test_the_list_is_filtered_and_links_to_dedicated_pages(pages: Any) -> None:
     at = pages.open("build.resources", kind="Rotas")
     assert list(at.dataframe[0].value["name"]) == ["default/week"]
     assert "robot (2)" in texts(at)
@@ -113,26 +109,30 @@ def test_the_list_is_filtered_and_leads_to_pages_of_their_own(pages: Any) -> Non
     assert pages.went == [("notifications", {})]
 
 
-def test_a_job_leads_to_a_new_trigger_of_it(pages: Any, recorder: RecordingClient) -> None:
+def test_a_job_links_to_its_triggers_and_to_a_new_trigger(
+    pages: Any, recorder: RecordingClient
+) -> None:
     recorder.answers["job"] = JOB | {"name": "nightly-backup"}
     at = pages.open("operate.job", id="job_a")
     assert "Started by" in texts(at)
     press(at, "default/paid")
     press(pages.open("operate.job", id="job_a"), "Start it by files or events")
-    (_, shown), (page, given) = pages.went
-    assert shown == {"trigger": "default/paid"}
-    at = pages.open("build.resources", **given)
+    (_, trigger_params), (page, params) = pages.went
+    assert trigger_params == {"trigger": "default/paid"}
+    at = pages.open("build.resources", **params)
     assert page == "resources"
     assert "job: nightly-backup" in written(at)
 
 
-def test_a_trigger_whose_files_nobody_sees_says_so(pages: Any, recorder: RecordingClient) -> None:
+def test_a_trigger_whose_files_are_not_watched_shows_a_warning(
+    pages: Any, recorder: RecordingClient
+) -> None:
     blind = TRIGGER | {"files": "/data/in/*.csv", "unwatched": True}
     recorder.answers["resources"] = {"triggers": [blind]}.get
     recorder.answers["resource"] = {"triggers": blind}.get
-    said = "do not let it watch /data/in"
+    expected = "do not let it watch /data/in"
     for at in (
         pages.open("operate.triggers"),
         pages.open("build.resources", id="trigger/default/paid"),
     ):
-        assert said in "".join(one.value for one in at.warning)
+        assert expected in "".join(warning.value for warning in at.warning)

@@ -1,4 +1,4 @@
-"""The whole life of a thing over REST: its versions, who made them, and back to one."""
+"""Tests for resource version history and rollback over REST."""
 
 from __future__ import annotations
 
@@ -18,19 +18,21 @@ ROTA = {"name": "week", "channels": ["ops"], "since": "2026-12-21 09:00"}
 WEEK = "/api/v1/rotas/week"
 
 
-async def done(answer: Any) -> Any:
-    found = await answer
-    assert found.is_success, found.text
-    return found.json()["data"]
+async def done(request: Any) -> Any:
+    response = await request
+    assert response.is_success, response.text
+    return response.json()["data"]
 
 
-async def test_each_edit_says_who_made_it_and_what_it_changed(client: httpx.AsyncClient) -> None:
+async def test_each_version_records_its_author_and_changed_fields(
+    client: httpx.AsyncClient,
+) -> None:
     await done(client.post("/api/v1/channels", json=CHANNEL))
     await done(client.post("/api/v1/rotas", json=ROTA, headers={"X-Chronos-Actor": "ann"}))
     await done(client.patch(WEEK, json={"turn": "1d"}, params={"comment": "shorter"}))
-    found = await done(client.get(f"{WEEK}/-/versions"))
-    new, old = found["versions"]
-    assert (found["total"], found["deleted"]) == (2, None)
+    history = await done(client.get(f"{WEEK}/-/versions"))
+    new, old = history["versions"]
+    assert (history["total"], history["deleted"]) == (2, None)
     assert (new["version"], new["fields"], new["comment"]) == (2, ["turn"], "shorter")
     assert (old["version"], old["created_by"]) == (1, "ann")
     assert old["config"] == {"kind": "rota", "namespace": "default"} | ROTA
@@ -39,7 +41,7 @@ async def test_each_edit_says_who_made_it_and_what_it_changed(client: httpx.Asyn
     assert (await client.get("/api/v1/rotas/none/-/versions")).status_code == 404
 
 
-async def test_an_earlier_version_comes_back_and_so_does_what_was_deleted(
+async def test_rollback_restores_earlier_versions_and_deleted_resources(
     client: httpx.AsyncClient,
 ) -> None:
     await done(client.post("/api/v1/channels", json=CHANNEL))
@@ -50,14 +52,16 @@ async def test_an_earlier_version_comes_back_and_so_does_what_was_deleted(
         back = await done(client.post(f"{WEEK}/-/rollback/1", headers=key))
         assert (back["resource"]["turn"], back["new_version"], back["kept"]) == ("7d", 3, [])
     await done(client.delete(WEEK, params={"comment": "not needed"}))
-    gone = await done(client.get(f"{WEEK}/-/versions"))
-    assert (gone["total"], gone["deleted"]["comment"]) == (3, "not needed")
+    after_delete = await done(client.get(f"{WEEK}/-/versions"))
+    assert (after_delete["total"], after_delete["deleted"]["comment"]) == (3, "not needed")
     back = await done(client.post(f"{WEEK}/-/rollback/2"))
     assert (back["resource"]["turn"], back["rolled_back_from"], back["new_version"]) == ("1d", 0, 1)
     assert (await done(client.get(f"{WEEK}/-/versions")))["total"] == 1
 
 
-async def test_secrets_stay_as_they_are_now(door: Door, client: httpx.AsyncClient) -> None:
+async def test_rollback_leaves_secret_values_unchanged(
+    door: Door, client: httpx.AsyncClient
+) -> None:
     path = "/api/v1/secrets/slack"
     await done(client.post("/api/v1/secrets", json={"name": "slack", "value": "first"}))
     await done(client.patch(path, json={"value": "second"}))
@@ -77,7 +81,7 @@ async def test_secrets_stay_as_they_are_now(door: Door, client: httpx.AsyncClien
     assert (lost.status_code, "nothing is stored for it" in lost.text) == (409, True)
 
 
-async def test_a_kind_that_only_newer_nodes_know_breaks_nothing(
+async def test_an_unknown_kind_from_a_newer_node_is_tolerated(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     await done(client.post("/api/v1/channels", json=CHANNEL))
@@ -86,7 +90,7 @@ async def test_a_kind_that_only_newer_nodes_know_breaks_nothing(
     door.store.apply(ApplyResources(save=(robot,)))
     kinds = await done(client.get("/api/v1/kinds"))
     assert kinds["unknown"] == [{"name": "robot", "total": 1}]
-    assert {one["name"]: one["total"] for one in kinds["kinds"]}["channel"] == 1
+    assert {kind["name"]: kind["total"] for kind in kinds["kinds"]}["channel"] == 1
     assert (await done(client.get("/api/v1/channels/ops")))["used_by"] == ["robot/default/r2"]
     assert door.history.wait_for(door.store.index, 60)
     with door.history.cursor() as db:
@@ -94,36 +98,36 @@ async def test_a_kind_that_only_newer_nodes_know_breaks_nothing(
     assert '"arms":2' in str(row)
 
 
-async def test_who_was_told_and_who_answered_is_a_query(
+async def test_a_built_in_query_lists_notifications_and_acknowledgements(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     now = door.clock.now_us()
     begun = incident(opened_us=now, last_us=now)
     sent = begun.message("channel/default/ops", NotificationReason.OPENED, now)
     sent = structs.replace(sent, due_us=None, delivered_us=now, attempts=1)
-    for one in (begun, structs.replace(begun, messages=(sent,))):
-        door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=(one,)))
+    for record in (begun, structs.replace(begun, messages=(sent,))):
+        door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=(record,)))
     path = f"/api/v1/incidents/{begun.id}/acknowledge"
     await done(client.post(path, headers={"X-Chronos-Actor": "ann"}))
     assert door.history.wait_for(door.store.index, 60)
     door.export()
     query = await done(client.get("/api/v1/queries/who-was-told"))
-    asked = {"sql": query["sql"], "parameters": {"hours": {"type": "integer", "value": 24}}}
-    found = await done(client.post("/api/v1/sql", json=asked))
+    body = {"sql": query["sql"], "parameters": {"hours": {"type": "integer", "value": 24}}}
+    result = await done(client.post("/api/v1/sql", json=body))
     (row,) = [
-        dict(zip([c["name"] for c in found["columns"]], r, strict=True)) for r in found["rows"]
+        dict(zip([c["name"] for c in result["columns"]], r, strict=True)) for r in result["rows"]
     ]
     assert (row["what"], row["told"], row["answered_by"]) == ("a failed", "default/ops", "ann")
     assert (row["state"], row["not_reached"]) == ("acknowledged", None)
 
 
-async def test_what_applying_would_change_is_shown(client: httpx.AsyncClient) -> None:
+async def test_a_detailed_dry_run_shows_before_and_after(client: httpx.AsyncClient) -> None:
     await done(client.post("/api/v1/channels", json=CHANNEL))
     job = {"name": "a", "schedule": "@daily", "webhook": {"url": "http://h/"}}
-    given = [job, {"kind": "channel", "description": "chat"} | CHANNEL, {"kind": "rota"} | ROTA]
+    documents = [job, {"kind": "channel", "description": "chat"} | CHANNEL, {"kind": "rota"} | ROTA]
     params = {"dry_run": "true", "detail": "true"}
-    found = await done(client.post("/api/v1/apply", json={"documents": given}, params=params))
-    new, channel, rota = found["documents"]
+    plan = await done(client.post("/api/v1/apply", json={"documents": documents}, params=params))
+    new, channel, rota = plan["documents"]
     assert (new["before"], new["after"]["schedule"]) == (None, "@daily")
     assert channel["after"] == channel["before"] | {"description": "chat"}
     assert (rota["before"], rota["after"]["channels"]) == (None, ["ops"])

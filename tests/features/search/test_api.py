@@ -12,23 +12,25 @@ from tests.features.executions.test_api import JOB, trigger
 from tests.kit.door import Door
 
 
-async def found(client: httpx.AsyncClient, words: str, **more: Any) -> list[dict[str, Any]]:
-    answer = await client.get("/api/v1/search", params={"q": words, **more})
-    assert answer.status_code == 200, answer.text
-    results: list[dict[str, Any]] = answer.json()["data"]["results"]
+async def found(client: httpx.AsyncClient, query: str, **params: Any) -> list[dict[str, Any]]:
+    response = await client.get("/api/v1/search", params={"q": query, **params})
+    assert response.status_code == 200, response.text
+    results: list[dict[str, Any]] = response.json()["data"]["results"]
     return results
 
 
 async def test_jobs_are_found_by_name_namespace_and_tag(client: httpx.AsyncClient) -> None:
     job = {**JOB, "namespace": "shop", "tags": {"team": "billing"}}
     await client.post("/api/v1/jobs", json=job)
-    for words in ("nightly", "shop nightly", "billing"):
+    for query in ("nightly", "shop nightly", "billing"):
         assert ("job", "nightly") in {
-            (one["kind"], one["title"]) for one in await found(client, words)
+            (result["kind"], result["title"]) for result in await found(client, query)
         }
 
 
-async def test_an_action_leads_to_the_job_and_does_nothing(client: httpx.AsyncClient) -> None:
+async def test_an_action_result_links_to_the_job_without_changing_it(
+    client: httpx.AsyncClient,
+) -> None:
     job = (await client.post("/api/v1/jobs", json=JOB)).json()["data"]
     first = (await found(client, "pause job nightly"))[0]
     assert (first["kind"], first["title"], first["page"]) == ("action", "Pause nightly", "job")
@@ -38,7 +40,7 @@ async def test_an_action_leads_to_the_job_and_does_nothing(client: httpx.AsyncCl
 
 async def test_pages_templates_and_actions_are_found(client: httpx.AsyncClient) -> None:
     assert (await found(client, "timeline"))[0]["page"] == "timeline"
-    assert "template" in {one["kind"] for one in await found(client, "slack")}
+    assert "template" in {result["kind"] for result in await found(client, "slack")}
     assert (await found(client, "new job"))[0]["page"] == "editor"
 
 
@@ -50,50 +52,50 @@ async def test_a_run_is_found_by_its_id_and_failures_by_their_job(
     door.begin(identity)
     door.finish(identity, AttemptOutcome.FAILED)
     await client.get(f"/api/v1/executions/{identity}")
-    for words in (identity, identity[:12], "nightly failed"):
-        assert identity in {one["params"].get("id") for one in await found(client, words)}
+    for query in (identity, identity[:12], "nightly failed"):
+        assert identity in {result["params"].get("id") for result in await found(client, query)}
 
 
-async def test_a_finding_is_found_by_what_it_says_and_by_its_job(
+async def test_an_anomaly_is_found_by_its_text_and_its_job(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     job = (await client.post("/api/v1/jobs", json=JOB)).json()["data"]
-    made = replace(make_finding(), job_id=job["id"], detector="shared_failure")
-    door.store.apply(RecordFindings(findings=(made,)))
-    for words in ("shared failure", "nightly finding"):
-        (one,) = [one for one in await found(client, words) if one["kind"] == "finding"]
-        assert (one["page"], one["params"]) == ("anomalies", {"finding": made.id})
+    anomaly = replace(make_finding(), job_id=job["id"], detector="shared_failure")
+    door.store.apply(RecordFindings(findings=(anomaly,)))
+    for query in ("shared failure", "nightly finding"):
+        (match,) = [result for result in await found(client, query) if result["kind"] == "finding"]
+        assert (match["page"], match["params"]) == ("anomalies", {"finding": anomaly.id})
 
 
-async def test_a_search_is_bounded(client: httpx.AsyncClient) -> None:
+async def test_result_count_and_query_length_are_limited(client: httpx.AsyncClient) -> None:
     assert len(await found(client, "", limit=3)) == 3
-    answer = await client.get("/api/v1/search", params={"q": "x" * 201})
-    assert answer.status_code == 400
-    assert answer.json()["error"]["details"][0]["field"] == "q"
+    response = await client.get("/api/v1/search", params={"q": "x" * 201})
+    assert response.status_code == 400
+    assert response.json()["error"]["details"][0]["field"] == "q"
 
 
-async def test_what_a_question_asks_for_is_said_back_and_can_be_taken_away(
+async def test_parsed_filters_are_returned_and_removable(
     client: httpx.AsyncClient,
 ) -> None:
     await client.post("/api/v1/jobs", json={**JOB, "tags": {"team": "billing"}, "enabled": False})
     question = "paused nightly of team billing"
-    answer = (await client.get("/api/v1/search", params={"q": question})).json()["data"]
-    assert [(one["text"], one["without"]) for one in answer["filters"]] == [
+    data = (await client.get("/api/v1/search", params={"q": question})).json()["data"]
+    assert [(item["text"], item["without"]) for item in data["filters"]] == [
         ("paused", "nightly of team billing"),
         ("nightly", "paused of team billing"),
         ("team billing", "paused nightly"),
     ]
-    assert answer["results"][0]["title"] == "nightly"
-    assert answer["note"].startswith("keyword search only")
+    assert data["results"][0]["title"] == "nightly"
+    assert data["note"].startswith("keyword search only")
 
 
-async def test_text_that_looks_like_markup_or_sql_stays_text(client: httpx.AsyncClient) -> None:
+async def test_markup_and_sql_in_a_query_are_plain_text(client: httpx.AsyncClient) -> None:
     description = "<img src=x onerror=alert(1)> '; DROP TABLE jobs --"
     await client.post("/api/v1/jobs", json={**JOB, "description": description})
-    for words in ("onerror alert", "'; DROP TABLE jobs --", 'since:"\x00" %_\\', "team:'"):
-        answer = await client.get("/api/v1/search", params={"q": words})
-        assert answer.status_code == 200
-    assert "nightly" in {one["title"] for one in await found(client, "onerror")}
+    for query in ("onerror alert", "'; DROP TABLE jobs --", 'since:"\x00" %_\\', "team:'"):
+        response = await client.get("/api/v1/search", params={"q": query})
+        assert response.status_code == 200
+    assert "nightly" in {result["title"] for result in await found(client, "onerror")}
 
 
 async def test_pages_of_the_manual_are_found_and_read(client: httpx.AsyncClient) -> None:
@@ -105,7 +107,7 @@ async def test_pages_of_the_manual_are_found_and_read(client: httpx.AsyncClient)
         assert (await client.get(f"/api/v1/manual/{name}")).status_code == 404
 
 
-async def test_runs_are_found_by_what_their_job_is_for(
+async def test_runs_are_found_by_their_job_description(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     document = {**JOB, "description": "Copies the orders.", "retry_policy": {"max_attempts": 1}}
@@ -115,7 +117,9 @@ async def test_runs_are_found_by_what_their_job_is_for(
     door.finish(identity, AttemptOutcome.FAILED)
     await client.get(f"/api/v1/executions/{identity}")
     runs = [
-        one for one in await found(client, "failed runs of orders") if one["kind"] == "execution"
+        result
+        for result in await found(client, "failed runs of orders")
+        if result["kind"] == "execution"
     ]
-    assert [one["params"]["id"] for one in runs] == [identity]
+    assert [run["params"]["id"] for run in runs] == [identity]
     assert not await found(client, "failed runs of orders since:2999-01-01")

@@ -18,7 +18,7 @@ MODEL = "Xenova/all-MiniLM-L6-v2"
 
 @asynccontextmanager
 async def learned(model: str, folder: Path) -> AsyncIterator[Asked]:
-    """A cluster whose texts a real model has learned."""
+    """Yield a search fixture whose texts have been embedded by a real model."""
     embedder = Embedder(model, folder)
     cluster = Asked(embedder.meanings)
     embedder.refresh = cluster.finder.refresh
@@ -32,7 +32,7 @@ async def learned(model: str, folder: Path) -> AsyncIterator[Asked]:
 
 
 @pytest.mark.external
-async def test_a_small_model_finds_what_words_do_not(tmp_path: Path) -> None:
+async def test_a_small_model_finds_what_keyword_search_misses(tmp_path: Path) -> None:
     async with learned(MODEL, tmp_path) as cluster:
 
         def hits() -> int:
@@ -40,21 +40,21 @@ async def test_a_small_model_finds_what_words_do_not(tmp_path: Path) -> None:
 
         assert await asyncio.to_thread(hits) >= 120
 
-    async with learned(MODEL, tmp_path) as again:  # from the cache
-        answer = await asyncio.to_thread(again.finder.find, "wages", again.seen, 5)
-        assert "payroll" in [one.title for one in answer.results]
-        assert not answer.note
+    async with learned(MODEL, tmp_path) as restarted:  # from the cache
+        response = await asyncio.to_thread(restarted.finder.find, "wages", restarted.seen, 5)
+        assert "payroll" in [result.title for result in response.results]
+        assert not response.note
 
     (folder,) = (tmp_path / "models").glob("models--*/snapshots/*")
     (vectors,) = embed(tmp_path, EmbeddingRequest(str(folder), ["one", "two"]))
     assert len(vectors.data) == 2 * 4 * vectors.width
 
 
-async def test_a_folder_without_a_model_leaves_the_words_and_is_named(tmp_path: Path) -> None:
+async def test_a_directory_without_a_model_falls_back_to_keyword_search(tmp_path: Path) -> None:
     embedder = Embedder(str(tmp_path), tmp_path)
     cluster = Asked(embedder.meanings)
     with pytest.raises(InvalidDocument, match=r"tokenizer\.json"):
         await embedder.serve()
-    answer = await asyncio.to_thread(cluster.finder.find, "payroll", cluster.seen, 5)
-    assert answer.results[0].title == "payroll"
-    assert answer.note.startswith("keyword search only")
+    response = await asyncio.to_thread(cluster.finder.find, "payroll", cluster.seen, 5)
+    assert response.results[0].title == "payroll"
+    assert response.note.startswith("keyword search only")

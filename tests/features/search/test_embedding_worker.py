@@ -1,4 +1,4 @@
-"""The process that computes embeddings."""
+"""Tests for the subprocess that computes embeddings."""
 
 from __future__ import annotations
 

@@ -32,10 +32,10 @@ def asked(question: str) -> SearchQuery:
         ("how do I pause a job", "kind:manual", "pause a job"),
     ],
 )
-def test_filters_are_understood(question: str, filters: str, words: str) -> None:
-    found = asked(question)
-    assert " ".join(f"{one.key}:{one.value}" for one in found.filters) == filters
-    assert found.words == words
+def test_filters_are_parsed(question: str, filters: str, words: str) -> None:
+    query = asked(question)
+    assert " ".join(f"{item.key}:{item.value}" for item in query.filters) == filters
+    assert query.words == words
 
 
 @pytest.mark.parametrize(
@@ -52,7 +52,7 @@ def test_filters_are_understood(question: str, filters: str, words: str) -> None
         "failing-disks",
     ],
 )
-def test_what_names_nothing_stays_words(question: str) -> None:
+def test_text_that_is_not_a_filter_stays_keywords(question: str) -> None:
     assert (asked(question).filters, asked(question).words) == ((), question)
 
 
@@ -69,13 +69,13 @@ def test_what_names_nothing_stays_words(question: str) -> None:
         ("since:2027-01-31T10:00", "2027-01-31T10:00:00Z"),
     ],
 )
-def test_moments_are_counted_from_now(said: str, since: str) -> None:
+def test_relative_times_are_resolved_against_now(said: str, since: str) -> None:
     assert asked(f"orders {said}").value("since") == since
 
 
-def test_each_filter_can_be_taken_away() -> None:
-    found = asked("failing backups of team shop")
-    assert [found.without(one) for one in found.filters] == [
+def test_each_filter_can_be_removed() -> None:
+    query = asked("failing backups of team shop")
+    assert [query.without(item) for item in query.filters] == [
         "backups of team shop",
         "failing backups",
     ]
@@ -94,15 +94,15 @@ def test_each_filter_can_be_taken_away() -> None:
         ("0 4 1 1 *", "UTC", "yearly", True),
     ],
 )
-def test_a_rhythm_is_that_of_the_schedule(
+def test_the_frequency_is_derived_from_the_schedule(
     schedule: str, zone: str, rhythm: str, is_nightly: bool
 ) -> None:
-    found = frequency_of(Timing(text=schedule, timezone=zone))
+    frequency = frequency_of(Timing(text=schedule, timezone=zone))
     least, most = interval_range(rhythm)
-    assert least <= found.period_s <= most
-    assert found.is_nightly == is_nightly or schedule.startswith("@every")
+    assert least <= frequency.period_s <= most
+    assert frequency.is_nightly == is_nightly or schedule.startswith("@every")
 
 
 @pytest.mark.parametrize("schedule", ["@manually", "@at 2027-01-01T09:00:00Z", "no schedule"])
-def test_what_fires_at_most_once_has_none(schedule: str) -> None:
+def test_a_schedule_that_fires_at_most_once_has_no_frequency(schedule: str) -> None:
     assert frequency_of(Timing(text=schedule)).period_s == 0

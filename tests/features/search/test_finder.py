@@ -19,43 +19,43 @@ def cluster() -> Asked:
     return Asked()
 
 
-def test_words_alone_answer_most_questions_that_were_written_before(cluster: Asked) -> None:
+def test_keyword_search_answers_most_benchmark_questions(cluster: Asked) -> None:
     hits = sum(bool(right & {*cluster.names(question)}) for question, right in questions())
     assert len(questions()) >= 100
     assert hits >= 85
 
 
-def test_filters_leave_only_what_they_ask_for(cluster: Asked) -> None:
-    found = cluster.results("failing nightly backups of orders")
-    assert found[0].title == "pg-dump-orders"
-    assert {one.title for one in cluster.results("paused jobs of team sre", 50)} == {
+def test_filters_restrict_the_results(cluster: Asked) -> None:
+    results = cluster.results("failing nightly backups of orders")
+    assert results[0].title == "pg-dump-orders"
+    assert {result.title for result in cluster.results("paused jobs of team sre", 50)} == {
         "terraform-drift"
     }
-    assert {one.kind for one in cluster.results("template slack")} == {"template"}
+    assert {result.kind for result in cluster.results("template slack")} == {"template"}
 
 
-def test_words_that_say_nothing_find_nothing(cluster: Asked) -> None:
+def test_stop_words_and_empty_queries_match_no_jobs(cluster: Asked) -> None:
     assert cluster.results("no such thing") == []
-    assert {one.kind for one in cluster.results("", 50)} <= {"page", "action"}
+    assert {result.kind for result in cluster.results("", 50)} <= {"page", "action"}
 
 
-def test_what_is_called_like_a_filter_is_found_by_its_name(cluster: Asked) -> None:
+def test_a_job_named_like_a_filter_is_found_by_name(cluster: Asked) -> None:
     assert "failed-logins" in cluster.names("failed logins")
 
 
-def test_what_somebody_may_not_see_is_neither_found_nor_known() -> None:
+def test_results_and_filters_reveal_nothing_the_caller_cannot_read() -> None:
     cluster = Asked()
     grant = Grant(("job:read", "execution:read"), NamespaceSet(frozenset({"hr"})))
     cluster.seen = replace(cluster.seen, access=Access([grant]))
     for question in ("jobs", "failing jobs", "orders", "payroll", "jobs in shop"):
-        found = cluster.results(question, 50)
-        jobs = [one for one in found if one.kind == "job"]
-        assert all(one.detail.startswith("hr ·") for one in jobs), question
-    answer = cluster.finder.find("anything in shop", cluster.seen, 5)
-    assert answer.asked.filters == ()
+        results = cluster.results(question, 50)
+        jobs = [result for result in results if result.kind == "job"]
+        assert all(job.detail.startswith("hr ·") for job in jobs), question
+    response = cluster.finder.find("anything in shop", cluster.seen, 5)
+    assert response.asked.filters == ()
 
 
-def test_changes_of_jobs_are_followed() -> None:
+def test_the_index_follows_job_changes() -> None:
     cluster = Asked()
     view = cluster.seen.view
     (job,) = [job for job in view.jobs() if job.name == "payroll"]
@@ -69,7 +69,7 @@ def test_changes_of_jobs_are_followed() -> None:
     assert "zebra-feeding" not in cluster.names("zebra")
 
 
-def test_of_many_jobs_some_answer_at_once_and_the_others_soon(monkeypatch) -> None:
+def test_partial_results_are_returned_while_indexing(monkeypatch) -> None:
     monkeypatch.setattr(jobs, "INDEX_BATCH_SIZE", 40)
     cluster = Asked()
     first = cluster.finder.find("payroll", cluster.seen, 5)
@@ -79,7 +79,7 @@ def test_of_many_jobs_some_answer_at_once_and_the_others_soon(monkeypatch) -> No
     assert (again.results[0].title, again.note) == ("payroll", NO_MODEL)
 
 
-def test_many_edits_leave_what_is_there(monkeypatch) -> None:
+def test_stale_rows_are_removed_after_many_edits(monkeypatch) -> None:
     monkeypatch.setattr(jobs, "STALE_ROWS_MAX", 10)
     cluster = Asked(EmbeddingStore(lambda _text: np.array([1, 0], np.float32)))
     view = cluster.seen.view
@@ -95,11 +95,11 @@ def test_many_edits_leave_what_is_there(monkeypatch) -> None:
     assert {text.partition("zebra")[2][:1] for text in texts} == {"", "4"}
 
 
-def test_a_node_without_a_model_says_so(cluster: Asked) -> None:
+def test_a_node_without_a_model_returns_a_note(cluster: Asked) -> None:
     assert cluster.finder.find("orders", cluster.seen, 5).note == NO_MODEL
 
 
-def test_what_means_the_same_is_found_without_a_common_word() -> None:
+def test_semantic_search_finds_synonyms() -> None:
     def mean(text: str) -> np.ndarray:
         return np.array([1, 0] if "payroll" in text or text == "wages" else [0, 1], np.float32)
 
@@ -111,19 +111,19 @@ def test_what_means_the_same_is_found_without_a_common_word() -> None:
     assert next(cluster.names("wages")) == "payroll"
 
 
-def test_what_was_learned_is_kept_and_a_damaged_file_says_nothing(tmp_path) -> None:
+def test_embeddings_are_persisted_and_a_corrupt_file_is_ignored(tmp_path) -> None:
     def ask(_text: str) -> np.ndarray:
         return np.array([1, 0], np.float32)
 
-    first, again = EmbeddingStore(ask), EmbeddingStore(ask)
+    first, reloaded = EmbeddingStore(ask), EmbeddingStore(ask)
     number = first.number("a text")
     first.learn(first.waiting(1), np.array([[1, 0]], np.float32))
     file = tmp_path / "meanings.npz"
     first.write(file)
-    again.read(file)
-    assert again.number("a text") == number
-    assert again.waiting(1) == {}
-    likeness, _ = again.similarities("x")
+    reloaded.read(file)
+    assert reloaded.number("a text") == number
+    assert reloaded.waiting(1) == {}
+    likeness, _ = reloaded.similarities("x")
     assert likeness is not None
     assert likeness[number] == 1
     file.write_bytes(file.read_bytes()[:100])
@@ -133,16 +133,16 @@ def test_what_was_learned_is_kept_and_a_damaged_file_says_nothing(tmp_path) -> N
     assert len(other.waiting(1)) == 1
 
 
-def test_while_a_model_is_busy_words_answer_and_the_reason_is_said() -> None:
+def test_a_busy_model_falls_back_to_keywords_with_a_note() -> None:
     def ask(_text: str) -> np.ndarray:
         raise EmbeddingUnavailable("the model is busy")
 
     cluster = Asked(EmbeddingStore(ask))
-    answer = cluster.finder.find("payroll", cluster.seen, 5)
-    assert (answer.results[0].title, "busy" in answer.note) == ("payroll", True)
+    response = cluster.finder.find("payroll", cluster.seen, 5)
+    assert (response.results[0].title, "busy" in response.note) == ("payroll", True)
 
 
-def test_what_nobody_has_any_more_makes_room_for_others() -> None:
+def test_released_embedding_slots_are_reused() -> None:
     meanings = EmbeddingStore(lambda _text: np.array([1, 0], np.float32))
     first, second = meanings.number("one"), meanings.number("two")
     assert meanings.number("one") == first
@@ -159,7 +159,7 @@ def test_what_nobody_has_any_more_makes_room_for_others() -> None:
     assert (likeness[first], likeness[second]) == (0, 1)
 
 
-def test_a_job_that_comes_while_a_question_is_asked_does_no_harm() -> None:
+def test_a_refresh_during_a_search_is_safe() -> None:
     cluster = Asked()
 
     def ask(_text: str) -> np.ndarray:
@@ -173,7 +173,7 @@ def test_a_job_that_comes_while_a_question_is_asked_does_no_harm() -> None:
     assert "payroll" in cluster.names("payroll")
 
 
-def test_how_words_are_weighed_says_nothing_of_what_is_not_seen() -> None:
+def test_scores_do_not_depend_on_jobs_the_caller_cannot_read() -> None:
     grant = Grant(("job:read", "execution:read"), NamespaceSet(frozenset({"hr"})))
     scores = []
     for hidden in ("payroll-of-others", "something"):
@@ -184,5 +184,5 @@ def test_how_words_are_weighed_says_nothing_of_what_is_not_seen() -> None:
             spec = changed(job.spec, name=f"{hidden}-{job.name}")
             view._state.jobs[job.id] = changed(job, spec=spec)
         view.changed(jobs=True, resources=False)
-        scores.append([one.score for one in cluster.results("payroll chart")])
+        scores.append([result.score for result in cluster.results("payroll chart")])
     assert scores[0] == scores[1]

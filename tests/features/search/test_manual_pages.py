@@ -1,4 +1,4 @@
-"""A page of the manual is drawn, and its links stay in the console."""
+"""Tests that the console renders manual pages and rewrites their links."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ See [disks](install.md#disk), [why](../adr/0001-four-floors.md) and [more](https
 
 def test_a_page_is_shown_with_its_links(pages: Any, recorder: Any) -> None:
     recorder.answers["manual"] = lambda name: {"name": name, "text": TEXT}
-    shown = texts(pages.open("understand.manual", topic="how-to/pause-jobs"))
+    text = texts(pages.open("understand.manual", topic="how-to/pause-jobs"))
     assert recorder.called("manual") == [(("how-to/pause-jobs",), {})]
-    assert "Pause jobs" in shown
-    assert "[disks](manual?topic=how-to/install), why and [more](https://example.com/a)" in shown
-    assert "images" not in shown
+    assert "Pause jobs" in text
+    assert "[disks](manual?topic=how-to/install), why and [more](https://example.com/a)" in text
+    assert "images" not in text

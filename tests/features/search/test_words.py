@@ -22,7 +22,7 @@ def test_every_word_must_be_found() -> None:
         ("b-a-c-k-u-p", "report"),
     ],
 )
-def test_whole_words_come_before_beginnings_parts_and_letters(better: str, worse: str) -> None:
+def test_whole_words_outrank_prefixes_substrings_and_subsequences(better: str, worse: str) -> None:
     assert score(["backup"], better) > score(["backup"], worse)
 
 
@@ -30,21 +30,23 @@ def test_the_title_counts_more_than_the_rest() -> None:
     assert score(["data"], "data", "x") > score(["data"], "x", "data") > 0
 
 
-def test_words_are_bounded() -> None:
+def test_the_number_of_query_words_is_limited() -> None:
     assert len(query_words("a " * 500)) == 8
 
 
-def test_a_new_page_is_found_by_itself(tmp_path: Path) -> None:
+def test_a_new_page_is_discovered_automatically(tmp_path: Path) -> None:
     (tmp_path / "costs.py").write_text(
         '"""Costs: what runs cost."""\nPAGE = Page("Costs", "i", 1, "Build", keywords="money")\n'
     )
     (tmp_path / "detail.py").write_text('PAGE = Page("Detail", "i", 1, "Build", hidden=True)\n')
-    (found,) = [one for one in palette_destinations(tmp_path) if one not in ACTIONS]
-    assert (found.title, found.page, found.words) == ("Costs", "costs", "money")
-    assert found.detail == "What runs cost."
+    (page,) = [
+        destination for destination in palette_destinations(tmp_path) if destination not in ACTIONS
+    ]
+    assert (page.title, page.page, page.words) == ("Costs", "costs", "money")
+    assert page.detail == "What runs cost."
 
 
 def test_the_pages_of_the_console_are_found() -> None:
     assert {"timeline", "jobs", "sql", "anomalies"} <= {
-        place.page for place in palette_destinations()
+        destination.page for destination in palette_destinations()
     }

@@ -1,4 +1,4 @@
-"""Secrets over REST: written once, shown never, kept while a job names them."""
+"""Tests for secrets over REST: write-only values, references and allowed hosts."""
 
 from __future__ import annotations
 
@@ -28,30 +28,34 @@ def value(door: Door, name: str = "default/slack") -> str:
     return open_secret(door.store.view, door.keyring, name).value
 
 
-async def test_a_secret_is_kept_and_not_shown(door: Door, client: httpx.AsyncClient) -> None:
-    made = await client.post(SECRETS, json=SLACK)
-    assert made.status_code == 201, made.text
-    assert made.headers["location"] == f"{SECRETS}/default/slack"
-    shown = made.json()["data"]
-    assert (shown["value"], shown["description"], shown["version"]) == ("***", "the chat", 1)
+async def test_a_secret_is_stored_encrypted_and_redacted(
+    door: Door, client: httpx.AsyncClient
+) -> None:
+    created = await client.post(SECRETS, json=SLACK)
+    assert created.status_code == 201, created.text
+    assert created.headers["location"] == f"{SECRETS}/default/slack"
+    secret = created.json()["data"]
+    assert (secret["value"], secret["description"], secret["version"]) == ("***", "the chat", 1)
     listed = (await client.get(SECRETS)).json()["data"]
-    assert listed == {"secrets": [shown], "total": 1}
+    assert listed == {"secrets": [secret], "total": 1}
     assert value(door) == "xoxb-s3cret"
     assert "s3cret" not in door.replica.state_bytes().decode()
     assert (await client.post(SECRETS, json=SLACK)).status_code == 409
 
 
-async def test_what_is_hidden_stays_as_it_is(door: Door, client: httpx.AsyncClient) -> None:
-    shown = (await client.post(SECRETS, json=SLACK)).json()["data"]
+async def test_writing_back_a_redacted_value_keeps_the_secret(
+    door: Door, client: httpx.AsyncClient
+) -> None:
+    secret = (await client.post(SECRETS, json=SLACK)).json()["data"]
     path = f"{SECRETS}/slack"
-    edited = await client.put(path, json=shown | {"description": "else"})
+    edited = await client.put(path, json=secret | {"description": "else"})
     assert edited.json()["data"]["version"] == 2, edited.text
     assert value(door) == "xoxb-s3cret"
     await client.patch(path, json={"value": "new"})
     assert value(door) == "new"
     again = await client.patch(path, json={"value": "new"})
     assert again.json()["data"]["version"] == 3
-    stale = await client.put(path, json=shown, headers={"If-Match": '"1"'})
+    stale = await client.put(path, json=secret, headers={"If-Match": '"1"'})
     assert stale.status_code == 409
     hidden = await client.post(SECRETS, json={"name": "b", "value": "***"})
     assert hidden.json()["error"]["details"][0]["reason"] == (
@@ -59,10 +63,10 @@ async def test_what_is_hidden_stays_as_it_is(door: Door, client: httpx.AsyncClie
     )
 
 
-async def test_each_fault_of_a_document_is_named(client: httpx.AsyncClient) -> None:
-    answer = await client.post(SECRETS, json={"name": "a b", "valeu": "x", "kind": "query"})
-    faults = {one["field"]: one["reason"] for one in answer.json()["error"]["details"]}
-    assert faults == {
+async def test_each_validation_error_names_its_field(client: httpx.AsyncClient) -> None:
+    response = await client.post(SECRETS, json={"name": "a b", "valeu": "x", "kind": "query"})
+    errors = {detail["field"]: detail["reason"] for detail in response.json()["error"]["details"]}
+    assert errors == {
         "kind": "'query' is not secret",
         "name": "'a b' is not a name",
         "value": "is missing",
@@ -76,7 +80,7 @@ async def test_each_fault_of_a_document_is_named(client: httpx.AsyncClient) -> N
     }
 
 
-async def test_secrets_in_the_text_of_jobs_are_kept_apart(
+async def test_inline_secrets_are_extracted_from_jobs(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     webhook = {
@@ -92,7 +96,7 @@ async def test_secrets_in_the_text_of_jobs_are_kept_apart(
     assert door.store.view.job("default/a") == before
     moved = await client.post(path, json={"jobs": ["default/a"]})
     assert moved.json()["data"] == would, moved.text
-    assert [one["secret"] for one in would["moved"]] == [
+    assert [item["secret"] for item in would["moved"]] == [
         *("a-token", "a-token-2", "a-token", "a-password"),
     ]
     job = door.store.view.job("default/a")
@@ -104,7 +108,7 @@ async def test_secrets_in_the_text_of_jobs_are_kept_apart(
     assert (await client.post(path, json={})).json()["data"] == {"moved": [], "more": False}
 
 
-async def test_a_secret_stays_while_a_job_names_it(client: httpx.AsyncClient) -> None:
+async def test_a_referenced_secret_cannot_be_deleted(client: httpx.AsyncClient) -> None:
     refused = await client.post("/api/v1/jobs", json=JOB)
     assert (refused.status_code, refused.json()["error"]["message"]) == (
         409,
@@ -113,25 +117,25 @@ async def test_a_secret_stays_while_a_job_names_it(client: httpx.AsyncClient) ->
     await client.post(SECRETS, json=SLACK)
     job = await client.post("/api/v1/jobs", json=JOB)
     assert job.json()["data"]["webhook"]["auth"]["token"] == "${secret:slack}"
-    shown = (await client.get(f"{SECRETS}/default/slack")).json()["data"]
-    assert shown["used_by"] == ["default/a"]
+    secret = (await client.get(f"{SECRETS}/default/slack")).json()["data"]
+    assert secret["used_by"] == ["default/a"]
     assert (await client.delete(f"{SECRETS}/slack")).status_code == 409
     await client.delete("/api/v1/jobs/default/a")
     assert (await client.delete(f"{SECRETS}/slack")).status_code == 200
     assert (await client.get(f"{SECRETS}/slack")).status_code == 404
 
 
-async def test_a_job_sends_a_secret_to_its_hosts_only(client: httpx.AsyncClient) -> None:
+async def test_a_secret_is_sent_only_to_its_allowed_hosts(client: httpx.AsyncClient) -> None:
     wrong = await client.post(SECRETS, json=SLACK | {"hosts": ["https://a.example/x"]})
     assert wrong.json()["error"]["details"][0]["field"] == "hosts"
-    made = await client.post(SECRETS, json=SLACK | {"hosts": ["*.slack.com", "127.0.0.1:9"]})
-    assert made.json()["data"]["hosts"] == ["*.slack.com", "127.0.0.1:9"]
+    created = await client.post(SECRETS, json=SLACK | {"hosts": ["*.slack.com", "127.0.0.1:9"]})
+    assert created.json()["data"]["hosts"] == ["*.slack.com", "127.0.0.1:9"]
     assert (await client.post("/api/v1/jobs", json=JOB)).status_code == 201
 
     async def refused(method: str, path: str, body: dict[str, Any]) -> str:
-        answer = await client.request(method, f"/api/v1/jobs/{path}", json=body)
-        assert answer.status_code == 409, answer.text
-        return str(answer.json()["error"]["details"][0]["reason"])
+        response = await client.request(method, f"/api/v1/jobs/{path}", json=body)
+        assert response.status_code == 409, response.text
+        return str(response.json()["error"]["details"][0]["reason"])
 
     home = "home.test:443 is not among the hosts of the secret default/slack"
     for url, reason in (
@@ -144,11 +148,13 @@ async def test_a_job_sends_a_secret_to_its_hosts_only(client: httpx.AsyncClient)
     moved = {"status_url": "https://home.test/{execution_id}"}
     assert await refused("PATCH", "default/a", {"webhook": moved}) == home
     at_run = {"url": "https://${secret:slack}@home.test/"}
-    answer = await client.patch("/api/v1/jobs/default/a", json={"webhook": at_run})
-    assert answer.status_code == 200, "which host that is shows when it is sent"
+    response = await client.patch("/api/v1/jobs/default/a", json={"webhook": at_run})
+    assert response.status_code == 200, "which host that is shows when it is sent"
 
 
-async def test_a_run_again_sends_no_secret_elsewhere(door: Door, client: httpx.AsyncClient) -> None:
+async def test_a_replay_cannot_send_a_secret_to_another_host(
+    door: Door, client: httpx.AsyncClient
+) -> None:
     await client.post(SECRETS, json=SLACK | {"hosts": ["127.0.0.1"]})
     await client.post("/api/v1/jobs", json=JOB)
     run = (await client.post("/api/v1/jobs/default/a/trigger")).json()["data"]["id"]
@@ -161,10 +167,12 @@ async def test_a_run_again_sends_no_secret_elsewhere(door: Door, client: httpx.A
     assert (await client.post(path, json={})).status_code == 200
 
 
-def test_a_job_that_moves_needs_the_secrets_of_where_it_goes() -> None:
+def test_moving_a_job_requires_secret_permission_in_the_new_namespace() -> None:
     webhook = JOB["webhook"]
-    here, there = (spec("a", webhook=webhook, namespace=place) for place in ("here", "there"))
-    assert [*target_needs(here, here)] == []
-    assert [(one.permission, one.namespace) for one in target_needs(there, here)] == [
+    original, moved = (
+        spec("a", webhook=webhook, namespace=namespace) for namespace in ("here", "there")
+    )
+    assert [*target_needs(original, original)] == []
+    assert [(need.permission, need.namespace) for need in target_needs(moved, original)] == [
         ("secret:use", "there")
     ]

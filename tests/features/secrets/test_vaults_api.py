@@ -1,4 +1,4 @@
-"""Vaults over REST: who may name their secrets, where these may go, and whether they answer."""
+"""Tests for vaults over REST: allowed namespaces, allowed hosts and connection checks."""
 
 from __future__ import annotations
 
@@ -29,20 +29,20 @@ def job(name: str = "a", token: str = "${secret:k8s/default/db#password}", **mor
 
 
 async def reason(client: httpx.AsyncClient, document: Any, path: str = JOBS) -> str:
-    answer = await client.post(path, json=document)
-    assert answer.status_code in (400, 409), answer.text
-    return str(answer.json()["error"]["details"][0]["reason"])
+    response = await client.post(path, json=document)
+    assert response.status_code in (400, 409), response.text
+    return str(response.json()["error"]["details"][0]["reason"])
 
 
-async def test_jobs_name_what_a_vault_has(
+async def test_jobs_reference_vault_secrets_within_allowed_namespaces_and_hosts(
     door: Door, client: httpx.AsyncClient, clouds: Clouds
 ) -> None:
     assert await reason(client, job()) == "there is no vault k8s"
     vault = {"name": "k8s", "provider": "kubernetes", "url": clouds.url}
     vault |= {"password": "canary-token", "namespaces": ["etl"], "hosts": ["127.0.0.1:9"]}
-    made = await client.post(VAULTS, json=vault)
-    assert made.status_code == 201, made.text
-    assert made.json()["data"]["password"] == "***"
+    created = await client.post(VAULTS, json=vault)
+    assert created.status_code == 201, created.text
+    assert created.json()["data"]["password"] == "***"
     assert "canary" not in door.replica.state_bytes().decode()
     opened = open_vault(door.store.view, door.keyring, "k8s")
     assert (opened.access.password, opened.namespaces) == ("canary-token", ("etl",))
@@ -58,35 +58,37 @@ async def test_jobs_name_what_a_vault_has(
     elsewhere["webhook"]["url"] = "http://127.0.0.1:10/"
     assert "127.0.0.1:10 is not among the hosts" in await reason(client, elsewhere)
 
-    shown = (await client.get(f"{VAULTS}/k8s")).json()["data"]
-    assert shown["used_by"] == ["etl/a"]
+    stored = (await client.get(f"{VAULTS}/k8s")).json()["data"]
+    assert stored["used_by"] == ["etl/a"]
     assert (await client.delete(f"{VAULTS}/k8s")).status_code == 409
 
 
-async def test_a_reference_in_a_url_is_shown_as_it_was_written(client: httpx.AsyncClient) -> None:
+async def test_a_secret_reference_in_a_url_is_not_redacted(client: httpx.AsyncClient) -> None:
     aws = {"provider": "aws", "region": "eu-west-1", "username": "AKIA", "password": "k"}
     assert (await client.post(VAULTS, json={"name": "aws"} | aws)).status_code == 201
     url = "http://127.0.0.1:9/?key=${secret:aws/prod/db#key}&token=t0p#x"
     webhook = {"url": url}
-    made = await client.post(JOBS, json=job(webhook=webhook))
-    shown = made.json()["data"]["webhook"]
-    assert shown["url"] == url.replace("t0p", "***")
-    again = await client.patch(f"{JOBS}/default/a", json={"webhook": shown, "description": "x"})
-    assert again.json()["data"]["webhook"]["url"] == shown["url"], again.text
+    created = await client.post(JOBS, json=job(webhook=webhook))
+    redacted = created.json()["data"]["webhook"]
+    assert redacted["url"] == url.replace("t0p", "***")
+    again = await client.patch(f"{JOBS}/default/a", json={"webhook": redacted, "description": "x"})
+    assert again.json()["data"]["webhook"]["url"] == redacted["url"], again.text
 
 
-async def test_a_vault_says_whether_it_answers(client: httpx.AsyncClient, clouds: Clouds) -> None:
+async def test_the_connection_check_reports_each_vaults_error(
+    client: httpx.AsyncClient, clouds: Clouds
+) -> None:
     vault = {"provider": "kubernetes", "url": clouds.url, "password": clouds.token()}
     await client.post(VAULTS, json=vault | {"name": "good"})
     await client.post(VAULTS, json=vault | {"name": "strange", "password": "canary-wrong"})
     await client.post(VAULTS, json=vault | {"name": "unset", "password": "${env:NO_TOKEN}"})
-    answer = (await client.get(f"{VAULTS}/-/answers")).json()["data"]["vaults"]
-    faults = {one["vault"]: one["fault"] for one in answer}
-    assert faults["good"] == ""
-    assert faults["strange"] == "the login is refused: Unauthorized"
-    assert "dispatcher.secrets.env of this node does not list NO_TOKEN" in faults["unset"]
-    one = await client.get(f"{VAULTS}/-/answers", params={"name": "good"})
-    assert [found["vault"] for found in one.json()["data"]["vaults"]] == ["good"]
+    checks = (await client.get(f"{VAULTS}/-/answers")).json()["data"]["vaults"]
+    errors = {check["vault"]: check["fault"] for check in checks}
+    assert errors["good"] == ""
+    assert errors["strange"] == "the login is refused: Unauthorized"
+    assert "dispatcher.secrets.env of this node does not list NO_TOKEN" in errors["unset"]
+    single = await client.get(f"{VAULTS}/-/answers", params={"name": "good"})
+    assert [check["vault"] for check in single.json()["data"]["vaults"]] == ["good"]
     assert (await client.get(f"{VAULTS}/-/answers?name=none")).status_code == 404
 
 
@@ -102,7 +104,7 @@ async def test_a_vault_says_whether_it_answers(client: httpx.AsyncClient, clouds
         ({"provider": "google", "project": "p", "hosts": ["https://x/"]}, "is not a valid host"),
     ],
 )
-async def test_each_fault_of_a_vault_is_said(
+async def test_an_invalid_vault_is_rejected_with_a_reason(
     client: httpx.AsyncClient, fields: dict[str, Any], fault: str
 ) -> None:
     assert fault in await reason(client, {"name": "v", **fields}, VAULTS)
@@ -121,13 +123,13 @@ async def test_a_connection_takes_its_password_from_a_vault(
         tried = await client.post("/api/v1/connections/mq/-/test")
         assert tried.status_code == 200, tried.text
         assert "/api/v1/namespaces/default/secrets/mq" in clouds.asked
-        for change, said in (
+        for change, message in (
             ({"hosts": ["other.test"]}, "is not among the hosts of the secret k8s/default/mq"),
             ({"namespaces": ["etl"]}, "is not for connections of the namespace default"),
         ):
-            await client.patch(f"{VAULTS}/k8s", json=change | {"description": said})
+            await client.patch(f"{VAULTS}/k8s", json=change | {"description": message})
             tried = await client.post("/api/v1/connections/mq/-/test")
             assert tried.status_code == 409
-            assert said in tried.text
+            assert message in tried.text
     finally:
         target.stop()

@@ -1,4 +1,4 @@
-"""`chronosctl vault`."""
+"""Tests for `chronosctl vault`."""
 
 from __future__ import annotations
 
@@ -8,12 +8,12 @@ from tests.kit.fixtures.cli import Run
 from tests.kit.servers.clouds import Clouds
 
 
-def test_a_vault_is_set_changed_and_tried(run: Run, served_door: Door) -> None:
+def test_a_vault_is_created_updated_and_tested(run: Run, served_door: Door) -> None:
     clouds = Clouds()
     try:
-        said = ("--provider", "kubernetes", "--url", clouds.url, "--namespace", "etl")
-        made = run("vault", "set", "k8s", *said, "--password", stdin=f"{clouds.token()}\n")
-        assert made.output == "k8s saved; try it: chronosctl vault test k8s\n"
+        options = ("--provider", "kubernetes", "--url", clouds.url, "--namespace", "etl")
+        created = run("vault", "set", "k8s", *options, "--password", stdin=f"{clouds.token()}\n")
+        assert created.output == "k8s saved; try it: chronosctl vault test k8s\n"
         assert run("vault", "set", "k8s", "--namespace", "", "--keep", "0s").exit_code == 0
         vault = open_vault(served_door.store.view, served_door.keyring, "k8s")
         assert (vault.namespaces, vault.keep_us) == ((), 0)

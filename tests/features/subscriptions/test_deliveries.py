@@ -1,4 +1,4 @@
-"""Events reach the programs of subscriptions: each, in order by key, and again when asked."""
+"""Tests for event subscriptions: delivery, ordering by key and redelivery."""
 
 from __future__ import annotations
 
@@ -27,14 +27,14 @@ KEY = "whsec_bXktc2VjcmV0LXNpZ25pbmcta2V5"
 
 
 async def until(condition: Callable[[], Any]) -> None:
-    """Wait until something holds."""
+    """Wait until the condition is true."""
     async with asyncio.timeout(30):
-        while not condition():  # noqa: ASYNC110  # threads change it
+        while not condition():  # noqa: ASYNC110  # set by other threads
             await asyncio.sleep(0.01)
 
 
 async def came_to(program: Program, path: str, count: int) -> list[dict[str, Any]]:
-    """What came there, once there are so many."""
+    """Wait until `count` events have arrived at the path, and return them."""
     await until(lambda: len(program.came[path]) >= count)
     return program.came[path]
 
@@ -52,7 +52,7 @@ def program(monkeypatch: pytest.MonkeyPatch) -> Any:
 
 @asynccontextmanager
 async def leading(door: Door) -> AsyncIterator[SubscriptionManager]:
-    """What the leader does."""
+    """Run the subscription manager as the leader would."""
     served = SubscriptionManager(
         "chronos-1",
         door.store,
@@ -75,49 +75,49 @@ async def leading(door: Door) -> AsyncIterator[SubscriptionManager]:
         await asyncio.gather(task, return_exceptions=True)
 
 
-async def subscribe(client: httpx.AsyncClient, name: str, url: str, **more: Any) -> None:
-    document = {"name": name, "event_types": ["order.*"], "url": f"{url}/{name}"} | more
-    answer = await client.post("/api/v1/subscriptions", json=document)
-    assert answer.is_success, answer.text
+async def subscribe(client: httpx.AsyncClient, name: str, url: str, **fields: Any) -> None:
+    document = {"name": name, "event_types": ["order.*"], "url": f"{url}/{name}"} | fields
+    response = await client.post("/api/v1/subscriptions", json=document)
+    assert response.is_success, response.text
 
 
 async def send(client: httpx.AsyncClient, *data: Any, type_: str = "order.paid") -> None:
-    events = [{"id": f"{n}", "source": "/s", "type": type_, "data": one} for n, one in data]
-    answer = await client.post("/api/v1/events", json=events)
-    assert answer.status_code == 202, answer.text
+    events = [{"id": f"{n}", "source": "/s", "type": type_, "data": payload} for n, payload in data]
+    response = await client.post("/api/v1/events", json=events)
+    assert response.status_code == 202, response.text
 
 
 async def status(
     client: httpx.AsyncClient, name: str, wanted: Callable[[dict[str, Any]], Any]
 ) -> dict[str, Any]:
-    """How a subscription does, once that is so."""
+    """Poll a subscription's status until it satisfies the predicate, and return it."""
     async with asyncio.timeout(30):
         while True:
-            answer = await client.get(f"/api/v1/subscriptions/{name}/-/status")
-            found: dict[str, Any] = answer.json()["data"]
-            if wanted(found):
-                return found
+            response = await client.get(f"/api/v1/subscriptions/{name}/-/status")
+            data: dict[str, Any] = response.json()["data"]
+            if wanted(data):
+                return data
             await asyncio.sleep(0.01)
 
 
-async def test_each_event_comes_in_the_order_of_its_key_whatever_the_program_answers(
+async def test_events_arrive_in_order_per_key_despite_errors(
     program: Program, tmp_path: Path
 ) -> None:
-    chosen, answers = random.Random(1), [200, 200, 500, 503, 429]
-    program.answer = lambda *_: chosen.choice(answers)
+    chosen, statuses = random.Random(1), [200, 200, 500, 503, 429]
+    program.answer = lambda *_: chosen.choice(statuses)
     async with open_door(tmp_path) as (door, client), leading(door):
         await subscribe(client, "crm", program.url, key="event.data.shop", retries=100)
         orders = [(n, {"shop": n % 7, "n": n}) for n in range(200)]
         await send(client, *orders)
         await send(client, *orders)
-        came = await came_to(program, "/crm", 200)
+        received = await came_to(program, "/crm", 200)
         by_shop: defaultdict[int, list[int]] = defaultdict(list)
-        for event in came:
+        for event in received:
             by_shop[event["data"]["shop"]].append(event["data"]["n"])
         assert by_shop == {shop: [*range(shop, 200, 7)] for shop in range(7)}
 
 
-async def test_what_is_refused_is_given_up_and_delivered_once_asked(
+async def test_a_rejected_event_is_marked_undelivered_and_can_be_resent(
     program: Program, tmp_path: Path
 ) -> None:
     program.answer = lambda _, event: 422 if event["data"] == "bad" else 200
@@ -125,18 +125,18 @@ async def test_what_is_refused_is_given_up_and_delivered_once_asked(
         await subscribe(client, "crm", program.url, retries=2, secret=KEY)
         await send(client, (1, "good"), (2, "bad"), (3, "fine"))
         await came_to(program, "/crm", 2)
-        lost = (await status(client, "crm", lambda one: one["undelivered"]))["undelivered"]
-        assert [(one["id"], one["status_code"]) for one in lost] == [("2", 422)]
-        assert all(one["webhook-signature"].startswith("v1,") for one in program.headers)
+        lost = (await status(client, "crm", lambda data: data["undelivered"]))["undelivered"]
+        assert [(item["id"], item["status_code"]) for item in lost] == [("2", 422)]
+        assert all(headers["webhook-signature"].startswith("v1,") for headers in program.headers)
         program.answer = lambda *_: 200
-        answer = await client.post("/api/v1/subscriptions/crm/-/resend", json={})
-        assert answer.status_code == 202, answer.text
-        came = await came_to(program, "/crm", 3)
-        assert came[-1]["data"] == "bad"
-        await status(client, "crm", lambda one: not one["undelivered"])
+        response = await client.post("/api/v1/subscriptions/crm/-/resend", json={})
+        assert response.status_code == 202, response.text
+        received = await came_to(program, "/crm", 3)
+        assert received[-1]["data"] == "bad"
+        await status(client, "crm", lambda data: not data["undelivered"])
 
 
-async def test_a_program_that_is_away_delays_no_other_and_gets_all_once_it_is_back(
+async def test_an_unavailable_subscriber_delays_no_other_and_catches_up(
     program: Program, tmp_path: Path
 ) -> None:
     program.answer = lambda path, _: 503 if path == "/away" else 200
@@ -145,14 +145,14 @@ async def test_a_program_that_is_away_delays_no_other_and_gets_all_once_it_is_ba
         await subscribe(client, "there", program.url)
         await send(client, *((n, n) for n in range(50)))
         await came_to(program, "/there", 50)
-        found = await status(client, "away", lambda one: one["state"] == "failing")
-        assert "503" in found["fault"]
+        failing = await status(client, "away", lambda data: data["state"] == "failing")
+        assert "503" in failing["fault"]
         program.answer = lambda *_: 200
-        came = await came_to(program, "/away", 50)
-        assert {one["data"] for one in came} == {*range(50)}
+        received = await came_to(program, "/away", 50)
+        assert {event["data"] for event in received} == {*range(50)}
 
 
-async def test_the_next_leader_goes_on_and_the_past_can_be_had_again(
+async def test_a_new_leader_resumes_delivery_and_past_events_can_be_resent(
     program: Program, tmp_path: Path
 ) -> None:
     async with open_door(tmp_path) as (door, client):
@@ -171,39 +171,42 @@ async def test_the_next_leader_goes_on_and_the_past_can_be_had_again(
         async with leading(door):
             run("exe_1")
             begun = door.store.index
-            came = await came_to(program, "/ends", 2)
+            received = await came_to(program, "/ends", 2)
             # Without a key, events are delivered concurrently and may arrive in any order.
-            assert {one["type"] for one in came} == {"chronos.run.started", "chronos.job.succeeded"}
-            assert {one["data"]["job"] for one in came} == {"load"}
+            assert {event["type"] for event in received} == {
+                "chronos.run.started",
+                "chronos.job.succeeded",
+            }
+            assert {event["data"]["job"] for event in received} == {"load"}
             key = "subscription/default/ends"
             await until(lambda: door.store.view.delivered(key).entry >= begun)
         async with leading(door):
             run("exe_2")
-            came = await came_to(program, "/ends", 4)
-            assert [one["data"]["execution_id"] for one in came[2:]] == ["exe_2", "exe_2"]
+            received = await came_to(program, "/ends", 4)
+            assert [event["data"]["execution_id"] for event in received[2:]] == ["exe_2", "exe_2"]
             since = {"since": rfc3339(door.clock.now_us() - 3_600_000_000)}
-            answer = await client.post("/api/v1/subscriptions/ends/-/resend", json=since)
-            assert answer.is_success, answer.text
-            came = await came_to(program, "/ends", 9)
-            again = {one["data"]["execution_id"] for one in came[4:]}
-            assert again == {"exe_before", "exe_1", "exe_2"}
+            response = await client.post("/api/v1/subscriptions/ends/-/resend", json=since)
+            assert response.is_success, response.text
+            received = await came_to(program, "/ends", 9)
+            resent = {event["data"]["execution_id"] for event in received[4:]}
+            assert resent == {"exe_before", "exe_1", "exe_2"}
 
 
-async def test_events_are_refused_that_do_not_fit_or_go_in_a_circle(
+async def test_events_that_violate_a_schema_or_loop_are_rejected(
     program: Program, tmp_path: Path
 ) -> None:
     async with open_door(tmp_path) as (_, client):
         await subscribe(client, "crm", program.url)
         schema = {"name": "order", "event_types": ["order.*"], "definition": {"type": "object"}}
-        answer = await client.post("/api/v1/schemas", json=schema)
-        assert answer.is_success, answer.text
+        response = await client.post("/api/v1/schemas", json=schema)
+        assert response.is_success, response.text
         event = {"id": "1", "type": "order.paid", "source": "/s", "data": "text"}
-        answer = await client.post("/api/v1/events", json=event)
-        assert (answer.status_code, "data is invalid" in answer.text) == (400, True)
-        answer = await client.post("/api/v1/events", json=event | {"data": {}, "chronoshops": 25})
-        assert (answer.status_code, "circle" in answer.text) == (409, True)
-        answer = await client.post("/api/v1/schemas", json=schema | {"definition": {"type": "x"}})
-        assert answer.status_code == 400
+        response = await client.post("/api/v1/events", json=event)
+        assert (response.status_code, "data is invalid" in response.text) == (400, True)
+        response = await client.post("/api/v1/events", json=event | {"data": {}, "chronoshops": 25})
+        assert (response.status_code, "circle" in response.text) == (409, True)
+        response = await client.post("/api/v1/schemas", json=schema | {"definition": {"type": "x"}})
+        assert response.status_code == 400
 
 
 async def test_an_event_that_cannot_be_sent_does_not_block_later_ones(
@@ -224,6 +227,6 @@ async def test_an_unexpected_error_shows_in_the_status_until_it_ends(program, tm
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(delivery.Delivery, "_read_more", lambda _: 1 / 0)
             await subscribe(client, "crm", program.url)
-            failing = await status(client, "crm", lambda shown: shown["state"] == "failing")
+            failing = await status(client, "crm", lambda data: data["state"] == "failing")
             assert failing["fault"] == "ZeroDivisionError: division by zero"
-        await status(client, "crm", lambda shown: not shown["fault"])
+        await status(client, "crm", lambda data: not data["fault"])

@@ -1,4 +1,4 @@
-"""Targets over REST: how they do, for whom they are shown, and who may switch them."""
+"""Tests for targets over REST: health, visibility and manual circuit control."""
 
 from __future__ import annotations
 
@@ -27,13 +27,13 @@ async def pair(tmp_path: Path) -> AsyncIterator[Pair]:
 
 
 async def run(pair: Pair, place: str, host: str, outcome: AttemptOutcome) -> dict[str, Any]:
-    """A job that ran once, and its second run, which waits to begin."""
+    """Create a job, finish one run, and return a second run that is still pending."""
     door, client = pair
     job = {"name": "a", "namespace": place, "schedule": "@daily", "concurrency": "allow"}
     job["webhook"] = {"url": f"http://{host}/run"}
     job["retry_policy"] = {"max_attempts": 1}
-    made = (await client.post("/api/v1/jobs", json=job, headers=ROOT)).json()["data"]
-    path = f"/api/v1/jobs/{made['id']}/trigger"
+    created = (await client.post("/api/v1/jobs", json=job, headers=ROOT)).json()["data"]
+    path = f"/api/v1/jobs/{created['id']}/trigger"
     first, second = [(await client.post(path, headers=ROOT)).json()["data"] for _ in range(2)]
     door.begin(first["id"])
     door.finish(first["id"], outcome)
@@ -41,66 +41,72 @@ async def run(pair: Pair, place: str, host: str, outcome: AttemptOutcome) -> dic
     return second
 
 
-async def test_a_target_is_shown_to_those_whose_jobs_call_it(pair: Pair) -> None:
+async def test_a_target_is_visible_to_callers_whose_jobs_use_it(pair: Pair) -> None:
     _, client = pair
     await run(pair, "red", "red.example", AttemptOutcome.SUCCESS)
     await run(pair, "blue", "blue.example", AttemptOutcome.FAILED)
     for name in ("red", "blue"):
-        said = {"target": f"{name}.example:80", "reason": f"{name} moves", "for": "2h"}
-        answer = await client.post("/api/v1/targets/-/open", json=said, headers=ROOT)
-        assert answer.status_code == 200, answer.text
+        body = {"target": f"{name}.example:80", "reason": f"{name} moves", "for": "2h"}
+        response = await client.post("/api/v1/targets/-/open", json=body, headers=ROOT)
+        assert response.status_code == 200, response.text
     red = await give_key(client, "red", ["viewer"], "red")
-    (one,) = (await client.get(USAGE, headers=red)).json()["data"]["targets"]
-    assert (one["target"], one["state"], one["by"]) == ("red.example:80", "open", "root")
-    assert (one["calls"], one["error_rate"], one["jobs"]) == (1, 0.0, ["red/a"])
-    assert one["p99_ms"] == pytest.approx(1.5, rel=0.1)
+    (usage,) = (await client.get(USAGE, headers=red)).json()["data"]["targets"]
+    assert (usage["target"], usage["state"], usage["by"]) == ("red.example:80", "open", "root")
+    assert (usage["calls"], usage["error_rate"], usage["jobs"]) == (1, 0.0, ["red/a"])
+    assert usage["p99_ms"] == pytest.approx(1.5, rel=0.1)
     assert (await client.get(USAGE, headers=red, params={"target": "blue.example:80"})).is_error
     both = (await client.get(USAGE, headers=ROOT)).json()["data"]
-    assert {one["target"]: one["failed"] for one in both["targets"]} == {
+    assert {usage["target"]: usage["failed"] for usage in both["targets"]} == {
         "red.example:80": 0,
         "blue.example:80": 1,
     }
 
 
-async def test_switching_a_target_needs_the_right_everywhere_and_its_name(pair: Pair) -> None:
+async def test_switching_a_circuit_needs_cluster_wide_permission_and_a_known_target(
+    pair: Pair,
+) -> None:
     door, client = pair
     await run(pair, "red", "red.example", AttemptOutcome.SUCCESS)
-    said = {"target": "http://Red.Example/run"}
-    some = await give_key(client, "red", ["operator"], "red")
-    assert (await client.post("/api/v1/targets/-/open", json=said, headers=some)).status_code == 403
+    body = {"target": "http://Red.Example/run"}
+    operator = await give_key(client, "red", ["operator"], "red")
+    assert (
+        await client.post("/api/v1/targets/-/open", json=body, headers=operator)
+    ).status_code == 403
     wrong = {"target": "red.example"}
-    answer = await client.post("/api/v1/targets/-/open", json=wrong, headers=ROOT)
-    assert (answer.status_code, "perhaps red.example:80" in answer.text) == (404, True)
-    found = Circuit(target="red.example:80", is_open=True, reason="", is_tried=True)
-    door.store.apply(RecordTargets(epoch=door.store.view.epoch, opened=(found,)))
-    (one,) = (await client.get(USAGE, headers=ROOT, params=said)).json()["data"]["targets"]
-    assert (one["target"], one["state"]) == ("red.example:80", "half-open")
-    late = said | {"until": "2020-01-01T00:00:00Z"}
+    response = await client.post("/api/v1/targets/-/open", json=wrong, headers=ROOT)
+    assert (response.status_code, "perhaps red.example:80" in response.text) == (404, True)
+    circuit = Circuit(target="red.example:80", is_open=True, reason="", is_tried=True)
+    door.store.apply(RecordTargets(epoch=door.store.view.epoch, opened=(circuit,)))
+    (usage,) = (await client.get(USAGE, headers=ROOT, params=body)).json()["data"]["targets"]
+    assert (usage["target"], usage["state"]) == ("red.example:80", "half-open")
+    late = body | {"until": "2020-01-01T00:00:00Z"}
     assert (await client.post("/api/v1/targets/-/close", json=late, headers=ROOT)).is_error
 
 
-async def test_a_run_says_which_target_it_waits_for(pair: Pair) -> None:
+async def test_a_run_reports_which_target_it_waits_for(pair: Pair) -> None:
     door, client = pair
     waiting = await run(pair, "red", "red.example", AttemptOutcome.SUCCESS)
     door.begin(waiting["id"])
     begun = door.store.view.execution(waiting["id"]).attempt_started_us
-    why, until = "red.example:80 to recover: 9 of 10 calls failed", begun + 3_600_000_000
-    one = PutOff(waiting["id"], 1, begun, "red.example:80", why, until)
-    door.store.apply(PutOffAttempts(epoch=door.store.view.epoch, attempts=(one,)))
-    shown = (await client.get(f"/api/v1/executions/{waiting['id']}", headers=ROOT)).json()["data"]
-    assert (shown["status"], shown["reason"]) == ("pending", f"waits for {why}")
+    reason, until = "red.example:80 to recover: 9 of 10 calls failed", begun + 3_600_000_000
+    deferred = PutOff(waiting["id"], 1, begun, "red.example:80", reason, until)
+    door.store.apply(PutOffAttempts(epoch=door.store.view.epoch, attempts=(deferred,)))
+    execution = (await client.get(f"/api/v1/executions/{waiting['id']}", headers=ROOT)).json()[
+        "data"
+    ]
+    assert (execution["status"], execution["reason"]) == ("pending", f"waits for {reason}")
     (target,) = (await client.get(USAGE, headers=ROOT)).json()["data"]["targets"]
     assert (target["waiting"], target["running"]) == (1, 0)
     metrics = (await client.get("/metrics", headers=ROOT)).text
     assert 'chronos_target_waiting_runs{target="red.example:80"} 1.0' in metrics
 
 
-async def test_what_workers_take_is_not_switched(pair: Pair) -> None:
+async def test_the_circuit_of_a_worker_target_cannot_be_opened(pair: Pair) -> None:
     _, client = pair
     command = {"run": "true", "labels": {"host": "db1"}}
     job = {"name": "a", "schedule": "@daily", "dispatch": {"type": "command", "command": command}}
     assert (await client.post("/api/v1/jobs", json=job, headers=ROOT)).status_code == 201
-    said = {"target": "command://host=db1"}
-    answer = await client.post("/api/v1/targets/-/open", json=said, headers=ROOT)
-    assert answer.status_code == 409, answer.text
-    assert answer.json()["error"]["details"][0]["hint"] == "pause the jobs, or stop the workers"
+    body = {"target": "command://host=db1"}
+    response = await client.post("/api/v1/targets/-/open", json=body, headers=ROOT)
+    assert response.status_code == 409, response.text
+    assert response.json()["error"]["details"][0]["hint"] == "pause the jobs, or stop the workers"

@@ -1,4 +1,4 @@
-"""`chronosctl target`."""
+"""Tests for `chronosctl target`."""
 
 from __future__ import annotations
 

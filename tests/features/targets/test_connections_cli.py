@@ -1,4 +1,4 @@
-"""`chronosctl connection`, and what else jobs of other protocols need on the command line."""
+"""Tests for `chronosctl connection` and other CLI support for non-HTTP protocols."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ from tests.kit.fixtures.cli import Run
 JOB = "{name: a, schedule: '@daily', dispatch: {type: nats, nats: {connection: mq, subject: a.b}}}"
 
 
-def test_a_connection_is_set_changed_tried_and_named(
+def test_a_connection_is_created_updated_tested_and_used_by_a_job(
     run: Run, served_door: Door, tmp_path: Path
 ) -> None:
     certificate, key = Authority(tmp_path).issue("client")
     url = f"nats://127.0.0.1:{free_ports(1)[0]}"
     files = ("--certificate", str(certificate), "--private-key", str(key))
-    made = run("connection", "set", "mq", "--url", url, "--password", *files, stdin="s3cret\n")
-    assert made.output.startswith("default/mq saved")
+    created = run("connection", "set", "mq", "--url", url, "--password", *files, stdin="s3cret\n")
+    assert created.output.startswith("default/mq saved")
     assert run("connection", "set", "mq", "--username", "ann").exit_code == 0
     server = open_connection(served_door.store.view, served_door.keyring, "default/mq")
     assert (server.url, server.username, server.password) == (url, "ann", "s3cret")
@@ -40,14 +40,14 @@ def test_a_connection_is_set_changed_tried_and_named(
     assert "body: '42'" in run("job", "get", "default/a").output
 
 
-def test_a_crontab_runs_over_ssh_as_whom_the_connection_logs_in(run: Run, tmp_path: Path) -> None:
+def test_a_crontab_is_imported_to_run_over_an_ssh_connection(run: Run, tmp_path: Path) -> None:
     over = ("import", "crontab", "-", "--connection", "db1")
     unknown = run(*over, stdin="0 1 * * * date\n")
     assert (unknown.exit_code, "names no ssh:// server" in unknown.stderr) == (2, True)
     key = "256 SHA256:" + "a" * 43 + " root@db1 (ED25519)"
-    made = ("connection", "set", "db1", "--url", "ssh://db1", "--host-keys", key)
-    assert "needs username" in run(*made).stderr
-    assert run(*made, "--username", "ann").exit_code == 0
+    command = ("connection", "set", "db1", "--url", "ssh://db1", "--host-keys", key)
+    assert "needs username" in run(*command).stderr
+    assert run(*command, "--username", "ann").exit_code == 0
     assert run(*over, stdin="0 1 * * * date\n").exit_code == 0
     assert "connection: default/db1" in run("job", "get", "default/date-1").output
 
@@ -57,7 +57,7 @@ def test_each_field_of_a_connection_is_an_option(
 ) -> None:
     authority = Authority(tmp_path)
     (tmp_path / "api.pb").write_bytes(b"\x0a\x00\xff")
-    said = {
+    fields = {
         "url": "https://billing.test/api",
         "auth": "oauth2",
         "username": "chronos",
@@ -66,12 +66,14 @@ def test_each_field_of_a_connection_is_an_option(
         "audience": "billing",
         "tenant": "t1",
     }
-    options = [part for name, one in said.items() for part in (f"--{name}".replace("_", "-"), one)]
+    options = [
+        part for name, value in fields.items() for part in (f"--{name}".replace("_", "-"), value)
+    ]
     files = ("--ca", str(authority.file), "--descriptors", str(tmp_path / "api.pb"))
-    made = run("connection", "set", "billing", *options, "--password", *files, stdin="s3cret\n")
-    assert made.exit_code == 0, made.stderr
+    created = run("connection", "set", "billing", *options, "--password", *files, stdin="s3cret\n")
+    assert created.exit_code == 0, created.stderr
     server = open_connection(served_door.store.view, served_door.keyring, "default/billing")
-    assert said == {name: getattr(server, name) for name in said}
+    assert fields == {name: getattr(server, name) for name in fields}
     assert (server.password, server.descriptors) == ("s3cret", "CgD/")
     assert server.ca == authority.file.read_text()
 
@@ -83,7 +85,7 @@ def test_each_field_of_a_connection_is_an_option(
     assert "auth: input should be 'password', 'bearer'" in refused.stderr
 
 
-def test_options_are_explained_to_their_end(run: Run) -> None:
+def test_explain_describes_nested_protocol_options(run: Run) -> None:
     assert (
         "The NATS subject to publish to, such as a.b."
         in run("explain", "job.dispatch.nats.subject").output

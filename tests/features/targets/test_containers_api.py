@@ -1,4 +1,4 @@
-"""Jobs that run containers over REST: what an engine's users may do, and what takes a login."""
+"""Tests for the permissions that container jobs require, over REST."""
 
 from __future__ import annotations
 
@@ -17,22 +17,24 @@ def job(name: str, **options: Any) -> dict[str, Any]:
     return {"name": name, "namespace": "mine", "schedule": "@daily", "dispatch": dispatch}
 
 
-async def test_who_uses_an_engine_reaches_no_machine_by_it(tmp_path: Path) -> None:
+async def test_container_options_that_expose_the_host_need_command_run(tmp_path: Path) -> None:
     async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
-        made = await client.post("/api/v1/connections", json=ENGINE, headers=bearer(ADMIN))
-        assert made.status_code == 201, made.text
+        created = await client.post("/api/v1/connections", json=ENGINE, headers=bearer(ADMIN))
+        assert created.status_code == 201, created.text
         operator = await give_key(client, "dev", ["operator"], "mine")
         folders = {"volumes": ["/etc:/etc"]}
-        for more in (folders, {"network": "host"}, {"connection": ""}):
-            refused = await client.post("/api/v1/jobs", json=job("a", **more), headers=operator)
+        for overrides in (folders, {"network": "host"}, {"connection": ""}):
+            refused = await client.post(
+                "/api/v1/jobs", json=job("a", **overrides), headers=operator
+            )
             assert (refused.status_code, "command:run" in refused.text) == (403, True)
         several = {"jobs": [job("a"), job("b", **folders)]}
         refused = await client.post("/api/v1/jobs/batch", json=several, headers=operator)
         assert (refused.status_code, "command:run" in refused.text) == (403, True)
 
-        made = await client.post("/api/v1/jobs", json=job("a"), headers=operator)
-        assert made.status_code == 201, made.text
-        path = f"/api/v1/jobs/{made.json()['data']['id']}/trigger"
+        created = await client.post("/api/v1/jobs", json=job("a"), headers=operator)
+        assert created.status_code == 201, created.text
+        path = f"/api/v1/jobs/{created.json()['data']['id']}/trigger"
         run = (await client.post(path, headers=operator)).json()["data"]["id"]
         door.begin(run)
         door.finish(run)
@@ -40,5 +42,5 @@ async def test_who_uses_an_engine_reaches_no_machine_by_it(tmp_path: Path) -> No
         path = f"/api/v1/executions/{run}/replay"
         for options, status in ((folders, 403), ({"command": "date"}, 200)):
             change = {"change": {"options": options}}
-            again = await client.post(path, json=change, headers=operator)
-            assert again.status_code == status, again.text
+            replayed = await client.post(path, json=change, headers=operator)
+            assert replayed.status_code == status, replayed.text

@@ -1,4 +1,4 @@
-"""The page of targets."""
+"""Tests for the targets page."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from tests.app.pages.test_pages import press, texts
 from tests.kit.fixtures.pages import RecordingClient
 
 
-def test_a_target_is_opened_for_a_while(pages: Any, recorder: RecordingClient) -> None:
+def test_a_circuit_is_opened_for_a_duration(pages: Any, recorder: RecordingClient) -> None:
     at = pages.open("operate.targets")
     assert "half-open]" in texts(at)
     assert "9 of 10 calls failed" in texts(at)
@@ -19,6 +19,6 @@ def test_a_target_is_opened_for_a_while(pages: Any, recorder: RecordingClient) -
     assert document == {"target": "api.example:443", "for": "1h", "reason": "a new disk"}
 
 
-def test_where_nothing_ran_the_page_says_what_it_will_show(pages: Any) -> None:
+def test_the_page_shows_a_notice_without_recent_targets(pages: Any) -> None:
     pages.client.answers["use_of_targets"] = []
     assert "No target was called recently" in texts(pages.open("operate.targets"))

@@ -1,4 +1,4 @@
-"""Jobs of other protocols than HTTP: their forms are drawn from what the node says of each."""
+"""Tests for the editor forms of non-HTTP protocols, generated from their schemas."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from tests.kit.fixtures.responses.resources import CONNECTION
 
 NATS = {"connection": "broker", "url": "", "subject": "orders", "delivery": "jetstream"}
 NATS |= {"headers": {}, "body": "one\ntwo"}
-MESSAGE = {name: one for name, one in JOB.items() if name != "webhook"}
+MESSAGE = {name: value for name, value in JOB.items() if name != "webhook"}
 MESSAGE |= {"dispatch": {"type": "nats", "nats": NATS}}
 SENT = {"url": "nats:broker/orders", "method": "PUBLISH", "headers": {}, "body": "one\ntwo"}
 SENT |= {"options": {"subject": "orders"}}
@@ -27,7 +27,7 @@ RUN = EXECUTION | {
 
 
 def choose(at: Any, label: str) -> Any:
-    act = next(one for one in at.button_group if one.label == "Each fire")
+    act = next(group for group in at.button_group if group.label == "Each fire")
     return act.set_value(label).run(timeout=30)
 
 
@@ -52,7 +52,7 @@ def test_a_protocol_is_chosen_filled_in_and_saved(pages: Any, recorder: Recordin
     }
 
 
-def test_arguments_may_be_equal_and_have_lines(pages: Any, recorder: RecordingClient) -> None:
+def test_arguments_may_repeat_and_span_lines(pages: Any, recorder: RecordingClient) -> None:
     at = choose(pages.open("build.editor"), "Kubernetes")
     field(at, "text_input", "Image").set_value("etl:2").run(timeout=30)
     field(at, "text_area", "Args").set_value("- -v\n- -v\n- |\n  a\n  b").run(timeout=30)
@@ -66,9 +66,7 @@ def test_arguments_may_be_equal_and_have_lines(pages: Any, recorder: RecordingCl
     }
 
 
-def test_what_the_node_says_of_an_option_stands_beside_it(
-    pages: Any, recorder: RecordingClient
-) -> None:
+def test_option_errors_are_shown_at_their_fields(pages: Any, recorder: RecordingClient) -> None:
     details = [
         {"field": "dispatch.nats", "reason": "needs one of connection and url", "hint": ""},
         {"field": "dispatch.nats.subject", "reason": "is missing", "hint": ""},
@@ -80,7 +78,7 @@ def test_what_the_node_says_of_an_option_stands_beside_it(
     assert len(at.error) == 0, "they are not said above the form as well"
 
 
-def test_a_draft_of_options_survives_another_page(pages: Any) -> None:
+def test_a_draft_of_options_survives_navigation(pages: Any) -> None:
     at = choose(pages.open("build.editor"), "NATS")
     field(at, "text_input", "Subject").set_value("orders.new").run(timeout=30)
     at = pages.come_back(pages.leave(at))
@@ -88,17 +86,17 @@ def test_a_draft_of_options_survives_another_page(pages: Any) -> None:
     assert "Unsaved draft" in texts(at)
 
 
-def test_a_node_without_the_library_says_what_brings_it(
-    pages: Any, recorder: RecordingClient
-) -> None:
-    known = recorder.answers["protocols"]["protocols"]
-    without = [one | {"lacks": "pip install 'chronos-cron[nats]' brings it"} for one in known]
+def test_a_missing_library_shows_the_install_command(pages: Any, recorder: RecordingClient) -> None:
+    protocols = recorder.answers["protocols"]["protocols"]
+    without = [
+        protocol | {"lacks": "pip install 'chronos-cron[nats]' brings it"} for protocol in protocols
+    ]
     recorder.answers["protocols"] = {"protocols": without}
     at = choose(pages.open("build.editor"), "NATS")
     assert "brings it" in at.warning[0].value
 
 
-def test_a_heartbeat_has_the_same_form(pages: Any, recorder: RecordingClient) -> None:
+def test_a_heartbeat_is_edited_in_the_same_form(pages: Any, recorder: RecordingClient) -> None:
     at = choose(pages.open("build.editor"), "Runs elsewhere, reports here")
     field(at, "text_input", "Grace").set_value("10m").run(timeout=30)
     press(at, "Save")
@@ -106,29 +104,31 @@ def test_a_heartbeat_has_the_same_form(pages: Any, recorder: RecordingClient) ->
     assert document["dispatch"] == {"type": "heartbeat", "heartbeat": {"grace": "10m"}}
 
 
-def test_a_run_says_what_its_target_answered(pages: Any, recorder: RecordingClient) -> None:
+def test_the_run_page_shows_the_protocol_response(pages: Any, recorder: RecordingClient) -> None:
     recorder.answers["execution"] = RUN
     at = pages.open("operate.execution", id="exe_a")
     assert "stream JOBS" in texts(at)
-    assert "HTTP" not in next(one.value for one in at.markdown if "Attempt 1" in one.value)
+    assert "HTTP" not in next(block.value for block in at.markdown if "Attempt 1" in block.value)
     press(at, "With a change")
     assert pages.went == [("again", {"id": "exe_a"})]
 
 
-def test_a_message_is_sent_again_with_another_body(pages: Any, recorder: RecordingClient) -> None:
+def test_a_message_is_replayed_with_another_body(pages: Any, recorder: RecordingClient) -> None:
     recorder.answers |= {"execution": RUN, "job": MESSAGE}
     recorder.answers["replay_execution"] = recorder.answers["replay_execution"] | {"request": SENT}
     at = pages.open("operate.again", id="exe_a")
-    assert not [one for one in at.selectbox if one.label == "Connection"]
+    assert not [selectbox for selectbox in at.selectbox if selectbox.label == "Connection"]
     field(at, "text_area", "Body").set_value("three").run(timeout=30)
     press(at, "Run again")
-    (_, asked) = recorder.called("replay_execution")[-1]
-    assert asked["change"] == {"body": "three"}
+    (_, options) = recorder.called("replay_execution")[-1]
+    assert options["change"] == {"body": "three"}
     recorder.answers["job"] = JOB
     assert "uses a different protocol" in texts(pages.open("operate.again", id="exe_a"))
 
 
-def test_a_connection_is_tried_and_its_key_has_lines(pages: Any, recorder: RecordingClient) -> None:
+def test_a_connection_can_be_tested_and_takes_a_multiline_key(
+    pages: Any, recorder: RecordingClient
+) -> None:
     at = pages.open("build.resources", id="connection/default/broker")
     field(at, "text_area", "Private key").set_value("-----BEGIN\nx").run(timeout=30)
     assert "BEGIN" not in field(at, "text_area", "YAML").value
@@ -144,7 +144,7 @@ def test_a_connection_is_tried_and_its_key_has_lines(pages: Any, recorder: Recor
     assert CONNECTION["used_by"] == ["default/orders"]
 
 
-def test_a_command_is_written_in_lines_and_saved(pages: Any, recorder: RecordingClient) -> None:
+def test_a_multiline_command_is_saved(pages: Any, recorder: RecordingClient) -> None:
     at = choose(pages.open("build.editor"), "Commands")
     assert not at.exception
     field(at, "text_area", "Run").set_value("cd /srv\n./dump").run(timeout=30)
@@ -160,7 +160,7 @@ def test_a_command_is_written_in_lines_and_saved(pages: Any, recorder: Recording
 
 def test_defaults_follow_the_target_type_and_are_shown_beside_save(pages: Any) -> None:
     def captions(at: Any) -> list[str]:
-        return [one.value for one in at.caption]
+        return [caption.value for caption in at.caption]
 
     at = pages.open("build.editor")
     assert "3 attempts, stops after 5m" in captions(at)
@@ -170,9 +170,7 @@ def test_defaults_follow_the_target_type_and_are_shown_beside_save(pages: Any) -
     assert "1 attempt, stops after 36h" in captions(choose(at, "Commands"))
 
 
-def test_a_command_of_a_container_is_a_line_or_a_list(
-    pages: Any, recorder: RecordingClient
-) -> None:
+def test_a_container_command_is_a_string_or_a_list(pages: Any, recorder: RecordingClient) -> None:
     at = choose(pages.open("build.editor"), "Container")
     assert not at.exception
     field(at, "text_input", "Image").set_value("alpine").run(timeout=30)
@@ -188,7 +186,7 @@ def test_a_command_of_a_container_is_a_line_or_a_list(
     assert field(at, "text_area", "Command").value == "- sh\n- -c\n- date -u\n"
 
 
-def test_a_job_of_a_cloud_is_filled_in_and_saved(pages: Any, recorder: RecordingClient) -> None:
+def test_a_cloud_run_job_is_filled_in_and_saved(pages: Any, recorder: RecordingClient) -> None:
     at = choose(pages.open("build.editor"), "Google Cloud Run")
     assert not at.exception
     job = "projects/shop/locations/europe-west1/jobs/nightly"

@@ -1,4 +1,4 @@
-"""Jobs of other protocols than HTTP, and the connections that they name."""
+"""Tests for jobs with non-HTTP protocols and their connections, over REST."""
 
 from __future__ import annotations
 
@@ -28,8 +28,8 @@ def broker(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
 
 async def connect(client: httpx.AsyncClient, url: str, **more: Any) -> None:
     document = {"name": "broker", "url": url, "username": "ann", "password": PASSWORD, **more}
-    answer = await client.post("/api/v1/connections", json=document)
-    assert answer.status_code == 201, answer.text
+    response = await client.post("/api/v1/connections", json=document)
+    assert response.status_code == 201, response.text
 
 
 async def create(client: httpx.AsyncClient, **options: Any) -> httpx.Response:
@@ -43,26 +43,28 @@ async def data(answer: httpx.Response) -> Any:
     return answer.json()["data"]
 
 
-async def test_each_protocol_says_what_it_wants_to_know(client: httpx.AsyncClient) -> None:
-    found = (await data(await client.get("/api/v1/protocols")))["protocols"]
-    assert {one["name"] for one in found} == set(PROTOCOLS)
-    nats = next(one for one in found if one["name"] == "nats")
+async def test_each_protocol_has_a_title_description_and_schema(client: httpx.AsyncClient) -> None:
+    protocols = (await data(await client.get("/api/v1/protocols")))["protocols"]
+    assert {protocol["name"] for protocol in protocols} == set(PROTOCOLS)
+    nats = next(protocol for protocol in protocols if protocol["name"] == "nats")
     assert (nats["title"], nats["schemes"]) == ("NATS", ["nats", "tls"])
     assert "subject" in nats["schema"]["required"]
-    for one in found:
-        assert one["title"] != one["name"], f"{one['name']}: its module begins with `Title: what.`"
-        assert one["about"]
+    for protocol in protocols:
+        assert protocol["title"] != protocol["name"], (
+            f"{protocol['name']}: its module begins with `Title: what.`"
+        )
+        assert protocol["about"]
 
 
 @pytest.mark.external
-async def test_a_connection_is_tried_by_the_node_that_is_asked(
+async def test_a_connection_is_tested_from_the_node_that_gets_the_request(
     client: httpx.AsyncClient, broker: Server
 ) -> None:
     await connect(client, f"nats://127.0.0.1:{broker.port}")
     path = "/api/v1/connections/broker"
     tried = await data(await client.post(f"{path}/-/test"))
     assert (tried["connection"], tried["node"]) == ("default/broker", "chronos-1")
-    for change, said in (
+    for change, message in (
         ({"password": f"{PASSWORD}-old"}, "Authorization Violation"),
         ({"url": f"nats://127.0.0.1:{free_ports(1)[0]}"}, "not connected"),
         ({"url": f"http://127.0.0.1:{free_ports(1)[0]}"}, "refused"),
@@ -71,12 +73,14 @@ async def test_a_connection_is_tried_by_the_node_that_is_asked(
         await data(await client.patch(path, json=change))
         refused = await client.post(f"{path}/-/test")
         assert refused.status_code == 409
-        assert said.lower() in refused.json()["error"]["message"].lower()
+        assert message.lower() in refused.json()["error"]["message"].lower()
         assert PASSWORD not in refused.text
     assert (await client.post("/api/v1/connections/none/-/test")).status_code == 404
 
 
-async def test_a_connection_says_who_uses_it_and_stays(client: httpx.AsyncClient) -> None:
+async def test_a_connection_in_use_lists_its_jobs_and_cannot_be_deleted(
+    client: httpx.AsyncClient,
+) -> None:
     await connect(client, "nats://127.0.0.1:4222")
     await data(await create(client))
     assert (await data(await client.get("/api/v1/connections/broker")))["used_by"] == [
@@ -85,7 +89,7 @@ async def test_a_connection_says_who_uses_it_and_stays(client: httpx.AsyncClient
     assert (await client.delete("/api/v1/connections/broker")).status_code == 409
 
 
-async def test_a_message_is_shown_and_sent_again_otherwise(
+async def test_a_message_is_shown_redacted_and_replayed_with_changes(
     client: httpx.AsyncClient, door: Door
 ) -> None:
     await connect(client, "nats://127.0.0.1:4222")
@@ -108,13 +112,13 @@ async def test_a_message_is_shown_and_sent_again_otherwise(
     options = {"subject": "orders.test"}
     change = {"body": '{"day": 2, "token": "***"}', "timeout": "7s", "options": options}
     planned = await client.post(f"{path}/replay?dry_run=true", json={"change": change})
-    assert [one["field"] for one in (await data(planned))["differences"]] == [
+    assert [difference["field"] for difference in (await data(planned))["differences"]] == [
         "subject",
         "body",
         "timeout",
     ]
-    again = await data(await client.post(f"{path}/replay", json={"change": change}))
-    replay = door.store.view.execution(again["replay_execution_id"])
+    replayed = await data(await client.post(f"{path}/replay", json={"change": change}))
+    replay = door.store.view.execution(replayed["replay_execution_id"])
     assert replay is not None
     assert replay.change is not None
     assert replay.change.options == {
@@ -124,11 +128,11 @@ async def test_a_message_is_shown_and_sent_again_otherwise(
     door.begin(replay.id)
     door.finish(replay.id)
     assert door.history.wait_for(door.store.view.applied_index, 60)
-    shown = await data(await client.get(f"/api/v1/executions/{replay.id}"))
-    assert shown["request"]["url"] == "nats:broker/orders.test"
-    assert shown["request"]["options"] == options
-    assert shown["change"] == change
-    assert len(shown["differences"]) == 3
+    execution = await data(await client.get(f"/api/v1/executions/{replay.id}"))
+    assert execution["request"]["url"] == "nats:broker/orders.test"
+    assert execution["request"]["options"] == options
+    assert execution["change"] == change
+    assert len(execution["differences"]) == 3
 
 
 @pytest.mark.parametrize(
@@ -146,7 +150,7 @@ async def test_a_message_is_shown_and_sent_again_otherwise(
         ({"body": '{"password": "***"}'}, "change.body"),
     ],
 )
-async def test_a_wrong_change_names_its_field(
+async def test_an_invalid_change_names_its_field(
     client: httpx.AsyncClient, change: dict[str, Any], field: str
 ) -> None:
     await connect(client, "nats://127.0.0.1:4222")
@@ -155,19 +159,19 @@ async def test_a_wrong_change_names_its_field(
     path = f"/api/v1/executions/{run['id']}/replay?dry_run=true"
     refused = await client.post(path, json={"change": change})
     assert refused.status_code == 400
-    assert [one["field"] for one in refused.json()["error"]["details"]] == [field]
+    assert [detail["field"] for detail in refused.json()["error"]["details"]] == [field]
 
 
-async def test_a_secret_in_a_message_is_moved_out_of_it(client: httpx.AsyncClient) -> None:
+async def test_an_inline_secret_is_extracted_from_a_message(client: httpx.AsyncClient) -> None:
     await connect(client, "nats://127.0.0.1:4222")
     await data(await create(client))
     moved = await data(await client.post("/api/v1/secrets/-/move", json={}))
-    assert [one["field"] for one in moved["moved"]] == ["token"]
+    assert [item["field"] for item in moved["moved"]] == ["token"]
     job = await data(await client.get("/api/v1/jobs/default/orders"))
     assert job["dispatch"]["nats"]["body"] == '{"day": 1, "token": "${secret:orders-token}"}'
 
 
-async def test_a_policy_looks_at_any_option(client: httpx.AsyncClient) -> None:
+async def test_a_policy_can_check_protocol_options(client: httpx.AsyncClient) -> None:
     await connect(client, "nats://127.0.0.1:4222")
     condition = {"field": "dispatch.nats.subject", "operator": "starts_with", "value": "orders."}
     policy = {"id": "subjects", "type": "job", "rules": [{"condition": condition}]}
@@ -179,7 +183,7 @@ async def test_a_policy_looks_at_any_option(client: httpx.AsyncClient) -> None:
     assert (await create(client)).status_code == 201
 
 
-async def test_a_template_makes_jobs_of_other_protocols(client: httpx.AsyncClient) -> None:
+async def test_a_template_can_create_non_http_jobs(client: httpx.AsyncClient) -> None:
     await connect(client, "nats://127.0.0.1:4222")
     options = {
         "connection": "broker",
@@ -201,6 +205,6 @@ async def test_a_template_makes_jobs_of_other_protocols(client: httpx.AsyncClien
     await data(await client.post("/api/v1/templates", json=template))
     path = "/api/v1/templates/notification/orders/install"
     job = await data(await client.post(path, json={"values": {"region": 'e"u'}}))
-    made = job["dispatch"]["nats"]
-    assert made["headers"] == {"Tries": "3"}
-    assert made["body"] == '{"region": "e\\"u", "tries": 3}'
+    nats = job["dispatch"]["nats"]
+    assert nats["headers"] == {"Tries": "3"}
+    assert nats["body"] == '{"region": "e\\"u", "tries": 3}'

@@ -1,4 +1,4 @@
-"""Webhooks by a connection, and namespaces that may not call everything, as people write them."""
+"""Tests for webhooks that use a connection, and for namespace host restrictions."""
 
 from __future__ import annotations
 
@@ -14,18 +14,18 @@ BILLING = {"name": "billing", "url": "https://billing.test/api", "auth": "bearer
 
 
 async def made(client: httpx.AsyncClient, path: str, body: dict[str, Any]) -> dict[str, Any]:
-    answer = await client.post(f"/api/v1/{path}", json=body)
-    assert answer.status_code == 201, answer.text
-    return dict(answer.json()["data"])
+    response = await client.post(f"/api/v1/{path}", json=body)
+    assert response.status_code == 201, response.text
+    return dict(response.json()["data"])
 
 
 async def faults(client: httpx.AsyncClient, path: str, body: dict[str, Any]) -> dict[str, str]:
-    answer = await client.post(f"/api/v1/{path}", json=body)
-    assert answer.status_code in (400, 409), answer.text
-    return {one["field"]: one["reason"] for one in answer.json()["error"]["details"]}
+    response = await client.post(f"/api/v1/{path}", json=body)
+    assert response.status_code in (400, 409), response.text
+    return {detail["field"]: detail["reason"] for detail in response.json()["error"]["details"]}
 
 
-async def test_a_job_names_a_connection_which_stays_while_it_does(
+async def test_a_connection_must_exist_and_cannot_be_deleted_while_in_use(
     client: httpx.AsyncClient,
 ) -> None:
     assert "there is no connection" in str((await client.post("/api/v1/jobs", json=JOB)).text)
@@ -50,22 +50,24 @@ async def test_a_job_names_a_connection_which_stays_while_it_does(
         ({"follow_redirects": "perhaps"}, "webhook.follow_redirects"),
     ],
 )
-async def test_what_leads_elsewhere_or_means_nothing_is_refused(
+async def test_urls_outside_the_connection_and_invalid_fields_are_rejected(
     client: httpx.AsyncClient, webhook: dict[str, Any], field: str
 ) -> None:
     body = JOB | {"webhook": JOB["webhook"] | webhook}  # type: ignore[operator]  # both are objects
     assert field in await faults(client, "jobs", body)
 
 
-async def test_hidden_credentials_do_not_move_to_another_server(client: httpx.AsyncClient) -> None:
+async def test_redacted_credentials_cannot_be_moved_to_another_connection(
+    client: httpx.AsyncClient,
+) -> None:
     await made(client, "connections", BILLING)
     await made(client, "connections", BILLING | {"name": "mine", "url": "https://mine.test"})
-    own = {"auth": {"type": "bearer", "token": "t0k3n"}}
-    job = await made(client, "jobs", JOB | {"webhook": JOB["webhook"] | own})  # type: ignore[operator]
+    inline_auth = {"auth": {"type": "bearer", "token": "t0k3n"}}
+    job = await made(client, "jobs", JOB | {"webhook": JOB["webhook"] | inline_auth})  # type: ignore[operator]
     moved = job["webhook"] | {"connection": "mine"}
-    answer = await client.patch(f"/api/v1/jobs/{job['id']}", json={"webhook": moved})
-    assert answer.status_code == 400, answer.text
-    assert "belongs to default/billing" in answer.text
+    response = await client.patch(f"/api/v1/jobs/{job['id']}", json={"webhook": moved})
+    assert response.status_code == 400, response.text
+    assert "belongs to default/billing" in response.text
 
 
 @pytest.mark.parametrize(
@@ -78,14 +80,14 @@ async def test_hidden_credentials_do_not_move_to_another_server(client: httpx.As
         ({"token_url": "ftp://a.test"}, "pattern"),
     ],
 )
-async def test_a_connection_that_cannot_log_in_is_refused(
+async def test_invalid_connection_auth_settings_are_rejected(
     client: httpx.AsyncClient, body: dict[str, Any], reason: str
 ) -> None:
-    found = await faults(client, "connections", BILLING | body)
-    assert reason in " ".join(found.values())
+    errors = await faults(client, "connections", BILLING | body)
+    assert reason in " ".join(errors.values())
 
 
-async def test_a_namespace_says_what_its_jobs_may_call(client: httpx.AsyncClient) -> None:
+async def test_a_namespace_restricts_the_hosts_its_jobs_may_call(client: httpx.AsyncClient) -> None:
     await made(client, "connections", BILLING)
     rules = {"name": "default", "allowed_hosts": ["*.example.com"], "denied_hosts": ["10.0.0.0/8"]}
     await made(client, "namespaces", rules)
@@ -101,7 +103,9 @@ async def test_a_namespace_says_what_its_jobs_may_call(client: httpx.AsyncClient
     assert "hosts" in str(await faults(client, "namespaces", rules | {"denied_hosts": ["a b"]}))
 
 
-async def test_the_view_of_the_node_knows_the_rules(door: Door, client: httpx.AsyncClient) -> None:
+async def test_the_state_view_exposes_the_host_restrictions(
+    door: Door, client: httpx.AsyncClient
+) -> None:
     assert door.store.view.reach("etl") is None
     await made(client, "namespaces", {"name": "etl", "denied_hosts": ["10.0.0.0/8"]})
     reach = door.store.view.reach("etl")

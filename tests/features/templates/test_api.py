@@ -1,4 +1,4 @@
-"""Templates over REST: found, previewed, installed, published, upgraded; and every refusal."""
+"""Tests for templates over REST: search, preview, install, publish and upgrade."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ async def data(answer: httpx.Response, status: int = 200) -> Any:
 
 async def refused(answer: httpx.Response, status: int) -> dict[str, str]:
     assert answer.status_code == status, answer.text
-    return {one["field"]: one["reason"] for one in answer.json()["error"]["details"]}
+    return {detail["field"]: detail["reason"] for detail in answer.json()["error"]["details"]}
 
 
 async def publish(client: httpx.AsyncClient, text: str, **params: str) -> httpx.Response:
@@ -70,10 +70,10 @@ async def publish(client: httpx.AsyncClient, text: str, **params: str) -> httpx.
     return await client.post("/api/v1/templates", content=text, params=params, headers=headers)
 
 
-async def installed(client: httpx.AsyncClient, **more: Any) -> Any:
-    """The job of the own template, made from its first version."""
+async def installed(client: httpx.AsyncClient, **fields: Any) -> Any:
+    """Publish the first version of the custom template, install it and return the job."""
     await data(await publish(client, own()), 201)
-    body = {"values": {"team": "emea", "token": "s3cret-token"}, **more}
+    body = {"values": {"team": "emea", "token": "s3cret-token"}, **fields}
     return await data(
         await client.post("/api/v1/templates/reporting/sales-digest/install", json=body), 201
     )
@@ -89,66 +89,68 @@ async def edit(client: httpx.AsyncClient, job: Any, **fields: Any) -> Any:
 
 
 async def test_a_search_puts_the_best_match_first(client: httpx.AsyncClient) -> None:
-    found = await data(await client.get("/api/v1/templates", params={"q": "github workflow"}))
-    assert found["templates"][0]["name"] == "github-workflow-dispatch"
-    assert found["categories"]["integration"] >= 1
+    listing = await data(await client.get("/api/v1/templates", params={"q": "github workflow"}))
+    assert listing["templates"][0]["name"] == "github-workflow-dispatch"
+    assert listing["categories"]["integration"] >= 1
 
 
 async def test_a_category_and_a_tag_narrow_the_list(client: httpx.AsyncClient) -> None:
     params = {"category": "monitoring", "tag": "dead-man"}
-    found = await data(await client.get("/api/v1/templates", params=params))
-    assert {one["category"] for one in found["templates"]} == {"monitoring"}
-    assert all("dead-man" in one["tags"] for one in found["templates"])
-    answer = await client.get("/api/v1/templates", params={"category": "monitring"})
-    assert "category" in await refused(answer, 400)
+    listing = await data(await client.get("/api/v1/templates", params=params))
+    assert {template["category"] for template in listing["templates"]} == {"monitoring"}
+    assert all("dead-man" in template["tags"] for template in listing["templates"])
+    response = await client.get("/api/v1/templates", params={"category": "monitring"})
+    assert "category" in await refused(response, 400)
 
 
-async def test_a_template_tells_its_variables_and_versions(client: httpx.AsyncClient) -> None:
-    shown = await data(await client.get(SLACK))
-    assert shown["variables"]["webhook_url"]["type"] == "secret"
-    assert [one["version"] for one in shown["versions"]] == ["1.1.0", "1.0.0"]
+async def test_a_template_lists_its_variables_and_versions(client: httpx.AsyncClient) -> None:
+    template = await data(await client.get(SLACK))
+    assert template["variables"]["webhook_url"]["type"] == "secret"
+    assert [version["version"] for version in template["versions"]] == ["1.1.0", "1.0.0"]
     old = await data(await client.get(SLACK, params={"version": "1.0.0"}))
     assert "heading" not in old["variables"]
     assert (await client.get(SLACK, params={"version": "9.9.9"})).status_code == 404
 
 
-async def test_a_preview_shows_the_job_its_fires_and_no_secret(
+async def test_a_preview_shows_the_job_and_fire_times_but_no_secret(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     values = {"webhook_url": HOOK, "message": 'say "hi"', "schedule": "@every 10m"}
-    answer = await client.post(f"{SLACK}/preview", json={"values": values, "name": "hi"})
-    shown = await data(answer)
-    assert json.loads(shown["job"]["webhook"]["body"])["text"] == 'say "hi"'
-    assert shown["words"].startswith("Every 10 minutes")
-    assert len(shown["next"]) == 5
-    assert "verysecretpath" not in answer.text
+    response = await client.post(f"{SLACK}/preview", json={"values": values, "name": "hi"})
+    preview = await data(response)
+    assert json.loads(preview["job"]["webhook"]["body"])["text"] == 'say "hi"'
+    assert preview["words"].startswith("Every 10 minutes")
+    assert len(preview["next"]) == 5
+    assert "verysecretpath" not in response.text
     assert not door.store.view.jobs()
 
 
-async def test_faults_of_values_name_each_and_never_a_secret(client: httpx.AsyncClient) -> None:
+async def test_value_errors_name_each_field_without_leaking_secrets(
+    client: httpx.AsyncClient,
+) -> None:
     values = {"webhook_url": "verysecretpath", "mesage": "x", "schedule": "99 * * * *"}
-    answer = await client.post(f"{SLACK}/preview", json={"values": values})
-    faults = await refused(answer, 400)
-    assert set(faults) == {
+    response = await client.post(f"{SLACK}/preview", json={"values": values})
+    errors = await refused(response, 400)
+    assert set(errors) == {
         "values.webhook_url",
         "values.message",
         "values.mesage",
         "values.schedule",
     }
-    assert "did you mean message?" in answer.text
-    assert "verysecretpath" not in answer.text
+    assert "did you mean message?" in response.text
+    assert "verysecretpath" not in response.text
 
 
-async def test_a_fault_of_the_filled_job_is_told_without_its_secrets(
+async def test_errors_in_the_rendered_job_do_not_leak_secrets(
     client: httpx.AsyncClient,
 ) -> None:
     values = {"webhook_url": "https://:99999/verysecretpath", "message": "x", "timezone": "Mars/X"}
-    answer = await client.post(f"{SLACK}/install", json={"values": values})
-    assert set(await refused(answer, 400)) >= {"job.timezone"}
-    assert "verysecretpath" not in answer.text
+    response = await client.post(f"{SLACK}/install", json={"values": values})
+    assert set(await refused(response, 400)) >= {"job.timezone"}
+    assert "verysecretpath" not in response.text
 
 
-async def test_an_installed_job_remembers_its_template_but_no_secret(
+async def test_an_installed_job_records_its_template_but_no_secret(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     job = await installed(client, name="digest", enabled=True)
@@ -166,7 +168,7 @@ async def test_an_installed_job_remembers_its_template_but_no_secret(
     assert stored.spec.webhook.auth.token == "s3cret-token"
 
 
-async def test_one_key_installs_once(client: httpx.AsyncClient) -> None:
+async def test_a_repeated_idempotency_key_installs_once(client: httpx.AsyncClient) -> None:
     body = {"values": {"webhook_url": HOOK, "message": "x"}}
     headers = {"Idempotency-Key": "k"}
     first = await data(await client.post(f"{SLACK}/install", json=body, headers=headers), 201)
@@ -175,7 +177,7 @@ async def test_one_key_installs_once(client: httpx.AsyncClient) -> None:
     assert (await client.post(f"{SLACK}/install", json=body)).status_code == 409
 
 
-async def test_a_later_version_reaches_the_job_and_local_edits_stay(
+async def test_an_upgrade_applies_the_new_version_and_keeps_local_edits(
     client: httpx.AsyncClient,
 ) -> None:
     job = await installed(client)
@@ -185,7 +187,7 @@ async def test_a_later_version_reaches_the_job_and_local_edits_stay(
     assert (listed["upgradable"], listed["instances"][0]["state"]) == (1, "upgradable")
 
     plan = await data(await upgrade(client, job, dry_run=True))
-    kinds = {one["field"]: one["kind"] for one in plan["changes"]}
+    kinds = {change["field"]: change["kind"] for change in plan["changes"]}
     assert kinds == {
         "description": "updated",
         "webhook.body": "updated",
@@ -206,16 +208,16 @@ async def test_a_later_version_reaches_the_job_and_local_edits_stay(
 async def test_an_upgrade_keeps_the_stored_secret(door: Door, client: httpx.AsyncClient) -> None:
     job = await installed(client)
     await data(await publish(client, NEWER), 201)
-    answer = await upgrade(client, job)
-    await data(answer)
+    response = await upgrade(client, job)
+    await data(response)
     stored = door.store.view.job(job["id"])
     assert stored is not None
     assert stored.spec.webhook.auth is not None
     assert stored.spec.webhook.auth.token == "s3cret-token"
-    assert "s3cret-token" not in answer.text
+    assert "s3cret-token" not in response.text
 
 
-async def test_what_both_sides_changed_is_a_conflict_until_it_is_decided(
+async def test_a_field_changed_on_both_sides_is_a_conflict_until_resolved(
     client: httpx.AsyncClient,
 ) -> None:
     job = await installed(client)
@@ -227,14 +229,14 @@ async def test_what_both_sides_changed_is_a_conflict_until_it_is_decided(
     assert (done["timeout"], done["description"]) == ("2m", "mine")
 
 
-async def test_a_decision_about_nothing_is_a_fault(client: httpx.AsyncClient) -> None:
+async def test_an_invalid_conflict_resolution_is_rejected(client: httpx.AsyncClient) -> None:
     job = await installed(client)
     await data(await publish(client, NEWER), 201)
-    answer = await upgrade(client, job, resolve={"schedule": "mine", "*": "both"})
-    assert set(await refused(answer, 400)) == {"resolve.schedule", "resolve.*"}
+    response = await upgrade(client, job, resolve={"schedule": "mine", "*": "both"})
+    assert set(await refused(response, 400)) == {"resolve.schedule", "resolve.*"}
 
 
-async def test_a_repeated_upgrade_makes_no_version_of_nothing(client: httpx.AsyncClient) -> None:
+async def test_a_repeated_upgrade_creates_no_new_version(client: httpx.AsyncClient) -> None:
     job = await installed(client)
     await data(await publish(client, NEWER), 201)
     first = (await data(await upgrade(client, job)))["job"]
@@ -242,61 +244,65 @@ async def test_a_repeated_upgrade_makes_no_version_of_nothing(client: httpx.Asyn
     assert first["version"] == again["version"] == 2
 
 
-async def test_other_values_change_a_job_of_the_same_version(client: httpx.AsyncClient) -> None:
+async def test_values_can_be_changed_without_a_new_template_version(
+    client: httpx.AsyncClient,
+) -> None:
     job = await installed(client)
     done = (await data(await upgrade(client, job, values={"team": "apac"})))["job"]
     assert done["webhook"]["url"].endswith("/digest/apac")
     assert done["tags"]["chronos-template-values"] == "team=apac"
 
 
-async def test_what_cannot_be_recovered_is_asked_for_again(client: httpx.AsyncClient) -> None:
+async def test_an_unrecoverable_value_is_requested_again(client: httpx.AsyncClient) -> None:
     job = await installed(client)
     await edit(client, job, webhook={"url": "http://127.0.0.1:9/elsewhere", "method": "POST"})
     await data(await publish(client, NEWER), 201)
     plan = await data(await upgrade(client, job, dry_run=True))
-    assert [one["name"] for one in plan["needs"]] == ["token"]
+    assert [need["name"] for need in plan["needs"]] == ["token"]
     assert plan["changes"] == []
     assert set(await refused(await upgrade(client, job), 400)) == {"values.token"}
     plan = await data(await upgrade(client, job, dry_run=True, values={"token": "again-secret"}))
-    assert {one["field"]: one["kind"] for one in plan["changes"]}["webhook.url"] == "kept"
+    assert {change["field"]: change["kind"] for change in plan["changes"]}["webhook.url"] == "kept"
 
 
-async def test_a_new_variable_that_must_be_given_is_asked_for(client: httpx.AsyncClient) -> None:
+async def test_a_new_required_variable_is_requested(client: httpx.AsyncClient) -> None:
     job = await installed(client)
     asks = NEWER.replace("default: eu", "required: true")
     await data(await publish(client, asks), 201)
     plan = await data(await upgrade(client, job, dry_run=True))
-    assert [(one["name"], one["reason"]) for one in plan["needs"]] == [
+    assert [(need["name"], need["reason"]) for need in plan["needs"]] == [
         ("region", "is new in version 1.1.0")
     ]
     done = (await data(await upgrade(client, job, values={"region": "us"})))["job"]
     assert json.loads(done["webhook"]["body"])["region"] == "us"
 
 
-async def test_a_job_by_hand_has_no_upgrade(client: httpx.AsyncClient) -> None:
+async def test_a_job_without_a_template_cannot_be_upgraded(client: httpx.AsyncClient) -> None:
     document = {"name": "a", "schedule": "@daily", "webhook": {"url": "http://127.0.0.1:9/x"}}
     job = await data(await client.post("/api/v1/jobs", json=document), 201)
     assert (await upgrade(client, job)).status_code == 409
 
 
-async def test_a_published_template_is_its_namespaces_own(client: httpx.AsyncClient) -> None:
+async def test_a_published_template_is_scoped_to_its_namespace(client: httpx.AsyncClient) -> None:
     await data(await publish(client, own(), namespace="payments"), 201)
     path = "/api/v1/templates/reporting/sales-digest"
     assert (await client.get(path)).status_code == 404
-    shown = await data(await client.get(path, params={"namespace": "payments"}))
-    assert (shown["namespace"], shown["built_in"]) == ("payments", False)
+    template = await data(await client.get(path, params={"namespace": "payments"}))
+    assert (template["namespace"], template["built_in"]) == ("payments", False)
     listed = await data(await client.get("/api/v1/templates", params={"namespace": "other"}))
-    assert "sales-digest" not in [one["name"] for one in listed["templates"]]
+    assert "sales-digest" not in [entry["name"] for entry in listed["templates"]]
     values = {"team": "x", "token": "s3cret-token"}
     body = {"values": values, "namespace": "payments"}
     job = await data(await client.post(f"{path}/install", json=body), 201)
     assert job["namespace"] == "payments"
     elsewhere = {"values": values, "namespace": "other"}
-    answer = await client.post(f"{path}/install", json=elsewhere, params={"namespace": "payments"})
-    assert "namespace" in await refused(answer, 400)
+    response = await client.post(
+        f"{path}/install", json=elsewhere, params={"namespace": "payments"}
+    )
+    assert "namespace" in await refused(response, 400)
 
 
-async def test_an_export_is_what_was_published_and_can_be_published_again(
+async def test_an_export_matches_the_published_text_and_can_be_republished(
     client: httpx.AsyncClient,
 ) -> None:
     text = own() + "# a comment that people rely on\n"
@@ -307,7 +313,7 @@ async def test_an_export_is_what_was_published_and_can_be_published_again(
     await data(await publish(client, exported.text, namespace="copies"), 201)
 
 
-async def test_a_built_in_template_exports_what_could_be_published(
+async def test_an_exported_built_in_template_can_be_published(
     client: httpx.AsyncClient,
 ) -> None:
     exported = (await client.get(f"{SLACK}/export")).text
@@ -315,10 +321,10 @@ async def test_a_built_in_template_exports_what_could_be_published(
     await data(await publish(client, renamed), 201)
 
 
-async def test_a_template_is_published_as_json_too(client: httpx.AsyncClient) -> None:
+async def test_a_template_can_be_published_as_json(client: httpx.AsyncClient) -> None:
     document = await data(await client.get(SLACK))
-    kept = {key: document[key] for key in ("category", "version", "title", "variables", "job")}
-    await data(await client.post("/api/v1/templates", json={**kept, "name": "our-slack"}), 201)
+    fields = {key: document[key] for key in ("category", "version", "title", "variables", "job")}
+    await data(await client.post("/api/v1/templates", json={**fields, "name": "our-slack"}), 201)
 
 
 @pytest.mark.parametrize(
@@ -339,19 +345,19 @@ async def test_a_template_is_published_as_json_too(client: httpx.AsyncClient) ->
         ("url: {{url}}", "template:1"),
     ],
 )
-async def test_each_fault_of_a_template_names_its_field(
+async def test_each_template_error_names_its_field(
     client: httpx.AsyncClient, text: str, field: str
 ) -> None:
     assert field in await refused(await publish(client, text), 400)
 
 
-async def test_a_version_is_published_once_and_only_upwards(client: httpx.AsyncClient) -> None:
+async def test_a_published_version_must_be_higher_than_the_last(client: httpx.AsyncClient) -> None:
     await data(await publish(client, NEWER), 201)
     for text in (NEWER, own()):
         assert "version" in await refused(await publish(client, text), 409)
 
 
-async def test_a_built_in_name_is_not_free_and_cannot_be_withdrawn(
+async def test_a_built_in_template_cannot_be_replaced_or_withdrawn(
     client: httpx.AsyncClient,
 ) -> None:
     exported = (await client.get(f"{SLACK}/export")).text
@@ -366,7 +372,7 @@ async def test_a_dry_run_checks_and_publishes_nothing(
     assert door.store.view.templates() == []
 
 
-async def test_a_withdrawn_template_leaves_its_jobs(client: httpx.AsyncClient) -> None:
+async def test_withdrawing_a_template_keeps_its_jobs(client: httpx.AsyncClient) -> None:
     job = await installed(client)
     await data(await publish(client, NEWER), 201)
     path = "/api/v1/templates/reporting/sales-digest"
@@ -382,7 +388,9 @@ async def test_a_withdrawn_template_leaves_its_jobs(client: httpx.AsyncClient) -
     await data(await client.get(f"/api/v1/jobs/{job['id']}"))
 
 
-async def test_who_published_is_in_the_audit(door: Door, client: httpx.AsyncClient) -> None:
+async def test_publishing_is_recorded_in_the_audit_log(
+    door: Door, client: httpx.AsyncClient
+) -> None:
     await data(await publish(client, own()), 201)
     door.history.wait_for(door.store.view.applied_index, 120)
     sql = "SELECT action, target, actor FROM audit WHERE action = 'publish_template'"

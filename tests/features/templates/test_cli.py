@@ -1,4 +1,4 @@
-"""`chronosctl template`, the whole program against a real server."""
+"""Tests for `chronosctl template` against a real server."""
 
 from __future__ import annotations
 
@@ -18,13 +18,13 @@ def written(tmp_path: Path, text: str) -> str:
     return str(path)
 
 
-def test_a_person_finds_a_template_and_what_it_asks_for(run: Run) -> None:
+def test_templates_are_searched_and_their_variables_shown(run: Run) -> None:
     listed = run("template", "list", "-q", "slack")
     assert listed.exit_code == 0
     assert "slack-message" in listed.output.splitlines()[1]
-    shown = run("template", "get", SLACK).output
-    assert "webhook_url*" in shown
-    assert "1.1.0, 1.0.0" in shown
+    output = run("template", "get", SLACK).output
+    assert "webhook_url*" in output
+    assert "1.1.0, 1.0.0" in output
 
 
 def test_a_job_is_previewed_then_installed_and_listed(
@@ -32,37 +32,39 @@ def test_a_job_is_previewed_then_installed_and_listed(
 ) -> None:
     secret = tmp_path / "hook"
     secret.write_text(HOOK + "\n")
-    given = ("--set", "message=Hello = world", "--set-file", f"webhook_url={secret}")
-    shown = run("template", "preview", SLACK, *given)
-    assert shown.exit_code == 0, shown.output
-    assert "Hello = world" in shown.output
-    assert "verysecretpath" not in shown.output
+    options = ("--set", "message=Hello = world", "--set-file", f"webhook_url={secret}")
+    preview = run("template", "preview", SLACK, *options)
+    assert preview.exit_code == 0, preview.output
+    assert "Hello = world" in preview.output
+    assert "verysecretpath" not in preview.output
     assert not served_door.store.view.jobs()
-    made = run("template", "install", SLACK, *given, "--name", "hello", "--enable")
-    assert made.output.startswith("default/hello created from notification/slack-message")
-    assert "next run" in made.output
+    installed = run("template", "install", SLACK, *options, "--name", "hello", "--enable")
+    assert installed.output.startswith("default/hello created from notification/slack-message")
+    assert "next run" in installed.output
     listed = json.loads(run("template", "instances", SLACK, "-o", "json").stdout)
-    assert [(one["job_name"], one["state"]) for one in listed] == [("hello", "current")]
+    assert [(instance["job_name"], instance["state"]) for instance in listed] == [
+        ("hello", "current")
+    ]
 
 
-def test_values_come_from_a_file_and_options_win(run: Run, tmp_path: Path) -> None:
+def test_values_come_from_a_file_and_options_override_them(run: Run, tmp_path: Path) -> None:
     values = tmp_path / "values.yaml"
     values.write_text(f'webhook_url: "{HOOK}"\nmessage: from file\nheading: Kept\n')
-    shown = run(
+    preview = run(
         "template", "preview", SLACK, "--values", str(values), "--set", "message=mine", "-o", "json"
     )
-    body = json.loads(json.loads(shown.stdout)["job"]["webhook"]["body"])
+    body = json.loads(json.loads(preview.stdout)["job"]["webhook"]["body"])
     assert (body["text"], body["blocks"][0]["text"]["text"]) == ("mine", "Kept")
 
 
-def test_each_wrong_value_is_named(run: Run) -> None:
+def test_each_invalid_value_is_reported(run: Run) -> None:
     refused = run("template", "install", SLACK, "--set", "mesage=x")
     assert refused.exit_code == 1
     assert "values.mesage: is not a known field (did you mean message?)" in refused.output
     assert run("template", "install", SLACK, "--set", "nonsense").exit_code == 2
 
 
-def test_an_upgrade_says_first_what_it_would_do(run: Run, tmp_path: Path) -> None:
+def test_an_upgrade_is_previewed_and_its_conflicts_resolved(run: Run, tmp_path: Path) -> None:
     assert run("template", "publish", "-f", written(tmp_path, own())).exit_code == 0
     values = ("--set", "team=emea", "--set", "token=s3cret-token")
     assert run("template", "install", "reporting/sales-digest", *values).exit_code == 0
@@ -91,14 +93,14 @@ def test_an_export_can_be_published_elsewhere_and_withdrawn(run: Run, tmp_path: 
     checked = run("template", "publish", "-f", file, "-n", "copies", "--dry-run")
     assert "would be published in copies" in checked.output
     assert run("template", "publish", "-f", file, "-n", "copies").exit_code == 0
-    gone = run("template", "withdraw", "reporting/sales-digest", "-n", "copies")
-    assert gone.exit_code == 0
+    withdrawn = run("template", "withdraw", "reporting/sales-digest", "-n", "copies")
+    assert withdrawn.exit_code == 0
     assert run("template", "get", "reporting/sales-digest", "-n", "copies").exit_code == 1
     assert run("template", "withdraw", "reporting/sales-digest").exit_code == 0
     assert run("template", "get", "reporting/sales-digest").exit_code == 1
 
 
-def test_a_file_that_is_no_template_is_wrong_in_words(run: Run, tmp_path: Path) -> None:
+def test_an_invalid_template_file_is_rejected_with_a_reason(run: Run, tmp_path: Path) -> None:
     refused = run("template", "publish", "-f", written(tmp_path, "category: backup\n"))
     assert refused.exit_code == 1
     assert "job: is missing" in refused.output

@@ -1,4 +1,4 @@
-"""The built-in templates, each by itself; and the search over them."""
+"""Tests for each built-in template, and for searching them."""
 
 from __future__ import annotations
 
@@ -27,10 +27,10 @@ from engine.model.templates.template_document import (
 )
 
 SHELVES = {shelf.newest.ref: shelf for shelf in built_in()}
-EVERY = [one for shelf in built_in() for one in shelf.versions]
+EVERY = [template for shelf in built_in() for template in shelf.versions]
 
 
-def test_each_category_has_at_least_four() -> None:
+def test_each_category_has_at_least_four_templates() -> None:
     counts = dict.fromkeys(CATEGORIES, 0)
     for shelf in built_in():
         counts[shelf.newest.category] += 1
@@ -39,18 +39,20 @@ def test_each_category_has_at_least_four() -> None:
 
 
 @pytest.mark.parametrize("ref", sorted(SHELVES))
-def test_a_file_is_called_as_its_template_and_begins_with_the_newest(ref: str) -> None:
+def test_a_file_is_named_after_its_template_and_lists_the_newest_first(ref: str) -> None:
     shelf = SHELVES[ref]
     assert (FOLDER / f"{ref}.yaml").is_file()
-    assert {one.ref for one in shelf.versions} == {ref}
-    numbers = [version_order(one.version) for one in shelf.versions]
+    assert {template.ref for template in shelf.versions} == {ref}
+    numbers = [version_order(template.version) for template in shelf.versions]
     assert numbers == sorted(numbers, reverse=True, key=lambda number: number or ())
     assert len(set(numbers)) == len(numbers)
-    assert all(one.changes for one in shelf.versions[:-1])
+    assert all(template.changes for template in shelf.versions[:-1])
 
 
-@pytest.mark.parametrize("template", EVERY, ids=lambda one: f"{one.ref}@{one.version}")
-def test_a_template_makes_a_job_of_its_defaults_and_examples(template: Template) -> None:
+@pytest.mark.parametrize(
+    "template", EVERY, ids=lambda template: f"{template.ref}@{template.version}"
+)
+def test_a_template_renders_a_valid_job_from_defaults_and_examples(template: Template) -> None:
     values = validate_template_values(template, sample_values(template))
     spec, _ = parse_job(job_from_template(template, values))
     assert spec.name == template.name
@@ -60,29 +62,33 @@ def test_a_template_makes_a_job_of_its_defaults_and_examples(template: Template)
     assert template.documentation
 
 
-@pytest.mark.parametrize("template", EVERY, ids=lambda one: f"{one.ref}@{one.version}")
+@pytest.mark.parametrize(
+    "template", EVERY, ids=lambda template: f"{template.ref}@{template.version}"
+)
 def test_a_template_survives_export_and_import(template: Template) -> None:
     (document,) = read_yaml(write_yaml(template_document(template)))
     assert parse_template(document) == template
 
 
-@pytest.mark.parametrize("template", EVERY, ids=lambda one: f"{one.ref}@{one.version}")
-def test_no_secret_stands_in_a_tag_or_a_schedule(template: Template) -> None:
+@pytest.mark.parametrize(
+    "template", EVERY, ids=lambda template: f"{template.ref}@{template.version}"
+)
+def test_secrets_appear_only_in_the_webhook_and_are_redacted(template: Template) -> None:
     secret = "Zq9" * 12
     values = sample_values(template)
     for variable in template.variables:
         if variable.type is VariableType.SECRET:
             values[variable.name] = secret
     document = job_from_template(template, values)
-    shown = {key: value for key, value in document.items() if key != "webhook"}
-    assert secret not in repr(shown)
+    other_fields = {key: value for key, value in document.items() if key != "webhook"}
+    assert secret not in repr(other_fields)
     assert secret not in repr(redact_template_secrets(document, template_secrets(template, values)))
 
 
-def test_an_address_with_a_secret_in_it_is_not_kept_in_tags() -> None:
+def test_a_url_with_a_secret_is_not_stored_in_tags() -> None:
     template = SHELVES["monitoring/http-health-check"].newest
-    given = {"endpoint_url": "https://example.org/?token=abc", "tries": 5}
-    tags = origin_tags(template, validate_template_values(template, given))
+    values = {"endpoint_url": "https://example.org/?token=abc", "tries": 5}
+    tags = origin_tags(template, validate_template_values(template, values))
     assert tags["chronos-template-values"] == "tries=5"
 
 
@@ -96,12 +102,12 @@ def test_an_address_with_a_secret_in_it_is_not_kept_in_tags() -> None:
         ("lets-encrypt", "security/tls-probe"),
     ],
 )
-def test_a_search_finds_what_people_call_it(words: str, ref: str | None) -> None:
-    found: list[CatalogEntry] = search(built_in(), q=words)
-    assert (found[0].newest.ref if found else None) == ref
+def test_search_finds_templates_by_common_terms(words: str, ref: str | None) -> None:
+    results: list[CatalogEntry] = search(built_in(), q=words)
+    assert (results[0].newest.ref if results else None) == ref
 
 
-def test_the_example_of_the_manual_is_a_template() -> None:
+def test_the_example_in_the_manual_is_a_valid_template() -> None:
     page = (FOLDER.parents[1] / "docs" / "how-to" / "use-templates.md").read_text("utf-8")
     (document,) = read_yaml(page.split("```yaml\n", 1)[1].split("```", 1)[0])
     assert parse_template(document).ref == "monitoring/shop-is-up"

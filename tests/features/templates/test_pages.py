@@ -1,4 +1,4 @@
-"""The marketplace: found, filled, installed, published and upgraded by a person."""
+"""Tests for the marketplace pages: search, install, publish and upgrade."""
 
 from __future__ import annotations
 
@@ -16,23 +16,23 @@ WRONG = {"field": "values.schedule", "reason": "minute: 61", "hint": "0 to 59"}
 FAULTS = ApiError("VALIDATION_ERROR", "two faults", [MISSING, WRONG], 400)
 
 
-def test_a_search_and_a_category_are_what_the_node_is_asked_for(recorder: Any, pages: Any) -> None:
+def test_the_search_text_and_category_are_sent_to_the_api(recorder: Any, pages: Any) -> None:
     pages.open("build.marketplace", market_q="slack", market_category="notification")
     assert recorder.called("templates") == [
         ((), {"q": "slack", "category": "notification", "tag": None})
     ]
 
 
-def test_a_card_leads_to_its_template(pages: Any) -> None:
+def test_a_card_links_to_its_template(pages: Any) -> None:
     at = pages.open("build.marketplace")
     (link,) = (button for button in at.button if "Slack message" in button.label)
     link.click().run(timeout=30)
     assert pages.went == [("template", {"ref": REF})]
 
 
-def test_an_own_template_is_found_in_its_namespace(recorder: Any, pages: Any) -> None:
-    own = {**TEMPLATE, "built_in": False, "namespace": "payments"}
-    recorder.answers["templates"] = {"templates": [own], "total": 1, "categories": {}}
+def test_a_custom_template_links_with_its_namespace(recorder: Any, pages: Any) -> None:
+    custom = {**TEMPLATE, "built_in": False, "namespace": "payments"}
+    recorder.answers["templates"] = {"templates": [custom], "total": 1, "categories": {}}
     at = pages.open("build.marketplace")
     assert "payments" in texts(at)
     (link,) = (button for button in at.button if "Slack message" in button.label)
@@ -40,7 +40,7 @@ def test_an_own_template_is_found_in_its_namespace(recorder: Any, pages: Any) ->
     assert pages.went == [("template", {"ref": REF, "namespace": "payments"})]
 
 
-def test_no_match_and_nothing_installed_say_what_to_do(recorder: Any, pages: Any) -> None:
+def test_empty_results_show_a_notice(recorder: Any, pages: Any) -> None:
     recorder.answers |= {"templates": NONE, "template_instances": NO_JOBS}
     assert "No template matches" in texts(pages.open("build.marketplace", market_q="zzz"))
     at = pages.open("build.marketplace", market_view="Installed")
@@ -48,9 +48,9 @@ def test_no_match_and_nothing_installed_say_what_to_do(recorder: Any, pages: Any
 
 
 def test_an_installed_job_offers_its_upgrade(recorder: Any, pages: Any) -> None:
-    gone = {**INSTANCE, "job_id": "job_b", "state": "gone", "latest_version": ""}
+    withdrawn = {**INSTANCE, "job_id": "job_b", "state": "gone", "latest_version": ""}
     recorder.answers["template_instances"] = {
-        "instances": [gone, INSTANCE],
+        "instances": [withdrawn, INSTANCE],
         "total": 2,
         "upgradable": 1,
     }
@@ -60,7 +60,7 @@ def test_an_installed_job_offers_its_upgrade(recorder: Any, pages: Any) -> None:
     assert pages.went == [("upgrade", {"id": "job_a"})]
 
 
-def test_a_form_is_drawn_from_the_variables_and_previewed(recorder: Any, pages: Any) -> None:
+def test_a_form_is_generated_from_the_variables_and_previewed(recorder: Any, pages: Any) -> None:
     at = pages.open("build.template", ref=REF)
     labels = {field.label for field in (*at.text_input, *at.text_area, *at.number_input)}
     assert {"Webhook URL ∗", "Message ∗", "Tries", "Schedule"} <= labels
@@ -70,9 +70,7 @@ def test_a_form_is_drawn_from_the_variables_and_previewed(recorder: Any, pages: 
     assert "At 09" in texts(at)
 
 
-def test_faults_stand_beneath_what_was_filled_and_empty_fields_are_not_scolded(
-    recorder: Any, pages: Any
-) -> None:
+def test_errors_for_empty_fields_are_shown_only_after_submitting(recorder: Any, pages: Any) -> None:
     recorder.refuse("preview_template", FAULTS)
     at = pages.open("build.template", ref=REF)
     assert "minute" in texts(at)
@@ -83,7 +81,7 @@ def test_faults_stand_beneath_what_was_filled_and_empty_fields_are_not_scolded(
     assert "is missing" in texts(at)
 
 
-def test_install_sends_what_was_filled_and_opens_the_job(recorder: Any, pages: Any) -> None:
+def test_install_sends_the_values_and_opens_the_job(recorder: Any, pages: Any) -> None:
     at = pages.open("build.template", ref=REF)
     (message,) = (field for field in at.text_area if field.label.startswith("Message"))
     message.set_value("hello").run(timeout=30)
@@ -95,13 +93,13 @@ def test_install_sends_what_was_filled_and_opens_the_job(recorder: Any, pages: A
     assert pages.went == [("job", {"id": "job_a"})]
 
 
-def test_a_template_that_is_gone_is_said_to_be(recorder: Any, pages: Any) -> None:
+def test_a_missing_template_shows_a_notice(recorder: Any, pages: Any) -> None:
     recorder.refuse("template", ApiError("NOT_FOUND", "there is no template", [], 404))
     assert "No such template" in texts(pages.open("build.template", ref=REF))
     assert "No such template" in texts(pages.open("build.template"))
 
 
-def test_a_silent_node_is_said_in_the_preview(
+def test_a_connection_error_is_shown_in_the_preview(
     recorder: Any, pages: Any, silence: Unreachable
 ) -> None:
     recorder.refuse("preview_template", silence)
@@ -110,13 +108,13 @@ def test_a_silent_node_is_said_in_the_preview(
     assert not at.exception
 
 
-def test_foreign_text_draws_no_image(recorder: Any, pages: Any) -> None:
+def test_images_in_template_text_are_not_rendered(recorder: Any, pages: Any) -> None:
     recorder.answers["template"] = {**TEMPLATE, "description": "![x](http://127.0.0.1:9/beacon)"}
     at = pages.open("build.template", ref=REF)
     assert "![x]" not in texts(at)
 
 
-def test_a_conflict_waits_for_a_decision(recorder: Any, pages: Any) -> None:
+def test_upgrade_is_disabled_until_conflicts_are_resolved(recorder: Any, pages: Any) -> None:
     at = pages.open("build.upgrade", id="job_a")
     (upgrade,) = (button for button in at.button if button.label == "Upgrade")
     assert upgrade.disabled
@@ -130,7 +128,7 @@ def test_a_conflict_waits_for_a_decision(recorder: Any, pages: Any) -> None:
     assert pages.went == [("job", {"id": "job_a"})]
 
 
-def test_a_needed_value_is_asked_for(recorder: Any, pages: Any) -> None:
+def test_upgrade_prompts_for_a_missing_value(recorder: Any, pages: Any) -> None:
     need = {"name": "token", "reason": "cannot be recovered", "type": "secret", "title": "Token"}
 
     def plan(_ref: str, values: Any = None, **_: Any) -> Any:
@@ -147,9 +145,7 @@ def test_a_needed_value_is_asked_for(recorder: Any, pages: Any) -> None:
     assert args == ("job_a", {"token": "s3cret"})
 
 
-def test_a_template_comes_from_a_file_and_is_edited_before_it_is_published(
-    recorder: Any, pages: Any
-) -> None:
+def test_an_uploaded_template_can_be_edited_before_publishing(recorder: Any, pages: Any) -> None:
     recorder.answers["publish_template"] = {**TEMPLATE, "namespace": "default"}
     at = pages.open_part("build.marketplace", "_publish")
     at.file_uploader[0].set_value(("odd.yaml", b"title: K\xf6ln", "text/plain")).run(timeout=30)
@@ -164,7 +160,7 @@ def test_a_template_comes_from_a_file_and_is_edited_before_it_is_published(
     assert args == ("name: ours",)
 
 
-def test_publishing_checks_first_where_asked(recorder: Any, pages: Any) -> None:
+def test_the_check_button_sends_a_dry_run(recorder: Any, pages: Any) -> None:
     recorder.answers["publish_template"] = {**TEMPLATE, "namespace": "default"}
     at = pages.open_part("build.marketplace", "_publish")
     at.text_area[0].set_value("name: x").run(timeout=30)

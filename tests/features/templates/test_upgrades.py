@@ -1,4 +1,4 @@
-"""Jobs that were made from an earlier version of a built-in template move to the newest."""
+"""Tests that jobs from older versions of built-in templates upgrade to the newest."""
 
 from __future__ import annotations
 
@@ -22,16 +22,18 @@ OLDER = [(shelf, old) for shelf in built_in() for old in shelf.versions[1:]]
 @pytest.mark.parametrize(
     ("shelf", "old"), OLDER, ids=[f"{old.ref}@{old.version}" for _, old in OLDER]
 )
-def test_a_job_of_an_older_version_moves_to_the_newest(shelf: CatalogEntry, old: Template) -> None:
+def test_a_job_from_an_older_version_upgrades_to_the_newest(
+    shelf: CatalogEntry, old: Template
+) -> None:
     new = shelf.newest
     spec, _ = parse_job(job_from_template(old, validate_template_values(old, sample_values(old))))
     instance = TemplateInstance(known("job_a", spec), old.ref, old.version, shelf)
     plan = plan_upgrade(instance, new, {}, {}, Defaults())
     samples = sample_values(new)
-    asked = {variable.name: samples[variable.name] for variable, _ in plan.needs}
-    assert set(asked) <= {variable.name for variable in new.variables}
-    if asked:
-        plan = plan_upgrade(instance, new, asked, {}, Defaults())
+    needed_values = {variable.name: samples[variable.name] for variable, _ in plan.needs}
+    assert set(needed_values) <= {variable.name for variable in new.variables}
+    if needed_values:
+        plan = plan_upgrade(instance, new, needed_values, {}, Defaults())
     assert not plan.needs
     assert not plan.conflicts
     upgraded, _ = parse_job(plan.document, instance.job)

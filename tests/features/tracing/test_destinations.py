@@ -1,4 +1,4 @@
-"""Where traces go by the settings, and by the variables of OpenTelemetry."""
+"""Tests for choosing the trace destination from settings and OpenTelemetry variables."""
 
 from __future__ import annotations
 
@@ -63,22 +63,22 @@ def settings(**said: Any) -> TracesSettings:
     ],
     ids=lambda value: value.get("to") if isinstance(value, dict) else "",
 )
-def test_backends_are_known_by_name(
+def test_each_named_backend_sets_its_url_protocol_headers_and_link(
     said: dict[str, Any], url: str, protocol: str, header: dict[str, str], link: str
 ) -> None:
-    found = destination_of(settings(**said))
-    assert found is not None
-    assert (found.url, found.protocol, found.headers) == (url, protocol, header)
+    destination = destination_of(settings(**said))
+    assert destination is not None
+    assert (destination.url, destination.protocol, destination.headers) == (url, protocol, header)
     assert TraceLinks(settings(**said)).of("exe_1") == link
 
 
-def test_nothing_is_sent_unless_somebody_says_so() -> None:
+def test_tracing_is_off_by_default() -> None:
     assert destination_of(settings()) is None
     assert destination_of(settings(to="none", endpoint="http://x")) is None
     assert TraceLinks(settings()).of("exe_1") == ""
 
 
-def test_the_variables_of_opentelemetry_mean_what_they_mean_elsewhere() -> None:
+def test_standard_opentelemetry_variables_are_honored() -> None:
     variables = {
         "OTEL_EXPORTER_OTLP_ENDPOINT": "http://otel:4318",
         "OTEL_EXPORTER_OTLP_HEADERS": "api-key=a%20b,x=1",
@@ -91,22 +91,24 @@ def test_the_variables_of_opentelemetry_mean_what_they_mean_elsewhere() -> None:
         "OTEL_TRACES_SAMPLER": "parentbased_traceidratio",
         "OTEL_TRACES_SAMPLER_ARG": "0.25",
     }
-    found = with_otel_environment(settings(), variables)
-    assert (found.endpoint, found.protocol, found.timeout_us) == (
+    resolved = with_otel_environment(settings(), variables)
+    assert (resolved.endpoint, resolved.protocol, resolved.timeout_us) == (
         "http://otel:4318",
         "grpc",
         5_000_000,
     )
-    assert found.headers == {"api-key": "a b", "x": "1"}
-    assert found.attributes == {"team": "blue", "service.name": "cron"}
-    assert (found.successes, found.ca_file) == (0.25, None)
+    assert resolved.headers == {"api-key": "a b", "x": "1"}
+    assert resolved.attributes == {"team": "blue", "service.name": "cron"}
+    assert (resolved.successes, resolved.ca_file) == (0.25, None)
     assert with_otel_environment(settings(successes=0.5), variables).successes == 0.5
     assert with_otel_environment(settings(to="jaeger"), variables).endpoint == ""
     for off in ({"OTEL_SDK_DISABLED": "true"}, {"OTEL_TRACES_EXPORTER": "none"}):
         assert not with_otel_environment(settings(), variables | off).is_on
 
 
-def test_a_node_reads_them(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+def test_load_config_reads_tracing_variables(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
     monkeypatch.setenv("OTEL_EXPORTER_OTLP_ENDPOINT", "http://127.0.0.1:4318")
     assert load_config().traces.endpoint == "http://127.0.0.1:4318"
     monkeypatch.setenv("CHRONOS_TRACES__TO", "none")
@@ -119,14 +121,14 @@ def test_a_node_reads_them(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> N
     ("said", "wanted"),
     [({"to": "honeycomb"}, "API key"), ({"to": "xray", "key": "k"}, "endpoint")],
 )
-def test_what_cannot_work_is_refused_at_once(said: dict[str, str], wanted: str) -> None:
+def test_incomplete_settings_are_rejected_on_load(said: dict[str, str], wanted: str) -> None:
     with pytest.raises(InvalidDocument) as refused:
         load_config(None, {"traces": said})
     (problem,) = refused.value.problems
     assert wanted in f"{problem.reason} {problem.hint}"
 
 
-def test_a_service_account_signs_for_itself_and_anew_before_it_is_over() -> None:
+def test_a_service_account_token_is_self_signed_and_renewed_before_expiry() -> None:
     key = rsa.generate_private_key(65537, 2048)
     pem = key.private_bytes(
         serialization.Encoding.PEM,
@@ -136,9 +138,9 @@ def test_a_service_account_signs_for_itself_and_anew_before_it_is_over() -> None
     account = {"client_email": "cron@shop", "private_key": pem.decode(), "private_key_id": "7"}
     token, now_us = ServiceAccountToken(json.dumps(account)), 1_800_000_000_000_000
     first = token.text(now_us)
-    said = jwt.decode(
+    claims = jwt.decode(
         first, key.public_key(), ["RS256"], options={"verify_exp": False, "verify_iat": False}
     )
-    assert (said["iss"], said["exp"] - said["iat"]) == ("cron@shop", 3600)
+    assert (claims["iss"], claims["exp"] - claims["iat"]) == ("cron@shop", 3600)
     assert token.text(now_us + 60_000_000) == first
     assert token.text(now_us + 3_400_000_000) != first

@@ -1,4 +1,4 @@
-"""Traces on their way: to real collectors, past those that are away, and never before a run."""
+"""Tests for exporting traces to collectors, including outages and rejections."""
 
 from __future__ import annotations
 
@@ -24,14 +24,14 @@ from tests.kit.jobs import known, spec
 
 
 class Waiting(list[TraceRecord]):
-    """Attempts that ended, as `TraceBuffer` hands them out."""
+    """List of finished attempts with the interface of `TraceBuffer`."""
 
     dropped = 0
 
     def next(self, most: int) -> list[TraceRecord]:
-        found = self[:most]
+        records = self[:most]
         del self[:most]
-        return found
+        return records
 
 
 @pytest.fixture(autouse=True)
@@ -41,9 +41,9 @@ def quick(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.fixture
 def collector() -> Iterator[Collector]:
-    found = Collector()
-    yield found
-    found.close()
+    server = Collector()
+    yield server
+    server.close()
 
 
 def ended(number: int = 1) -> TraceRecord:
@@ -69,15 +69,15 @@ def ended(number: int = 1) -> TraceRecord:
 
 
 class Exporting:
-    """An exporter with one attempt to tell; a context."""
+    """Context manager that runs an exporter with one attempt queued."""
 
     def __init__(self, **settings: Any):
-        said = TracesSettings.model_validate(settings)
-        found = destination_of(said)
-        assert found is not None
+        config = TracesSettings.model_validate(settings)
+        destination = destination_of(config)
+        assert destination is not None
         self.waiting = Waiting([ended()])
         waiting: Any = self.waiting
-        self.exporter = TraceExporter(said, found, waiting, node="n1", clock=SystemClock())
+        self.exporter = TraceExporter(config, destination, waiting, node="n1", clock=SystemClock())
 
     def __enter__(self) -> Exporting:
         self.exporter.start()
@@ -88,37 +88,37 @@ class Exporting:
 
 
 @pytest.mark.parametrize("way", ["http", "grpc"])
-def test_a_collector_gets_the_spans_and_knows_whose_they_are(
+def test_a_collector_receives_spans_with_resource_attributes(
     collector: Collector, way: str
 ) -> None:
     url = getattr(collector, way)()
     settings = {"endpoint": url, "protocol": way, "headers": {"X-Team": "blue"}}
-    with Exporting(**settings, attributes={"deployment.environment.name": "test"}) as one:
-        wait_for(lambda: one.exporter.sent == 1)
+    with Exporting(**settings, attributes={"deployment.environment.name": "test"}) as running:
+        wait_for(lambda: running.exporter.sent == 1)
     assert [span.name for span in collector.spans()] == ["dispatch", "GET"]
     assert collector.headers[0]["x-team"] == "blue"
     resource = collector.batches[0].resource_spans[0].resource
-    known_as = {one.key: one.value.string_value for one in resource.attributes}
+    known_as = {attribute.key: attribute.value.string_value for attribute in resource.attributes}
     assert known_as["service.name"] == "chronos"
     assert known_as["service.instance.id"] == "n1"
     assert known_as["deployment.environment.name"] == "test"
 
 
-def test_a_collector_with_a_certificate_of_a_private_authority(
+def test_a_collector_can_use_a_private_certificate_authority(
     collector: Collector, tmp_path: Path
 ) -> None:
     authority = Authority(tmp_path)
     url = collector.http(certificate=authority.issue("collector"))
-    with Exporting(to="honeycomb", endpoint=url, key="k", ca_file=str(authority.file)) as one:
-        wait_for(lambda: one.exporter.sent == 1)
+    with Exporting(to="honeycomb", endpoint=url, key="k", ca_file=str(authority.file)) as running:
+        wait_for(lambda: running.exporter.sent == 1)
     assert collector.paths == ["/v1/traces"]
     assert collector.headers[0]["x-honeycomb-team"] == "k"
     assert collector.headers[0]["content-encoding"] == "gzip"
 
 
-def test_zipkin_gets_its_own_form(collector: Collector) -> None:
-    with Exporting(to="zipkin", endpoint=collector.http()) as one:
-        wait_for(lambda: one.exporter.sent == 1)
+def test_zipkin_receives_its_own_format(collector: Collector) -> None:
+    with Exporting(to="zipkin", endpoint=collector.http()) as running:
+        wait_for(lambda: running.exporter.sent == 1)
     assert collector.paths == ["/api/v2/spans"]
     waited, call = json.loads(collector.bodies[0])
     assert (waited["name"], waited["timestamp"], waited["duration"]) == ("dispatch", 2_000, 1_000)
@@ -126,46 +126,46 @@ def test_zipkin_gets_its_own_form(collector: Collector) -> None:
     assert call["remoteEndpoint"] == {"serviceName": "127.0.0.1", "port": 9}
 
 
-def test_a_collector_that_was_away_gets_what_waited(
+def test_queued_spans_are_sent_after_a_collector_outage(
     collector: Collector, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(exporting, "ALARM_US", 0)
     monkeypatch.setattr(exporting, "WAIT_S_MAX", 0.02)
     (port,) = free_ports(1)
-    with Exporting(endpoint=f"http://127.0.0.1:{port}") as one:
-        (alarm,) = wait_for(lambda: list(one.exporter.alarms()))
+    with Exporting(endpoint=f"http://127.0.0.1:{port}") as running:
+        (alarm,) = wait_for(lambda: list(running.exporter.alarms()))
         assert alarm.startswith(f"some traces do not reach http://127.0.0.1:{port}/v1/traces: ")
         collector.http(port)
-        wait_for(lambda: one.exporter.sent == 1)
-        assert list(one.exporter.alarms()) == []
+        wait_for(lambda: running.exporter.sent == 1)
+        assert list(running.exporter.alarms()) == []
     assert len(collector.batches) == 1
-    assert one.exporter.dropped == 0
+    assert running.exporter.dropped == 0
 
 
-def test_what_a_collector_refuses_for_good_is_counted_and_told_once(collector: Collector) -> None:
+def test_permanently_rejected_spans_are_dropped_with_one_alarm(collector: Collector) -> None:
     collector.answer = 401
-    with Exporting(endpoint=collector.http()) as one:
-        wait_for(lambda: one.exporter.dropped == 1)
-        (alarm,) = one.exporter.alarms()
+    with Exporting(endpoint=collector.http()) as running:
+        wait_for(lambda: running.exporter.dropped == 1)
+        (alarm,) = running.exporter.alarms()
     assert alarm.endswith(": HTTP 401; attempts without a trace: 1")
     assert len(collector.headers) == 1
 
 
-def test_what_waits_is_sent_when_the_node_stops(
+def test_queued_spans_are_flushed_on_shutdown(
     collector: Collector, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(exporting, "EXPORT_INTERVAL_S", 60)
-    with Exporting(endpoint=collector.http()) as one:
-        one.waiting += [ended(number) for number in range(600)]
-    assert one.exporter.sent == 601
+    with Exporting(endpoint=collector.http()) as running:
+        running.waiting += [ended(number) for number in range(600)]
+    assert running.exporter.sent == 601
 
 
-def test_a_node_without_the_library_says_what_to_install(
+def test_a_missing_library_raises_an_alarm_with_the_install_command(
     collector: Collector, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.delitem(sys.modules, "app.features.tracing.spans", raising=False)
     monkeypatch.setitem(sys.modules, "opentelemetry.proto.trace.v1.trace_pb2", None)
-    with Exporting(endpoint=collector.http()) as one:
-        wait_for(lambda: one.exporter.dropped == 1)
-        (alarm,) = one.exporter.alarms()
+    with Exporting(endpoint=collector.http()) as running:
+        wait_for(lambda: running.exporter.dropped == 1)
+        (alarm,) = running.exporter.alarms()
     assert "pip install 'chronos-cron[traces]'" in alarm

@@ -1,4 +1,4 @@
-"""What becomes of runs in a trace, by the facts of a real log."""
+"""Tests for the spans that are built from the events of a real log."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ SECRET = "canary-5d1f"
 
 
 class Traced:
-    """A log, and whoever makes traces of it."""
+    """Test node whose log events are turned into spans."""
 
     def __init__(self, door: Door):
         self.door = door
@@ -58,9 +58,9 @@ class Traced:
         self.door.begin(run)
 
     def spans(self) -> dict[str, Any]:
-        """By their names."""
-        made = self.batches.batch(self.ended.next(100))
-        return {span.name: span for span in made.resource_spans[0].scope_spans[0].spans}
+        """Return the pending spans, keyed by name."""
+        batch = self.batches.batch(self.ended.next(100))
+        return {span.name: span for span in batch.resource_spans[0].scope_spans[0].spans}
 
 
 @pytest.fixture
@@ -70,10 +70,13 @@ async def traced(tmp_path: Path) -> AsyncIterator[Traced]:
 
 
 def said(span: Any) -> dict[str, Any]:
-    return {one.key: getattr(one.value, one.value.WhichOneof("value")) for one in span.attributes}
+    return {
+        attribute.key: getattr(attribute.value, attribute.value.WhichOneof("value"))
+        for attribute in span.attributes
+    }
 
 
-def test_an_attempt_has_the_span_that_its_target_was_told(traced: Traced) -> None:
+def test_an_attempt_span_matches_the_traceparent_sent_to_the_target(traced: Traced) -> None:
     traced.add(webhook={"url": "http://127.0.0.1:9/run", "method": "POST"})
     traced.begin("exe_1")
     traced.door.finish("exe_1")
@@ -95,7 +98,7 @@ def test_an_attempt_has_the_span_that_its_target_was_told(traced: Traced) -> Non
     assert said(run)["chronos.execution.status"] == "success"
 
 
-def test_a_failed_attempt_is_told_before_its_run_is_over_and_all_of_it_is_kept(
+def test_a_failed_attempt_is_exported_at_once_and_its_run_is_always_sampled(
     traced: Traced,
 ) -> None:
     traced.follow(share=0.0)
@@ -114,7 +117,7 @@ def test_a_failed_attempt_is_told_before_its_run_is_over_and_all_of_it_is_kept(
     assert not traced.spans(), "it went well at once, and none of those are wanted"
 
 
-def test_a_trace_leads_to_the_run_that_was_repeated_and_to_the_one_before(traced: Traced) -> None:
+def test_a_trace_links_to_the_replayed_run_and_the_previous_run(traced: Traced) -> None:
     traced.add()
     traced.begin("exe_1")
     traced.door.finish("exe_1")
@@ -126,7 +129,7 @@ def test_a_trace_leads_to_the_run_that_was_repeated_and_to_the_one_before(traced
     assert [link.attributes[0].value.string_value for link in links] == ["replay_of", "before"]
 
 
-def test_a_cancelled_run_has_its_attempt(traced: Traced) -> None:
+def test_a_cancelled_run_includes_its_attempt_span(traced: Traced) -> None:
     traced.add()
     traced.begin("exe_1")
     traced.door.store.apply(CancelExecution(id="exe_1"))
@@ -135,7 +138,7 @@ def test_a_cancelled_run_has_its_attempt(traced: Traced) -> None:
     assert spans["GET"].status.code == 0
 
 
-def test_a_node_that_does_not_lead_tells_nothing(traced: Traced) -> None:
+def test_a_follower_exports_nothing(traced: Traced) -> None:
     traced.epoch = 0
     ended = traced.follow()
     traced.add()
@@ -144,7 +147,7 @@ def test_a_node_that_does_not_lead_tells_nothing(traced: Traced) -> None:
     assert len(ended) == 0
 
 
-def test_many_successes_push_out_no_failure(
+def test_successes_do_not_evict_failures_from_the_buffer(
     traced: Traced, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(waiting, "QUEUE_SIZE_MAX", 2)
@@ -155,7 +158,7 @@ def test_many_successes_push_out_no_failure(
         traced.begin(f"exe_{number}")
         traced.door.finish(f"exe_{number}", AttemptOutcome(outcome))
     assert ended.dropped == 1
-    assert [one.execution.id for one in ended.next(9)] == ["exe_0", "exe_2", "exe_3"]
+    assert [record.execution.id for record in ended.next(9)] == ["exe_0", "exe_2", "exe_3"]
 
 
 def test_no_secret_is_in_a_trace(traced: Traced) -> None:
@@ -169,12 +172,12 @@ def test_no_secret_is_in_a_trace(traced: Traced) -> None:
     )
     traced.begin("exe_1")
     traced.door.finish("exe_1")
-    made = traced.batches.batch(traced.ended.next(9)).SerializeToString()
-    assert b"127.0.0.1:9/run" in made
-    assert SECRET.encode() not in made
+    serialized = traced.batches.batch(traced.ended.next(9)).SerializeToString()
+    assert b"127.0.0.1:9/run" in serialized
+    assert SECRET.encode() not in serialized
 
 
-def test_a_target_is_told_the_truth_about_what_is_kept(traced: Traced) -> None:
+def test_the_sampled_flag_matches_the_exported_traces(traced: Traced) -> None:
     sent: list[Any] = []
 
     class Hands:
@@ -190,18 +193,18 @@ def test_a_target_is_told_the_truth_about_what_is_kept(traced: Traced) -> None:
     for number in range(40):
         traced.begin(f"exe_{number}")
         traced.door.finish(f"exe_{number}")
-    kept = {one.execution.id for one in traced.ended.next(100)}
+    exported = {record.execution.id for record in traced.ended.next(100)}
     flagged = {
         request.execution.id
         for request in sent
         if identity_headers(request)["traceparent"].endswith("-01")
     }
-    assert kept == flagged
-    assert 5 < len(kept) < 35
+    assert exported == flagged
+    assert 5 < len(exported) < 35
 
 
-def test_the_share_of_traces_is_as_asked() -> None:
-    runs = [execution_id("job_a", 1, at) for at in range(4000)]
+def test_the_sample_ratio_is_honored() -> None:
+    runs = [execution_id("job_a", 1, fire_time) for fire_time in range(4000)]
     assert 350 < sum(map(TraceSampler(0.1).chosen, runs)) < 450
     assert not any(map(TraceSampler(0.0).chosen, runs))
 
@@ -238,7 +241,7 @@ def test_the_share_of_traces_is_as_asked() -> None:
         ("redis", {"connection": "cache", "key": "jobs"}, "publish jobs", {}),
     ],
 )
-def test_each_protocol_is_named_as_everybody_names_it(
+def test_spans_follow_the_semantic_conventions_of_each_protocol(
     protocol: str, options: dict[str, Any], name: str, attributes: dict[str, Any]
 ) -> None:
     job = known("job_a", spec(webhook=None, dispatch={"type": protocol, protocol: options}))
@@ -298,7 +301,7 @@ async def test_a_workflow_run_is_one_trace_with_its_steps_as_children(api):
     assert trace_id(run).hex() in deepest["trace_url"]
 
 
-async def test_a_step_that_failed_keeps_its_ancestors_whatever_the_sampling(api):
+async def test_a_failed_step_and_its_ancestors_are_always_sampled(api):
     traced, client = api
     ended = traced.follow(share=0.0)
     run, (deepest, *others) = await start_nightly(traced.door, client)

@@ -1,4 +1,4 @@
-"""Events over REST: in every form, to the triggers that they pass, and each once."""
+"""Tests for posting events over REST: formats, trigger matching and deduplication."""
 
 from __future__ import annotations
 
@@ -31,21 +31,21 @@ ORDER = {"id": "e1", "source": "/shop", "type": "order.paid", "data": {"id": "a/
 
 
 async def made(client: httpx.AsyncClient, path: str, body: Any) -> Any:
-    answer = await client.post(f"/api/v1/{path}", json=body)
-    assert answer.is_success, answer.text
-    return answer.json()["data"]
+    response = await client.post(f"/api/v1/{path}", json=body)
+    assert response.is_success, response.text
+    return response.json()["data"]
 
 
 async def send(client: httpx.AsyncClient, body: Any, **how: Any) -> list[dict[str, Any]]:
     content = body if isinstance(body, bytes) else json.dumps(body).encode()
-    answer = await client.post("/api/v1/events", content=content, **how)
-    assert answer.status_code == 202, answer.text
-    found: list[dict[str, Any]] = answer.json()["data"]["events"]
-    return found
+    response = await client.post("/api/v1/events", content=content, **how)
+    assert response.status_code == 202, response.text
+    accepted: list[dict[str, Any]] = response.json()["data"]["events"]
+    return accepted
 
 
 def start(door: Door) -> None:
-    """What the leader does."""
+    """Start the event batches that are due, as the leader would."""
     view = door.store.view
     due = DueBatches(view)
     due.rebuild()
@@ -62,7 +62,7 @@ async def shop(client: httpx.AsyncClient) -> httpx.AsyncClient:
     return client
 
 
-async def test_an_event_starts_its_job_with_its_values_and_once(
+async def test_an_event_starts_its_job_once_with_its_values(
     shop: httpx.AsyncClient, door: Door
 ) -> None:
     (first,) = await send(shop, ORDER)
@@ -99,30 +99,32 @@ async def test_an_event_starts_its_job_with_its_values_and_once(
         ),
     ],
 )
-async def test_an_event_is_the_same_in_each_form(
+async def test_an_event_is_deduplicated_across_formats(
     shop: httpx.AsyncClient, body: Any, headers: dict[str, str]
 ) -> None:
     await send(shop, ORDER)
-    ((result,),) = [one["results"] for one in await send(shop, body, headers=headers)]
+    ((result,),) = [event["results"] for event in await send(shop, body, headers=headers)]
     assert result["repeated"]
 
 
-async def test_plain_json_is_the_data_of_an_event_named_by_its_key(
+async def test_plain_json_becomes_an_event_identified_by_its_idempotency_key(
     shop: httpx.AsyncClient,
 ) -> None:
-    how = {"params": {"type": "order.new"}, "headers": {"Idempotency-Key": "7"}}
-    (one,) = await send(shop, {"id": 7, "total": 1}, **how)
-    (two,) = await send(shop, {"id": 7, "total": 1}, **how)
-    assert (one["id"], two["results"][0]["repeated"]) == (two["id"], True)
+    options = {"params": {"type": "order.new"}, "headers": {"Idempotency-Key": "7"}}
+    (first,) = await send(shop, {"id": 7, "total": 1}, **options)
+    (two,) = await send(shop, {"id": 7, "total": 1}, **options)
+    assert (first["id"], two["results"][0]["repeated"]) == (two["id"], True)
     (other,) = await send(shop, {"id": 7, "total": 1}, params={"type": "order.new"})
     assert not other["results"][0]["repeated"]
 
 
-async def test_one_sees_why_an_event_started_nothing(shop: httpx.AsyncClient, door: Door) -> None:
+async def test_the_response_explains_why_an_event_started_nothing(
+    shop: httpx.AsyncClient, door: Door
+) -> None:
     await made(shop, "triggers", TRIGGER | {"name": "large", "filter": "event.data.total > 100"})
     await made(shop, "triggers", TRIGGER | {"name": "lost", "job": "gone"})
     (sent,) = await send(shop, ORDER)
-    reasons = {one["trigger"]: one["reason"] for one in sent["results"]}
+    reasons = {result["trigger"]: result["reason"] for result in sent["results"]}
     assert reasons == {
         "default/paid": "",
         "default/large": "the filter is not true for it",
@@ -130,13 +132,13 @@ async def test_one_sees_why_an_event_started_nothing(shop: httpx.AsyncClient, do
     }
     start(door)
     for name, state in (("paid", "pending"), ("large", "left")):
-        answer = await shop.get(f"/api/v1/triggers/{name}/-/events")
-        (event,) = answer.json()["data"]["events"]
+        response = await shop.get(f"/api/v1/triggers/{name}/-/events")
+        (event,) = response.json()["data"]["events"]
         assert (event["id"], event["state"]) == ("e1", state)
         assert event["event"]["data"] == ORDER["data"]
 
 
-async def test_an_event_that_does_not_fit_the_job_is_a_run_that_failed(
+async def test_an_event_without_a_required_value_fails_the_run(
     shop: httpx.AsyncClient, door: Door
 ) -> None:
     (sent,) = await send(shop, ORDER | {"data": {"id": 1}})
@@ -148,7 +150,7 @@ async def test_an_event_that_does_not_fit_the_job_is_a_run_that_failed(
     assert "has no total" in run["reason"]
 
 
-async def test_too_much_is_refused_with_the_limit(shop: httpx.AsyncClient) -> None:
+async def test_an_oversized_request_is_rejected_with_the_limit(shop: httpx.AsyncClient) -> None:
     large = await shop.post("/api/v1/events", json=ORDER | {"data": "x" * 1_100_000})
     assert large.status_code == 413
     assert "1,048,576 bytes" in large.json()["error"]["message"]
@@ -156,37 +158,37 @@ async def test_too_much_is_refused_with_the_limit(shop: httpx.AsyncClient) -> No
     assert (many.status_code, "1,000" in many.text) == (413, True)
 
 
-async def test_who_sends_faster_than_the_log_takes_is_told_to_wait(
+async def test_too_many_bytes_in_flight_return_429(
     shop: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(events, "IN_FLIGHT_BYTES_MAX", 1)
     sent = [shop.post("/api/v1/events", json=ORDER | {"id": f"e{n}"}) for n in range(20)]
-    answers = await asyncio.gather(*sent)
-    assert {answer.status_code for answer in answers} == {202, 429}
-    refused = next(answer for answer in answers if answer.status_code == 429)
+    responses = await asyncio.gather(*sent)
+    assert {response.status_code for response in responses} == {202, 429}
+    refused = next(response for response in responses if response.status_code == 429)
     assert refused.headers["Retry-After"] == "1"
     assert refused.json()["error"]["code"] == "RATE_LIMITED"
 
 
-async def test_an_event_that_stands_twice_in_a_request_starts_one_run(
+async def test_a_duplicate_event_within_a_request_starts_one_run(
     shop: httpx.AsyncClient, door: Door
 ) -> None:
     first, again, other = [
-        one["results"][0] for one in await send(shop, [ORDER, ORDER, ORDER | {"id": "e2"}])
+        event["results"][0] for event in await send(shop, [ORDER, ORDER, ORDER | {"id": "e2"}])
     ]
-    assert [one["repeated"] for one in (first, again, other)] == [False, True, False]
+    assert [result["repeated"] for result in (first, again, other)] == [False, True, False]
     runs = {batch.id for batch in door.store.view.event_batches()}
     assert runs == {first["execution_id"], other["execution_id"]}
 
 
 async def test_a_dry_run_starts_nothing(shop: httpx.AsyncClient, door: Door) -> None:
     before = door.store.index
-    answer = await shop.post("/api/v1/events", params={"dry_run": "true"}, json=ORDER)
-    assert answer.json()["data"]["events"][0]["results"][0]["trigger"] == "default/paid"
+    response = await shop.post("/api/v1/events", params={"dry_run": "true"}, json=ORDER)
+    assert response.json()["data"]["events"][0]["results"][0]["trigger"] == "default/paid"
     assert door.store.index == before
 
 
-async def test_a_webhook_starts_the_job_of_its_trigger_if_it_is_signed(
+async def test_an_authenticated_webhook_starts_the_job_of_its_trigger(
     shop: httpx.AsyncClient, door: Door
 ) -> None:
     await door.keyring.ready()
@@ -200,15 +202,17 @@ async def test_a_webhook_starts_the_job_of_its_trigger_if_it_is_signed(
         await shop.post("/hooks/default/pushes", json={"id": 1, "total": 2}, headers=headers)
         for _ in range(2)
     ]
-    (one,), (two,) = [answer.json()["data"]["events"] for answer in (first, again)]
-    assert [result["trigger"] for result in one["results"]] == ["default/pushes"]
+    (event,), (two,) = [response.json()["data"]["events"] for response in (first, again)]
+    assert [result["trigger"] for result in event["results"]] == ["default/pushes"]
     assert two["results"][0]["repeated"]
     (sent,) = await send(shop, ORDER)
-    assert [one["trigger"] for one in sent["results"]] == ["default/paid"], "it has its own address"
+    assert [result["trigger"] for result in sent["results"]] == ["default/paid"], (
+        "it has its own address"
+    )
     assert (await shop.post("/hooks/default/paid", json={})).status_code == 404
 
 
-async def test_the_end_of_a_job_starts_another_also_under_the_next_leader(
+async def test_a_finished_run_triggers_another_job_once_across_leaders(
     shop: httpx.AsyncClient, door: Door
 ) -> None:
     after = {"name": "after", "schedule": "@yearly", "webhook": {"url": "http://127.0.0.1:9/"}}
@@ -219,7 +223,9 @@ async def test_the_end_of_a_job_starts_another_also_under_the_next_leader(
     await made(shop, "triggers", ends | {"namespace": "other", "job": "default/after"})
     (sent,) = await send(shop, ORDER)
     start(door)
-    run = next(one["execution_id"] for one in sent["results"] if one["trigger"] == "default/paid")
+    run = next(
+        result["execution_id"] for result in sent["results"] if result["trigger"] == "default/paid"
+    )
     door.begin(run)
     door.finish(run)
     assert door.history.wait_for(door.store.index, 60)
@@ -227,14 +233,14 @@ async def test_the_end_of_a_job_starts_another_also_under_the_next_leader(
         ended = InternalEventReader("chronos-1", door.store, door.history, door.gate.events)
         assert await ended.look()
     assert door.history.wait_for(door.store.index, 60)
-    answer = await shop.get("/api/v1/triggers/ends/-/events")
-    (event,) = answer.json()["data"]["events"]
+    response = await shop.get("/api/v1/triggers/ends/-/events")
+    (event,) = response.json()["data"]["events"]
     assert (event["id"], event["type"]) == (run, "chronos.job.succeeded")
     assert event["event"]["data"]["chain"] == 1
-    answer = await shop.get("/api/v1/triggers/other/ends/-/events")
-    assert answer.json()["data"]["events"] == [], "the run is none of its namespace"
-    answer = await shop.get("/api/v1/triggers/all/-/events")
-    assert [one["id"] for one in answer.json()["data"]["events"]] == ["e1"]
+    response = await shop.get("/api/v1/triggers/other/ends/-/events")
+    assert response.json()["data"]["events"] == [], "the run is none of its namespace"
+    response = await shop.get("/api/v1/triggers/all/-/events")
+    assert [item["id"] for item in response.json()["data"]["events"]] == ["e1"]
 
 
 @pytest.mark.parametrize("headers", [{}, {"ce-specversion": "1.0"}], ids=["plain", "binary"])
@@ -252,7 +258,7 @@ async def test_the_nesting_of_an_event_is_limited(shop, headers):
     assert (await shop.get("/api/v1/triggers/paid/-/events")).json()["data"]["total"] == 1
 
 
-async def test_a_run_is_not_repeated_without_the_values_of_its_event(client, door):
+async def test_a_run_is_not_replayed_without_the_values_of_its_event(client, door):
     once = {"retry_policy": {"max_attempts": 1}}
     await made(client, "jobs", JOB | once)
     await made(client, "triggers", TRIGGER)

@@ -1,4 +1,4 @@
-"""Files that appear start jobs: once, when they are whole, and only where they may be watched."""
+"""Tests that new files in watched directories start jobs once, when complete."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def wait_for_file_clock():
 
 
 def again(door: Door, folder: Path) -> FileWatcher:
-    """As after a start of the node, or on another one."""
+    """Return a new file watcher, as after a restart or on another node."""
     return FileWatcher(
         "n",
         WatchedFolders([folder]),
@@ -48,10 +48,10 @@ def again(door: Door, folder: Path) -> FileWatcher:
 
 
 def taken(door: Door) -> list[str]:
-    return [text for one in door.store.view.event_batches() for text in one.events]
+    return [text for batch in door.store.view.event_batches() for text in batch.events]
 
 
-async def test_a_file_is_reported_once_when_it_grows_no_more(tmp_path: Path) -> None:
+async def test_a_file_is_reported_once_after_it_stops_growing(tmp_path: Path) -> None:
     folder = tmp_path / "in"
     folder.mkdir()
     (folder / "before.csv").write_text("old")
@@ -62,7 +62,7 @@ async def test_a_file_is_reported_once_when_it_grows_no_more(tmp_path: Path) -> 
         (folder / "a.txt").write_text("1")
         await looking.look()
         file.write_text("1,2")
-        os.utime(file, (1, 1))  # as `cp -p` leaves it
+        os.utime(file, (1, 1))  # an old mtime, as `cp -p` sets
         await looking.look()
         assert taken(door) == []
         await looking.look()
@@ -88,30 +88,30 @@ async def test_a_file_is_reported_once_when_it_grows_no_more(tmp_path: Path) -> 
         ("/etc/*", False),
     ],
 )
-def test_a_pattern_says_whether_its_files_may_be_watched(pattern: str, may: bool) -> None:
+def test_a_pattern_may_match_only_inside_watched_folders(pattern: str, may: bool) -> None:
     assert WatchedFolders([Path("/srv"), Path("/data/in")]).may_match("default", pattern) is may
     assert not WatchedFolders([]).may_match("default", pattern)
 
 
-async def test_a_trigger_tells_that_no_file_will_start_it(tmp_path: Path) -> None:
+async def test_a_trigger_outside_the_watched_folders_is_marked_unwatched(tmp_path: Path) -> None:
     async with open_door(tmp_path / "node") as (door, client):
         await watching(door, client, tmp_path / "*.csv")
-        shown = (await client.get("/api/v1/triggers/t")).json()["data"]
-        assert shown["unwatched"]
-        again = await client.put("/api/v1/triggers/t", json=shown | {"files": ""})
-        assert not again.json()["data"]["unwatched"]
+        trigger = (await client.get("/api/v1/triggers/t")).json()["data"]
+        assert trigger["unwatched"]
+        updated = await client.put("/api/v1/triggers/t", json=trigger | {"files": ""})
+        assert not updated.json()["data"]["unwatched"]
 
 
 @pytest.mark.parametrize("way", ["elsewhere", "link"])
-async def test_nothing_outside_of_the_folders_is_seen(tmp_path: Path, way: str) -> None:
+async def test_files_outside_the_watched_folders_are_ignored(tmp_path: Path, way: str) -> None:
     folder, secret = tmp_path / "in", tmp_path / "secret"
     folder.mkdir()
     secret.mkdir()
     async with open_door(tmp_path / "node") as (door, client):
-        place = secret if way == "elsewhere" else folder / "link"
-        await watching(door, client, place / "*")
+        directory = secret if way == "elsewhere" else folder / "link"
+        await watching(door, client, directory / "*")
         if way == "link":
-            place.symlink_to(secret)
+            directory.symlink_to(secret)
         (secret / "key").write_text("1")
         looking = again(door, folder)
         for _ in range(3):
@@ -229,7 +229,7 @@ async def scan(watcher, times=2):
 
 
 def wait_for_a_later_ctime(folder):
-    """File times advance in steps of some milliseconds."""
+    """Wait until new files get a later ctime; it advances in steps of milliseconds."""
     probe, now_ns = folder / "probe", time.time_ns()
     probe.touch()
     wait_for(lambda: probe.touch() or probe.stat().st_ctime_ns > now_ns)

@@ -1,4 +1,4 @@
-"""The page of triggers has messages start a job, and says what is wrong with their servers."""
+"""Tests for the triggers page: creating message triggers and showing source errors."""
 
 from __future__ import annotations
 
@@ -10,9 +10,7 @@ READ = TRIGGER | {"name": "orders", "connection": "shop", "topic": "orders"}
 WELL = {"trigger": "default/orders", "up": True, "fault": "", "lag": 7, "silent": ""}
 
 
-def test_a_source_that_cannot_be_read_says_why_and_others_how_much_waits(
-    pages: Any, recorder: Any
-) -> None:
+def test_sources_show_their_errors_silence_and_lag(pages: Any, recorder: Any) -> None:
     recorder.answers["resources"] = {"triggers": [READ]}.__getitem__
     down = {"trigger": "default/old", "up": False, "fault": "it may not", "silent": "2h"}
     recorder.answers["trigger_sources"] = [WELL, WELL | down | {"lag": None}]
@@ -20,12 +18,10 @@ def test_a_source_that_cannot_be_read_says_why_and_others_how_much_waits(
     assert not at.exception
     assert "default/old** cannot read its source: it may not" in at.error[0].value
     assert "**default/old** has received no event for 2h" in at.warning[0].value
-    assert "default/orders: 7 messages" in " ".join(one.value for one in at.caption)
+    assert "default/orders: 7 messages" in " ".join(caption.value for caption in at.caption)
 
 
-def test_without_a_leader_the_events_are_shown_all_the_same(
-    pages: Any, recorder: Any, refusal: Any
-) -> None:
+def test_events_are_shown_even_without_a_leader(pages: Any, recorder: Any, refusal: Any) -> None:
     recorder.answers["resources"] = {"triggers": [READ]}.__getitem__
     recorder.refuse("trigger_sources", refusal)
     at = pages.open("operate.triggers")
@@ -33,7 +29,7 @@ def test_without_a_leader_the_events_are_shown_all_the_same(
     assert len(at.dataframe) == 2
 
 
-def test_a_job_a_server_and_a_topic_make_a_trigger(pages: Any, recorder: Any) -> None:
+def test_a_trigger_is_created_from_a_job_connection_and_topic(pages: Any, recorder: Any) -> None:
     at = pages.open_part("operate.triggers", "read_messages")
     assert at.button[-1].disabled
     at.text_input(key="reading_topic").input("orders").run()

@@ -1,4 +1,4 @@
-"""Messages of servers start jobs, each once, also when their acknowledgement was lost."""
+"""Tests that each broker message starts a job once, even if its ack is lost."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ from tests.kit.injection import InjectedError
 
 
 class Kept:
-    """A server in this process: it gives again what was not acknowledged."""
+    """In-process message broker that redelivers unacknowledged messages."""
 
     def __init__(self) -> None:
         self.messages: list[Came] = []
@@ -69,20 +69,25 @@ SERVER = Connection("kept://127.0.0.1", password="s3cr3t-of-the-queue")
 async def reading(
     folder: Path, **trigger: Any
 ) -> AsyncIterator[tuple[Door, Kept, SourceManager, SourceStates]]:
-    """A node that leads, and reads what a trigger names."""
+    """Yield a leader node with a trigger that reads from a fake broker."""
     server = Kept()
     async with open_door(folder) as (door, client):
         job = {"name": "a", "schedule": "@yearly", "webhook": {"url": "http://127.0.0.1:9/"}}
-        known = {"name": "t", "job": "a", "connection": "shop", "topic": "orders"} | trigger
+        trigger_document = {
+            "name": "t",
+            "job": "a",
+            "connection": "shop",
+            "topic": "orders",
+        } | trigger
         for kind, document in {
             "jobs": job,
             "connections": {"name": "shop", "url": SERVER.url},
-            "triggers": known,
+            "triggers": trigger_document,
         }.items():
-            answer = await client.post(f"/api/v1/{kind}", json=document)
-            assert answer.is_success, answer.text
+            response = await client.post(f"/api/v1/{kind}", json=document)
+            assert response.is_success, response.text
         states = door.services.sources
-        how = SourceContext(
+        context = SourceContext(
             view=door.store.view,
             events=door.gate.events,
             clock=door.clock,
@@ -92,7 +97,7 @@ async def reading(
         )
         with pytest.MonkeyPatch.context() as patch:
             patch.setitem(sources._known, "kept", server.open)
-            yield door, server, SourceManager(how, door.history), states
+            yield door, server, SourceManager(context, door.history), states
 
 
 @asynccontextmanager
@@ -107,15 +112,17 @@ async def running(read: SourceManager) -> AsyncIterator[None]:
 
 async def until(condition: Any) -> None:
     async with asyncio.timeout(10):
-        while not condition():  # noqa: ASYNC110  # nobody tells
+        while not condition():  # noqa: ASYNC110  # there is no event to wait on
             await asyncio.sleep(0.01)
 
 
 def taken(door: Door) -> list[Any]:
-    return [orjson.loads(text) for one in door.store.view.event_batches() for text in one.events]
+    return [
+        orjson.loads(text) for batch in door.store.view.event_batches() for text in batch.events
+    ]
 
 
-async def test_a_message_that_comes_twice_starts_a_job_once(
+async def test_a_redelivered_message_starts_a_job_once(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("app.features.triggers.source_reader.RETRY_S", 0.01)
@@ -124,10 +131,10 @@ async def test_a_message_that_comes_twice_starts_a_job_once(
         server.messages += [Came("orders/0/1", b'{"n": 1}'), Came("orders/0/2", b"two")]
         async with running(read):
             await until(lambda: not server.messages and states.read["default/t"].lag == 0)
-        async with running(read):  # as the next leader does
+        async with running(read):  # simulate a new leader
             server.messages.append(Came("orders/0/2", b"two"))
             await until(lambda: not server.messages)
-        assert [one["data"] for one in taken(door)] == [{"n": 1}, "two"]
+        assert [event["data"] for event in taken(door)] == [{"n": 1}, "two"]
         assert len(server.readers) == 3
         assert len({*server.readers}) == 1
         assert not states.read
@@ -150,7 +157,7 @@ async def test_an_error_while_storing_a_message_restarts_the_reader(tmp_path, mo
         assert supervisor.restarts()["source-reader"] == 1
 
 
-async def test_a_source_that_cannot_be_read_is_an_alarm_without_secrets(tmp_path: Path) -> None:
+async def test_an_unreadable_source_raises_an_alarm_without_secrets(tmp_path: Path) -> None:
     async with reading(tmp_path, topic="secret") as (door, _server, read, states):
         client = AsyncClient(transport=ASGITransport(door.app), base_url="http://127.0.0.1")
         clock = states.clock = SetClock()
@@ -158,9 +165,9 @@ async def test_a_source_that_cannot_be_read_is_an_alarm_without_secrets(tmp_path
         async with running(read):
             await until(lambda: states.read)
             assert not [*states.alarms()]
-            (told,) = (await client.get("/api/v1/triggers/-/sources")).json()["data"]["sources"]
-            assert (told["trigger"], told["up"]) == ("default/t", False)
-            assert "may not read it" in told["fault"]
+            (source,) = (await client.get("/api/v1/triggers/-/sources")).json()["data"]["sources"]
+            assert (source["trigger"], source["up"]) == ("default/t", False)
+            assert "may not read it" in source["fault"]
             clock.pass_(GRACE_US)
             (alarm,) = states.alarms()
             assert not [*states.alarms(NamespaceSet(frozenset({"other"})))]
@@ -169,7 +176,7 @@ async def test_a_source_that_cannot_be_read_is_an_alarm_without_secrets(tmp_path
         assert not [*states.alarms()]
 
 
-async def test_a_silent_source_is_an_alarm_until_something_comes(tmp_path, monkeypatch):
+async def test_a_silent_source_raises_an_alarm_until_a_message_arrives(tmp_path, monkeypatch):
     async with reading(tmp_path, silence="1h") as (door, server, read, states):
         await read.check_silence()
         assert not [*states.alarms()]
@@ -188,14 +195,16 @@ async def test_a_silent_source_is_an_alarm_until_something_comes(tmp_path, monke
             assert not [*states.alarms()]
 
 
-async def test_a_message_that_no_log_can_take_is_left_and_holds_up_no_other(
+async def test_an_oversized_message_is_skipped_without_blocking_others(
     tmp_path: Path,
 ) -> None:
     async with reading(tmp_path) as (door, server, read, _):
         server.messages += [Came("1", b'"' + b"a" * (1 << 20) + b'"'), Came("2", b"{}")]
         async with running(read):
             await until(lambda: not server.messages)
-        assert [one["id"] for one in taken(door)] == ["2"]
+        assert [event["id"] for event in taken(door)] == ["2"]
         await until(lambda: door.history.watermark >= door.store.index)
-        seen = {one.event_id: one.reason for one in latest_events(door.history, "default", "t", 9)}
-        assert seen == {"1": TOO_LARGE_REASON, "2": ""}
+        reasons = {
+            event.event_id: event.reason for event in latest_events(door.history, "default", "t", 9)
+        }
+        assert reasons == {"1": TOO_LARGE_REASON, "2": ""}

@@ -1,4 +1,4 @@
-"""What came to bins over REST: hidden, explained, compared, and made use of."""
+"""Tests for request bin captures over REST: redaction, diagnosis, diff and conversion."""
 
 from __future__ import annotations
 
@@ -16,54 +16,62 @@ BINS = "/api/v1/bins/hooks/-/captures"
 
 
 async def made(client: httpx.AsyncClient, **more: Any) -> str:
-    answer = await client.post("/api/v1/bins", json={"name": "hooks"} | more)
-    assert answer.status_code == 201, answer.text
-    return str(answer.json()["data"]["capture_path"])
+    response = await client.post("/api/v1/bins", json={"name": "hooks"} | more)
+    assert response.status_code == 201, response.text
+    return str(response.json()["data"]["capture_path"])
 
 
 async def data(client: httpx.AsyncClient, path: str, **asked: Any) -> Any:
-    answer = await client.get(path, params=asked)
-    assert answer.status_code == 200, answer.text
-    return answer.json()["data"]
+    response = await client.get(path, params=asked)
+    assert response.status_code == 200, response.text
+    return response.json()["data"]
 
 
-async def test_credentials_are_hidden_until_they_are_asked_for(client: httpx.AsyncClient) -> None:
+async def test_credentials_are_redacted_unless_revealed(client: httpx.AsyncClient) -> None:
     path = await made(client)
     headers = {"Authorization": "Bearer canary", "X-Hub-Signature-256": "sha256=00"}
     body = {"user": "ann", "password": "canary"}
     await client.post(f"{path}/a?token=canary", json=body, headers=headers)
-    for shown in (f"{BINS}/latest", BINS, f"{BINS}/latest/as/job", f"{BINS}/latest/as/pytest"):
-        answer = await client.get(shown)
-        assert "Bearer canary" not in answer.text, shown
-    found = await data(client, f"{BINS}/latest")
-    assert "canary" not in str(found)
-    assert ["x-hub-signature-256", "sha256=00"] in found["headers"]
+    for url in (f"{BINS}/latest", BINS, f"{BINS}/latest/as/job", f"{BINS}/latest/as/pytest"):
+        response = await client.get(url)
+        assert "Bearer canary" not in response.text, url
+    capture = await data(client, f"{BINS}/latest")
+    assert "canary" not in str(capture)
+    assert ["x-hub-signature-256", "sha256=00"] in capture["headers"]
     assert str(await data(client, f"{BINS}/latest", revealed=True)).count("canary") == 3
 
 
-async def test_the_doctor_knows_the_secret_of_the_bin_and_of_a_trigger(
+async def test_signature_diagnosis_uses_the_secret_of_the_bin_or_a_trigger(
     client: httpx.AsyncClient,
 ) -> None:
     secret, _, headers, body = PUBLISHED["github"]
     path = await made(client, webhook="github", secret=secret)
     await client.post(path, content=body, headers=headers)
-    (one,) = (await data(client, BINS))["captures"]
-    assert one["signed"] is True
-    told = (await client.post(f"{BINS}/latest/diagnosis")).json()["data"]
-    assert (told["signed"], told["title"], told["expected"]) == (True, "GitHub", None)
+    (capture,) = (await data(client, BINS))["captures"]
+    assert capture["signed"] is True
+    diagnosis = (await client.post(f"{BINS}/latest/diagnosis")).json()["data"]
+    assert (diagnosis["signed"], diagnosis["title"], diagnosis["expected"]) == (
+        True,
+        "GitHub",
+        None,
+    )
     job = {"name": "j", "schedule": "@daily", "webhook": {"url": "http://127.0.0.1:9/"}}
     await client.post("/api/v1/jobs", json=job)
     trigger = {"name": "t", "job": "j", "webhook": "github", "secret": "another"}
     assert (await client.post("/api/v1/triggers", json=trigger)).status_code == 201
-    asked = {"trigger": "t", "computed": "00"}
-    told = (await client.post(f"{BINS}/latest/diagnosis", json=asked)).json()["data"]
-    assert not told["signed"]
-    assert [reason["cause"] for reason in told["reasons"]] == ["secret", "program"]
-    given = (await client.post(f"{BINS}/latest/diagnosis", json={"secret": secret})).json()["data"]
-    assert given["expected"] == headers["x-hub-signature-256"]
+    options = {"trigger": "t", "computed": "00"}
+    diagnosis = (await client.post(f"{BINS}/latest/diagnosis", json=options)).json()["data"]
+    assert not diagnosis["signed"]
+    assert [reason["cause"] for reason in diagnosis["reasons"]] == ["secret", "program"]
+    with_secret = (await client.post(f"{BINS}/latest/diagnosis", json={"secret": secret})).json()[
+        "data"
+    ]
+    assert with_secret["expected"] == headers["x-hub-signature-256"]
 
 
-async def test_a_capture_becomes_a_job_a_trigger_and_a_test(client: httpx.AsyncClient) -> None:
+async def test_a_capture_is_converted_to_a_job_a_trigger_and_a_test(
+    client: httpx.AsyncClient,
+) -> None:
     path = await made(client)
     event = {"type": "charge.succeeded", "id": "evt_1"}
     headers = {"Stripe-Signature": "t=1,v1=00", "X-Api-Key": "k"}
@@ -76,13 +84,13 @@ async def test_a_capture_becomes_a_job_a_trigger_and_a_test(client: httpx.AsyncC
     assert trigger["event_types"] == ["charge.succeeded"]
     trigger["secret"] = "whsec_a"
     assert (await client.post("/api/v1/triggers", json=trigger)).status_code == 201
-    for form, said in (("curl", "https://a/b"), ("pytest", "def test_it")):
+    for form, expected in (("curl", "https://a/b"), ("pytest", "def test_it")):
         text = (await data(client, f"{url}/{form}", name="it", url="https://a/b"))["text"]
-        assert said in text
+        assert expected in text
 
 
 @pytest.mark.parametrize("sender", ["github", "stripe", "slack", "standard"])
-async def test_the_test_that_is_made_signs_as_its_sender_does(
+async def test_the_generated_test_signs_like_the_original_sender(
     client: httpx.AsyncClient, sender: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     secret, _, headers, body = PUBLISHED[sender]
@@ -98,35 +106,40 @@ async def test_the_test_that_is_made_signs_as_its_sender_does(
     monkeypatch.setenv("WEBHOOK_SECRET", secret)
     monkeypatch.setattr(httpx, "request", request)
     space: dict[str, Any] = {}
-    exec(text, space)  # our own text, of a published example
+    exec(text, space)  # code that we generated from a published example
     space["test_hooks"]()
     await client.post(path, content=sent["content"], headers=sent["headers"])
     assert (await data(client, BINS))["captures"][0]["signed"] is True
 
 
-async def test_two_captures_are_compared_by_what_they_say(client: httpx.AsyncClient) -> None:
+async def test_two_captures_are_compared_by_content(client: httpx.AsyncClient) -> None:
     path = await made(client)
     await client.post(path, json={"a": {"b": [1, 2]}, "c": 1})
     (first,) = (await data(client, BINS))["captures"]
     await client.post(f"{path}/x", json={"a": {"b": [1, 3]}, "c": 1}, headers={"X-A": "1"})
     url = f"{BINS}/{first['id']}/differences"
-    told = {one["field"]: one for one in (await data(client, url, other="latest"))["differences"]}
-    assert told["body.a.b.1"]["right"] == 3
-    assert told.keys() == {"path", "headers.x-a", "body.a.b.1"}
+    differences = {
+        difference["field"]: difference
+        for difference in (await data(client, url, other="latest"))["differences"]
+    }
+    assert differences["body.a.b.1"]["right"] == 3
+    assert differences.keys() == {"path", "headers.x-a", "body.a.b.1"}
     await client.post(path, content=b'{"a": {"b": [1, 2]}, "c": 1}')
-    told = (await data(client, url, other="latest"))["differences"]
-    assert "equivalent content" in next(one["left"] for one in told if one["field"] == "body")
+    differences = (await data(client, url, other="latest"))["differences"]
+    assert "equivalent content" in next(
+        difference["left"] for difference in differences if difference["field"] == "body"
+    )
 
 
-async def test_what_a_job_would_send_is_put_into_a_bin(client: httpx.AsyncClient) -> None:
+async def test_the_request_of_a_job_can_be_captured_in_a_bin(client: httpx.AsyncClient) -> None:
     await made(client)
     headers = {"Authorization": "Bearer ${secret:api}", "X-A": "b"}
     webhook = {"url": "https://a.example.com/run?x=1", "method": "POST", "body": "hi"}
     await client.post("/api/v1/secrets", json={"name": "api", "value": "canary"})
     job = {"name": "j", "schedule": "@daily", "webhook": webhook | {"headers": headers}}
     assert (await client.post("/api/v1/jobs", json=job)).status_code == 201
-    answer = await client.post(BINS, json={"job": "default/j"})
-    assert answer.status_code == 201, answer.text
+    response = await client.post(BINS, json={"job": "default/j"})
+    assert response.status_code == 201, response.text
     raw = (await client.get(f"{BINS}/latest/raw")).content
     assert raw.startswith(b"POST /in/default/hooks/")
     assert b"/run?x=1 HTTP/1.1\r\n" in raw
@@ -135,19 +148,19 @@ async def test_what_a_job_would_send_is_put_into_a_bin(client: httpx.AsyncClient
     assert b"X-Chronos-Job: " in raw
 
 
-async def test_a_bin_is_emptied_and_gets_another_address(client: httpx.AsyncClient) -> None:
+async def test_a_bin_can_be_cleared_and_given_a_new_url(client: httpx.AsyncClient) -> None:
     path = await made(client)
     await client.post(path)
     assert (await client.delete(BINS)).status_code == 200
     assert (await data(client, BINS))["captures"] == []
-    answer = await client.post("/api/v1/bins/hooks/-/renew")
-    other = answer.json()["data"]["capture_path"]
+    response = await client.post("/api/v1/bins/hooks/-/renew")
+    new_path = response.json()["data"]["capture_path"]
     assert (await client.post(path)).status_code == 404
-    assert (await client.post(other)).status_code == 200
+    assert (await client.post(new_path)).status_code == 200
     assert len((await data(client, BINS))["captures"]) == 1
 
 
-async def test_too_much_is_refused_quickly(client: httpx.AsyncClient) -> None:
+async def test_size_and_rate_limits_are_enforced(client: httpx.AsyncClient) -> None:
     path = await made(client, rate="2/h")
     assert (await client.post(path, content=bytes(26 << 20))).status_code == 413
     assert [(await client.post(path)).status_code for _ in range(2)] == [200, 429]
@@ -165,19 +178,19 @@ async def test_too_much_is_refused_quickly(client: httpx.AsyncClient) -> None:
         ({"rate": "often"}, "not a rate"),
     ],
 )
-async def test_what_cannot_be_is_refused_by_name(
+async def test_an_invalid_bin_is_rejected_with_a_reason(
     client: httpx.AsyncClient, document: dict[str, Any], said: str
 ) -> None:
-    answer = await client.post("/api/v1/bins", json={"name": "x"} | document)
-    assert answer.status_code == 400
-    assert said in answer.text
+    response = await client.post("/api/v1/bins", json={"name": "x"} | document)
+    assert response.status_code == 400
+    assert said in response.text
 
 
-async def test_strangers_may_send_and_nothing_else(tmp_path: Path) -> None:
+async def test_anyone_may_send_to_a_bin_but_reading_needs_permission(tmp_path: Path) -> None:
     async with open_door(tmp_path, guarded(str(tmp_path))) as (_, client):
         admin = await give_key(client, "own", ["developer"], "default")
-        answer = await client.post("/api/v1/bins", json={"name": "hooks"}, headers=admin)
-        path = answer.json()["data"]["capture_path"]
+        response = await client.post("/api/v1/bins", json={"name": "hooks"}, headers=admin)
+        path = response.json()["data"]["capture_path"]
         stranger = {"Authorization": "Bearer canary"}
         assert (await client.post(path, headers=stranger)).status_code == 200
         assert (await client.post(f"{path}x", headers=stranger)).status_code == 404
@@ -193,15 +206,15 @@ async def test_strangers_may_send_and_nothing_else(tmp_path: Path) -> None:
         for path in (f"{latest}?revealed=true", f"{latest}/raw"):
             assert (await client.get(path, headers=reader)).status_code == 403
             assert "canary" in (await client.get(path, headers=admin)).text, path
-        wanted = {"url": "http://127.0.0.1:9/"}
-        answer = await client.post(f"{latest}/send", json=wanted, headers=reader)
-        assert answer.status_code == 403
+        body = {"url": "http://127.0.0.1:9/"}
+        response = await client.post(f"{latest}/send", json=body, headers=reader)
+        assert response.status_code == 403
 
 
-async def test_only_who_signs_is_signed_for(client: httpx.AsyncClient) -> None:
+async def test_resending_can_sign_only_with_a_signature_scheme(client: httpx.AsyncClient) -> None:
     await client.post(await made(client), content=b"a")
-    for sender in ("gitlab", "token", "nobody"):  # the first two show a secret as it is
-        asked = {"url": "http://127.0.0.1:9/", "sign": sender, "secret": "s"}
-        answer = await client.post(f"{BINS}/latest/send", json=asked)
-        assert answer.status_code == 400
-        assert answer.json()["error"]["details"][0]["field"] == "sign"
+    for sender in ("gitlab", "token", "nobody"):  # the first two send the secret itself
+        body = {"url": "http://127.0.0.1:9/", "sign": sender, "secret": "s"}
+        response = await client.post(f"{BINS}/latest/send", json=body)
+        assert response.status_code == 400
+        assert response.json()["error"]["details"][0]["field"] == "sign"

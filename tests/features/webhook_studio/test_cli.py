@@ -1,4 +1,4 @@
-"""`chronosctl studio`: bins, what came to them, and a program here that hears of it."""
+"""Tests for `chronosctl studio`: request bins, captures and local forwarding."""
 
 from __future__ import annotations
 
@@ -22,16 +22,16 @@ def _own_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(studio, "user_config_dir", lambda: tmp_path / "own")
 
 
-def test_what_came_is_shown_explained_and_turned(run: Run) -> None:
+def test_captures_are_shown_diagnosed_and_converted(run: Run) -> None:
     address = run("studio", "new", "hooks", "--status", "202").output.strip()
     headers = {"X-Hub-Signature-256": "sha256=00", "X-Api-Key": "k"}
     assert httpx.post(f"{address}/a", json={"b": 1}, headers=headers).status_code == 202
     assert "/a" in run("studio", "captures", "hooks").output
     assert "***" in run("studio", "capture", "hooks").output
     assert "X-Api-Key: k" in run("studio", "capture", "hooks", "--reveal").output
-    told = run("studio", "diagnose", "hooks", "--secret", "s").output
-    assert "is not signed as GitHub does it" in told
-    assert "another secret" in told
+    output = run("studio", "diagnose", "hooks", "--secret", "s").output
+    assert "is not signed as GitHub does it" in output
+    assert "another secret" in output
     job = run("studio", "turn", "hooks", "job", "--url", "http://127.0.0.1:9/")
     assert run("job", "create", "-f", "-", stdin=job.stdout).exit_code == 0
     assert run("studio", "job", "hooks", "default/hooks").exit_code == 0
@@ -44,21 +44,21 @@ def test_what_came_is_shown_explained_and_turned(run: Run) -> None:
     assert sent.output.startswith("202 in ")
     assert run("studio", "try", address, "-X", "POST").output.startswith("202 in ")
     httpx.post(address, content=b"\x1b[2J", headers={"X-A": b"\xc2\x9b2J"})
-    told = run("studio", "capture", "hooks").output
-    assert "X-A: \ufffd2J" in told
-    assert "4 bytes, no text" in told
+    output = run("studio", "capture", "hooks").output
+    assert "X-A: \ufffd2J" in output
+    assert "4 bytes, no text" in output
     assert run("studio", "renew", "hooks").output.strip() != address
     assert run("studio", "clear", "hooks").exit_code == 0
     assert "(none)" in run("studio", "captures", "hooks").output
 
 
 class Here(HTTPServer):
-    """A program on this machine; it interrupts who listens once it has heard enough."""
+    """Local HTTP server that records the requests forwarded to it."""
 
     heard: list[tuple[str, str, bytes]]
 
 
-def test_a_program_here_gets_what_comes_and_what_came_while_it_was_away(
+def test_listen_forwards_new_captures_and_those_missed_while_stopped(
     run: Run, served: Served, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     address = run("studio", "new", "hooks").output.strip()
@@ -79,33 +79,33 @@ def test_a_program_here_gets_what_comes_and_what_came_while_it_was_away(
     def stop_when_idle(*_: object, **__: object) -> None:
         raise KeyboardInterrupt
 
-    here = Here(("127.0.0.1", 0), Handler)
-    here.heard = []
-    thread = threading.Thread(target=here.serve_forever, daemon=True)
+    local = Here(("127.0.0.1", 0), Handler)
+    local.heard = []
+    thread = threading.Thread(target=local.serve_forever, daemon=True)
     thread.start()
-    place = f"http://127.0.0.1:{here.server_port}/app"
+    forward_url = f"http://127.0.0.1:{local.server_port}/app"
     twice = [("X-Twice", "1"), ("X-Twice", "2")]
     try:
         httpx.post(f"{address}/before")
         monkeypatch.setattr(studio, "WAIT", "10ms")
-        whole = Client.later_captures
+        original = Client.later_captures
 
-        def once(self: object, *given: object, **how: object) -> object:
-            found = whole(self, *given, **how)  # type: ignore[arg-type]
-            return found if found["captures"] else stop_when_idle()
+        def once(self: object, *args: object, **kwargs: object) -> object:
+            page = original(self, *args, **kwargs)  # type: ignore[arg-type]
+            return page if page["captures"] else stop_when_idle()
 
         monkeypatch.setattr(Client, "later_captures", once)
-        run("studio", "listen", "hooks", "--forward", place)
-        assert here.heard == []
+        run("studio", "listen", "hooks", "--forward", forward_url)
+        assert local.heard == []
         httpx.post(f"{address}/a?x=%20", content=b"\x00\xff", headers=twice)
         httpx.post(address, content=b"2")
-        run("studio", "listen", "hooks", "--forward", place)
-        assert here.heard == [("/app/a?x=%20", "1,2", b"\x00\xff"), ("/app", "", b"2")]
-        run("studio", "listen", "hooks", "--forward", place, "--all")
-        assert [path for path, _, _ in here.heard[2:]] == ["/app/before", "/app/a?x=%20", "/app"]
+        run("studio", "listen", "hooks", "--forward", forward_url)
+        assert local.heard == [("/app/a?x=%20", "1,2", b"\x00\xff"), ("/app", "", b"2")]
+        run("studio", "listen", "hooks", "--forward", forward_url, "--all")
+        assert [path for path, _, _ in local.heard[2:]] == ["/app/before", "/app/a?x=%20", "/app"]
     finally:
-        here.shutdown()
-        here.server_close()
+        local.shutdown()
+        local.server_close()
         thread.join()
 
 

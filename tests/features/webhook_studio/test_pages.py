@@ -1,4 +1,4 @@
-"""The page of webhooks shows what came, and does with it what a person asks for."""
+"""Tests for the webhooks page: viewing, diagnosing, resending and converting captures."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Any
 from tests.kit.fixtures.responses.webhooks import BIN, CAPTURE
 
 
-def test_without_a_bin_it_says_what_one_is(pages: Any, recorder: Any) -> None:
+def test_the_page_shows_a_notice_without_a_bin(pages: Any, recorder: Any) -> None:
     recorder.answers["resources"] = []
     at = pages.open("build.webhooks")
     assert not at.exception
@@ -33,7 +33,7 @@ def opened(pages: Any, client: Any, view: str) -> Any:
 
 
 def press(at: Any, label: str) -> None:
-    next(one for one in at.button if one.label == label).click().run()
+    next(button for button in at.button if button.label == label).click().run()
     assert not at.exception
 
 
@@ -41,23 +41,23 @@ def test_a_signature_is_explained(pages: Any, recorder: Any) -> None:
     at = opened(pages, recorder, "Signature")
     at.text_input[0].input("s3cret")
     press(at, "Check")
-    ((args, said),) = recorder.called("diagnose_capture")
-    assert (args, said) == (("default/hooks", CAPTURE["id"]), {"secret": "s3cret"})
+    ((args, options),) = recorder.called("diagnose_capture")
+    assert (args, options) == (("default/hooks", CAPTURE["id"]), {"secret": "s3cret"})
     assert "does not have a valid GitHub signature" in at.error[0].value
     assert "The secret is another" in at.markdown[-1].value.replace("\\", "")
 
 
-def test_it_is_sent_again_with_changes(pages: Any, recorder: Any) -> None:
+def test_a_capture_is_resent_with_changes(pages: Any, recorder: Any) -> None:
     at = opened(pages, recorder, "Send again")
     at.text_input[0].input("http://127.0.0.1:3000/")
     at.text_area[0].input("X-A: b\nX-Api-Key:")
     press(at, "Send")
-    ((_, wanted),) = recorder.called("send_capture")
-    assert wanted == {"url": "http://127.0.0.1:3000/", "headers": {"X-A": "b", "X-Api-Key": None}}
-    assert any("**200** in 12 ms" in one.value for one in at.markdown)
+    ((_, options),) = recorder.called("send_capture")
+    assert options == {"url": "http://127.0.0.1:3000/", "headers": {"X-A": "b", "X-Api-Key": None}}
+    assert any("**200** in 12 ms" in block.value for block in at.markdown)
 
 
-def test_it_becomes_a_job(pages: Any, recorder: Any) -> None:
+def test_a_capture_is_converted_to_a_job(pages: Any, recorder: Any) -> None:
     at = opened(pages, recorder, "Use it")
     press(at, "Create the job")
     ((args, _),) = recorder.called("create_job")
@@ -65,12 +65,12 @@ def test_it_becomes_a_job(pages: Any, recorder: Any) -> None:
     assert pages.went == [("job", {"id": "job_a"})]
 
 
-def test_others_are_compared_with_it(pages: Any, recorder: Any) -> None:
+def test_a_capture_is_compared_with_another(pages: Any, recorder: Any) -> None:
     at = opened(pages, recorder, "Compare")
     assert list(at.dataframe[-1].value["field"]) == ["body.ref"]
 
 
-def test_a_new_bin_says_who_signs(pages: Any, recorder: Any) -> None:
+def test_a_new_bin_with_a_signature_scheme_needs_a_secret(pages: Any, recorder: Any) -> None:
     at = pages.open_part("build.webhooks", "new_bin")
     at.text_input(key="bin_name").input("pushes").run()
     at.selectbox(key="bin_sender").set_value("github").run()

@@ -1,4 +1,4 @@
-"""Captures make room by their limits, and a damaged file takes none that come later."""
+"""Tests for the capture store: retention limits and recovery from a corrupt file."""
 
 from __future__ import annotations
 
@@ -30,15 +30,15 @@ class Bench:
         self.open()
 
     def put(self, bin_: str, *bodies: bytes) -> list[int]:
-        """Keep captures; their ids."""
-        kept = [
+        """Store one capture per body and return their IDs."""
+        futures = [
             self.store.put(Capture(at_us=0, node="n", bin=bin_, head=b"GET / HTTP/1.1", body=body))
             for body in bodies
         ]
-        return [one.result(30).at_us for one in kept]
+        return [future.result(30).at_us for future in futures]
 
     def ids(self, bin_: str) -> list[int]:
-        return [one.at_us for one in self.store.latest(bin_, 100)][::-1]
+        return [capture.at_us for capture in self.store.latest(bin_, 100)][::-1]
 
 
 @pytest.fixture
@@ -49,9 +49,11 @@ def bench(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Bench]:
     bench.store.stop()
 
 
-def test_the_oldest_make_room(bench: Bench, monkeypatch: pytest.MonkeyPatch) -> None:
-    some = [b"x"] * 5
-    few, old, gone, large = (bench.put(name, *some) for name in ("few", "old", "gone", "large"))
+def test_the_oldest_captures_are_pruned_first(
+    bench: Bench, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    bodies = [b"x"] * 5
+    few, old, gone, large = (bench.put(name, *bodies) for name in ("few", "old", "gone", "large"))
     bench.limits = {
         "few": BinRetention(2, 0),
         "old": BinRetention(9, old[3]),
@@ -67,14 +69,14 @@ def test_the_oldest_make_room(bench: Bench, monkeypatch: pytest.MonkeyPatch) -> 
     assert gone
 
 
-def test_nothing_goes_while_nobody_knows_which_bins_there_are(bench: Bench) -> None:
-    kept = bench.put("a", b"1", b"2")
+def test_nothing_is_pruned_while_the_list_of_bins_is_unknown(bench: Bench) -> None:
+    ids = bench.put("a", b"1", b"2")
     bench.again()
-    assert bench.put("a", b"3")[0] > kept[1]
-    assert bench.ids("a")[:2] == kept
+    assert bench.put("a", b"3")[0] > ids[1]
+    assert bench.ids("a")[:2] == ids
 
 
-def test_a_damaged_file_is_set_aside(bench: Bench) -> None:
+def test_a_corrupt_file_is_quarantined(bench: Bench) -> None:
     bench.put("a", b"1")
     bench.store.stop()
     file = bench.folder / stores.FILE

@@ -1,4 +1,4 @@
-"""Workers over REST: they take runs from any node, and report them."""
+"""Tests for the REST API with which workers claim runs and report results."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ W1 = "/api/v1/workers/w1"
 async def waiting(
     door: Door, client: httpx.AsyncClient, name: str = "a", headers: Any = None, **fields: Any
 ) -> str:
-    """A run that waits for a worker with host=db1."""
+    """Create a run that waits for a worker with host=db1, and return its ID."""
     command = {"run": "echo", "labels": {"host": "db1"}, **fields.pop("command", {})}
     document = {
         "name": name,
@@ -32,26 +32,26 @@ async def waiting(
         "dispatch": {"type": "command", "command": command},
         **fields,
     }
-    made = await client.post("/api/v1/jobs", json=document, headers=headers)
-    assert made.status_code == 201, made.text
-    job = made.json()["data"]["id"]
+    created = await client.post("/api/v1/jobs", json=document, headers=headers)
+    assert created.status_code == 201, created.text
+    job = created.json()["data"]["id"]
     run = await client.post(f"/api/v1/jobs/{job}/trigger", headers=headers)
     identity = str(run.json()["data"]["id"])
     door.begin(identity)
     return identity
 
 
-async def join(client: httpx.AsyncClient, path: str = W1, **how: Any) -> httpx.Response:
+async def join(client: httpx.AsyncClient, path: str = W1, **options: Any) -> httpx.Response:
     body = {"session": "s", "labels": {"host": "db1"}, "places": 2}
-    return await client.put(path, json=body, **how)
+    return await client.put(path, json=body, **options)
 
 
 async def claim(client: httpx.AsyncClient, path: str = W1, **asked: Any) -> Any:
     headers = asked.pop("headers", None)
     body = {"session": "s", "turn": 1, **asked}
-    answer = await client.post(f"{path}/claim", json=body, headers=headers)
-    assert answer.status_code == 200, answer.text
-    return answer.json()["data"]
+    response = await client.post(f"{path}/claim", json=body, headers=headers)
+    assert response.status_code == 200, response.text
+    return response.json()["data"]
 
 
 def ended(run: str, attempt: int = 1, **ran: Any) -> dict[str, Any]:
@@ -59,10 +59,13 @@ def ended(run: str, attempt: int = 1, **ran: Any) -> dict[str, Any]:
     return {"execution_id": run, "attempt": attempt, "took_us": 1_000, "ran": ran}
 
 
-async def test_a_run_from_its_claim_to_its_report(door: Door, client: httpx.AsyncClient) -> None:
+async def test_a_run_is_claimed_and_reported(door: Door, client: httpx.AsyncClient) -> None:
     run = await waiting(door, client)
-    shown = (await client.get(f"/api/v1/executions/{run}")).json()["data"]
-    assert (shown["status"], shown["reason"]) == ("pending", "waits for a worker with host=db1")
+    execution = (await client.get(f"/api/v1/executions/{run}")).json()["data"]
+    assert (execution["status"], execution["reason"]) == (
+        "pending",
+        "waits for a worker with host=db1",
+    )
     assert (await join(client)).json()["data"]["silence_s"] == 30
     handed = await claim(client)
     (order,) = handed["orders"]
@@ -71,25 +74,29 @@ async def test_a_run_from_its_claim_to_its_report(door: Door, client: httpx.Asyn
     assert (worker["state"], worker["labels"], worker["running"]) == ("ready", {"host": "db1"}, 1)
     assert worker["runs"][0]["execution_id"] == run
     wrote = {"execution_id": run, "attempt": 1, "text": "half"}
-    told = await client.post(f"{W1}/report", json={"wrote": [wrote]})
-    assert told.json()["data"] == {"late": 0}
-    shown = (await client.get(f"/api/v1/executions/{run}")).json()["data"]
-    assert (shown["node_id"], shown["response"]) == ("w1", "half")
+    response = await client.post(f"{W1}/report", json={"wrote": [wrote]})
+    assert response.json()["data"] == {"late": 0}
+    execution = (await client.get(f"/api/v1/executions/{run}")).json()["data"]
+    assert (execution["node_id"], execution["response"]) == ("w1", "half")
     for late in (0, 1):
-        told = await client.post(f"{W1}/report", json={"ended": [ended(run)]})
-        assert told.json()["data"] == {"late": late}
-    shown = (await client.get(f"/api/v1/executions/{run}")).json()["data"]
-    assert (shown["status"], shown["response"], shown["error"]) == ("success", "done", "")
+        response = await client.post(f"{W1}/report", json={"ended": [ended(run)]})
+        assert response.json()["data"] == {"late": late}
+    execution = (await client.get(f"/api/v1/executions/{run}")).json()["data"]
+    assert (execution["status"], execution["response"], execution["error"]) == (
+        "success",
+        "done",
+        "",
+    )
 
 
 async def test_a_claim_waits_until_there_is_a_run(door: Door, client: httpx.AsyncClient) -> None:
     await join(client)
-    asked = asyncio.create_task(claim(client, wait_s=20))
+    poll = asyncio.create_task(claim(client, wait_s=20))
     await asyncio.sleep(0.05)
-    assert not asked.done()
+    assert not poll.done()
     run = await waiting(door, client)
-    handed = await asyncio.wait_for(asked, 15)
-    assert [one["execution_id"] for one in handed["orders"]] == [run]
+    handed = await asyncio.wait_for(poll, 15)
+    assert [order["execution_id"] for order in handed["orders"]] == [run]
 
 
 async def test_a_claim_whose_worker_has_disconnected_gets_no_run(door, client) -> None:
@@ -119,41 +126,43 @@ async def test_a_claim_whose_worker_has_disconnected_gets_no_run(door, client) -
     assert [order["execution_id"] for order in (await claim(client))["orders"]] == [run]
 
 
-async def test_a_cancelled_run_is_to_be_ended(
+async def test_a_worker_is_instructed_to_stop_a_cancelled_run(
     door: Door, client: httpx.AsyncClient, monkeypatch
 ) -> None:
     run = await waiting(door, client)
     await join(client)
     index = (await claim(client))["index"]
     holds = [[run, 1]]
-    asked = asyncio.create_task(claim(client, turn=2, wait_s=20, holds=holds, index=index))
+    poll = asyncio.create_task(claim(client, turn=2, wait_s=20, holds=holds, index=index))
     await asyncio.sleep(0.05)
-    assert not asked.done()
+    assert not poll.done()
     monkeypatch.setattr("app.features.executions.api.STOP_WAIT_US", 1)
     unconfirmed = await client.post(f"/api/v1/executions/{run}/cancel")
     assert (unconfirmed.status_code, unconfirmed.json()["data"]["status"]) == (200, "running")
-    assert (await asyncio.wait_for(asked, 15))["stop"] == holds
+    assert (await asyncio.wait_for(poll, 15))["stop"] == holds
     behind = await claim(client, turn=2, holds=holds, index=index + 1_000)
     assert behind["stop"] == [], "a node that lags does not know"
 
 
-async def test_who_is_no_worker_hears_it(client: httpx.AsyncClient) -> None:
-    asked = {"session": "s", "turn": 1}
-    answer = await client.post(f"{W1}/claim", json=asked)
-    assert answer.json()["error"]["code"] == "NOT_FOUND"
+async def test_unregistered_workers_and_invalid_requests_are_rejected(
+    client: httpx.AsyncClient,
+) -> None:
+    request = {"session": "s", "turn": 1}
+    response = await client.post(f"{W1}/claim", json=request)
+    assert response.json()["error"]["code"] == "NOT_FOUND"
     await join(client)
-    other = await client.post(f"{W1}/claim", json=asked | {"session": "other"})
+    other = await client.post(f"{W1}/claim", json=request | {"session": "other"})
     assert "another process" in other.json()["error"]["message"]
-    for body in ({"turn": 1}, asked | {"most": 10_000}, asked | {"sesion": "s"}, []):
+    for body in ({"turn": 1}, request | {"most": 10_000}, request | {"sesion": "s"}, []):
         assert (await client.post(f"{W1}/claim", json=body)).status_code == 400
     for path, labels in (("/api/v1/workers/-", {"a": "b"}), (W1, {}), (W1, {"a b": "c"})):
-        answer = await client.put(path, json={"session": "s", "labels": labels})
-        assert answer.status_code == 400, answer.text
+        response = await client.put(path, json={"session": "s", "labels": labels})
+        assert response.status_code == 400, response.text
     assert (await client.delete(f"{W1}?session=s")).status_code == 200
     assert (await client.get("/api/v1/workers")).json()["data"]["workers"] == []
 
 
-async def test_secrets_go_to_workers_that_may_have_them(tmp_path: Path) -> None:
+async def test_secrets_are_sent_only_to_workers_with_permission(tmp_path: Path) -> None:
     async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
         secret = {"name": "pg", "value": "s3cret"}
         assert (await client.post("/api/v1/secrets", json=secret, headers=ROOT)).is_success
@@ -168,8 +177,10 @@ async def test_secrets_go_to_workers_that_may_have_them(tmp_path: Path) -> None:
             assert (await join(client, path, headers=key)).status_code == 200
             orders = (await claim(client, path, headers=key))["orders"]
             outcomes[name] = [order["secrets"] for order in orders]
-            shown = await client.get(f"/api/v1/executions/{run}", headers=ROOT)
-            outcomes[f"{name} {shown.json()['data']['status']}"] = shown.json()["data"]["error"]
+            response = await client.get(f"/api/v1/executions/{run}", headers=ROOT)
+            outcomes[f"{name} {response.json()['data']['status']}"] = response.json()["data"][
+                "error"
+            ]
         assert outcomes == {
             "rich": [{"default/pg": "s3cret"}],
             "rich running": "",
@@ -179,20 +190,20 @@ async def test_secrets_go_to_workers_that_may_have_them(tmp_path: Path) -> None:
         }
 
 
-async def test_a_key_takes_runs_of_its_own_namespaces(tmp_path: Path) -> None:
+async def test_a_worker_claims_only_runs_of_its_keys_namespaces(tmp_path: Path) -> None:
     async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
         key = await give_key(client, "red", ["worker"], "red")
         blue = await waiting(door, client, "a", ROOT, namespace="blue")
         red = await waiting(door, client, "b", ROOT, namespace="red")
         await join(client, headers=key)
         orders = (await claim(client, most=5, headers=key))["orders"]
-        assert [one["execution_id"] for one in orders] == [red]
+        assert [order["execution_id"] for order in orders] == [red]
         reader = await give_key(client, "reader", ["viewer"], "blue")
         (worker,) = (await client.get("/api/v1/workers", headers=reader)).json()["data"]["workers"]
         assert (worker["running"], worker["runs"]) == (1, []), "whose runs is not shown"
         other = await give_key(client, "other", ["worker"])
-        taken = await client.post(f"{W1}/report", json={"ended": [ended(red)]}, headers=other)
-        assert taken.json()["data"] == {"late": 1}, "nobody reports by another's name"
+        response = await client.post(f"{W1}/report", json={"ended": [ended(red)]}, headers=other)
+        assert response.json()["data"] == {"late": 1}, "nobody reports by another's name"
         assert (await join(client, headers=other)).status_code == 409
         assert (await client.post(f"{W1}/claim", json={}, headers=reader)).status_code == 403
         assert blue != red
@@ -212,7 +223,9 @@ async def test_another_key_cannot_keep_a_worker_alive(tmp_path: Path) -> None:
         assert view.worker("w1").heard_us == before[0]
 
 
-async def test_runs_that_wait_in_vain_are_shown(door: Door, client: httpx.AsyncClient) -> None:
+async def test_runs_without_a_matching_worker_are_reported(
+    door: Door, client: httpx.AsyncClient
+) -> None:
     await waiting(door, client)
     clock = door.store.log_time
     ahead = SILENCE_US + 1_000_000
@@ -220,7 +233,7 @@ async def test_runs_that_wait_in_vain_are_shown(door: Door, client: httpx.AsyncC
     clock.now_us = lambda: now_us() + ahead  # type: ignore[method-assign]
     door.store.apply(Barrier())
     view = door.store.view
-    assert [one.labels for one in view.missed_workers(view.now_us)] == ["host=db1"]
+    assert [missing.labels for missing in view.missed_workers(view.now_us)] == ["host=db1"]
 
 
 async def test_a_silent_worker_that_still_has_runs_raises_an_alarm(door, client) -> None:

@@ -21,7 +21,7 @@ ONCE = {"retry_policy": {"max_attempts": 1}}
 
 
 class Cluster(Leader):
-    """A leader, and workers that use the REST API. It is also the clock of the lease checks."""
+    """Leader with workers that use the REST API. Also the clock for the lease checks."""
 
     def __init__(self, door, client):
         super().__init__(door)
@@ -56,9 +56,9 @@ class Cluster(Leader):
     async def claim(self, name):
         self.finish()
         worker = self.door.store.view.worker(name)
-        asked = {"turn": worker.turn + 1, "session": worker.session, "most": 9}
+        fields = {"turn": worker.turn + 1, "session": worker.session, "most": 9}
         url = f"/api/v1/workers/{name}"
-        return (await claim(self.client, url, headers=self.keys.get(name), **asked))["orders"]
+        return (await claim(self.client, url, headers=self.keys.get(name), **fields))["orders"]
 
     async def work(self, name, exit_status=0):
         (order,) = await self.claim(name)
@@ -68,7 +68,7 @@ class Cluster(Leader):
         await said(self.client.post(url, json={"ended": [end]}, headers=self.keys.get(name)))
 
     async def wait(self, *responding):
-        """Let more time pass than a worker may be silent."""
+        """Advance time beyond the worker silence timeout."""
         store, log_time = self.door.store, self.door.store.log_time
         for _ in range(2):
             later_us = store.now_us() + SILENCE_US // 2 + 1_000_000

@@ -1,4 +1,4 @@
-"""Targets that work on after they answered 202, and report by the token that they were given."""
+"""Tests for targets that respond with 202 and report later using a callback token."""
 
 from __future__ import annotations
 
@@ -18,13 +18,13 @@ ACCEPTED = {"timeout": "2h", "silence": "10m"}
 async def working(
     door: Door, client: httpx.AsyncClient, body: str = ""
 ) -> tuple[str, dict[str, str]]:
-    """A run whose target works on, and the header that it was given."""
+    """Start a run whose target works asynchronously; return its ID and callback headers."""
     await door.keyring.ready()
     webhook = {"url": "http://127.0.0.1:9/", "accepted": ACCEPTED, "body": body}
     retry = {"max_attempts": 2, "initial_interval": "1ms"}
     job = {"name": "a", "schedule": "@daily", "webhook": webhook, "retry_policy": retry}
-    made = await client.post("/api/v1/jobs", json=job)
-    assert made.json()["data"]["webhook"]["accepted"] == ACCEPTED
+    created = await client.post("/api/v1/jobs", json=job)
+    assert created.json()["data"]["webhook"]["accepted"] == ACCEPTED
     run = (await client.post("/api/v1/jobs/default/a/trigger")).json()["data"]["id"]
     door.begin(run)
     return run, token(door, run)
@@ -37,16 +37,16 @@ def token(door: Door, run: str, attempt: int = 1) -> dict[str, str]:
     return {TOKEN_HEADER: callback.token}
 
 
-async def test_a_target_says_how_it_goes_and_how_it_went(
+async def test_a_target_reports_progress_and_completion(
     door: Door, client: httpx.AsyncClient
 ) -> None:
-    run, shown = await working(door, client)
+    run, headers = await working(door, client)
     path = f"/api/v1/executions/{run}"
-    assert (await client.post(f"{path}/heartbeat", headers=shown)).status_code == 200
-    assert (await client.post(f"{path}/log", content="half", headers=shown)).status_code == 200
-    assert (await client.post(f"{path}/log", json={"text": "more"}, headers=shown)).is_success
+    assert (await client.post(f"{path}/heartbeat", headers=headers)).status_code == 200
+    assert (await client.post(f"{path}/log", content="half", headers=headers)).status_code == 200
+    assert (await client.post(f"{path}/log", json={"text": "more"}, headers=headers)).is_success
     assert (await client.get(path)).json()["data"]["response"] == "half\nmore"
-    ended = await client.post(f"{path}/complete", json={"output": "all"}, headers=shown)
+    ended = await client.post(f"{path}/complete", json={"output": "all"}, headers=headers)
     assert ended.json()["data"]["status"] == "success"
     execution = (await client.get(path)).json()["data"]
     assert (execution["status"], execution["response"]) == ("success", "half\nmore\nall")
@@ -63,7 +63,7 @@ async def test_secrets_are_redacted_from_callbacks(door, client):
     assert (await client.get(path)).json()["data"]["response"] == "got ***\ngot ***\nused ***."
 
 
-async def test_what_comes_late_or_twice_is_answered_clearly(
+async def test_late_and_repeated_callbacks_get_a_clear_response(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     run, first = await working(door, client)
@@ -87,13 +87,13 @@ async def test_what_comes_late_or_twice_is_answered_clearly(
     ("headers", "words"),
     [({}, "is missing"), ({TOKEN_HEADER: "guess"}, "not issued by this cluster")],
 )
-async def test_without_its_token_nobody_reports(
+async def test_a_callback_requires_the_token_of_its_run(
     door: Door, client: httpx.AsyncClient, headers: dict[str, str], words: str
 ) -> None:
     run, _ = await working(door, client)
-    answer = await client.post(f"/api/v1/executions/{run}/complete", headers=headers)
-    assert answer.status_code == 401
-    assert words in answer.json()["error"]["message"]
+    response = await client.post(f"/api/v1/executions/{run}/complete", headers=headers)
+    assert response.status_code == 401
+    assert words in response.json()["error"]["message"]
     other = await client.post("/api/v1/executions/exe_2/complete", headers=token(door, run))
     assert "for another execution" in other.json()["error"]["message"]
 
@@ -102,16 +102,16 @@ async def test_without_its_token_nobody_reports(
     ("body", "field"),
     [({"status": "good"}, "status"), ({"output": 1}, "output"), ({"result": "x"}, "result")],
 )
-async def test_a_report_that_cannot_be_read_ends_nothing(
+async def test_an_invalid_report_does_not_end_the_run(
     door: Door, client: httpx.AsyncClient, body: Any, field: str
 ) -> None:
-    run, shown = await working(door, client)
-    answer = await client.post(f"/api/v1/executions/{run}/complete", json=body, headers=shown)
-    assert answer.json()["error"]["details"][0]["field"] == field
+    run, headers = await working(door, client)
+    response = await client.post(f"/api/v1/executions/{run}/complete", json=body, headers=headers)
+    assert response.json()["error"]["details"][0]["field"] == field
     assert (await client.get(f"/api/v1/executions/{run}")).json()["data"]["status"] == "running"
 
 
-async def test_how_long_a_target_may_work_is_checked(client: httpx.AsyncClient) -> None:
+async def test_invalid_accepted_settings_are_rejected(client: httpx.AsyncClient) -> None:
     for accepted in (True, {"timeout": "1ms"}, {"silence": 5}, {"other": "1s"}):
         webhook = {"url": "http://127.0.0.1:9/", "accepted": accepted}
         job = {"name": "a", "schedule": "@daily", "webhook": webhook}

@@ -1,4 +1,4 @@
-"""`chronos worker` as a process beside a real server, and `chronosctl worker`."""
+"""Tests for the `chronos worker` process and `chronosctl worker` with a real server."""
 
 from __future__ import annotations
 
@@ -30,26 +30,26 @@ COUNT = 60
         (["--commands", "host", "--grace", "soon"], "--grace"),
     ],
 )
-def test_a_worker_that_could_not_work_says_why(flags: list[str], words: str) -> None:
+def test_invalid_worker_options_exit_with_a_reason(flags: list[str], words: str) -> None:
     done = CliRunner().invoke(app, ["worker", *flags])
     assert (done.exit_code, words in done.output) == (2, True), done.output
 
 
 def _nodes(served: Served) -> list[Node]:
-    """The server, and a node that is down."""
-    places = ("127.0.0.1:1", served.url.removeprefix("http://"))
-    return [Node("n", Path(), http, "") for http in places]
+    """Return a node that is down, followed by the real server."""
+    addresses = ("127.0.0.1:1", served.url.removeprefix("http://"))
+    return [Node("n", Path(), http, "") for http in addresses]
 
 
 @pytest.fixture
 def crew(served: Served, tmp_path: Path) -> Iterator[list[WorkerProcess]]:
     crew = [WorkerProcess(tmp_path, name, *_nodes(served)).start() for name in ("w1", "w2")]
     yield crew
-    assert [one.stop() for one in crew] == [0, 0]
+    assert [worker.stop() for worker in crew] == [0, 0]
 
 
 def _runs(served: Served, folder: Path) -> list[str]:
-    """Runs of a command that notes each time that it runs."""
+    """Trigger runs of a command that logs each invocation, and return their IDs."""
     command = {"run": f"echo $CHRONOS_EXECUTION_ID >> {folder}/seen", "labels": {"pool": "test"}}
     document: dict[str, Any] = {
         "name": "a",
@@ -59,35 +59,35 @@ def _runs(served: Served, folder: Path) -> list[str]:
     }
     with httpx.Client(base_url=f"{served.url}/api/v1") as client:
         client.post("/jobs", json=document).raise_for_status()
-        answers = [client.post("/jobs/default/a/trigger") for _ in range(COUNT)]
-    return [answer.json()["data"]["id"] for answer in answers]
+        responses = [client.post("/jobs/default/a/trigger") for _ in range(COUNT)]
+    return [response.json()["data"]["id"] for response in responses]
 
 
-def test_workers_are_killed_and_nothing_is_lost(
+def test_no_run_is_lost_when_workers_are_killed(
     served: Served, run: Run, crew: list[WorkerProcess], tmp_path: Path
 ) -> None:
     door: Door = served.door
     runs = _runs(served, tmp_path)
 
     def over() -> bool:
-        """What a leader does: what waits for its next attempt begins."""
-        for one in door.store.view.open_executions():
-            if one.status is Status.PENDING and not one.wants:
-                door.begin(one.id)
+        """Start pending attempts as the leader would; return whether all runs have ended."""
+        for execution in door.store.view.open_executions():
+            if execution.status is Status.PENDING and not execution.wants:
+                door.begin(execution.id)
         return not door.store.view.open_executions()
 
     over()
-    for one in crew:
+    for worker in crew:
         before = max(1, len(door.store.view.open_executions()))
         wait_for(lambda before=before: len(door.store.view.open_executions()) < before)
-        one.kill()
-        one.start()
+        worker.kill()
+        worker.start()
     wait_for(over, what="all commands are over")
     door.history.written_upto(door.store.index)
-    found = [door.queries.execution(one) for one in runs]
-    assert {one["status"] for one in found if one} == {"success"}
-    seen = (tmp_path / "seen").read_text().split()
-    assert set(seen) == set(runs), "each ran at least once"
-    shown = run("worker", "list").output
-    assert "pool=test" in shown
-    assert "0 of 32" in shown
+    executions = [door.queries.execution(run_id) for run_id in runs]
+    assert {execution["status"] for execution in executions if execution} == {"success"}
+    executed = (tmp_path / "seen").read_text().split()
+    assert set(executed) == set(runs), "each ran at least once"
+    output = run("worker", "list").output
+    assert "pool=test" in output
+    assert "0 of 32" in output

@@ -1,4 +1,4 @@
-"""Jobs that run commands over REST: who may write them, and what they print."""
+"""Tests for command jobs over REST: write permissions and live output."""
 
 from __future__ import annotations
 
@@ -20,16 +20,16 @@ COMMAND = {
 
 
 async def made(client: httpx.AsyncClient, path: str, body: Any, **how: Any) -> Any:
-    answer = await client.post(f"/api/v1/{path}", json=body, **how)
-    assert answer.is_success, answer.text
-    return answer.json()["data"]
+    response = await client.post(f"/api/v1/{path}", json=body, **how)
+    assert response.is_success, response.text
+    return response.json()["data"]
 
 
 OVER_SSH = {"type": "ssh", "ssh": {"url": "ssh://ann@db1", "run": "pg_dumpall"}}
 
 
 @pytest.mark.parametrize("dispatch", [COMMAND["dispatch"], OVER_SSH])
-async def test_writing_a_command_takes_a_permission_of_its_own(
+async def test_writing_a_command_job_requires_command_run(
     tmp_path: Path, dispatch: dict[str, Any]
 ) -> None:
     command = COMMAND | {"dispatch": dispatch}
@@ -50,7 +50,7 @@ async def test_writing_a_command_takes_a_permission_of_its_own(
         assert changed.status_code == 200, changed.text
 
 
-async def test_output_is_read_while_it_comes_by_who_may_see_the_run(tmp_path: Path) -> None:
+async def test_live_output_is_visible_only_to_callers_who_can_read_the_run(tmp_path: Path) -> None:
     async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
         root = bearer(ADMIN)
         job = await made(client, "jobs", COMMAND, headers=root)

@@ -1,4 +1,4 @@
-"""A worker beside a real node's API: it runs what waits, and loses nothing on the way."""
+"""Tests that a worker runs pending commands against a real API and loses no result."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ JOURNALS: list[Journal] = []
 
 
 class Edge(httpx.AsyncBaseTransport):
-    """The way to a node, on which answers can be lost."""
+    """Transport to a node that can drop responses or be disconnected."""
 
     def __init__(self, app: Any):
         self._inner = httpx.ASGITransport(app=app)
@@ -45,16 +45,17 @@ class Edge(httpx.AsyncBaseTransport):
         self.asked.append(f"{request.method} {request.url.path}")
         if self.is_cut:
             raise httpx.ConnectError("unreachable")
-        answer = await self._inner.handle_async_request(request)
-        if asyncio.current_task().cancelling():  # the application turns that into a response
+        response = await self._inner.handle_async_request(request)
+        # the application converts cancellation into a response
+        if asyncio.current_task().cancelling():
             raise asyncio.CancelledError
         for part in self.loses:
-            if request.url.path.endswith(part) and answer.status_code == 200:
-                body = await answer.aread()
+            if request.url.path.endswith(part) and response.status_code == 200:
+                body = await response.aread()
                 if b'"orders":[]' not in body:
                     self.loses.remove(part)
                     raise httpx.ReadError("the answer was lost")
-        return answer
+        return response
 
 
 def linked(*edges: httpx.AsyncBaseTransport) -> ClusterClient:
@@ -81,7 +82,7 @@ def made(
 
 @pytest.fixture(autouse=True)
 def closed() -> Iterator[None]:
-    """The journals are closed, as by the end of their processes."""
+    """Close all journals after the test, as process exit would."""
     yield
     while JOURNALS:
         JOURNALS.pop().close()
@@ -95,7 +96,7 @@ async def true(condition: Callable[[], Any]) -> None:
 
 
 async def until(door: Door, run: str, status: str) -> Any:
-    """The execution once it has a status; the test's own time-out ends the wait."""
+    """Wait for a run to reach a status and return it. Only the test timeout ends the wait."""
     while (execution := door.store.view.execution(run)) is not None or status != "over":
         if execution is not None and execution.status == status:
             return execution
@@ -105,15 +106,15 @@ async def until(door: Door, run: str, status: str) -> Any:
 
 
 @pytest.mark.parametrize("lost", ["claim", "report", "w1"])
-async def test_each_run_is_carried_out_once_whatever_answer_is_lost(
+async def test_each_run_executes_once_whichever_response_is_lost(
     door: Door, client: httpx.AsyncClient, tmp_path: Path, lost: str, monkeypatch: Any
 ) -> None:
     monkeypatch.setattr(program, "BACK_OFF_S", (0.01,))
     runs = [await waiting(door, client, name) for name in "abc"]
-    seen: list[str] = []
+    executed: list[str] = []
 
     async def count(order: Order, *_: Any) -> Ran:
-        seen.append(order.execution_id)
+        executed.append(order.execution_id)
         return Ran(began=True, exit_status=0)
 
     edge = Edge(door.app)
@@ -124,12 +125,12 @@ async def test_each_run_is_carried_out_once_whatever_answer_is_lost(
         assert (await until(door, run, "over"))["status"] == "success"
     stop.set()
     await serving
-    assert sorted(seen) == sorted(runs)
+    assert sorted(executed) == sorted(runs)
     assert edge.loses == []
     assert door.store.view.workers() == [], "it said good-bye"
 
 
-async def test_a_node_that_is_down_is_passed_over(door: Door) -> None:
+async def test_a_node_that_is_down_is_skipped(door: Door) -> None:
     class Down(httpx.AsyncBaseTransport):
         async def handle_async_request(self, request: httpx.Request) -> httpx.Response:
             raise httpx.ConnectError("refused")
@@ -142,7 +143,7 @@ async def test_a_node_that_is_down_is_passed_over(door: Door) -> None:
         await linked(Down(), Down()).call("GET", "/api/v1/workers", None, dict)
 
 
-async def test_a_result_outlives_the_worker_and_comes_before_its_next_life(
+async def test_a_journaled_result_is_delivered_after_a_worker_restart(
     door: Door, client: httpx.AsyncClient, tmp_path: Path
 ) -> None:
     run = await waiting(door, client)
@@ -150,7 +151,7 @@ async def test_a_result_outlives_the_worker_and_comes_before_its_next_life(
     ran = asyncio.Event()
 
     async def end(*_: Any) -> Ran:
-        edge.loses = ["report"] * 99  # from here on nobody takes anything
+        edge.loses = ["report"] * 99  # from now on, no request reaches the node
         edge._inner = httpx.ASGITransport(app=_nobody)
         ran.set()
         return Ran(began=True, exit_status=0, output="kept")
@@ -159,7 +160,7 @@ async def test_a_result_outlives_the_worker_and_comes_before_its_next_life(
     serving = asyncio.create_task(worker.serve(asyncio.Event()))
     await ran.wait()
     await true(lambda: len(worker._journal))
-    serving.cancel()  # as kill -9: it says nothing any more
+    serving.cancel()  # like kill -9: the worker sends nothing more
     with suppress(asyncio.CancelledError):
         await serving
     worker._journal.close()
@@ -202,14 +203,14 @@ async def test_a_cancelled_command_is_terminated_and_reported(
     await serving
 
 
-async def test_two_workers_of_one_name_are_one_too_many(
+async def test_a_second_worker_with_the_same_name_evicts_the_first(
     door: Door, tmp_path: Path, client: httpx.AsyncClient
 ) -> None:
     first = asyncio.create_task(made(linked(Edge(door.app)), tmp_path / "1").serve(asyncio.Event()))
     await true(door.store.view.workers)
     stop = asyncio.Event()
     second = asyncio.create_task(made(linked(Edge(door.app)), tmp_path / "2").serve(stop))
-    await waiting(door, client)  # it wakes both
+    await waiting(door, client)  # wakes both workers
     with pytest.raises(NameTaken, match="another process"):
         await first
     stop.set()
@@ -227,7 +228,7 @@ async def running(worker):
 
 
 class PendingCommand:
-    """Runs until `finish` is set, and exposes its lease."""
+    """Command that runs until `finish` is set, and exposes its lease."""
 
     def __init__(self):
         self.started, self.finish = asyncio.Event(), asyncio.Event()
@@ -297,7 +298,7 @@ async def test_a_command_has_a_lease_only_while_another_worker_could_repeat_it(
 
     async def has_lease():
         heard_us = door.store.view.worker("w1").heard_us
-        for _ in range(3):  # the first may be no renewal, and the last may not have arrived
+        for _ in range(3):  # the first may not be a renewal, and the last may still be in flight
             await true(lambda us=heard_us: door.store.view.worker("w1").heard_us > us)
             heard_us = door.store.view.worker("w1").heard_us
         return command.lease() < math.inf

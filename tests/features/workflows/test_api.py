@@ -1,4 +1,4 @@
-"""Workflows over REST: written as graphs, run, repaired, approved; and who may do that."""
+"""Tests for workflows over REST: defining, running, restarting and approving them."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ RETRIES = {"max_attempts": 1}
 
 
 class Leader:
-    """Goes on with workflows as a leader does, and answers for their targets."""
+    """Test driver that advances workflows like a leader and fakes the targets' responses."""
 
     def __init__(self, door: Door):
         self.door = door
@@ -51,10 +51,10 @@ class Leader:
             pass
 
     def advance(self) -> bool:
-        """Start the runs and steps that are due; False if there are none."""
+        """Start the runs and steps that are due. Return False if there are none."""
         store, view = self.door.store, self.door.store.view
-        if waiting := [one for one in view.open_executions() if one.starts_at_due_time]:
-            begins = tuple(Begin(one.id, one.attempt) for one in waiting)
+        if waiting := [run for run in view.open_executions() if run.starts_at_due_time]:
+            begins = tuple(Begin(run.id, run.attempt) for run in waiting)
             store.apply(StartExecutions(epoch=view.epoch, begins=begins))
         if command := self.due.plan(store.now_us(), epoch=view.epoch, policies=None):
             store.apply(command)
@@ -63,7 +63,7 @@ class Leader:
     def step(self) -> bool:
         has_advanced, store = self.advance(), self.door.store
         runs = store.view.open_executions()
-        running = [one for one in runs if one.status is Status.RUNNING and one.lease is None]
+        running = [run for run in runs if run.status is Status.RUNNING and run.lease is None]
         if running:
             store.apply(RecordExecutions(results=tuple(map(self._answer, running))))
         return has_advanced or bool(running)
@@ -73,16 +73,16 @@ class Leader:
         assert job is not None
         return job.name.removeprefix("nightly.").removeprefix("a.")
 
-    def _answer(self, one: Any) -> AttemptResult:
-        name = self.name_of(one)
+    def _answer(self, execution: Any) -> AttemptResult:
+        name = self.name_of(execution)
         self.called.append(name)
         is_broken = name in self.broken
         return AttemptResult(
-            execution_id=one.id,
-            attempt=one.attempt,
+            execution_id=execution.id,
+            attempt=execution.attempt,
             outcome=AttemptOutcome.FAILED if is_broken else AttemptOutcome.SUCCESS,
-            started_us=one.attempt_started_us,
-            finished_us=one.attempt_started_us + 1,
+            started_us=execution.attempt_started_us,
+            finished_us=execution.attempt_started_us + 1,
             status_code=400 if is_broken else 200,
             error="HTTP 400" if is_broken else "",
             response=self.responses.get(name, "{}"),
@@ -95,26 +95,26 @@ def leader(door: Door) -> Leader:
     return Leader(door)
 
 
-async def said(answer: Any, status: int = 200) -> Any:
-    response = await answer
+async def said(request: Any, status: int = 200) -> Any:
+    response = await request
     assert response.status_code == status, response.text
     return response.json()["data"]
 
 
-async def test_a_nightly_load_breaks_is_repaired_and_approved(
+async def test_a_failed_workflow_is_restarted_and_approved(
     client: httpx.AsyncClient, leader: Leader
 ) -> None:
     path = "/api/v1/workflows"
-    made = await said(client.post(path, json=NIGHTLY), 201)
-    assert made["kind"] == "workflow"
-    assert made["schedule"] == "@manually"
-    assert made["next_run"] is None
-    assert made["edges"][0] == {
+    created = await said(client.post(path, json=NIGHTLY), 201)
+    assert created["kind"] == "workflow"
+    assert created["schedule"] == "@manually"
+    assert created["next_run"] is None
+    assert created["edges"][0] == {
         "source_node": "extract",
         "target_node": "load",
         "condition": "success",
     }
-    assert made["nodes"]["publish"] == NIGHTLY["nodes"]["publish"]
+    assert created["nodes"]["publish"] == NIGHTLY["nodes"]["publish"]
 
     leader.broken = {"load"}
     run = await said(
@@ -122,8 +122,8 @@ async def test_a_nightly_load_breaks_is_repaired_and_approved(
     )
     assert run["inputs"] == {"day": "Mon"}
     leader.finish()
-    place = f"{path}/{made['id']}/runs"
-    broke = await said(client.get(f"{place}/{run['id']}"))
+    runs_path = f"{path}/{created['id']}/runs"
+    broke = await said(client.get(f"{runs_path}/{run['id']}"))
     assert broke["status"] == "failed"
     assert "load: 2 of 2 failed" in broke["error"]
     states = {name: state["status"] for name, state in broke["node_states"].items()}
@@ -147,38 +147,38 @@ async def test_a_nightly_load_breaks_is_repaired_and_approved(
 
     leader.broken.clear()
     leader.called.clear()
-    again = await said(
-        client.post(f"{place}/{run['id']}/restart", json={"inputs": {"day": "Tue"}}), 202
+    restarted = await said(
+        client.post(f"{runs_path}/{run['id']}/restart", json={"inputs": {"day": "Tue"}}), 202
     )
     leader.finish()
     assert leader.called == ["load", "load"]
-    waits = await said(client.get(f"{place}/{again['id']}"))
+    waits = await said(client.get(f"{runs_path}/{restarted['id']}"))
     assert waits["replay_of"] == run["id"]
     assert waits["node_states"]["sign"]["status"] == "waiting"
-    answered = f"{place}/{again['id']}/nodes/sign"
-    await said(client.post(f"{answered}/approve", json={"note": "looks good"}))
-    assert (await client.post(f"{answered}/approve")).status_code == 409
+    approval_path = f"{runs_path}/{restarted['id']}/nodes/sign"
+    await said(client.post(f"{approval_path}/approve", json={"note": "looks good"}))
+    assert (await client.post(f"{approval_path}/approve")).status_code == 409
     leader.finish()
-    ended = await said(client.get(f"{place}/{again['id']}"))
+    ended = await said(client.get(f"{runs_path}/{restarted['id']}"))
     assert ended["status"] == "success"
     assert ended["node_states"]["sign"]["output"] == "looks good"
-    runs = await said(client.get(place))
-    assert [one["status"] for one in runs["runs"]] == ["success", "failed"]
+    runs = await said(client.get(runs_path))
+    assert [item["status"] for item in runs["runs"]] == ["success", "failed"]
     assert runs["total"] == 2
-    replay = f"/api/v1/jobs/{made['id']}/executions/{run['id']}/replay"
+    replay = f"/api/v1/jobs/{created['id']}/executions/{run['id']}/replay"
     refused = await client.post(replay, json={"change": {"body": "x"}})
     assert (refused.status_code, "is not supported for a workflow" in refused.text) == (400, True)
 
 
-async def test_steps_that_only_join_others_are_seen_to_have_passed(
+async def test_join_steps_on_the_taken_branch_succeed(
     client: httpx.AsyncClient, leader: Leader
 ) -> None:
     nodes = {name: {"type": "join"} for name in ("begin", "yes", "no", "end")}
     nodes["ask"] = {"type": "condition", "config": {"expression": "1 > 0"}}
     edges = ["begin -> ask", "ask -> yes: true", "ask -> no: false", "yes -> end", "no -> end"]
     document = {"name": "a", "nodes": nodes, "edges": edges}
-    made = await said(client.post("/api/v1/workflows", json=document), 201)
-    path = f"/api/v1/workflows/{made['id']}"
+    created = await said(client.post("/api/v1/workflows", json=document), 201)
+    path = f"/api/v1/workflows/{created['id']}"
     run = await said(client.post(f"{path}/trigger"), 202)
     leader.finish()
     states = (await said(client.get(f"{path}/runs/{run['id']}")))["node_states"]
@@ -187,20 +187,20 @@ async def test_steps_that_only_join_others_are_seen_to_have_passed(
     }
 
 
-async def test_steps_behind_a_failed_one_were_skipped_and_say_why(
+async def test_steps_after_a_failed_step_are_skipped_with_a_reason(
     client: httpx.AsyncClient, leader: Leader
 ) -> None:
     http = {"type": "http", "config": {"url": "http://h/"}, "retry_policy": RETRIES}
     nodes = {"good": http, "bad": http, "then": http, "end": {"type": "join"}}
     edges = ["bad -> then", "then -> end", "good -> end"]
     document = {"name": "a", "nodes": nodes, "edges": edges}
-    made = await said(client.post("/api/v1/workflows", json=document), 201)
-    path = f"/api/v1/workflows/{made['id']}"
+    created = await said(client.post("/api/v1/workflows", json=document), 201)
+    path = f"/api/v1/workflows/{created['id']}"
     leader.broken = {"bad"}
     run = await said(client.post(f"{path}/trigger"), 202)
     leader.finish()
     states = (await said(client.get(f"{path}/runs/{run['id']}")))["node_states"]
-    assert {name: (one["status"], one["error"]) for name, one in states.items()} == {
+    assert {name: (state["status"], state["error"]) for name, state in states.items()} == {
         "good": ("success", ""),
         "bad": ("failed", "its attempt failed, the last with: HTTP 400"),
         "then": ("skipped", "bad failed"),
@@ -208,37 +208,39 @@ async def test_steps_behind_a_failed_one_were_skipped_and_say_why(
     }
 
 
-async def test_a_run_is_found_at_its_own_workflow(
+async def test_a_run_is_not_found_under_another_workflow(
     client: httpx.AsyncClient, leader: Leader
 ) -> None:
     join = {"nodes": {"a": {"type": "join"}}}
-    made = await said(client.post("/api/v1/workflows", json={"name": "a", **join}), 201)
+    created = await said(client.post("/api/v1/workflows", json={"name": "a", **join}), 201)
     other = await said(client.post("/api/v1/workflows", json={"name": "b", **join}), 201)
     job = {"name": "c", "schedule": "@daily", "webhook": {"url": "http://h/"}}
     plain = await said(client.post("/api/v1/jobs", json=job), 201)
-    for kind, one in (("workflows", other), ("jobs", plain)):
-        run = await said(client.post(f"/api/v1/{kind}/{one['id']}/trigger"), 202)
-        path = f"/api/v1/workflows/{made['id']}/runs/{run['id']}"
-        for answer in (
+    for kind, owner in (("workflows", other), ("jobs", plain)):
+        run = await said(client.post(f"/api/v1/{kind}/{owner['id']}/trigger"), 202)
+        path = f"/api/v1/workflows/{created['id']}/runs/{run['id']}"
+        for request in (
             client.get(path),
             client.post(f"{path}/cancel"),
             client.post(f"{path}/restart"),
             client.post(f"{path}/nodes/a/approve"),
         ):
-            assert (await answer).status_code == 404
+            assert (await request).status_code == 404
         leader.finish()
         assert (await client.get(path)).status_code == 404
 
 
-async def test_a_run_goes_on_from_any_step(client: httpx.AsyncClient, leader: Leader) -> None:
+async def test_a_run_can_be_restarted_from_any_step(
+    client: httpx.AsyncClient, leader: Leader
+) -> None:
     http = {"type": "http", "config": {"url": "http://h/"}}
     document = {
         "name": "a",
         "nodes": dict.fromkeys(("one", "two", "three", "side"), http),
         "edges": ["one -> two", "two -> three"],
     }
-    made = await said(client.post("/api/v1/workflows", json=document), 201)
-    path = f"/api/v1/workflows/{made['id']}"
+    created = await said(client.post("/api/v1/workflows", json=document), 201)
+    path = f"/api/v1/workflows/{created['id']}"
     run = await said(client.post(f"{path}/trigger"), 202)
     leader.finish()
     leader.called.clear()
@@ -251,19 +253,19 @@ async def test_a_run_goes_on_from_any_step(client: httpx.AsyncClient, leader: Le
     assert "did you mean two?" in refused.text
 
 
-async def test_a_workflow_is_edited_in_part_and_deleted(client: httpx.AsyncClient) -> None:
-    made = await said(client.post("/api/v1/workflows", json=NIGHTLY), 201)
-    path = f"/api/v1/workflows/{made['id']}"
+async def test_a_workflow_is_patched_and_deleted(client: httpx.AsyncClient) -> None:
+    created = await said(client.post("/api/v1/workflows", json=NIGHTLY), 201)
+    path = f"/api/v1/workflows/{created['id']}"
     patch = {"schedule": "0 2 * * *", "nodes": {"publish": {"timeout": "1m"}}}
     changed = await said(client.patch(path, json=patch))
     assert changed["nodes"]["publish"]["timeout"] == "1m"
-    assert changed["nodes"]["extract"] == made["nodes"]["extract"]
+    assert changed["nodes"]["extract"] == created["nodes"]["extract"]
     assert changed["version"] == 2
     same = await said(client.put(path, json=changed))
     assert same["version"] == 2
     listed = await said(client.get("/api/v1/workflows?q=night"))
-    assert [one["id"] for one in listed["workflows"]] == [made["id"]]
-    step = await said(client.get(f"/api/v1/jobs/{made['id']}.publish"))
+    assert [workflow["id"] for workflow in listed["workflows"]] == [created["id"]]
+    step = await said(client.get(f"/api/v1/jobs/{created['id']}.publish"))
     assert step["webhook"]["url"] == "http://h/publish"
     assert step["name"] == "nightly.publish"
     assert (await said(client.get("/api/v1/jobs/default/nightly.publish")))["id"] == step["id"]
@@ -273,7 +275,7 @@ async def test_a_workflow_is_edited_in_part_and_deleted(client: httpx.AsyncClien
     assert (await client.get(path)).status_code == 404
 
 
-async def test_a_run_is_planned_by_how_long_its_steps_took(
+async def test_a_plan_uses_past_step_durations(
     client: httpx.AsyncClient, leader: Leader, door: Door
 ) -> None:
     waits = {"type": "delay", "config": {"duration": "2h"}}
@@ -286,22 +288,24 @@ async def test_a_run_is_planned_by_how_long_its_steps_took(
     assert new["begins"].endswith("T02:00:00Z")
     assert new["ends"].endswith("T04:00:00Z")
     assert new["quicker"]["late_ms"] == 0
-    made = await said(client.post("/api/v1/workflows", json=NIGHTLY), 201)
-    run = await said(client.post(f"/api/v1/workflows/{made['id']}/trigger"), 202)
+    created = await said(client.post("/api/v1/workflows", json=NIGHTLY), 201)
+    run = await said(client.post(f"/api/v1/workflows/{created['id']}/trigger"), 202)
     leader.finish()
-    await said(client.post(f"/api/v1/workflows/{made['id']}/runs/{run['id']}/nodes/sign/approve"))
+    await said(
+        client.post(f"/api/v1/workflows/{created['id']}/runs/{run['id']}/nodes/sign/approve")
+    )
     leader.finish()
     assert door.history.wait_for(door.store.view.applied_index, 60)
-    known = await said(client.post(path, json=document, params={"by": "03:30"}))
-    assert known["unknown"] == []
-    assert known["steps"]["extract"]["usual_ms"] is not None
-    assert known["quicker"]["late_ms"] >= 30 * 60_000
-    assert known["quicker"]["share"] is None, "nobody quickens a delay"
+    plan = await said(client.post(path, json=document, params={"by": "03:30"}))
+    assert plan["unknown"] == []
+    assert plan["steps"]["extract"]["usual_ms"] is not None
+    assert plan["quicker"]["late_ms"] >= 30 * 60_000
+    assert plan["quicker"]["share"] is None, "nobody quickens a delay"
     assert (await client.post(path, json=document, params={"by": "late"})).status_code == 400
     assert (await client.post(path, json={"name": "a"})).status_code == 400
 
 
-async def test_faults_name_their_step(client: httpx.AsyncClient) -> None:
+async def test_validation_errors_name_their_step(client: httpx.AsyncClient) -> None:
     bad = {"name": "a", "nodes": {"x": {"type": "http", "config": {"url": "nowhere"}}}}
     refused = await client.post("/api/v1/workflows", json=bad)
     assert refused.status_code == 400
@@ -309,12 +313,12 @@ async def test_faults_name_their_step(client: httpx.AsyncClient) -> None:
     assert "dispatch" not in refused.text
 
 
-async def test_a_plain_job_takes_inputs_where_it_reads_them(
+async def test_a_plain_job_accepts_inputs_only_if_it_uses_them(
     client: httpx.AsyncClient, door: Door
 ) -> None:
     job = {"name": "a", "schedule": "@daily", "webhook": {"url": "http://h/${{ inputs.day }}"}}
-    made = await said(client.post("/api/v1/jobs", json=job), 201)
-    path = f"/api/v1/jobs/{made['id']}/trigger"
+    created = await said(client.post("/api/v1/jobs", json=job), 201)
+    path = f"/api/v1/jobs/{created['id']}/trigger"
     run = await said(client.post(path, json={"inputs": {"day": "Mon"}}), 202)
     execution = door.store.view.execution(run["id"])
     assert execution is not None
@@ -326,7 +330,7 @@ async def test_a_plain_job_takes_inputs_where_it_reads_them(
     assert (refused.status_code, "are not read by this job" in refused.text) == (400, True)
 
 
-async def test_who_may_write_run_and_approve(tmp_path: Path) -> None:
+async def test_writing_running_and_approving_require_permissions(tmp_path: Path) -> None:
     async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
         leader = Leader(door)
         sign = {"type": "approval", "config": {"approvers": ["key:boss"]}}
@@ -337,12 +341,14 @@ async def test_who_may_write_run_and_approve(tmp_path: Path) -> None:
         boss = await give_key(client, "boss", ["operator"], "mine")
         refused = await client.post("/api/v1/workflows", json=document, headers=viewer)
         assert refused.status_code == 403
-        made = await said(client.post("/api/v1/workflows", json=document, headers=developer), 201)
+        created = await said(
+            client.post("/api/v1/workflows", json=document, headers=developer), 201
+        )
         other = {"type": "job", "config": {"job": "theirs/a"}}
         reaching = document | {"name": "b", "nodes": {"x": other}}
         refused = await client.post("/api/v1/workflows", json=reaching, headers=developer)
         assert (refused.status_code, "job:trigger" in refused.text) == (403, True)
-        path = f"/api/v1/workflows/{made['id']}"
+        path = f"/api/v1/workflows/{created['id']}"
         run = await said(client.post(f"{path}/trigger", headers=developer), 202)
         leader.finish()
         approve = f"{path}/runs/{run['id']}/nodes/sign/approve"
@@ -356,7 +362,7 @@ async def test_who_may_write_run_and_approve(tmp_path: Path) -> None:
         assert (await client.get(path, headers=bearer(ADMIN))).status_code == 200
 
 
-async def test_new_steps_are_tried_beside_the_old_ones(
+async def test_a_canary_version_runs_its_own_steps(
     leader: Leader, client: httpx.AsyncClient
 ) -> None:
     step = {"type": "http", "config": {"url": "http://h/step"}}
@@ -452,7 +458,7 @@ async def test_a_worker_reports_the_output_of_a_step(client, leader, ran, output
     assert error in step["error"]
 
 
-async def test_a_completion_callback_passes_on_its_whole_output(door, client, leader) -> None:
+async def test_a_completion_callback_passes_on_its_full_output(door, client, leader) -> None:
     await door.keyring.ready()
     nodes = {
         "a": {"type": "http", "config": {"url": "http://h/a", "accepted": {"timeout": "1h"}}},

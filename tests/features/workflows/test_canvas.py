@@ -1,4 +1,4 @@
-"""What the canvas sends is carried out once, in order, and can be undone; typing too."""
+"""Tests that canvas edits are applied once and in order, and that edits can be undone."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def drawing() -> CanvasState:
 
 def _send(drawing: CanvasState, *edits: dict[str, Any], first: int | None = None) -> dict[str, Any]:
     begin = drawing.taken if first is None else first
-    numbered = [{"number": begin + at, **one} for at, one in enumerate(edits)]
+    numbered = [{"number": begin + index, **edit} for index, edit in enumerate(edits)]
     drawing.take({"of": drawing.writing.identity, "edits": numbered})
     return drawing.data()
 
@@ -33,16 +33,16 @@ def _add(name: str) -> dict[str, Any]:
     return {"do": "add", "id": name, "type": "job"}
 
 
-def test_an_edit_that_is_sent_twice_is_carried_out_once(drawing: CanvasState) -> None:
+def test_an_edit_that_is_sent_twice_is_applied_once(drawing: CanvasState) -> None:
     _send(drawing, _add("b"))
-    shown = _send(drawing, _add("b"), _add("c"), first=0)
-    assert [one["id"] for one in shown["nodes"]] == ["a", "b", "c"]
-    assert shown["taken"] == 2
+    data = _send(drawing, _add("b"), _add("c"), first=0)
+    assert [node["id"] for node in data["nodes"]] == ["a", "b", "c"]
+    assert data["taken"] == 2
     drawing.take({"of": "another text", "edits": [{"number": 9, **_add("d")}]})
-    assert [one["id"] for one in drawing.data()["nodes"]] == ["a", "b", "c"]
+    assert [node["id"] for node in drawing.data()["nodes"]] == ["a", "b", "c"]
 
 
-def test_edits_and_typing_are_undone_in_their_order(drawing: CanvasState) -> None:
+def test_edits_and_typing_are_undone_in_order(drawing: CanvasState) -> None:
     _send(drawing, _add("b"))
     by_canvas = drawing.writing.text
     drawing.writing.text += "# typed\n"
@@ -54,22 +54,24 @@ def test_edits_and_typing_are_undone_in_their_order(drawing: CanvasState) -> Non
     assert drawing.writing.text == by_canvas
     assert not _send(drawing, undo, undo)["can_undo"]
     assert drawing.writing.text == TEXT
-    shown = _send(drawing, redo, redo, redo)
-    assert [one["id"] for one in shown["nodes"]] == ["a", "b", "c"]
-    assert not shown["can_redo"]
+    data = _send(drawing, redo, redo, redo)
+    assert [node["id"] for node in data["nodes"]] == ["a", "b", "c"]
+    assert not data["can_redo"]
 
 
-def test_what_others_type_is_not_undone(drawing: CanvasState) -> None:
+def test_undo_preserves_the_edits_of_other_users(drawing: CanvasState) -> None:
     drawing.writing.hear(TEXT, 1, TEXT)
     _send(drawing, _add("b"))
-    mine = drawing.writing.text
-    drawing.writing.hear(f"{mine}# by another\n", 1, TEXT)
+    own_text = drawing.writing.text
+    drawing.writing.hear(f"{own_text}# by another\n", 1, TEXT)
     _send(drawing, {"do": "undo"})
-    told = drawing.writing.told()
-    assert (told["heard"], told["text"]) == (mine, TEXT), "the difference of these two is undone"
+    update = drawing.writing.told()
+    assert (update["heard"], update["text"]) == (own_text, TEXT), (
+        "the difference of these two is undone"
+    )
 
 
-def test_what_a_form_changes_is_undone_too(drawing: CanvasState) -> None:
+def test_form_changes_can_be_undone(drawing: CanvasState) -> None:
     drawing.put(("nodes", "a", "config", "url"), "http://h")
     assert drawing.writing.text == "nodes:\n  a: {type: http, config: {url: 'http://h'}}  # first\n"
     assert drawing.data()["can_undo"]
@@ -80,24 +82,24 @@ def test_what_a_form_changes_is_undone_too(drawing: CanvasState) -> None:
     assert "alias" in drawing.fault
 
 
-def test_while_the_text_cannot_be_read_its_last_graph_is_shown(drawing: CanvasState) -> None:
+def test_invalid_text_shows_the_last_valid_graph_read_only(drawing: CanvasState) -> None:
     drawing.data()
     drawing.writing.text = "nodes: ["
-    shown = drawing.data()
-    assert shown["read_only"]
-    assert [one["id"] for one in shown["nodes"]] == ["a"]
+    data = drawing.data()
+    assert data["read_only"]
+    assert [node["id"] for node in data["nodes"]] == ["a"]
 
 
-def test_what_cannot_be_edited_is_said(drawing: CanvasState) -> None:
+def test_an_unsupported_edit_sets_an_error(drawing: CanvasState) -> None:
     drawing.writing.text = "nodes:\n  a: &a {type: http}\n  b: *a\n"
-    shown = _send(drawing, {"do": "rename", "id": "b", "title": "B"})
+    data = _send(drawing, {"do": "rename", "id": "b", "title": "B"})
     assert "alias" in drawing.fault
-    assert shown["taken"] == 1
+    assert data["taken"] == 1
 
 
 @pytest.mark.parametrize("part", [component, together])
-def test_a_script_is_made_of_its_source(part: ModuleType) -> None:
-    """Else `npm run build` in the source's folder was forgotten."""
+def test_the_bundled_script_matches_its_source(part: ModuleType) -> None:
+    """If this fails, run `npm run build` in the source directory."""
     digest = sha256()
     for path in sorted((Path(str(part.__file__)).parent / "source").iterdir()):
         if path.suffix in (".js", ".jsx", ".css", ".json"):

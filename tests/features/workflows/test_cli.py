@@ -1,4 +1,4 @@
-"""`chronosctl workflow`: written, run, repaired, approved."""
+"""Tests for `chronosctl workflow`: applying, running, restarting and approving."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from tests.kit.fixtures.cli import Run
 from tests.kit.served import Served
 
 
-def test_a_workflow_is_applied_run_repaired_and_approved(
+def test_a_workflow_is_applied_run_restarted_and_approved(
     run: Run, served_door: Door, tmp_path: Path
 ) -> None:
     leader, file = Leader(served_door), tmp_path / "nightly.json"
@@ -43,13 +43,16 @@ def test_a_workflow_is_applied_run_repaired_and_approved(
 
     leader.broken.clear()
     leader.called.clear()
-    again = run("workflow", "restart", "nightly", broke).output.split()[0]
+    restarted = run("workflow", "restart", "nightly", broke).output.split()[0]
     leader.finish()
     assert leader.called == ["publish"]
     assert served_door.history.wait_for(served_door.store.view.applied_index, 60)
     runs = json.loads(run("workflow", "runs", "nightly", "--output", "json").output)
-    assert [(one["id"], one["status"]) for one in runs] == [(again, "success"), (broke, "failed")]
-    assert f"resumed as {again}: success" in run("workflow", "status", "nightly", broke).output
+    assert [(item["id"], item["status"]) for item in runs] == [
+        (restarted, "success"),
+        (broke, "failed"),
+    ]
+    assert f"resumed as {restarted}: success" in run("workflow", "status", "nightly", broke).output
     assert "--force" in run("workflow", "restart", "nightly", broke).output
     assert "pending" in run("workflow", "restart", "nightly", broke, "--force").output
     assert run("delete", "workflow", "nightly").exit_code == 0
@@ -71,7 +74,7 @@ edges:
 """
 
 
-def test_the_text_of_a_workflow_stays_as_it_was_written(
+def test_workflow_yaml_keeps_its_comments_and_formatting(
     run: Run, served: Served, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     file = tmp_path / "told.yaml"

@@ -1,4 +1,4 @@
-"""Workflows in the console: the list, the text and its dry run, a run and its approval."""
+"""Tests for the workflow pages: list, editor, plan, runs and approvals."""
 
 from __future__ import annotations
 
@@ -27,11 +27,11 @@ def recorder() -> RecordingClient:
     )
 
 
-def _said(at) -> str:  # type: ignore[no-untyped-def]  # of Streamlit's own
-    return "\n".join(str(one.value) for one in [*at.markdown, *at.caption, *at.error])
+def _said(at) -> str:  # type: ignore[no-untyped-def]  # Streamlit's AppTest
+    return "\n".join(str(block.value) for block in [*at.markdown, *at.caption, *at.error])
 
 
-def test_the_list_leads_to_a_workflow(pages: Pages, recorder: RecordingClient) -> None:
+def test_the_list_links_to_a_new_workflow(pages: Pages, recorder: RecordingClient) -> None:
     at = pages.open(PAGE)
     assert not at.exception
     assert list(at.dataframe[0].value["name"]) == ["default/nightly"]
@@ -41,43 +41,47 @@ def test_the_list_leads_to_a_workflow(pages: Pages, recorder: RecordingClient) -
     assert "No workflow yet" in _said(pages.open(PAGE))
 
 
-def test_its_text_is_saved_with_its_comments(pages: Pages, recorder: RecordingClient) -> None:
+def test_the_yaml_is_saved_with_its_comments(pages: Pages, recorder: RecordingClient) -> None:
     at = pages.open(PAGE, id="job_1", by="06:00")
     assert not at.exception
     assert written(at) == SOURCE
     assert recorder.called("plan_workflow")[0][1] == {"by": "06:00"}
     assert "10m late" in _said(at)
     write(at, SOURCE.replace("slow", "quick"))
-    next(one for one in at.button if one.label == "Save").click().run()
-    ((_, document), how) = recorder.called("update_workflow")[0]
+    next(button for button in at.button if button.label == "Save").click().run()
+    ((_, document), options) = recorder.called("update_workflow")[0]
     assert document["source"] == SOURCE.replace("slow", "quick")
     assert document["edges"] == ["load -> sign"]
-    assert how["if_match"] == '"3"'
+    assert options["if_match"] == '"3"'
 
 
 @pytest.fixture
 def chosen(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Somebody has chosen the step `load` on the canvas."""
+    """Make the canvas report the step `load` as selected."""
     monkeypatch.setattr("pages.workflows.editor.canvas", lambda *_, **__: "load")
 
 
 def _labelled(elements, label):  # type: ignore[no-untyped-def]  # as above
-    return next(one for one in elements if one.label.removesuffix(REQUIRED_MARK) == label)
+    return next(
+        element for element in elements if element.label.removesuffix(REQUIRED_MARK) == label
+    )
 
 
 @pytest.mark.usefixtures("chosen")
-def test_the_chosen_step_is_a_form_that_changes_the_text(
+def test_the_form_of_the_selected_step_edits_the_yaml(
     pages: Pages, recorder: RecordingClient
 ) -> None:
-    fault = {"field": "nodes.load.config.url", "reason": "is no URL", "hint": ""}
-    recorder.refuse("plan_workflow", ApiError("VALIDATION_ERROR", "a fault", [fault], 400))
+    detail = {"field": "nodes.load.config.url", "reason": "is no URL", "hint": ""}
+    recorder.refuse("plan_workflow", ApiError("VALIDATION_ERROR", "a fault", [detail], 400))
     at = pages.open(PAGE, id="job_1")
     assert not at.exception
-    assert "is no URL" in "".join(str(one.value) for one in at.caption)
+    assert "is no URL" in "".join(str(caption.value) for caption in at.caption)
     _labelled(at.selectbox, "Method").set_value("POST").run()
     _labelled(at.text_input, "Timeout").set_value("1h").run()
-    said = 'load: {type: http, config: {url: "http://h/load", method: POST}, timeout: 1h}  # slow'
-    assert said in written(at)
+    expected = (
+        'load: {type: http, config: {url: "http://h/load", method: POST}, timeout: 1h}  # slow'
+    )
+    assert expected in written(at)
     _labelled(at.selectbox, "Method").set_value("GET").run()
     _labelled(at.text_input, "Timeout").set_value("").run()
     assert written(at) == SOURCE
@@ -93,9 +97,9 @@ def test_every_type_of_step_has_a_form(pages: Pages) -> None:
         assert _labelled(at.selectbox, "Condition"), kind
 
 
-def test_faults_of_the_text_stand_beside_it(pages: Pages, recorder: RecordingClient) -> None:
-    fault = {"field": "nodes.load.config.url", "reason": "is no URL", "hint": ""}
-    recorder.refuse("plan_workflow", ApiError("VALIDATION_ERROR", "a fault", [fault], 400))
+def test_yaml_errors_are_shown_in_the_editor(pages: Pages, recorder: RecordingClient) -> None:
+    detail = {"field": "nodes.load.config.url", "reason": "is no URL", "hint": ""}
+    recorder.refuse("plan_workflow", ApiError("VALIDATION_ERROR", "a fault", [detail], 400))
     at = pages.open(PAGE, id="job_1")
     assert "is no URL" in _said(at)
     write(at, "nodes: [")
@@ -128,16 +132,16 @@ def test_a_second_resume_must_be_forced(pages: Pages, recorder: RecordingClient)
     assert recorder.called("restart_workflow_run")[0][1]["force"] is True
 
 
-def test_a_run_is_given_what_it_takes(pages: Pages, recorder: RecordingClient) -> None:
+def test_a_run_is_started_with_the_entered_inputs(pages: Pages, recorder: RecordingClient) -> None:
     recorder.answers["workflow"] = workflow(inputs={"day": "today", "most": 3})
     recorder.answers["run_workflow"] = RUN
     at = pages.open(PAGE, id="job_1")
-    next(one for one in at.text_input if one.label == "most").set_value("5").run()
-    next(one for one in at.button if one.label == "Run now").click().run()
+    next(widget for widget in at.text_input if widget.label == "most").set_value("5").run()
+    next(button for button in at.button if button.label == "Run now").click().run()
     assert recorder.called("run_workflow")[0][0] == ("job_1", {"most": 5})
 
 
-def test_the_text_says_what_is_kept() -> None:
+def test_the_source_text_reflects_the_stored_workflow() -> None:
     assert workflow_source_text(workflow()) == SOURCE
     changed = workflow_source_text(workflow(schedule="0 3 * * *"))
     assert changed.startswith(SOURCE)

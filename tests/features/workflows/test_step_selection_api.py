@@ -1,4 +1,4 @@
-"""Whatever selects a workflow, by its name or by a tag, also selects its steps."""
+"""Tests that selecting a workflow by name or tag also selects its steps."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ def policy(type_):
 
 
 @pytest.mark.parametrize("selector", [{"jobs": ("nightly",)}, {"tags": ("team:etl",)}])
-async def test_alert_rules_and_budgets(door, client, selector):
+async def test_alert_rules_and_budgets_cover_a_workflows_own_steps(door, client, selector):
     await create_nightly(client)
     rule = RuleSpec.model_construct(**selector)
     budget = BudgetSpec.model_construct(**selector)
@@ -64,7 +64,9 @@ async def test_budgets_and_reports_count_each_run_of_a_workflow_once(door, clien
     async def cost(path):
         return (await client.get(f"/api/v1/cost/{path}")).json()["data"]
 
-    spent = {found["name"]: found["current_spend"] for found in (await cost("budgets"))["budgets"]}
+    spent = {
+        budget["name"]: budget["current_spend"] for budget in (await cost("budgets"))["budgets"]
+    }
     assert spent == {"outer": 5, "both": 6, "job": 2}
     for workflow in (outer["id"], door.store.view.job("default/nightly").id):
         assert (await cost(f"jobs/{workflow}/report"))["total_cost"] == 5
@@ -112,5 +114,5 @@ async def test_a_policy_for_a_workflow_checks_what_it_runs_in_its_namespace(
     await create(client, "policies", policy("execution"))
     run = await create(client, "workflows/default/nightly/trigger", {})
     assert [request.job.name for request in advance(door)] == sent
-    shown = await client.get(f"/api/v1/workflows/default/nightly/runs/{run['id']}")
-    assert ("policy tls: https-only" in shown.text) == (not sent)
+    response = await client.get(f"/api/v1/workflows/default/nightly/runs/{run['id']}")
+    assert ("policy tls: https-only" in response.text) == (not sent)

@@ -1,4 +1,4 @@
-"""Resuming a workflow run repeats only what failed or was compensated."""
+"""Tests that resuming a workflow run repeats only what failed or was compensated."""
 
 import pytest
 
@@ -17,7 +17,7 @@ def call(path, **fields):
 
 
 class Workflows(Leader):
-    """Runs the workflow `nightly`. A request is known by its path, and fails if that is broken."""
+    """Driver for the workflow `nightly`. A request fails if its path is in `broken`."""
 
     def __init__(self, door, client):
         super().__init__(door)
@@ -83,7 +83,7 @@ async def test_a_fan_out_is_done_when_its_failed_entry_is_removed(workflows):
     assert (run["status"], states(run), workflows.called) == ("success", {"fan": "reused"}, [])
 
 
-async def test_entries_that_a_cancel_kept_from_starting_are_not_omitted(workflows, client):
+async def test_entries_that_a_cancel_prevented_from_starting_run_on_resume(workflows, client):
     await workflows.create({"fan": call("${{ item }}", each="['a', 'b']", parallel=1)})
     run = await said(client.post(f"{PATH}/trigger"), 202)
     while not workflows.called:
@@ -256,8 +256,8 @@ async def test_a_second_resume_must_be_forced(workflows, client):
     workflows.finish()
     assert (await said(client.post(restart, headers=key), 202))["id"] == resumed["id"]
     assert f"already resumed as {resumed['id']} (success)" in await workflows.rejection(run)
-    shown = await said(client.get(f"{PATH}/runs/{run['id']}"))
-    assert shown["resumed_as"] == [{"id": resumed["id"], "status": "success"}]
+    original = await said(client.get(f"{PATH}/runs/{run['id']}"))
+    assert original["resumed_as"] == [{"id": resumed["id"], "status": "success"}]
     assert (await client.post(restart, json={"force": "yes"})).status_code == 400
     await workflows.resume(run, force=True)
     assert workflows.called == ["b"]
