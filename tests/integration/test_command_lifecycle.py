@@ -1,4 +1,4 @@
-"""A command never overlaps with its successor, and a planned stop lets it finish."""
+"""Tests that attempts of a command never overlap, and that graceful stops drain them."""
 
 import os
 import signal

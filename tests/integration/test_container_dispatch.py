@@ -1,4 +1,4 @@
-"""Containers on the engine of a node: what outlives the node, what is told, and what is left."""
+"""Tests of container jobs on a real Podman engine: takeover, output and cleanup."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ pytestmark = pytest.mark.external
 
 
 class Node:
-    """What a node has for containers."""
+    """The container dispatcher of a node, with its recorded results and live output."""
 
     def __init__(self, socket: Path | None):
         self.results: list[AttemptResult] = []
@@ -81,18 +81,18 @@ def socket(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="module")
 def registry(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Registry]:
-    made = Registry(tmp_path_factory.mktemp("registry"))
-    made.start()
-    yield made
-    made.stop()
+    server = Registry(tmp_path_factory.mktemp("registry"))
+    server.start()
+    yield server
+    server.stop()
 
 
 @pytest.fixture(scope="module")
 def started(socket: Path, registry: Registry) -> Iterator[Podman]:
-    made = Podman(socket.parent / "podman", socket, insecure=registry.address)
-    made.start()
-    yield made
-    made.close()
+    engine = Podman(socket.parent / "podman", socket, insecure=registry.address)
+    engine.start()
+    yield engine
+    engine.close()
 
 
 @pytest.fixture
@@ -103,19 +103,19 @@ def podman(started: Podman) -> Podman:
 
 @pytest.fixture
 def node(podman: Podman, socket: Path) -> Iterator[Node]:
-    made = Node(socket)
-    yield made
-    made.worker.stop(1)
+    instance = Node(socket)
+    yield instance
+    instance.worker.stop(1)
 
 
 @pytest.fixture
 def successor(podman: Podman, socket: Path) -> Iterator[Node]:
-    made = Node(socket)
-    yield made
-    made.worker.stop(SECOND)
+    instance = Node(socket)
+    yield instance
+    instance.worker.stop(SECOND)
 
 
-def test_the_next_node_takes_over_what_the_last_one_started(
+def test_a_successor_adopts_the_running_container(
     podman: Podman, node: Node, successor: Node
 ) -> None:
     node.begin(WAITS)
@@ -128,10 +128,10 @@ def test_the_next_node_takes_over_what_the_last_one_started(
     result = successor.result()
     assert (result.outcome, result.response) == (AttemptOutcome.SUCCESS, "one\ntwo\n")
     assert not node.results
-    assert [one["Id"] for one in podman.containers()] == [container["Id"]]
+    assert [entry["Id"] for entry in podman.containers()] == [container["Id"]]
 
 
-def test_what_ended_while_nobody_led_is_reported_and_not_repeated(
+def test_a_container_that_exited_without_a_leader_is_reported_not_rerun(
     podman: Podman, node: Node, successor: Node
 ) -> None:
     node.begin(f"{WAITS}; exit 3")
@@ -154,7 +154,7 @@ def test_an_engine_that_restarts_loses_no_run_and_no_output(podman: Podman, node
     assert (node.result().error, node.result().response) == ("", "one\ntwo\n")
 
 
-def test_a_run_whose_time_is_over_is_ended_and_shows_what_it_wrote(
+def test_a_timed_out_container_is_stopped_and_its_output_is_kept(
     podman: Podman, node: Node
 ) -> None:
     ends = "trap 'exit 0' TERM; echo one; while :; do sleep 0.1; done"
@@ -164,7 +164,7 @@ def test_a_run_whose_time_is_over_is_ended_and_shows_what_it_wrote(
     assert not podman.containers(), "another attempt would take it for well done"
 
 
-def test_a_run_that_is_cancelled_is_ended(podman: Podman, node: Node) -> None:
+def test_cancelling_a_run_removes_its_container(podman: Podman, node: Node) -> None:
     node.begin("echo one; sleep 60")
     wait_for(lambda: "one" in node.shown)
     node.worker.cancel("exe_1")
@@ -172,11 +172,14 @@ def test_a_run_that_is_cancelled_is_ended(podman: Podman, node: Node) -> None:
     assert not node.results
 
 
-def test_people_and_programs_can_tell_whose_it_is(podman: Podman, node: Node) -> None:
+def test_name_labels_and_environment_identify_the_run(podman: Podman, node: Node) -> None:
     result = node.run("env", env={"SIZE": "8", "TOKEN": "${secret:a}"})
-    said = dict(line.split("=", 1) for line in result.response.splitlines())
-    assert (said["CHRONOS_EXECUTION_ID"], said["CHRONOS_JOB"]) == ("exe_1", "default/a")
-    assert (said["SIZE"], said["TOKEN"]) == ("8", "***")
+    environment = dict(line.split("=", 1) for line in result.response.splitlines())
+    assert (environment["CHRONOS_EXECUTION_ID"], environment["CHRONOS_JOB"]) == (
+        "exe_1",
+        "default/a",
+    )
+    assert (environment["SIZE"], environment["TOKEN"]) == ("8", "***")
     assert PASSWORD not in node.shown
     (container,) = podman.containers()
     assert container["Names"] == ["chronos-exe-1-1"]
@@ -184,13 +187,13 @@ def test_people_and_programs_can_tell_whose_it_is(podman: Podman, node: Node) ->
     assert labels.items() <= container["Labels"].items()
 
 
-def test_what_it_is_given_to_read_is_there_to_the_last_byte(podman: Podman, node: Node) -> None:
-    text = "one\x10\x11\n" + "2" * 65_000  # keys by which terminals are left mean nothing here
+def test_stdin_is_passed_byte_for_byte(podman: Podman, node: Node) -> None:
+    text = "one\x10\x11\n" + "2" * 65_000  # terminal detach keys must have no effect
     result = node.run("sleep 0.1; cat", input=f"{text}${{secret:a}}", output=65_536)
     assert (result.error, result.response) == ("", f"{text}***")
 
 
-def test_the_memory_that_it_needs_is_noted(podman: Podman, node: Node) -> None:
+def test_memory_usage_is_recorded(podman: Podman, node: Node) -> None:
     keeps = "(head -c 30000000 /dev/zero; sleep 3) | tail -c 30000000 > /dev/null"
     result = node.run(keeps, memory=256)
     assert result.error == ""
@@ -198,7 +201,7 @@ def test_the_memory_that_it_needs_is_noted(podman: Podman, node: Node) -> None:
     assert 25 < detail["memory"] < 200, detail
 
 
-def test_a_container_that_never_began_is_made_anew(podman: Podman, node: Node) -> None:
+def test_a_container_that_never_started_is_recreated(podman: Podman, node: Node) -> None:
     podman.ask("create", "--name", "chronos-exe-1-1", IMAGE, "sh", "-c", "echo old")
     assert node.run("cat", attempt=2, input="new").response == "new"
 
@@ -208,18 +211,20 @@ def test_ended_containers_are_removed_after_a_while(
 ) -> None:
     node.run("echo one")
 
-    async def removed(kept: timedelta) -> int:
+    async def removed(retention: timedelta) -> int:
         engine = Engine(Connection(f"unix:///{socket}"), None)
         await engine.negotiate_version()
-        await remove_finished_containers(engine, kept)
+        await remove_finished_containers(engine, retention)
         await engine.close()
         return 1 - len(podman.containers())
 
     assert asyncio.run(removed(timedelta(minutes=1))) == 0
-    assert asyncio.run(removed(timedelta(seconds=-2))) == 1  # an engine tells whole seconds
+    assert asyncio.run(removed(timedelta(seconds=-2))) == 1  # the engine reports whole seconds
 
 
-def test_an_image_is_fetched_by_who_may(podman: Podman, registry: Registry, node: Node) -> None:
+def test_pulling_a_private_image_needs_registry_credentials(
+    podman: Podman, registry: Registry, node: Node
+) -> None:
     image = f"{registry.address}/tools/busybox"
     podman.ask("push", "--creds", f"{USER}:{PASSWORD}", IMAGE, image)
     refused = node.run("echo one", image=image)
@@ -232,7 +237,7 @@ def test_an_image_is_fetched_by_who_may(podman: Podman, registry: Registry, node
     assert "pull" in node.shown.lower()
 
 
-def test_a_node_runs_no_container_unless_its_configuration_says_so() -> None:
+def test_containers_are_disabled_unless_a_socket_is_configured() -> None:
     node = Node(None)
     result = node.run("echo one")
     node.worker.stop(SECOND)

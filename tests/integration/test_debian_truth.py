@@ -1,6 +1,6 @@
-"""Our fire times against those of Debian's cron 3.0pl1-162, recorded from its own code.
+"""Compares fire times with recordings made from the code of Debian's cron 3.0pl1-162.
 
-Every difference is wanted and listed here; `docs/reference/schedules.md` tells people why.
+Every difference is intentional and listed here. `docs/reference/schedules.md` gives the reasons.
 """
 
 from __future__ import annotations
@@ -31,8 +31,8 @@ NEVER_FIRES = {"* * 30 02 *", "0 0 31 2 *", "0 0 30 2 *", "* * 31 2 *"}
 """Debian accepts a date that does not exist and never runs the job."""
 
 DEBIAN_DROPS_THE_REST = {
-    "*1 * * * *",  # Debian reads `*`; we refuse what is most likely a slip for */1 or 1
-    "* * */100 * MON#2",  # Debian reads every Monday that is the 1st; the second Monday never is
+    "*1 * * * *",  # Debian reads `*`; Chronos rejects it as a likely typo for */1 or 1
+    "* * */100 * MON#2",  # Debian reads "a Monday that is the 1st", which a second Monday never is
     "0 0 */100 * MON#2",
 }
 DEBIAN_TAKES_A_BACKWARD_RANGE_FOR_NOTHING = {"* 1 5-2 * 4"}
@@ -40,10 +40,10 @@ WE_ALSO_KNOW_THE_LAST_DAY = {"* * L * *"}
 
 REFUSED_BY_US_ONLY = NEVER_FIRES | DEBIAN_DROPS_THE_REST | DEBIAN_TAKES_A_BACKWARD_RANGE_FOR_NOTHING
 MANY_SKIPPED_TIMES_FIRE_ONCE = {"0 0,1-23/3 * * *", "15,30,45 0 * * *"}
-"""Where a jump skips several times of a job, Debian runs it as often in that minute; we once."""
+"""If a clock change skips several fire times, Debian runs each and Chronos runs one."""
 
 NO_LONGER_PLANNED = {("America/Havana", 1793509200)}
-"""A change of offset that was planned when the recording was made, and is no longer."""
+"""UTC offset changes that were planned at recording time and have since been dropped."""
 
 
 def records(name: str) -> Iterator[dict[str, Any]]:
@@ -52,7 +52,7 @@ def records(name: str) -> Iterator[dict[str, Any]]:
 
 
 def fires_after(expression: str, instant: int, count: int) -> list[int]:
-    """The next `count` fires, all in seconds."""
+    """Return the next `count` fire times. All times are in seconds."""
     schedule, fires = parse_schedule(expression), []
     fire: int | None = instant * SECOND_US
     for _ in range(count):
@@ -71,7 +71,7 @@ def is_accepted(expression: str) -> bool:
     return True
 
 
-def test_debian_and_we_accept_the_same_expressions_but_for_those_listed() -> None:
+def test_the_same_expressions_are_accepted_except_for_listed_differences() -> None:
     only_debian, only_we, count = set(), set(), 0
     for record in records("oracle_debian_utc.jsonl.gz"):
         count += 1
@@ -85,19 +85,19 @@ def test_debian_and_we_accept_the_same_expressions_but_for_those_listed() -> Non
     assert only_we == WE_ALSO_KNOW_THE_LAST_DAY
 
 
-def test_every_accepted_expression_fires_as_debian_fires_it_in_utc() -> None:
+def test_utc_fire_times_match_debian() -> None:
     count = 0
     for record in records("oracle_debian_utc.jsonl.gz"):
         if record["debian"] != "ok" or record["expr"] in REFUSED_BY_US_ONLY:
             continue
         count += 1
         for start, expected in record["next"].items():
-            found = fires_after(record["expr"], int(start), len(expected))
-            assert found == expected, (record["expr"], start)
+            actual = fires_after(record["expr"], int(start), len(expected))
+            assert actual == expected, (record["expr"], start)
     assert count == 3_326 - len(REFUSED_BY_US_ONLY)
 
 
-def test_every_change_of_offset_is_treated_as_debian_treats_it() -> None:
+def test_fire_times_around_offset_changes_match_debian() -> None:
     count, fired_once, retracted = 0, set(), set()
     for record in records("dst_debian.jsonl.gz"):
         expression, expected = record["expr"], record["fired"]
@@ -110,11 +110,11 @@ def test_every_change_of_offset_is_treated_as_debian_treats_it() -> None:
             continue
         schedule = parse_schedule(expression, record["zone"])
         start, end = (record["from"] - 1) * SECOND_US, record["to"] * SECOND_US - 1
-        found = [fire // SECOND_US for fire in schedule.between(start, end)]
-        if found != expected:
+        actual = [fire // SECOND_US for fire in schedule.between(start, end)]
+        if actual != expected:
             fired_once.add(expression)
             expected = sorted(set(expected))
-        assert found == expected, (expression, record["zone"], record["transition"])
+        assert actual == expected, (expression, record["zone"], record["transition"])
     assert count == 6_020
     assert fired_once == MANY_SKIPPED_TIMES_FIRE_ONCE
     assert retracted <= NO_LONGER_PLANNED

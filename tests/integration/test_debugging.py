@@ -1,4 +1,4 @@
-"""Runs that failed on a real node, stepped through by an editor, forth and back."""
+"""Tests of stepping through failed runs of a real node with the debug adapter."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def ran(node: Node, job: str = "broken") -> str:
     return str(run["id"])
 
 
-def test_a_failed_run_is_stepped_through_forth_and_back(node: Node, editor: Editor) -> None:
+def test_a_failed_run_can_be_stepped_forward_and_backward(node: Node, editor: Editor) -> None:
     stopped = editor.open("failed", run=ran(node))
     assert (stopped["reason"], stopped["text"]) == ("exception", "#1 error HTTP 503")
     assert (
@@ -59,33 +59,36 @@ def test_a_failed_run_is_stepped_through_forth_and_back(node: Node, editor: Edit
     (source,) = editor.ask("loadedSources")["sources"]
     assert source["path"] == "default/broken.v1.yaml"
     text = editor.ask("source", source=source, sourceReference=1)["content"].splitlines()
-    at = {line.split(":")[0].strip(): number for number, line in enumerate(text, 1)}
+    line_of = {line.split(":")[0].strip(): number for number, line in enumerate(text, 1)}
 
-    assert editor.go("stepBack") == ("step", at["webhook"], "#1 response 503")
-    assert editor.go("stepBack")[1] == at["url"]
+    assert editor.go("stepBack") == ("step", line_of["webhook"], "#1 response 503")
+    assert editor.go("stepBack")[1] == line_of["url"]
     assert editor.go("next")[2] == "#1 response 503"
     assert editor.go("stepOut")[2].startswith("#2 schedule")
-    assert editor.go("continue") == ("exception", at["webhook"], "#2 error HTTP 503")
+    assert editor.go("continue") == ("exception", line_of["webhook"], "#2 error HTTP 503")
     assert editor.go("reverseContinue")[2] == "#1 error HTTP 503"
-    assert editor.go("reverseContinue") == ("entry", at["schedule"], "#1 schedule manual")
+    assert editor.go("reverseContinue") == ("entry", line_of["schedule"], "#1 schedule manual")
 
-    breakpoints = [{"line": at["body"], "condition": "attempt == 2"}, {"line": 1, "condition": "a"}]
-    found, faulty = editor.ask("setBreakpoints", source=source, breakpoints=breakpoints)[
+    breakpoints = [
+        {"line": line_of["body"], "condition": "attempt == 2"},
+        {"line": 1, "condition": "a"},
+    ]
+    valid, faulty = editor.ask("setBreakpoints", source=source, breakpoints=breakpoints)[
         "breakpoints"
     ]
-    assert (found["verified"], found["line"]) == (True, at["url"]), "the request has that body"
+    assert (valid["verified"], valid["line"]) == (True, line_of["url"]), "the request has that body"
     assert not faulty["verified"]
     assert "'a' is not a known name" in faulty["message"]
     editor.ask("setExceptionBreakpoints", filters=[])
     reason, line, name = editor.go("continue")
-    assert (reason, line, name[:10]) == ("breakpoint", at["url"], "#2 request")
-    assert editor.go("continue") == ("pause", at["webhook"], "#2 error HTTP 503")
+    assert (reason, line, name[:10]) == ("breakpoint", line_of["url"], "#2 request")
+    assert editor.go("continue") == ("pause", line_of["webhook"], "#2 error HTTP 503")
     editor.ask("continue", threadId=1)
     assert editor.event("exited") == {"exitCode": 1}
     editor.event("terminated")
 
 
-def test_what_was_known_at_each_step_is_shown(node: Node, editor: Editor) -> None:
+def test_variables_are_shown_for_each_step(node: Node, editor: Editor) -> None:
     ran(node)
     editor.open("failed", job="broken")
     frames = editor.ask("stackTrace", threadId=1)["stackFrames"]
@@ -94,12 +97,12 @@ def test_what_was_known_at_each_step_is_shown(node: Node, editor: Editor) -> Non
     ]
 
     def inside(number: int) -> dict[str, Any]:
-        found = editor.ask("variables", variablesReference=number)["variables"]
-        return {one["name"]: one for one in found}
+        variables = editor.ask("variables", variablesReference=number)["variables"]
+        return {variable["name"]: variable for variable in variables}
 
     scopes = {
-        one["name"]: inside(one["variablesReference"])
-        for one in editor.ask("scopes", frameId=frames[0]["id"])["scopes"]
+        scope["name"]: inside(scope["variablesReference"])
+        for scope in editor.ask("scopes", frameId=frames[0]["id"])["scopes"]
     }
     assert scopes["Detail"]["error"]["value"] == '"HTTP 503"'
     assert scopes["Answer"]["status"]["value"] == "503"
@@ -119,7 +122,7 @@ def test_what_was_known_at_each_step_is_shown(node: Node, editor: Editor) -> Non
     assert editor.event("stopped")["reason"] == "restart"
     source, line = frames[1]["source"], frames[1]["line"]
     targets = editor.ask("gotoTargets", source=source, line=line)["targets"]
-    assert [one["label"] for one in targets] == [
+    assert [target["label"] for target in targets] == [
         *("#1 response 503", "#1 error HTTP 503", "#2 response 503", "#2 error HTTP 503")
     ]
     editor.ask("goto", threadId=1, targetId=targets[-1]["id"])
@@ -132,21 +135,21 @@ def test_what_was_known_at_each_step_is_shown(node: Node, editor: Editor) -> Non
         editor.ask("variables", variablesReference=1)
 
 
-def test_the_steps_of_a_workflow_are_threads_in_one_time(node: Node, editor: Editor) -> None:
+def test_workflow_steps_are_threads_on_one_timeline(node: Node, editor: Editor) -> None:
     stopped = editor.open("failed", run=ran(node, "nightly"))
-    names = {one["id"]: one["name"] for one in editor.ask("threads")["threads"]}
+    names = {thread["id"]: thread["name"] for thread in editor.ask("threads")["threads"]}
     assert [*names.values()] == ["extract", "enough", "load"]
     assert names[stopped["threadId"]] == "load"
-    paths = [one["path"] for one in editor.ask("loadedSources")["sources"]]
+    paths = [source["path"] for source in editor.ask("loadedSources")["sources"]]
     assert paths == ["default/nightly.v1.yaml", "default/broken.v1.yaml"]
     assert editor.go("reverseContinue", 3)[0] == "entry"
-    assert [one["name"] for one in editor.ask("threads")["threads"]] == ["extract"]
+    assert [thread["name"] for thread in editor.ask("threads")["threads"]] == ["extract"]
     editor.ask("setFunctionBreakpoints", breakpoints=[{"name": "request"}])
     assert [editor.go("continue")[2].split()[0] for _ in range(2)] == ["request", "#1"]
     assert len(editor.ask("threads")["threads"]) == 3
 
 
-def test_a_run_that_is_not_there_is_refused(editor: Editor) -> None:
+def test_unknown_runs_and_invalid_requests_are_rejected(editor: Editor) -> None:
     editor.ask("initialize", adapterID="chronos")
     with pytest.raises(Refusal, match="no run is open"):
         editor.ask("threads")
@@ -158,20 +161,20 @@ def test_a_run_that_is_not_there_is_refused(editor: Editor) -> None:
         editor.ask("disassemble", memoryReference="0")
 
 
-def test_editors_reach_a_port_and_browsers_do_not(node: Node) -> None:
+def test_the_port_accepts_editors_and_rejects_http_requests(node: Node) -> None:
     command = [sys.executable, "-m", "app.cli.main", "--url", node.url, "debug", "--port", "0"]
     server = subprocess.Popen(command, cwd=ROOT, stderr=subprocess.PIPE, text=True)
     try:
         assert server.stderr is not None
         port = int(server.stderr.readline().partition("127.0.0.1:")[2].partition(";")[0])
-        asked = b'{"seq": 1, "type": "request", "command": "initialize"}'
-        length = b"Content-Length: %d\r\n\r\n%b" % (len(asked), asked)
-        for head, answers in ((b"", True), (b"POST / HTTP/1.1\r\nHost: a\r\n", False)):
+        request = b'{"seq": 1, "type": "request", "command": "initialize"}'
+        length = b"Content-Length: %d\r\n\r\n%b" % (len(request), request)
+        for head, expects_response in ((b"", True), (b"POST / HTTP/1.1\r\nHost: a\r\n", False)):
             with socket.create_connection(("127.0.0.1", port)) as editor:
                 editor.sendall(head + length)
                 editor.shutdown(socket.SHUT_WR)
-                said = b"".join(iter(lambda: editor.recv(65_536), b""))
-            assert (b"supportsStepBack" in said) is answers
+                response = b"".join(iter(lambda: editor.recv(65_536), b""))
+            assert (b"supportsStepBack" in response) is expects_response
     finally:
         server.terminate()
         server.wait()

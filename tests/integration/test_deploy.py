@@ -1,4 +1,4 @@
-"""What people install Chronos by: its settings are those of a node, its files are well-formed."""
+"""Tests that the Helm chart, Compose file and systemd units are valid."""
 
 from __future__ import annotations
 
@@ -39,12 +39,12 @@ def settings(
 
 
 @pytest.mark.parametrize("values", [{"nodez": 3}, {"nodes": "3"}, {"storage": {"size": 5}}])
-def test_the_chart_refuses_mistaken_values(values: dict[str, Any]) -> None:
+def test_the_chart_rejects_invalid_values(values: dict[str, Any]) -> None:
     assert "don't meet the specifications" in helm("template", values).stderr
 
 
 @pytest.mark.parametrize("values", [{}, ALL])
-def test_the_chart_gives_each_node_settings_of_its_own(
+def test_the_chart_configures_each_node_separately(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, secret: str, values: dict[str, Any]
 ) -> None:
     assert helm("lint", values).returncode == 0
@@ -54,11 +54,14 @@ def test_the_chart_gives_each_node_settings_of_its_own(
     (node,) = of_kind(documents, "StatefulSet")["spec"]["template"]["spec"]["containers"]
 
     def of_pod(name: str) -> Config:
-        given = {one["name"]: one.get("value", name).replace("$(POD)", name) for one in node["env"]}
-        given["CHRONOS_CLUSTER__RAFT__SECRET_FILE"] = secret
-        for one in ("CERT", "KEY"):  # there are no such files here
-            given.pop(f"CHRONOS_SERVER__HTTP__TLS__{one}_FILE", None)
-        return settings(monkeypatch, given, file)
+        environment = {
+            variable["name"]: variable.get("value", name).replace("$(POD)", name)
+            for variable in node["env"]
+        }
+        environment["CHRONOS_CLUSTER__RAFT__SECRET_FILE"] = secret
+        for part in ("CERT", "KEY"):  # these files do not exist here
+            environment.pop(f"CHRONOS_SERVER__HTTP__TLS__{part}_FILE", None)
+        return settings(monkeypatch, environment, file)
 
     first, last = of_pod("chronos-0"), of_pod("chronos-2")
     assert (first.cluster.node_id, last.cluster.node_id) == ("chronos-0", "chronos-2")
@@ -86,31 +89,33 @@ def test_the_alerts_and_the_dashboard_come_with_the_chart() -> None:
     documents = rendered(ALL)
     alerts = yaml.safe_load((DEPLOY / "prometheus" / "alerts.yaml").read_text())
     assert of_kind(documents, "PrometheusRule")["spec"] == alerts
-    shown = of_kind(documents, "ConfigMap", "dashboard")["data"]["chronos.json"]
-    assert shown.strip() == (DEPLOY / "grafana" / "chronos.json").read_text().strip()
+    dashboard = of_kind(documents, "ConfigMap", "dashboard")["data"]["chronos.json"]
+    assert dashboard.strip() == (DEPLOY / "grafana" / "chronos.json").read_text().strip()
 
 
-def test_compose_gives_each_node_settings_of_its_own(
+def test_compose_configures_each_node_separately(
     monkeypatch: pytest.MonkeyPatch, secret: str
 ) -> None:
     file = DEPLOY / "compose" / "compose.yaml"
-    asked = [compose(), "--file", file, "--profile", "*", "config", "--format", "json"]
-    services = json.loads(subprocess.run(asked, check=True, capture_output=True).stdout)["services"]
-    nodes = {name: one for name, one in services.items() if name.startswith("chronos-")}
+    arguments = [compose(), "--file", file, "--profile", "*", "config", "--format", "json"]
+    services = json.loads(subprocess.run(arguments, check=True, capture_output=True).stdout)[
+        "services"
+    ]
+    nodes = {name: service for name, service in services.items() if name.startswith("chronos-")}
     for name, node in nodes.items():
         assert node["read_only"]
         assert node["cap_drop"] == ["ALL"]
         command, *flags = node["command"]
-        given = dict(zip(flags[::2], flags[1::2], strict=True))
+        options = dict(zip(flags[::2], flags[1::2], strict=True))
         assert command == "serve"
         config = settings(
             monkeypatch,
             node["environment"]
             | {
                 "CHRONOS_CLUSTER__RAFT__SECRET_FILE": secret,
-                "CHRONOS_CLUSTER__NODE_ID": given["--node-id"],
-                "CHRONOS_CLUSTER__RAFT__ADDRESS": given["--raft"],
-                "CHRONOS_SERVER__HTTP__ADDRESS": given["--http"],
+                "CHRONOS_CLUSTER__NODE_ID": options["--node-id"],
+                "CHRONOS_CLUSTER__RAFT__ADDRESS": options["--raft"],
+                "CHRONOS_SERVER__HTTP__ADDRESS": options["--http"],
             },
         )
         assert config.cluster.node_id == node["hostname"] == name
@@ -118,15 +123,15 @@ def test_compose_gives_each_node_settings_of_its_own(
 
 
 @pytest.mark.parametrize("unit", ["chronos.service", "chronos-worker.service"])
-def test_systemd_takes_the_units(tmp_path: Path, unit: str) -> None:
+def test_systemd_verifies_the_units(tmp_path: Path, unit: str) -> None:
     text = (DEPLOY / "systemd" / unit).read_text()
     (tmp_path / unit).write_text(text.replace("/opt/chronos/bin/chronos", sys.executable))
-    asked = [
+    command = [
         require_program("systemd-analyze", "systemd"),
         "verify",
         "--man=no",
         str(tmp_path / unit),
     ]
-    done = subprocess.run(asked, capture_output=True, text=True, check=False)
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
     assert unit not in done.stderr, done.stderr
     assert done.returncode == 0, done.stderr

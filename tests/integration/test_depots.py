@@ -1,4 +1,4 @@
-"""The attempts of old runs move to a depot, and are still there for everybody who asks."""
+"""Tests that old attempts move to cold storage and remain readable by API and SQL."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ WEBHOOK = {"url": "http://127.0.0.1:9/"}
 
 
 class Later(SystemClock):
-    """Forty days ahead, or more."""
+    """A clock that is at least 40 days ahead."""
 
     ahead_us = 40 * DAY_US
 
@@ -41,7 +41,7 @@ class Later(SystemClock):
 
 
 class Node:
-    """A node with runs, to which a depot is old."""
+    """A node whose runs appear old to its cold storage manager."""
 
     def __init__(self, door: Door, client: httpx.AsyncClient, folder: Path):
         self.door, self.client = door, client
@@ -61,11 +61,11 @@ class Node:
         )
 
     async def run(self, name: str) -> str:
-        """A run that ended, by its id."""
+        """Complete a run of a job and return the run's ID."""
         job = self.door.store.view.job(f"default/{name}")
         if job is None:
-            wanted = {"name": name, "schedule": "@yearly", "webhook": WEBHOOK}
-            assert (await self.client.post("/api/v1/jobs", json=wanted)).is_success
+            document = {"name": name, "schedule": "@yearly", "webhook": WEBHOOK}
+            assert (await self.client.post("/api/v1/jobs", json=document)).is_success
             job = self.door.store.view.job(f"default/{name}")
         assert job is not None
         identity = f"exe_{self.door.store.index}"
@@ -76,27 +76,27 @@ class Node:
         return identity
 
     async def read(self, path: str) -> Any:
-        answer = await self.client.get(path)
-        assert answer.is_success, answer.text
-        return answer.json()["data"]
+        response = await self.client.get(path)
+        assert response.is_success, response.text
+        return response.json()["data"]
 
     async def ask(self, sql: str, sight: Visibility = FULL_VISIBILITY) -> list[list[Any]] | None:
         return (await asyncio.to_thread(self.sandbox.query, sql, 100, sight=sight)).rows
 
     async def exported(self) -> None:
-        """Wait until people's SQL sees all of it."""
+        """Wait until the whole history is exported and visible to user SQL."""
         folder, index = self.door.history.export_dir, self.door.store.index
         await asyncio.to_thread(
             wait_for, lambda: export_progress(folder)[0] >= index, what="the export"
         )
 
     async def without_files(self) -> None:
-        """Wait until the node has exported files of no attempts."""
+        """Wait until the export folder has no attempt files left."""
         folder = self.door.history.export_dir / "attempts"
         await asyncio.to_thread(wait_for, lambda: not [*folder.glob("d=*")], what="no files")
 
     def attempts(self) -> int:
-        """How many are in the node's own table."""
+        """Return the number of attempts in the node's local table."""
         with self.door.history.cursor() as db:
             row = db.execute("SELECT count(*) FROM attempts").fetchone()
         assert row is not None
@@ -106,15 +106,15 @@ class Node:
 @asynccontextmanager
 async def node_with_depot(tmp_path: Path, **spec: Any) -> AsyncIterator[Node]:
     async with open_door(tmp_path / "node") as (door, client):
-        wanted = {"name": "old", "place": str(tmp_path / "depot"), **spec}
-        answer = await client.post("/api/v1/depots", json=wanted)
-        assert answer.is_success, answer.text
+        document = {"name": "old", "place": str(tmp_path / "depot"), **spec}
+        response = await client.post("/api/v1/depots", json=document)
+        assert response.is_success, response.text
         node = Node(door, client, tmp_path)
         yield node
         node.sandbox.stop()
 
 
-async def test_what_moved_is_read_as_before(tmp_path: Path) -> None:
+async def test_archived_attempts_are_read_as_before(tmp_path: Path) -> None:
     async with node_with_depot(tmp_path) as node:
         identity = await node.run("nightly")
         before = await node.read(f"/api/v1/executions/{identity}")
@@ -126,25 +126,25 @@ async def test_what_moved_is_read_as_before(tmp_path: Path) -> None:
         assert node.attempts() == 0
         assert await node.read(f"/api/v1/executions/{identity}") == before
         await node.without_files()
-        found = await node.ask("SELECT execution_id, outcome FROM attempts")
-        assert found == [[identity, "success"]]
-        found = await node.ask("SELECT kind FROM steps JOIN executions e ON e.id = execution_id")
-        assert found == [["request"], ["complete"]]
-        own, other = (
+        rows = await node.ask("SELECT execution_id, outcome FROM attempts")
+        assert rows == [[identity, "success"]]
+        rows = await node.ask("SELECT kind FROM steps JOIN executions e ON e.id = execution_id")
+        assert rows == [["request"], ["complete"]]
+        own_scope, other_scope = (
             FULL_VISIBILITY._replace(runs=NamespaceSet(frozenset({name})))
             for name in ("default", "other")
         )
-        assert await node.ask("SELECT kind FROM steps", own) == found
-        assert await node.ask("SELECT kind FROM steps", other) == []
-        assert await node.ask("FROM attempts WHERE d::VARCHAR::INT > 0", other) == []
+        assert await node.ask("SELECT kind FROM steps", own_scope) == rows
+        assert await node.ask("SELECT kind FROM steps", other_scope) == []
+        assert await node.ask("FROM attempts WHERE d::VARCHAR::INT > 0", other_scope) == []
         node.door.history.elsewhere.bytes_max = 1
-        assert await node.ask("FROM attempts WHERE d < DATE '2026-01-01'", own) == []
+        assert await node.ask("FROM attempts WHERE d < DATE '2026-01-01'", own_scope) == []
         with pytest.raises(InvalidDocument) as refused:
-            await node.ask("FROM attempts", other)
+            await node.ask("FROM attempts", other_scope)
         assert not any(map(str.isdigit, str(refused.value))), "it names no size and no day"
 
 
-async def test_retention_goes_on_in_the_depot(tmp_path: Path) -> None:
+async def test_retention_also_applies_in_cold_storage(tmp_path: Path) -> None:
     async with node_with_depot(tmp_path) as node:
         short, long = await node.run("short"), await node.run("long")
         rules = (Rule(days=None, job="default/long"),)
@@ -164,7 +164,7 @@ async def test_retention_goes_on_in_the_depot(tmp_path: Path) -> None:
         assert len(detail["attempts_detail"]) == 1
 
 
-async def test_a_depot_that_does_not_answer_is_an_alarm_and_no_loss(tmp_path: Path) -> None:
+async def test_unusable_cold_storage_reports_an_error_and_loses_nothing(tmp_path: Path) -> None:
     async with node_with_depot(tmp_path, place="/srv/elsewhere") as node:
         await node.run("nightly")
         await node.depots.look()
@@ -173,7 +173,7 @@ async def test_a_depot_that_does_not_answer_is_an_alarm_and_no_loss(tmp_path: Pa
         assert node.attempts() == 1
 
 
-async def test_a_run_is_shown_without_what_cannot_be_read(tmp_path: Path) -> None:
+async def test_a_run_is_shown_without_its_unreadable_attempts(tmp_path: Path) -> None:
     async with node_with_depot(tmp_path) as node:
         identity = await node.run("nightly")
         await node.depots.look()
@@ -189,8 +189,8 @@ async def test_a_run_is_shown_without_what_cannot_be_read(tmp_path: Path) -> Non
 
 
 def attempts_in(folder: Path, without: Sequence[Path] = ()) -> list[str]:
-    """The runs of the attempts in the Parquet files of a folder."""
-    files = [str(one) for one in folder.glob("attempts/*/*.parquet") if one not in without]
+    """Return the run IDs of the attempts in a folder's Parquet files."""
+    files = [str(path) for path in folder.glob("attempts/*/*.parquet") if path not in without]
     with duckdb.connect() as outside:
         rows = outside.execute("SELECT execution_id FROM read_parquet(?)", [files]).fetchall()
     return [identity for (identity,) in rows]

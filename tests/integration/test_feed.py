@@ -1,4 +1,4 @@
-"""A node that missed entries takes their rows from a peer, over a real connection."""
+"""Tests that a node fills gaps in its history from a peer, over a real connection."""
 
 from __future__ import annotations
 
@@ -22,16 +22,16 @@ PIECE = 3
 
 @pytest.fixture
 def histories(tmp_path: Path) -> Iterator[tuple[History, History]]:
-    made = [History(tmp_path / n, node=n, clock=SystemClock(), export_every_s=0) for n in "ab"]
-    for history in made:
+    pair = [History(tmp_path / n, node=n, clock=SystemClock(), export_every_s=0) for n in "ab"]
+    for history in pair:
         history.start()
-    yield made[0], made[1]
-    for history in made:
+    yield pair[0], pair[1]
+    for history in pair:
         history.stop()
 
 
 class Peer:
-    """A peer that hands out pieces of a history, and fails as often as it is told to."""
+    """A peer that serves history in chunks and simulates the given failures."""
 
     def __init__(self, source: History, failures: list[str]):
         self.asked: list[int] = []
@@ -66,7 +66,7 @@ class Peer:
 
 
 @pytest.mark.parametrize("failures", [[], ["unready"], ["", "damaged", "", "unready"]])
-def test_a_hole_is_filled_in_pieces_whatever_fails_meanwhile(
+def test_a_gap_is_filled_in_chunks_despite_failures(
     histories: tuple[History, History], failures: list[str]
 ) -> None:
     source, behind = histories
@@ -79,7 +79,7 @@ def test_a_hole_is_filled_in_pieces_whatever_fails_meanwhile(
         feed.take(entry)
     feed.gap(2, 9)
     for entry in story()[9:]:
-        feed.take(entry)  # kept back until the hole is filled
+        feed.take(entry)  # buffered until the gap is filled
     wait_for(lambda: not feed.filling)
     assert behind.wait_for(12, 120)
     assert behind.content_hash(12) == source.content_hash(12)
@@ -88,7 +88,7 @@ def test_a_hole_is_filled_in_pieces_whatever_fails_meanwhile(
     peer.close()
 
 
-def test_a_hole_that_grows_while_it_is_filled_is_filled_to_its_new_end(
+def test_a_gap_that_grows_during_filling_is_filled_to_its_new_end(
     histories: tuple[History, History],
 ) -> None:
     source, behind = histories
@@ -106,13 +106,13 @@ def test_a_hole_that_grows_while_it_is_filled_is_filled_to_its_new_end(
     peer.close()
 
 
-def test_a_snapshot_taken_while_a_hole_is_filled_knows_where_it_ends() -> None:
+def test_a_snapshot_taken_during_gap_filling_records_the_end_of_the_gap() -> None:
     gaps: list[tuple[int, int]] = []
     peer = Replica(watermark=lambda: 40, on_gap=lambda *_: None)
     filling = Replica(watermark=lambda: 7, on_gap=lambda *gap: gaps.append(gap))
     filling.restore(peer.snapshot(), 40)
-    again = Replica(watermark=lambda: 7, on_gap=lambda *gap: gaps.append(gap))
-    again.restore(filling.snapshot(), 40)
+    restored = Replica(watermark=lambda: 7, on_gap=lambda *gap: gaps.append(gap))
+    restored.restore(filling.snapshot(), 40)
     assert gaps == [(7, 40), (7, 40)]
 
 

@@ -1,4 +1,4 @@
-"""What was acknowledged was flushed before: the system calls of a real node say so."""
+"""Checks in a real node's system calls that writes are flushed before the response."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ pytestmark = pytest.mark.external
 CALLS = "openat,write,writev,pwrite64,sendto,sendmsg,fsync,fdatasync"
 
 
-def test_the_journal_is_flushed_before_a_write_is_answered(tmp_path: Path) -> None:
+def test_the_journal_is_flushed_before_a_write_is_acknowledged(tmp_path: Path) -> None:
     http, raft = (f"127.0.0.1:{port}" for port in free_ports(2))
     trace = tmp_path / "trace"
     strace = require_program("strace")
@@ -46,7 +46,7 @@ def test_the_journal_is_flushed_before_a_write_is_answered(tmp_path: Path) -> No
             job["name"] = f"flushed-{number}"
             assert httpx.post(f"http://{http}/api/v1/jobs", json=job).status_code == 201
     finally:
-        for node in psutil.Process(process.pid).children():  # strace passes no signal on
+        for node in psutil.Process(process.pid).children():  # strace does not forward signals
             node.terminate()
         process.wait(60)
     lines = trace.read_text(errors="replace").splitlines()
@@ -62,20 +62,20 @@ def _healthy(http: str) -> bool:
 
 
 def _check(lines: list[str], name: str) -> None:
-    """The entry's write to the journal, then a flush of it that succeeded, then the answer."""
+    """Assert the order: journal write, successful flush, response."""
     written = _first(lines, 0, rf"write\w*\(\d+<[^>]*raft\.journal>.*{name}")
     flushed = _flush_after(lines, written)
-    answered = _first(lines, 0, rf"(send\w*|write\w*)\(\d+<(socket|TCP)[^>]*>.*{name}")
-    assert written < flushed < answered, (written, flushed, answered)
+    responded = _first(lines, 0, rf"(send\w*|write\w*)\(\d+<(socket|TCP)[^>]*>.*{name}")
+    assert written < flushed < responded, (written, flushed, responded)
 
 
 def _first(lines: list[str], start: int, pattern: str) -> int:
-    found = re.compile(pattern)
-    return next(place for place in range(start, len(lines)) if found.search(lines[place]))
+    regex = re.compile(pattern)
+    return next(index for index in range(start, len(lines)) if regex.search(lines[index]))
 
 
 def _flush_after(lines: list[str], written: int) -> int:
-    """The line on which a flush that began after `written` returned 0."""
+    """Return the index of the line where the first flush after `written` returned 0."""
     began = _first(lines, written + 1, r"f(data)?sync\(\d+<[^>]*raft\.journal>")
     if "unfinished" not in lines[began]:
         assert lines[began].endswith("= 0")

@@ -1,4 +1,4 @@
-"""A real node trains on a past, tells what is to come, and tells the same after its end."""
+"""Tests that a real node trains models, forecasts, and keeps the models after a kill."""
 
 from __future__ import annotations
 
@@ -13,8 +13,8 @@ pytestmark = [pytest.mark.slow, pytest.mark.analytics]
 
 
 def trained(node: Node) -> bool:
-    found = node.request("GET", "/api/v1/models?job=demo/report-build")
-    return bool(found["models"]) and not found["training"]
+    listing = node.request("GET", "/api/v1/models?job=demo/report-build")
+    return bool(listing["models"]) and not listing["training"]
 
 
 def numbers(node: Node) -> list[Any]:
@@ -22,7 +22,7 @@ def numbers(node: Node) -> list[Any]:
     return [node.request("GET", f"/api/v1/models/{card['id']}") for card in cards]
 
 
-def test_a_job_is_trained_told_and_remembered(tmp_path: Path) -> None:
+def test_models_are_trained_used_for_forecasts_and_survive_a_restart(tmp_path: Path) -> None:
     with cluster(tmp_path, 1) as nodes:
         node = nodes.leader()
         node.request("POST", "/api/v1/demo?history=90d")
@@ -39,8 +39,8 @@ def test_a_job_is_trained_told_and_remembered(tmp_path: Path) -> None:
         is_ahead = scores["mase"] < scores["naive_mase"]
         assert cards["duration"]["verdict"] == ("shown" if is_ahead else "baseline")
 
-        told = node.request("GET", "/api/v1/jobs/demo%2Freport-build/forecast?horizon=24h")
-        longest = max(told["runs"], key=lambda run: run["mean"])
+        forecast = node.request("GET", "/api/v1/jobs/demo%2Freport-build/forecast?horizon=24h")
+        longest = max(forecast["runs"], key=lambda run: run["mean"])
         assert longest["at"][11:13] == "14"
         assert 180_000 < longest["mean"] < 300_000
         risk = node.request("GET", "/api/v1/jobs/demo%2Freport-build/risk")["risks"][1]

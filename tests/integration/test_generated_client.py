@@ -1,4 +1,4 @@
-"""A client that a generator makes of the OpenAPI document works: its keys, its pages, its edits."""
+"""Tests authentication, paging and edits with a client generated from OpenAPI."""
 
 from __future__ import annotations
 
@@ -20,20 +20,20 @@ from tests.kit.door import open_door
 pytestmark = pytest.mark.external
 
 GENERATOR = "openapi-python-client==0.29.1"
-"""In an environment of its own: it wants older libraries than ours."""
+"""The client generator. It runs in its own environment, as it needs older libraries."""
 KEY = "a-key-of-sixteen-characters"
 NAME = "generated_chronos_client"
 
 
 @pytest.fixture(scope="module")
 def api(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Any]:
-    """Gives a module of the generated client by its name."""
+    """Generate the client and yield a function that imports its modules by name."""
     folder = tmp_path_factory.mktemp("generated")
     config = folder / "config.yaml"
     config.write_text(f"post_hooks: []\npackage_name_override: {NAME}\n")
     uv = Path(sys.executable).with_name("uv")
     document = ROOT / "docs" / "reference" / "openapi.json"
-    made = subprocess.run(
+    process = subprocess.run(
         [
             *(uv, "tool", "run", "--from", GENERATOR, "openapi-python-client", "generate"),
             *("--path", document, "--config", config, "--output-path", folder / "client"),
@@ -43,7 +43,7 @@ def api(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Any]:
         text=True,
         check=False,
     )
-    assert made.returncode == 0, made.stdout + made.stderr
+    assert process.returncode == 0, process.stdout + process.stderr
     sys.path.insert(0, str(folder / "client"))
     importlib.invalidate_caches()
     yield lambda name: import_module(f"{NAME}.{name}")
@@ -57,11 +57,11 @@ async def test_a_generated_client_logs_in_pages_creates_and_edits(api: Any, tmp_
     config = load_config(None, {"cluster": {"data_dir": str(tmp_path)}, "auth": auth})
     jobs, models = "api.jobs", api("models")
     async with open_door(tmp_path, config) as (door, _):
-        how = {"transport": httpx.ASGITransport(app=door.app)}
+        httpx_args = {"transport": httpx.ASGITransport(app=door.app)}
 
         def client(token: str) -> Any:
             make = api("client").AuthenticatedClient
-            return make(base_url="http://127.0.0.1", token=token, httpx_args=how)
+            return make(base_url="http://127.0.0.1", token=token, httpx_args=httpx_args)
 
         async def call(name: str, *path: str, **given: Any) -> Any:
             return await api(f"{jobs}.{name}").asyncio(*path, client=client(KEY), **given)
@@ -71,11 +71,11 @@ async def test_a_generated_client_logs_in_pages_creates_and_edits(api: Any, tmp_
 
         webhook = models.Webhook(url="http://127.0.0.1:9/run")
         for number in range(5):
-            wanted = models.JobDocument(
+            document = models.JobDocument(
                 name=f"j{number}", schedule="@daily", webhook=webhook, calendar=""
             )
-            made = await call("create_job", body=wanted, idempotency_key=f"k{number}")
-            assert (made.data.updated_by, made.data.webhook.success_codes) == ("ops", [])
+            created = await call("create_job", body=document, idempotency_key=f"k{number}")
+            assert (created.data.updated_by, created.data.webhook.success_codes) == ("ops", [])
         names: list[str] = []
         cursor = None
         while True:

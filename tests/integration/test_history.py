@@ -41,7 +41,7 @@ def open_history(tmp_path: Path) -> Iterator[Open]:
         history.stop()
 
 
-def test_one_reads_what_one_has_written(open_history: Open) -> None:
+def test_projected_entries_can_be_read_back(open_history: Open) -> None:
     history = open_history("a")
     for entry in story():
         history.project(entry)
@@ -69,15 +69,15 @@ def test_an_entry_at_or_below_the_watermark_is_skipped(open_history: Open) -> No
     assert history.content_hash(12) == before
 
 
-def test_a_commit_that_fails_after_it_was_made_is_not_made_again(
+def test_a_commit_that_raises_after_succeeding_is_not_repeated(
     open_history: Open, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """As where a disk is full by the time of the checkpoint that follows a commit."""
-    whole, failing = open_history("whole"), open_history("failing")
+    """This happens if the disk fills up before the checkpoint that follows a commit."""
+    healthy, failing = open_history("whole"), open_history("failing")
     failed = []
 
     class Failing:
-        """A cursor that says no once, after the commit."""
+        """A cursor that raises once, after a successful commit."""
 
         def __init__(self, cursor: duckdb.DuckDBPyConnection):
             self._cursor = cursor
@@ -85,31 +85,31 @@ def test_a_commit_that_fails_after_it_was_made_is_not_made_again(
         def __getattr__(self, name: str) -> Any:
             return getattr(self._cursor, name)
 
-        def execute(self, sql: str, *given: Any) -> Any:
-            answer = self._cursor.execute(sql, *given)
+        def execute(self, sql: str, *parameters: Any) -> Any:
+            result = self._cursor.execute(sql, *parameters)
             if sql == "COMMIT" and not failed:
                 failed.append(sql)
                 raise duckdb.IOException("No space left on device")
-            return answer
+            return result
 
     real = failing.cursor
 
     @contextmanager
     def cursor() -> Iterator[Any]:
-        with real() as own:
-            yield Failing(own)
+        with real() as real_cursor:
+            yield Failing(real_cursor)
 
     monkeypatch.setattr(failing, "cursor", cursor)
-    for history in (whole, failing):
+    for history in (healthy, failing):
         for entry in story():
             history.project(entry)
         assert history.wait_for(12, 120)
     assert failed
-    assert failing.content_hash(12) == whole.content_hash(12)
-    assert (failing.rows, failing.lag, failing.fault) == (whole.rows, 0, "")
+    assert failing.content_hash(12) == healthy.content_hash(12)
+    assert (failing.rows, failing.lag, failing.fault) == (healthy.rows, 0, "")
 
 
-def test_nodes_that_group_differently_hold_equal_rows(open_history: Open) -> None:
+def test_rows_do_not_depend_on_how_entries_are_batched(open_history: Open) -> None:
     at_once, one_by_one = open_history("a"), open_history("b")
     for entry in story():
         at_once.project(entry)
@@ -139,7 +139,7 @@ def test_empty_entries_become_durable_without_anyone_waiting(open_history: Open)
     assert history.watermark == 1
 
 
-def test_a_range_goes_from_node_to_node_row_for_row(open_history: Open) -> None:
+def test_an_exported_range_is_imported_row_for_row(open_history: Open) -> None:
     source, target = open_history("a"), open_history("b")
     for entry in story():
         source.project(entry)
@@ -147,8 +147,8 @@ def test_a_range_goes_from_node_to_node_row_for_row(open_history: Open) -> None:
     target.import_range(source.export_range(0, 6))
     assert target.watermark == 6
     assert target.content_hash(6) == source.content_hash(6)
-    target.import_range(source.export_range(3, 12))  # overlaps what is there
-    target.import_range(source.export_range(3, 12))  # and comes twice
+    target.import_range(source.export_range(3, 12))  # overlaps existing rows
+    target.import_range(source.export_range(3, 12))  # duplicate import
     assert target.content_hash(12) == source.content_hash(12)
     assert target.rows == source.rows
     target.stop()
@@ -156,7 +156,7 @@ def test_a_range_goes_from_node_to_node_row_for_row(open_history: Open) -> None:
     assert target.watermark == 12
 
 
-def test_a_long_range_goes_in_pieces_that_never_cut_an_entry(open_history: Open) -> None:
+def test_a_long_range_is_split_only_between_entries(open_history: Open) -> None:
     source, target = open_history("a"), open_history("b")
     for entry in story():
         source.project(entry)
@@ -170,7 +170,7 @@ def test_a_long_range_goes_in_pieces_that_never_cut_an_entry(open_history: Open)
     assert target.content_hash(12) == source.content_hash(12)
 
 
-def test_a_range_that_comes_while_its_entries_are_written_is_not_taken_twice(
+def test_a_range_imported_during_a_write_does_not_duplicate_rows(
     open_history: Open, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     source, target = open_history("a"), open_history("b")
@@ -182,7 +182,7 @@ def test_a_range_that_comes_while_its_entries_are_written_is_not_taken_twice(
     takers: list[threading.Thread] = []
 
     class Slow:
-        """What the writer has committed it comes to know when a peer's rows are there, or late."""
+        """A condition that starts an import between the writer's commit and its bookkeeping."""
 
         def __enter__(self) -> bool:
             if threading.current_thread().name == "history-writer" and in_file() and not takers:
@@ -191,8 +191,8 @@ def test_a_range_that_comes_while_its_entries_are_written_is_not_taken_twice(
                 takers[0].join(0.5)
             return changed.__enter__()
 
-        def __exit__(self, *how: Any) -> None:
-            changed.__exit__(*how)
+        def __exit__(self, *exc_info: Any) -> None:
+            changed.__exit__(*exc_info)
 
         def __getattr__(self, name: str) -> Any:
             return getattr(changed, name)
@@ -229,14 +229,14 @@ def test_a_damaged_or_gapped_range_is_refused_and_changes_nothing(open_history: 
 
 def test_many_threads_read_while_one_writes(open_history: Open) -> None:
     history = open_history("a")
-    faults: list[BaseException] = []
+    errors: list[BaseException] = []
 
     def read() -> None:
         try:
             for _ in range(20):
                 history.content_hash(history.watermark)
         except BaseException as error:
-            faults.append(error)
+            errors.append(error)
 
     threads = [threading.Thread(target=read) for _ in range(4)]
     for thread in threads:
@@ -246,11 +246,11 @@ def test_many_threads_read_while_one_writes(open_history: Open) -> None:
     for thread in threads:
         thread.join()
     assert history.wait_for(299, 120)
-    assert faults == []
+    assert errors == []
 
 
 @pytest.mark.parametrize("what", ["wal", "file"])
-def test_a_broken_file_is_moved_aside_and_the_history_starts_empty(
+def test_a_corrupt_file_is_quarantined_and_the_history_starts_empty(
     open_history: Open, tmp_path: Path, what: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     data = tmp_path / "a"
@@ -266,7 +266,8 @@ def test_a_broken_file_is_moved_aside_and_the_history_starts_empty(
     target = data / ("history.duckdb.wal" if what == "wal" else "history.duckdb")
     content = bytearray(target.read_bytes())
     if what == "wal":
-        # Inside an entry: DuckDB takes a damaged length field for the end of an unfinished write.
+        # Corrupt the inside of an entry: DuckDB treats a damaged length field as the end of an
+        # unfinished write.
         content[content.index(b"executions")] ^= 0xFF
     else:
         content[:64] = bytes(64)
@@ -282,27 +283,29 @@ def test_a_broken_file_is_moved_aside_and_the_history_starts_empty(
     assert history.rows == 30
 
 
-def test_a_file_in_use_is_not_taken_for_a_broken_one(open_history: Open, tmp_path: Path) -> None:
+def test_a_locked_file_is_not_mistaken_for_a_corrupt_one(
+    open_history: Open, tmp_path: Path
+) -> None:
     open_history("a")
     script = (
         "import sys\nfrom pathlib import Path\n"
         "from engine.core.clock import SystemClock\nfrom engine.history.store import History\n"
         "History(Path(sys.argv[1]), node='c', clock=SystemClock()).start()\n"
     )
-    other = subprocess.run(
+    process = subprocess.run(
         [sys.executable, "-c", script, str(tmp_path / "a")],
         check=False,
         cwd=ROOT,
         capture_output=True,
         text=True,
     )
-    assert other.returncode != 0
-    assert "lock" in other.stderr
+    assert process.returncode != 0
+    assert "lock" in process.stderr
     assert not list((tmp_path / "a").glob("*.corrupt-*"))
 
 
 @pytest.mark.slow
-def test_a_kill_at_any_moment_loses_and_doubles_nothing(tmp_path: Path) -> None:
+def test_a_kill_at_any_moment_neither_loses_nor_duplicates_rows(tmp_path: Path) -> None:
     chance = random.Random(7)
     acknowledged = 0
     for _ in range(6):
@@ -344,7 +347,7 @@ def test_changes_of_jobs_are_counted_for_the_export(open_history: Open) -> None:
     assert history.job_changes == before + 5
 
 
-def test_an_entry_that_cannot_be_written_is_kept_and_said_aloud(
+def test_an_entry_that_cannot_be_written_stays_pending_and_is_logged(
     open_history: Open, caplog: pytest.LogCaptureFixture
 ) -> None:
     history = open_history("a")
@@ -360,7 +363,7 @@ def test_an_entry_that_cannot_be_written_is_kept_and_said_aloud(
     history.stop()
 
 
-def test_reading_a_history_that_is_closed_says_so(open_history: Open) -> None:
+def test_reading_a_closed_history_raises(open_history: Open) -> None:
     history = open_history("a")
     history.stop()
     with pytest.raises(duckdb.ConnectionException, match="not open"):

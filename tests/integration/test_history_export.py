@@ -28,7 +28,7 @@ def history(tmp_path: Path) -> Iterator[History]:
 
 
 class Still:
-    """A clock that stands at noon of the day of the tests' entries, until it is put on."""
+    """A clock frozen at noon on the test day. Its monotonic time is advanced manually."""
 
     gone_us = 0
 
@@ -52,7 +52,7 @@ def stored(history: History, table: str) -> list[tuple[Any, ...]]:
         return cursor.execute(f"SELECT raft_index, raft_pos FROM {table} ORDER BY ALL").fetchall()
 
 
-def test_outside_readers_find_every_row_once_whatever_was_merged(history: History) -> None:
+def test_external_readers_see_each_row_once_despite_merges(history: History) -> None:
     exporter = Exporter(history, clock=Still())
     for entry in story():
         history.project(entry)
@@ -68,26 +68,26 @@ def test_outside_readers_find_every_row_once_whatever_was_merged(history: Histor
     assert not list(history.export_dir.glob("**/*.tmp"))
 
 
-def test_a_reader_asks_again_when_a_merge_took_its_files_away(
+def test_a_reader_retries_when_a_merge_removed_its_files(
     history: History, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     history.project(committed(1, "RecordExecutions", *ended(1)))
     assert history.wait_for(1, 120)
     Exporter(history, clock=Still()).run_once()
-    gone = (
+    removed = (
         history.export_dir / "executions" / "d=2026-11-25" / "seg-000000000000-000000000000.parquet"
     )
-    listed = iter([[gone], live_paths(history.export_dir, "executions")])
+    listed = iter([[removed], live_paths(history.export_dir, "executions")])
     monkeypatch.setattr(
         reader, "live_paths", lambda _, table: next(listed) if table == "executions" else []
     )
     assert SegmentReader(history.export_dir).jobs_with_runs_after(0) == (["job_1"], 1)
-    monkeypatch.setattr(reader, "live_paths", lambda *_: [gone])
+    monkeypatch.setattr(reader, "live_paths", lambda *_: [removed])
     with pytest.raises(duckdb.IOException):
         SegmentReader(history.export_dir).jobs_with_runs_after(0)
 
 
-def test_rows_lie_in_the_folder_of_their_day(history: History) -> None:
+def test_rows_are_partitioned_by_day(history: History) -> None:
     for index in (1, 2, DAY, DAY + 1):
         history.project(committed(index, "RecordExecutions", *ended(index)))
     assert history.wait_for(DAY + 1, 120)
@@ -97,7 +97,7 @@ def test_rows_lie_in_the_folder_of_their_day(history: History) -> None:
     assert read(history, "executions") == stored(history, "executions")
 
 
-def test_a_day_that_is_over_becomes_one_file(history: History) -> None:
+def test_a_past_day_is_merged_into_one_file(history: History) -> None:
     class Tomorrow(Still):
         def now_us(self) -> int:
             return NOON + DAY * 1_000_000
@@ -115,24 +115,24 @@ def test_a_day_that_is_over_becomes_one_file(history: History) -> None:
     assert read(history, "executions") == stored(history, "executions")
 
 
-def test_what_a_crash_left_beyond_the_progress_is_written_again(history: History) -> None:
+def test_segments_beyond_the_saved_progress_are_rewritten_after_a_crash(history: History) -> None:
     exporter = Exporter(history, clock=Still())
     for entry in story():
         history.project(entry)
     assert history.wait_for(12, 120)
     exporter.run_once()
     progress_file = history.export_dir / "progress.json"
-    known = progress_file.read_bytes()
+    old_progress = progress_file.read_bytes()
     history.project(committed(20, "RecordExecutions", *ended(20)))
     assert history.wait_for(20, 120)
     exporter.run_once()
-    progress_file.write_bytes(known)  # as if killed between the segments and the progress
+    progress_file.write_bytes(old_progress)  # simulates a kill before the progress was saved
     (history.export_dir / "executions" / "left.tmp").touch()
     history.project(committed(21, "RecordExecutions", *ended(21)))
     assert history.wait_for(21, 120)
-    again = Exporter(history, clock=Still())
-    again.start()
-    again.stop()
+    restarted = Exporter(history, clock=Still())
+    restarted.start()
+    restarted.stop()
     assert export_progress(history.export_dir)[0] == 21
     for table in STORED:
         assert read(history, table.name) == stored(history, table.name)
@@ -152,7 +152,7 @@ def test_the_jobs_are_exported_when_one_changed(history: History) -> None:
     exporter.run_once()
     clock.gone_us = 3_600_000_000
     exporter.run_once()
-    assert jobs.asked == 1  # nothing changed, however long ago that was
+    assert jobs.asked == 1  # no job changed, so elapsed time does not matter
     jobs.changes = 2
     history.project(story()[1])
     history.project(story()[2])
@@ -166,11 +166,11 @@ def test_the_jobs_are_exported_when_one_changed(history: History) -> None:
     assert rows == [("backup-0", "blue"), ("backup-1", "blue")]
 
 
-def test_the_export_of_jobs_gives_way_to_runs_once(history: History) -> None:
+def test_the_job_export_yields_to_pending_runs_once(history: History) -> None:
     jobs, clock, exporter = exported_once(history)
     jobs.changes = 2
     clock.gone_us = 60_000_000
-    with history._writing:  # what comes now waits to be written
+    with history._writing:  # keeps new entries pending
         history.project(begun(1))
         exporter.run_once()
         assert jobs.asked == 1
@@ -178,7 +178,7 @@ def test_the_export_of_jobs_gives_way_to_runs_once(history: History) -> None:
         assert jobs.asked == 2
 
 
-def test_a_history_exports_by_itself(tmp_path: Path) -> None:
+def test_a_history_exports_automatically(tmp_path: Path) -> None:
     history = History(tmp_path, node="n", clock=SystemClock(), export_every_s=60)
     history.set_jobs_source(CurrentJobs())
     history.start()

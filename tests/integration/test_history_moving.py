@@ -1,4 +1,4 @@
-"""Each node lets the attempts of a day go once a depot has all of its own."""
+"""Tests that a node deletes a day's attempts once cold storage has all of them."""
 
 from __future__ import annotations
 
@@ -39,15 +39,15 @@ Make = Callable[[Sequence[int]], History]
 
 @pytest.fixture
 def nodes(tmp_path: Path) -> Iterator[Make]:
-    """Makes nodes that have some entries of one log, and read a depot in `tmp_path`."""
-    made: list[History] = []
+    """Yield a factory of histories that hold parts of one log and share cold storage."""
+    histories: list[History] = []
 
     def make(entries: Sequence[int]) -> History:
-        folder = tmp_path / f"n{len(made)}"
+        folder = tmp_path / f"n{len(histories)}"
         history = History(folder, node="n", clock=SystemClock(), export_every_s=0)
         history.elsewhere.fetch = lambda _, name, path: shutil.copy(tmp_path / "depot" / name, path)
         history.start()
-        made.append(history)
+        histories.append(history)
         created = [JobCreated(job=job, next_us=None) for job in JOBS]
         history.project(committed(1, "CreateJobs", *created))
         for index in entries:
@@ -59,17 +59,17 @@ def nodes(tmp_path: Path) -> Iterator[Make]:
         return history
 
     yield make
-    for history in made:
+    for history in histories:
         history.stop()
 
 
 def written(history: History, folder: Path) -> list[Day]:
-    """All days but the last one, as this node writes them."""
+    """Archive all days except the last from this node into `folder`."""
     with history.cursor() as db:
         days = days_to_archive(db, NOON + (DAYS - 1) * DAY_US - DAY_US // 2)
-        found = [write_day(db, history.export_dir / "going", day, "old") for day in days]
+        archived = [write_day(db, history.export_dir / "going", day, "old") for day in days]
     shutil.copytree(history.export_dir / "going", folder, dirs_exist_ok=True)
-    return found
+    return archived
 
 
 def learn(history: History, days: Sequence[Day]) -> list[bool]:
@@ -83,17 +83,17 @@ def attempts(history: History) -> int:
 
 
 def detail(history: History, index: int) -> int:
-    found = Queries(history).execution(f"exe_{index}_0")
-    assert found is not None
-    return len(found["attempts_detail"])
+    execution = Queries(history).execution(f"exe_{index}_0")
+    assert execution is not None
+    return len(execution["attempts_detail"])
 
 
-def test_every_node_reads_what_one_has_written(nodes: Make, tmp_path: Path) -> None:
+def test_every_node_reads_the_days_that_one_node_archived(nodes: Make, tmp_path: Path) -> None:
     everything = range(2, LAST + 1)
-    leader, other = nodes(everything), nodes(everything)
+    leader, follower = nodes(everything), nodes(everything)
     days = written(leader, tmp_path / "depot")
     assert len(days) == DAYS - 1
-    for node in (leader, other):
+    for node in (leader, follower):
         before = attempts(node)
         assert learn(node, days) == [True] * len(days)
         assert attempts(node) == before // DAYS
@@ -103,18 +103,18 @@ def test_every_node_reads_what_one_has_written(nodes: Make, tmp_path: Path) -> N
             assert days_to_archive(db, NOON + DAY_US) == []
 
 
-def test_a_node_that_was_away_has_less_and_one_with_more_keeps_it(
+def test_a_node_deletes_a_day_only_if_the_archive_has_all_its_attempts(
     nodes: Make, tmp_path: Path
 ) -> None:
-    leader = nodes([2, 4, 5, 6, 7])  # without 3, of the first day
-    away, whole = nodes([2, 4, LAST]), nodes(range(2, LAST + 1))
+    leader = nodes([2, 4, 5, 6, 7])  # lacks entry 3, from the first day
+    away, complete = nodes([2, 4, LAST]), nodes(range(2, LAST + 1))
     days = written(leader, tmp_path / "depot")
     assert learn(away, days) == [True, True]
-    assert learn(whole, days) == [False, True]
-    assert [detail(whole, index) for index in range(2, LAST + 1)] == [1] * (LAST - 1)
+    assert learn(complete, days) == [False, True]
+    assert [detail(complete, index) for index in range(2, LAST + 1)] == [1] * (LAST - 1)
 
 
-def test_what_outlived_its_time_goes_but_not_what_is_held(nodes: Make, tmp_path: Path) -> None:
+def test_expired_attempts_are_deleted_unless_under_legal_hold(nodes: Make, tmp_path: Path) -> None:
     node = nodes(range(2, LAST + 1))
     (day, _) = written(node, tmp_path / "depot")
     node.retention = Retention(days=1, rules=(Rule(days=None, namespace="nowhere"),))
@@ -132,7 +132,7 @@ def test_what_outlived_its_time_goes_but_not_what_is_held(nodes: Make, tmp_path:
     assert apply_retention_to_day(node, day, NOTHING_HELD, now, going).pieces == ()
 
 
-def test_copies_stay_within_their_room(nodes: Make, tmp_path: Path) -> None:
+def test_the_local_cache_stays_within_its_size_limit(nodes: Make, tmp_path: Path) -> None:
     node = nodes(range(2, LAST + 1))
     days = written(node, tmp_path / "depot")
     sizes = [piece.size for day in days for piece in day.of("attempts")]
@@ -148,7 +148,7 @@ def test_copies_stay_within_their_room(nodes: Make, tmp_path: Path) -> None:
         pass
 
 
-def test_a_list_that_names_other_files_is_refused(nodes: Make, tmp_path: Path) -> None:
+def test_a_manifest_with_unsafe_paths_is_rejected(nodes: Make, tmp_path: Path) -> None:
     node = nodes([2, LAST])
     (day, *_) = written(node, tmp_path / "depot")
     for name in ("../../history.duckdb", "/etc/hosts", "attempts/d=2026-01-01/../x.parquet"):
@@ -159,7 +159,7 @@ def test_a_list_that_names_other_files_is_refused(nodes: Make, tmp_path: Path) -
         node.elsewhere.learn(structs.replace(day, day="../2026"))
 
 
-def test_nobody_waits_long_for_a_depot_that_hangs(nodes: Make, tmp_path: Path) -> None:
+def test_reading_from_hung_cold_storage_times_out(nodes: Make, tmp_path: Path) -> None:
     node = nodes(range(2, LAST + 1))
     days = written(node, tmp_path / "depot")
     goes_on = threading.Event()

@@ -51,7 +51,7 @@ def ids(documents: list[Document]) -> list[str]:
     return [str(document["id"]) for document in documents]
 
 
-def test_an_empty_history_answers_in_full_shape(history: History) -> None:
+def test_an_empty_history_returns_complete_empty_results(history: History) -> None:
     queries = Queries(history)
     assert queries.executions() == ([], None, 0)
     assert queries.execution("exe_x") is None
@@ -85,7 +85,7 @@ def test_an_empty_history_answers_in_full_shape(history: History) -> None:
     }
 
 
-def test_executions_come_newest_first_in_pages(filled: Queries, history: History) -> None:
+def test_executions_are_paged_newest_first(filled: Queries, history: History) -> None:
     everything, none, total = filled.executions(limit=100)
     assert ids(everything) == ["exe_12_0", "exe_skip", "exe_6_1", "exe_6_0", "exe_5_0"]
     assert none is None
@@ -108,7 +108,7 @@ def test_executions_are_filtered_and_counted(filled: Queries) -> None:
 
 
 @pytest.mark.parametrize("cursor", ["x", "1", "1:2", "1:2:3:4", "1:2:'", f"1:{1 << 70}:0"])
-def test_a_foreign_cursor_is_refused(filled: Queries, cursor: str) -> None:
+def test_an_invalid_cursor_is_rejected(filled: Queries, cursor: str) -> None:
     with pytest.raises(InvalidDocument, match="cursor"):
         filled.executions(cursor=cursor)
 
@@ -221,7 +221,7 @@ def test_the_overview_counts_every_skipped_fire_time(filled: Queries) -> None:
     ]
 
 
-def test_what_lies_outside_the_window_does_not_count(filled: Queries) -> None:
+def test_runs_outside_the_window_are_not_counted(filled: Queries) -> None:
     late = filled.overview(60 * SECOND, NOON + HOUR)
     assert set(late["counts"].values()) == {0}
     assert (late["attention"], late["timeline"]) == ([], [])
@@ -235,7 +235,7 @@ def test_attention_puts_failing_before_unknown_before_late(history: History) -> 
         history,
         1,
         ended(1, job=jobs[0], outcome=failed, status=Status.FAILED),
-        ended(2, job=jobs[0]),  # well again
+        ended(2, job=jobs[0]),  # recovered
         ended(3, job=jobs[1], at=NOON),
         ended(4, job=jobs[2], outcome=lost, status=Status.UNKNOWN),
         *[ended(i, job=jobs[3], outcome=failed, status=Status.FAILED) for i in (5, 6, 7)],
@@ -257,7 +257,7 @@ def test_attention_puts_failing_before_unknown_before_late(history: History) -> 
 
 
 def shifted(events: tuple[Event, ...], by_us: int) -> tuple[Event, ...]:
-    """The events with the execution's start later by that much, and the due time as it was."""
+    """Return the events with the run's start set to `by_us` after its fire time."""
     moved: list[Event] = []
     for event in events:
         assert isinstance(event, AttemptEnded | ExecutionEnded)
@@ -304,13 +304,14 @@ def test_stats_of_a_job_leave_skipped_fires_out_of_the_runs(filled: Queries) -> 
     assert [row["status"] for row in stats["series"]] == ["success", "success", "skipped", "failed"]
 
 
-def test_a_replay_is_counted_on_what_it_replays(filled: Queries, history: History) -> None:
+def test_a_replay_is_counted_on_the_original_run(filled: Queries, history: History) -> None:
     attempt, end = ended(30, trigger=Trigger.REPLAY)
     events = [
         structs.replace(event, execution=structs.replace(event.execution, replay_of="exe_5_0"))  # type: ignore[union-attr,call-arg]  # both carry an execution
         for event in (attempt, end)
     ]
-    history.project(committed(30, "RecordExecutions", *events))  # type: ignore[arg-type]  # as they were
+    # the event types are unchanged
+    history.project(committed(30, "RecordExecutions", *events))  # type: ignore[arg-type]
     assert history.wait_for(30, 120)
     original = filled.execution("exe_5_0")
     replay = filled.execution("exe_30_0")
@@ -326,7 +327,7 @@ def imported(history: History, index: int, label: str, *runs: ImportedRun) -> No
     assert history.wait_for(index, 120)
 
 
-def test_imported_executions_take_their_place_in_time_on_every_page(
+def test_imported_executions_are_ordered_by_time_across_pages(
     filled: Queries, history: History
 ) -> None:
     imported(history, 13, "old", run(1), run(3), run(2, Status.FAILED))
@@ -339,18 +340,19 @@ def test_imported_executions_take_their_place_in_time_on_every_page(
     old = [run(number).id for number in (3, 2, 1)]
     assert seen == ["exe_12_0", "exe_skip", "exe_6_1", "exe_6_0", "exe_5_0", *old]
     assert total == 8
-    found = filled.execution(old[1])
-    assert found is not None
-    assert found["node_id"] == "import:old"
-    assert found["completed_at"] == "2025-06-15T15:08:45Z"
-    assert found["attempts_detail"] == []
+    execution = filled.execution(old[1])
+    assert execution is not None
+    assert execution["node_id"] == "import:old"
+    assert execution["completed_at"] == "2025-06-15T15:08:45Z"
+    assert execution["attempts_detail"] == []
 
 
-def test_an_old_success_that_comes_late_does_not_hide_a_new_failure(history: History) -> None:
+def test_an_old_success_imported_later_does_not_hide_a_new_failure(history: History) -> None:
     at = NOON - 60 * SECOND
     job = make_job()
     failed = {"outcome": AttemptOutcome.FAILED, "status": Status.FAILED, "at": at}
-    add(history, 1, ended(1, job=job, **failed))  # type: ignore[arg-type]  # three keyword kinds
+    # the values have three different types
+    add(history, 1, ended(1, job=job, **failed))  # type: ignore[arg-type]
     command = batch("x", run(1)._replace(completed_us=at - SECOND, started_us=None))
     jobs = (command.jobs[0]._replace(id=job.id, name=job.name),)
     event = ExecutionsImported(label="x", index=2, jobs=jobs, runs=command.runs)
@@ -363,7 +365,7 @@ def test_an_old_success_that_comes_late_does_not_hide_a_new_failure(history: His
     assert [point["status"] for point in newest] == ["success", "failed"]
 
 
-def test_what_a_label_brought_is_known_and_what_another_brought_is_not(history: History) -> None:
+def test_imported_runs_are_known_only_under_their_own_label(history: History) -> None:
     imported(history, 1, "a", run(1))
     queries = Queries(history)
     ids_asked = [run(1).id, run(2).id]

@@ -1,4 +1,4 @@
-"""Runs that have outlived their time leave every place that shows them, and nothing else goes."""
+"""Tests that retention removes expired runs everywhere, and removes nothing else."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ TABLES = ("executions", "attempts")
 
 
 class LastDay(SystemClock):
-    """It stands at noon of the last day of the runs."""
+    """A clock frozen at noon on the last day that has runs."""
 
     def now_us(self) -> int:
         return NOON + (DAYS - 1) * DAY_US
@@ -46,14 +46,14 @@ class LastDay(SystemClock):
 
 @pytest.fixture
 def stores(tmp_path: Path) -> Iterator[Any]:
-    """Makes histories with one run a day of each job, exported as they came."""
-    made: list[History] = []
+    """Yield a factory of histories with one run per job and day, exported daily."""
+    histories: list[History] = []
 
     def make(retention: Retention) -> tuple[History, Exporter]:
-        folder = tmp_path / str(len(made))
+        folder = tmp_path / str(len(histories))
         history = History(folder, node="n", clock=LastDay(), export_every_s=0, retention=retention)
         history.start()
-        made.append(history)
+        histories.append(history)
         exporter = Exporter(history, clock=LastDay())
         created = [JobCreated(job=job, next_us=None) for job in JOBS]
         history.project(committed(1, "CreateJobs", *created))
@@ -68,7 +68,7 @@ def stores(tmp_path: Path) -> Iterator[Any]:
         return history, exporter
 
     yield make
-    for history in made:
+    for history in histories:
         history.stop()
 
 
@@ -88,7 +88,7 @@ def read(folder: Path, table: str) -> list[tuple[Any, ...]]:
 
 
 def derived_runs(history: History) -> tuple[int, int]:
-    """How many runs the derived tables know of."""
+    """Return the run counts of two derived tables."""
     with history.cursor() as db:
         row = db.execute(
             "SELECT (SELECT count(*) FROM places), (SELECT sum(runs) FROM load_quarters)"
@@ -97,24 +97,26 @@ def derived_runs(history: History) -> tuple[int, int]:
     return int(row[0]), int(row[1])
 
 
-def test_by_default_nothing_goes(stores: Any) -> None:
+def test_nothing_is_pruned_by_default(stores: Any) -> None:
     history, exporter = stores(Retention())
     assert not history.retention.is_on
     assert exporter.prune() == 0
     assert len(stored(history, "executions")) == DAYS * len(JOBS)
 
 
-def test_old_runs_leave_tables_files_and_what_is_derived(stores: Any, tmp_path: Path) -> None:
+def test_old_runs_are_removed_from_tables_files_and_derived_data(
+    stores: Any, tmp_path: Path
+) -> None:
     history, exporter = stores(Retention(days=3, archive=tmp_path / "archive"))
     assert history.oldest_us == NOON
     before = {table: stored(history, table) for table in TABLES}
     rows = history.rows
     assert exporter.prune() == 2 * 6 * len(JOBS)
     for table in TABLES:
-        kept = stored(history, table)
-        assert len(kept) == 4 * len(JOBS), "three whole days and today"
-        assert read(history.export_dir, table) == kept
-        assert sorted([*read(tmp_path / "archive", table), *kept]) == before[table]
+        retained = stored(history, table)
+        assert len(retained) == 4 * len(JOBS), "three whole days and today"
+        assert read(history.export_dir, table) == retained
+        assert sorted([*read(tmp_path / "archive", table), *retained]) == before[table]
     assert derived_runs(history) == (4 * len(JOBS), 4 * len(JOBS))
     assert history.oldest_us == NOON + (DAYS - 4) * DAY_US
     assert history.rows == rows - 2 * 6 * len(JOBS)
@@ -122,24 +124,26 @@ def test_old_runs_leave_tables_files_and_what_is_derived(stores: Any, tmp_path: 
     assert exporter.prune() == 0
 
 
-def test_a_job_and_a_namespace_may_have_times_of_their_own(stores: Any, tmp_path: Path) -> None:
+def test_jobs_and_namespaces_can_have_their_own_retention(stores: Any, tmp_path: Path) -> None:
     rules = (Rule(days=1, job="shop/backup-2"), Rule(days=None, namespace="ops"))
     archive = tmp_path / "archive"
     history, exporter = stores(Retention(days=3, rules=rules, archive=archive))
     before = stored(history, "executions")
     exporter.prune()
-    kept = stored(history, "executions")
-    assert [job for _, job, _ in kept].count("job_1") == DAYS
-    assert [job for _, job, _ in kept].count("job_2") == 2
-    assert read(history.export_dir, "executions") == kept
+    retained = stored(history, "executions")
+    assert [job for _, job, _ in retained].count("job_1") == DAYS
+    assert [job for _, job, _ in retained].count("job_2") == 2
+    assert read(history.export_dir, "executions") == retained
     history.retention = Retention(days=3, archive=archive)
     exporter.prune()
-    kept = stored(history, "executions")
-    assert len(kept) == 4 + 2
-    assert sorted([*read(archive, "executions"), *kept]) == before, "nothing in it is written over"
+    retained = stored(history, "executions")
+    assert len(retained) == 4 + 2
+    assert sorted([*read(archive, "executions"), *retained]) == before, (
+        "nothing in it is written over"
+    )
 
 
-def test_what_a_crash_left_half_done_is_done_by_the_next_round(
+def test_pruning_interrupted_by_a_crash_is_completed_by_the_next_round(
     stores: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     history, exporter = stores(Retention(days=3, archive=tmp_path / "archive"))
@@ -149,12 +153,12 @@ def test_what_a_crash_left_half_done_is_done_by_the_next_round(
         with pytest.raises(ZeroDivisionError):
             exporter.prune()
     assert exporter.prune()
-    kept = stored(history, "executions")
-    assert read(history.export_dir, "executions") == kept
-    assert sorted([*read(tmp_path / "archive", "executions"), *kept]) == before
+    retained = stored(history, "executions")
+    assert read(history.export_dir, "executions") == retained
+    assert sorted([*read(tmp_path / "archive", "executions"), *retained]) == before
 
 
-def test_a_time_that_is_new_removes_nothing(tmp_path: Path) -> None:
+def test_the_clock_must_be_stable_for_a_day_before_pruning(tmp_path: Path) -> None:
     hour = DAY_US // 24
     path = tmp_path / "retention.json"
     looks = [ClockStability(path).look(NOON + n * hour) for n in range(26)]
@@ -167,26 +171,26 @@ def test_a_time_that_is_new_removes_nothing(tmp_path: Path) -> None:
     assert not ClockStability(path).look(NOON)
 
 
-def test_a_namespace_beyond_its_bytes_loses_its_oldest_days(stores: Any) -> None:
+def test_a_namespace_over_its_size_limit_loses_its_oldest_days(stores: Any) -> None:
     history, exporter = stores(Retention())
     history.bytes_max = lambda: {"ops": 10**9, "none": 10**9}
     assert exporter.prune() == 0
-    whole = history.sizes["ops"]
+    full_size = history.sizes["ops"]
     assert history.sizes["none"] == 0
-    history.bytes_max = lambda: {"ops": whole // 2}
+    history.bytes_max = lambda: {"ops": full_size // 2}
     assert exporter.prune() == 2 * DAYS // 2
-    assert history.sizes["ops"] == whole
-    kept = [job for _, job, _ in stored(history, "executions")]
-    assert (kept.count("job_1"), kept.count("job_2")) == (DAYS // 2, DAYS)
+    assert history.sizes["ops"] == full_size
+    retained = [job for _, job, _ in stored(history, "executions")]
+    assert (retained.count("job_1"), retained.count("job_2")) == (DAYS // 2, DAYS)
     history.bytes_max = lambda: {"ops": 1}
     exporter.prune()
-    kept = [job for _, job, _ in stored(history, "executions")]
-    assert kept.count("job_1") == 1, "the latest day stays"
+    retained = [job for _, job, _ in stored(history, "executions")]
+    assert retained.count("job_1") == 1, "the latest day stays"
 
 
 @pytest.fixture
 def project(tmp_path):
-    """Writes entries, nine days ago, into a history that keeps everything for a day."""
+    """Yield a function that writes nine-day-old entries to a history with 1-day retention."""
     retention = Retention(days=1, incident_days=1, archive=tmp_path / "archive")
     history = History(tmp_path, node="n", clock=LastDay(), export_every_s=0, retention=retention)
     history.start()
@@ -216,7 +220,7 @@ def row_counts(history):
 
 
 def resolving_story():
-    """Rows in every table, and then the end of its incident and its anomaly."""
+    """Return entries that fill every table and then resolve the incident and the anomaly."""
     opened = incident()
     resolved = IncidentChanged(
         incident=structs.replace(opened, resolved_us=NOON), before=opened, jobs=("ops/backup-1",)
@@ -257,7 +261,10 @@ def test_incidents_and_anomalies_stay_while_they_are_open(project):
 
 
 def workflow_run():
-    """ops/backup-1 runs its own step and the workflow shop/backup-2, which has a step too."""
+    """Return the entries of a run of ops/backup-1 with a step and a nested workflow.
+
+    The nested workflow, shop/backup-2, has one step too.
+    """
 
     def step_of(workflow):
         spec = structs.replace(workflow.spec, name=f"{workflow.name}.load")

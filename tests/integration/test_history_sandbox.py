@@ -47,18 +47,18 @@ def sandbox(exported: tuple[History, Exporter]) -> Iterator[SqlSandbox]:
 
 @pytest.fixture(scope="module")
 def hasty(exported: tuple[History, Exporter]) -> Iterator[SqlSandbox]:
-    """One whose limit of time is the matter."""
+    """A sandbox with a time limit of one second."""
     sandbox = SqlSandbox(exported[0].export_dir, seconds_max=1.0)
     yield sandbox
     sandbox.stop()
 
 
-def test_every_published_table_answers_with_the_columns_of_its_schema(sandbox: SqlSandbox) -> None:
+def test_every_published_table_returns_the_columns_of_its_schema(sandbox: SqlSandbox) -> None:
     for table in sandbox.schema():
-        answer = sandbox.query(f"SELECT * FROM {table['name']}", 1000)
+        result = sandbox.query(f"SELECT * FROM {table['name']}", 1000)
         expected = [{"name": c["name"], "type": c["type"]} for c in table["columns"]]
-        assert answer.columns == expected
-        assert answer.row_count > 0
+        assert result.columns == expected
+        assert result.row_count > 0
         assert all(column["description"] for column in table["columns"])
 
 
@@ -66,21 +66,21 @@ def test_tables_without_any_segment_are_empty_tables(tmp_path: Path) -> None:
     sandbox = SqlSandbox(tmp_path, seconds_max=60.0)
     try:
         for table in sandbox.schema():
-            answer = sandbox.query(f"SELECT * FROM {table['name']}", 10)
-            assert [c["name"] for c in answer.columns] == [c["name"] for c in table["columns"]]
-            assert answer.rows == []
-            assert answer.as_of_us == 0
+            result = sandbox.query(f"SELECT * FROM {table['name']}", 10)
+            assert [c["name"] for c in result.columns] == [c["name"] for c in table["columns"]]
+            assert result.rows == []
+            assert result.as_of_us == 0
     finally:
         sandbox.stop()
 
 
 def test_steps_are_unfolded_from_traces(sandbox: SqlSandbox) -> None:
-    answer = sandbox.query(
+    result = sandbox.query(
         "SELECT step, kind, happened_at, offset_ms, detail->>'status' FROM steps "
         "WHERE execution_id = 'exe_12_0' ORDER BY step",
         10,
     )
-    assert answer.rows == [
+    assert result.rows == [
         [1, "prepare", "2026-11-25T12:00:12.020000Z", 0.0, None],
         [2, "response", "2026-11-25T12:00:12.120000Z", 100.0, "200"],
     ]
@@ -102,28 +102,29 @@ def test_new_segments_are_seen_by_the_next_query(
 
 
 @pytest.mark.parametrize("kind", ["csv", "arrow", "parquet"])
-def test_answers_come_in_other_formats(sandbox: SqlSandbox, kind: str) -> None:
-    answer = sandbox.query("SELECT range AS n, [1, 2] AS l FROM range(3)", 10, kind)  # type: ignore[arg-type]  # one of the formats
-    assert answer.rows is None
-    assert answer.data is not None
+def test_results_are_available_as_csv_arrow_and_parquet(sandbox: SqlSandbox, kind: str) -> None:
+    # kind is a valid format
+    result = sandbox.query("SELECT range AS n, [1, 2] AS l FROM range(3)", 10, kind)  # type: ignore[arg-type]
+    assert result.rows is None
+    assert result.data is not None
     if kind == "csv":
-        assert answer.data.decode() == '"n","l"\n0,"[1,2]"\n1,"[1,2]"\n2,"[1,2]"\n'
+        assert result.data.decode() == '"n","l"\n0,"[1,2]"\n1,"[1,2]"\n2,"[1,2]"\n'
     elif kind == "arrow":
-        with pa.ipc.open_stream(answer.data) as reader:
+        with pa.ipc.open_stream(result.data) as reader:
             assert reader.read_all().column("n").to_pylist() == [0, 1, 2]
     else:
-        assert pq.read_table(io.BytesIO(answer.data)).column("n").to_pylist() == [0, 1, 2]
+        assert pq.read_table(io.BytesIO(result.data)).column("n").to_pylist() == [0, 1, 2]
 
 
-def test_odd_values_become_plain_json(sandbox: SqlSandbox) -> None:
-    answer = sandbox.query(
+def test_unusual_values_are_converted_to_plain_json(sandbox: SqlSandbox) -> None:
+    result = sandbox.query(
         "SELECT 'nan'::DOUBLE, 1.5::DECIMAL(5, 2),"
         " 170141183460469231731687303715884105727::HUGEINT, 'x'::BLOB,"
         " {'a': [1]}, DATE '2026-11-25', TIME '12:00:00', INTERVAL 90 SECOND, NULL,"
         " TIMESTAMPTZ '2026-11-25 12:00:00+01', MAP {'k': 1}",
         1,
     )
-    assert answer.rows == [
+    assert result.rows == [
         [
             None,
             1.5,
@@ -140,9 +141,9 @@ def test_odd_values_become_plain_json(sandbox: SqlSandbox) -> None:
     ]
 
 
-def test_more_rows_than_wanted_or_allowed_are_cut_and_said_so(sandbox: SqlSandbox) -> None:
-    some = sandbox.query("SELECT * FROM range(1000000000)", 10)
-    assert (some.row_count, some.truncated) == (10, True)
+def test_results_over_the_row_limit_are_truncated_and_flagged(sandbox: SqlSandbox) -> None:
+    limited = sandbox.query("SELECT * FROM range(1000000000)", 10)
+    assert (limited.row_count, limited.truncated) == (10, True)
     most = sandbox.query("SELECT * FROM range(1000000000)", 1_000_000_000)
     assert (most.row_count, most.truncated) == (5_000, True)
     exact = sandbox.query("SELECT * FROM range(10)", 10)
@@ -160,10 +161,10 @@ def test_more_rows_than_wanted_or_allowed_are_cut_and_said_so(sandbox: SqlSandbo
         ("WITH c AS (COPY executions TO 'x') SELECT 1", "copy query"),
     ],
 )
-def test_a_query_that_fails_ends_with_a_reason(sandbox: SqlSandbox, sql: str, reason: str) -> None:
+def test_a_failing_query_raises_with_a_reason(sandbox: SqlSandbox, sql: str, reason: str) -> None:
     with pytest.raises(InvalidDocument, match=reason):
         sandbox.query(sql, 10)
-    assert sandbox.query("SELECT 42", 1).rows == [[42]]  # the next one is not hurt
+    assert sandbox.query("SELECT 42", 1).rows == [[42]]  # the next query is unaffected
 
 
 @pytest.mark.parametrize(
@@ -182,7 +183,7 @@ def test_a_query_that_fails_ends_with_a_reason(sandbox: SqlSandbox, sql: str, re
         ("SELECT lpad('x', 2000000000, 'y') FROM range(5)", "longer|memory"),
     ],
 )
-def test_a_query_that_takes_too_much_ends_with_a_reason(
+def test_a_query_over_the_time_or_memory_limit_raises_with_a_reason(
     hasty: SqlSandbox, sql: str, reason: str
 ) -> None:
     with pytest.raises(InvalidDocument, match=reason):
@@ -205,14 +206,14 @@ def test_a_worker_starts_on_demand_is_reused_and_is_replaced_if_it_dies(exported
 
 def test_queries_may_come_from_many_threads(sandbox: SqlSandbox) -> None:
     with ThreadPoolExecutor(6) as pool:
-        answers = pool.map(lambda n: sandbox.query(f"SELECT {n}", 1).rows, range(30))
-    assert list(answers) == [[[n]] for n in range(30)]
+        results = pool.map(lambda n: sandbox.query(f"SELECT {n}", 1).rows, range(30))
+    assert list(results) == [[[n]] for n in range(30)]
 
 
 def test_a_worker_may_not_write_even_where_it_may_read(
     exported: tuple[History, Exporter], tmp_path: Path
 ) -> None:
-    """The wall behind the gate: the limits that a worker gives itself, tried in a process."""
+    """Test the second line of defence: the limits that a worker process sets on itself."""
     script = (
         "import sys\nfrom pathlib import Path\n"
         "from engine.history.sandbox.worker import Worker, limit_process\n"

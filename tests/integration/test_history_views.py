@@ -1,4 +1,4 @@
-"""Lanes and calendars of a real history file."""
+"""Tests of timeline lanes and calendar heatmaps on a real history file."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def queries(history: History) -> Queries:
 def run(
     job: Job, at: Instant, status: Status = Status.SUCCESS, took: int = SECOND, number: int = 0
 ) -> ExecutionEnded:
-    """An execution that was due at `at`, began half a second later and took so long."""
+    """Return a run that was due at `at`, started 0.5 s later and lasted `took` µs."""
     (end,) = (event for event in ended(1, job=job, at=at) if isinstance(event, ExecutionEnded))
     execution = structs.replace(
         end.execution,
@@ -79,10 +79,10 @@ def test_runs_that_overlap_the_window_are_marks_with_their_fire_time(
     job = make_job()
     write(
         history,
-        run(job, NOON - HOUR),  # over before
-        run(job, NOON - 10 * SECOND, took=20 * SECOND),  # reaches into it
+        run(job, NOON - HOUR),  # ends before the window
+        run(job, NOON - 10 * SECOND, took=20 * SECOND),  # extends into the window
         run(job, NOON + 60 * SECOND, Status.FAILED),
-        run(job, NOON + HOUR),  # begins after
+        run(job, NOON + HOUR),  # starts after the window
     )
     (lane,) = lanes(queries)
     assert (lane["label"], lane["runs"], lane["failed"]) == ("ops/backup-1", 2, 1)
@@ -100,9 +100,9 @@ def test_a_busy_lane_is_merged_and_a_quiet_one_is_not(history: History, queries:
     events = [run(busy, NOON + second * SECOND, number=second) for second in range(0, 3600, 3)]
     events[700] = structs.replace(events[700], status=Status.FAILED)
     write(history, *events, run(quiet, NOON), run(quiet, NOON + 1800 * SECOND))
-    found = {lane["label"]: lane for lane in lanes(queries, marks_max=32)}
-    assert len(found["shop/backup-2"]["marks"]) == 2
-    merged = found["ops/backup-1"]
+    by_label = {lane["label"]: lane for lane in lanes(queries, marks_max=32)}
+    assert len(by_label["shop/backup-2"]["marks"]) == 2
+    merged = by_label["ops/backup-1"]
     assert merged["runs"] == 1200
     assert 0 < len(merged["marks"]) <= 30
     assert merged["cell_s"] == 120
@@ -113,7 +113,7 @@ def test_a_busy_lane_is_merged_and_a_quiet_one_is_not(history: History, queries:
 
 
 @pytest.mark.parametrize("lanes_of", [[1], [3, 500, 2], [500] * 40, [1] * 40, [20_000, 7, 9]])
-def test_marks_are_never_more_than_their_bound(lanes_of: list[int]) -> None:
+def test_the_number_of_marks_never_exceeds_the_limit(lanes_of: list[int]) -> None:
     cells = mark_durations(lanes_of, 400, HOUR)
     marks = [
         runs if cell == 0 else -(-HOUR // cell) for runs, cell in zip(lanes_of, cells, strict=True)
@@ -145,7 +145,7 @@ def test_lanes_are_jobs_namespaces_or_values_of_a_tag(history: History, queries:
         ({"statuses": ()}, 0),
     ],
 )
-def test_filters_leave_only_what_they_name(
+def test_filters_select_matching_runs(
     history: History, queries: Queries, fields: dict[str, object], runs: int
 ) -> None:
     write(
@@ -157,7 +157,7 @@ def test_filters_leave_only_what_they_name(
     assert sum(lane["runs"] for lane in lanes(queries, **fields)) == runs
 
 
-def test_skipped_fires_stand_where_they_were_due(history: History, queries: Queries) -> None:
+def test_skipped_fires_are_shown_at_their_fire_times(history: History, queries: Queries) -> None:
     skip = FiresSkipped(
         id="exe_s",
         job=make_job(),
@@ -176,8 +176,8 @@ def test_skipped_fires_stand_where_they_were_due(history: History, queries: Quer
 
 def test_the_lanes_left_out_are_counted(history: History, queries: Queries) -> None:
     write(history, *(run(make_job(number), NOON) for number in range(1, 6)))
-    found, total = queries.lanes(window(), lanes_max=3, marks_max=10)
-    assert (len(found), total) == (3, 5)
+    shown, total = queries.lanes(window(), lanes_max=3, marks_max=10)
+    assert (len(shown), total) == (3, 5)
 
 
 def test_an_empty_window_has_no_lanes(queries: Queries) -> None:
@@ -188,12 +188,12 @@ def at(*moment: int) -> Instant:
     return from_datetime(datetime(*moment, tzinfo=UTC))  # type: ignore[arg-type, misc]
 
 
-def test_a_day_and_an_hour_are_those_of_the_wall_clock(history: History, queries: Queries) -> None:
+def test_days_and_hours_use_local_time(history: History, queries: Queries) -> None:
     write(
         history,
         run(make_job(), at(2026, 3, 28, 23, 30)),  # Sunday 00:30 in Berlin, winter time
         run(make_job(), at(2026, 3, 29, 22, 30), Status.FAILED),  # Monday 00:30, summer time
-        run(make_job(), at(2026, 12, 31, 23, 30)),  # next year there
+        run(make_job(), at(2026, 12, 31, 23, 30)),  # already next year in Berlin
     )
     berlin = queries.calendar(CalendarScope(year=2026, zone="Europe/Berlin"))
     assert [(day["date"], day["runs"], day["failed"]) for day in berlin["days"]] == [
@@ -201,9 +201,11 @@ def test_a_day_and_an_hour_are_those_of_the_wall_clock(history: History, queries
         ("2026-03-30", 1, 1),
     ]
     assert [(hour["weekday"], hour["hour"]) for hour in berlin["hours"]] == [(0, 0), (6, 0)]
-    one = queries.calendar(CalendarScope(year=2026, zone="Europe/Berlin", job_id=make_job().id))
-    assert one["hours"][0]["duration_p95_ms"] == 1000
-    assert one["hours"][0]["lateness_p95_ms"] == 500
+    single_job = queries.calendar(
+        CalendarScope(year=2026, zone="Europe/Berlin", job_id=make_job().id)
+    )
+    assert single_job["hours"][0]["duration_p95_ms"] == 1000
+    assert single_job["hours"][0]["lateness_p95_ms"] == 500
     assert berlin["hours"][0]["duration_p95_ms"] == pytest.approx(1000, rel=0.1)
     assert berlin["hours"][0]["lateness_p95_ms"] == pytest.approx(500, rel=0.1)
     assert (berlin["runs"], berlin["failed"]) == (2, 1)
@@ -211,7 +213,9 @@ def test_a_day_and_an_hour_are_those_of_the_wall_clock(history: History, queries
     assert [day["date"] for day in utc["days"]] == ["2026-03-28", "2026-03-29", "2026-12-31"]
 
 
-def test_a_calendar_can_be_of_one_job_or_namespace(history: History, queries: Queries) -> None:
+def test_a_calendar_can_be_limited_to_a_job_or_namespace(
+    history: History, queries: Queries
+) -> None:
     write(history, run(make_job(1), NOON), run(make_job(2), NOON), run(make_job(3), NOON))
     assert queries.calendar(CalendarScope(year=2026, job_id="job_2"))["runs"] == 1
     assert queries.calendar(CalendarScope(year=2026, namespace="ops"))["runs"] == 2
@@ -224,7 +228,7 @@ def test_a_calendar_can_be_of_one_job_or_namespace(history: History, queries: Qu
     }
 
 
-def test_skipped_fires_are_no_load(history: History, queries: Queries) -> None:
+def test_skipped_fires_do_not_count_as_runs(history: History, queries: Queries) -> None:
     skip = FiresSkipped(
         id="exe_s", job=make_job(), first_us=NOON, last_us=NOON, fires=4, next_us=None, reason=""
     )
@@ -238,11 +242,11 @@ def test_an_unknown_zone_is_refused(queries: Queries) -> None:
         queries.calendar(CalendarScope(year=2026, zone="Mars/Base"))
 
 
-def test_the_examples_in_the_docstrings_are_true() -> None:
+def test_doctests_pass() -> None:
     assert doctest.testmod(lanes_module).failed == 0
 
 
-def test_a_year_of_all_jobs_is_the_same_from_sums_as_from_its_rows(
+def test_the_calendar_from_aggregates_matches_the_one_from_raw_rows(
     history: History, queries: Queries
 ) -> None:
     chance = Random(7)
@@ -258,7 +262,7 @@ def test_a_year_of_all_jobs_is_the_same_from_sums_as_from_its_rows(
             for number in range(400)
         ]
         write(history, *runs)
-        if part < 2:  # the last ones come from the rows themselves
+        if part < 2:  # the last batch is not aggregated yet
             history.deriving.run_once()
     for zone in ("UTC", "America/New_York", "Asia/Kolkata"):
         year = CalendarScope(year=2026, zone=zone)
@@ -271,14 +275,18 @@ def test_a_year_of_all_jobs_is_the_same_from_sums_as_from_its_rows(
             assert [[cell[name] for name in (*keys, *names)] for cell in summed_cells] == [
                 [cell[name] for name in (*keys, *names)] for cell in counted_cells
             ]
-    whole = [cell["duration_p95_ms"] for cell in queries.calendar(CalendarScope(year=2026))["days"]]
+    estimated = [
+        cell["duration_p95_ms"] for cell in queries.calendar(CalendarScope(year=2026))["days"]
+    ]
     exact = [cell["duration_p95_ms"] for cell in by_rows(history, CalendarScope(year=2026))["days"]]
-    off = [abs(one - other) / other for one, other in zip(whole, exact, strict=True)]
-    assert sum(off) / len(off) < 0.15  # three runs a day: their quantiles lie between the runs
+    off = [
+        abs(estimate - actual) / actual for estimate, actual in zip(estimated, exact, strict=True)
+    ]
+    assert sum(off) / len(off) < 0.15  # with three runs a day, quantiles fall between the runs
 
 
 def by_rows(history: History, year: CalendarScope) -> Document:
-    """The calendar as of one namespace is counted, of all namespaces."""
+    """Compute the calendar of all namespaces from raw rows instead of aggregates."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(
             calendar_module,
@@ -290,7 +298,7 @@ def by_rows(history: History, year: CalendarScope) -> Document:
         return calendar_module.calendar(history, year)
 
 
-def test_an_execution_is_found_by_its_id_before_and_after_its_place_is_kept(
+def test_an_execution_is_found_by_id_before_and_after_it_is_indexed(
     history: History, queries: Queries
 ) -> None:
     write(history, *ended(1), *ended(1, 1))
@@ -302,11 +310,11 @@ def test_an_execution_is_found_by_its_id_before_and_after_its_place_is_kept(
 
 def found(queries: Queries) -> list[str | None]:
     documents = [queries.execution(name) for name in ("exe_1_0", "exe_1_1", "exe_2_0")]
-    assert all(one is None or len(one["attempts_detail"]) == 1 for one in documents)
-    return [one and one["id"] for one in documents]
+    assert all(document is None or len(document["attempts_detail"]) == 1 for document in documents)
+    return [document and document["id"] for document in documents]
 
 
-def test_places_of_another_release_of_duckdb_are_made_anew(
+def test_the_id_index_of_another_duckdb_version_is_rebuilt(
     history: History, queries: Queries
 ) -> None:
     write(history, *ended(1))

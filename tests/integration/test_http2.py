@@ -1,4 +1,4 @@
-"""Targets that speak HTTP/2: a real server, by TLS, as it chooses between the versions."""
+"""Tests of HTTP/2 webhooks against a real TLS server that negotiates the version."""
 
 from __future__ import annotations
 
@@ -26,16 +26,16 @@ SUCCESS, TIMEOUT = AttemptOutcome.SUCCESS, AttemptOutcome.TIMEOUT
 
 
 class Site:
-    """Answers with what it was told; below /held once it may."""
+    """An echo server. Requests under /held wait until they are released."""
 
     def __init__(self, files: tuple[Path, Path], versions: list[str]):
         (port,) = free_ports(1)
         self._address = "127.0.0.1", port
         self.url = f"https://127.0.0.1:{port}"
         self.seen: list[tuple[str, tuple[str, int], str]] = []
-        """Version, the caller's address, and the run, of each request."""
+        """HTTP version, client address and run ID of each request."""
         self.silent: tuple[str, int] | None = None
-        """Who gets no answer any more."""
+        """Address of a client whose requests get no response until released."""
         self._config = Config()
         self._config.bind = [f"127.0.0.1:{port}"]
         self._config.certfile, self._config.keyfile = map(str, files)
@@ -44,17 +44,17 @@ class Site:
         self.open()
 
     def open(self) -> None:
-        """Listen; again at the same address."""
+        """Start listening, always on the same address."""
         self._closing, self._may_answer = asyncio.Event(), asyncio.Event()
         self._loop.start(self._serve())
         wait_for(self._listens)
 
     async def _serve(self) -> None:
-        with contextlib.suppress(ssl.SSLError):  # of callers that have left
+        with contextlib.suppress(ssl.SSLError):  # raised when clients have disconnected
             await serve(self, self._config, shutdown_trigger=self._closing.wait)  # type: ignore[arg-type]
 
     def close(self) -> None:
-        """Refuse what comes, and finish what is under way."""
+        """Refuse new connections and finish the requests in progress."""
 
         async def end() -> None:
             self._closing.set()
@@ -80,22 +80,24 @@ class Site:
     async def __call__(self, scope: Any, receive: Any, send: Any) -> None:
         if scope["type"] != "http":
             return
-        told = {name.decode(): value.decode() for name, value in scope["headers"]}
-        self.seen.append((scope["http_version"], scope["client"], told["x-chronos-execution"]))
+        request_headers = {name.decode(): value.decode() for name, value in scope["headers"]}
+        self.seen.append(
+            (scope["http_version"], scope["client"], request_headers["x-chronos-execution"])
+        )
         body, more = b"", True
         while more:
             part = await receive()
             body, more = body + part.get("body", b""), part.get("more_body", False)
         if scope["client"] == self.silent or scope["path"].startswith("/held"):
             await self._may_answer.wait()
-        headers = [(b"set-cookie", told.get("x-api-key", "").encode())]
+        headers = [(b"set-cookie", request_headers.get("x-api-key", "").encode())]
         await send({"type": "http.response.start", "status": 200, "headers": headers})
         await send({"type": "http.response.body", "body": body})
 
 
 @contextlib.contextmanager
 def serving(folder: Path, *versions: str) -> Iterator[tuple[Site, Bench]]:
-    """A site that speaks these, and a worker that trusts it."""
+    """Yield a server with the given ALPN protocols and a worker that trusts it."""
     authority = Authority(folder / "certificates")
     site = Site(authority.issue("site"), list(versions))
     with working(ca_file=authority.file) as bench:
@@ -105,12 +107,12 @@ def serving(folder: Path, *versions: str) -> Iterator[tuple[Site, Bench]]:
 
 @pytest.fixture
 def pair(tmp_path: Path) -> Iterator[tuple[Site, Bench]]:
-    with serving(tmp_path, "h2", "http/1.1") as made:
-        yield made
+    with serving(tmp_path, "h2", "http/1.1") as site_and_bench:
+        yield site_and_bench
 
 
 def run(bench: Bench, url: str, *names: str, **fields: Any) -> dict[str, AttemptResult]:
-    """Attempts that begin together, by their run."""
+    """Start attempts together and return their results by run ID."""
     submit(bench, url, *names, **fields)
     return results(bench, *names)
 
@@ -122,15 +124,17 @@ def submit(bench: Bench, url: str, *names: str, **fields: Any) -> None:
 
 def results(bench: Bench, *names: str) -> dict[str, AttemptResult]:
     def known() -> dict[str, AttemptResult] | None:
-        found = {one.execution_id: one for one in bench.results if one.execution_id in names}
-        return found if len(found) == len(names) else None
+        arrived = {
+            result.execution_id: result for result in bench.results if result.execution_id in names
+        }
+        return arrived if len(arrived) == len(names) else None
 
-    found: dict[str, AttemptResult] = wait_for(known)
-    return found
+    by_run: dict[str, AttemptResult] = wait_for(known)
+    return by_run
 
 
 def answered(result: AttemptResult) -> dict[str, Any]:
-    """What the step `response` has."""
+    """Return the details of the trace's `response` step."""
     (detail,) = (detail for kind, _, detail in json.loads(result.trace) if kind == "response")
     return dict(detail)
 
@@ -138,22 +142,22 @@ def answered(result: AttemptResult) -> dict[str, Any]:
 def test_many_runs_share_one_connection(pair: tuple[Site, Bench]) -> None:
     site, bench = pair
     burst = [f"exe_{number}" for number in range(60)]
-    found = run(bench, site.url, "exe_first") | run(bench, site.url, *burst)
-    assert {one.outcome for one in found.values()} == {SUCCESS}
-    assert {answered(one)["http"] for one in found.values()} == {"2"}
+    by_run = run(bench, site.url, "exe_first") | run(bench, site.url, *burst)
+    assert {result.outcome for result in by_run.values()} == {SUCCESS}
+    assert {answered(result)["http"] for result in by_run.values()} == {"2"}
     assert {version for version, _, _ in site.seen} == {"2"}
     assert len({caller for _, caller, _ in site.seen}) == 1
-    assert sorted(name for _, _, name in site.seen) == sorted(found)
+    assert sorted(name for _, _, name in site.seen) == sorted(by_run)
 
 
-def test_a_target_without_it_gets_the_version_that_it_has(tmp_path: Path) -> None:
+def test_a_target_without_http2_is_called_with_http1(tmp_path: Path) -> None:
     with serving(tmp_path, "http/1.1") as (site, bench):
-        found = run(bench, site.url, *(f"exe_{number}" for number in range(20)))
-    assert {one.outcome for one in found.values()} == {SUCCESS}
-    assert {answered(one)["http"] for one in found.values()} == {"1.1"}
+        by_run = run(bench, site.url, *(f"exe_{number}" for number in range(20)))
+    assert {result.outcome for result in by_run.values()} == {SUCCESS}
+    assert {answered(result)["http"] for result in by_run.values()} == {"1.1"}
 
 
-def test_secrets_are_hidden(pair: tuple[Site, Bench]) -> None:
+def test_secrets_are_redacted(pair: tuple[Site, Bench]) -> None:
     site, bench = pair
     sent = {"headers": {"X-Api-Key": SECRET}, "body": json.dumps({"password": SECRET})}
     result = run(bench, site.url, "exe_a", webhook=sent)["exe_a"]
@@ -161,7 +165,7 @@ def test_secrets_are_hidden(pair: tuple[Site, Bench]) -> None:
     assert SECRET not in result.trace
 
 
-def test_a_connection_that_fell_silent_is_left(pair: tuple[Site, Bench]) -> None:
+def test_an_unresponsive_connection_is_abandoned(pair: tuple[Site, Bench]) -> None:
     site, bench = pair
     run(bench, site.url, "exe_a")
     site.silent = site.seen[0][1]
@@ -171,7 +175,7 @@ def test_a_connection_that_fell_silent_is_left(pair: tuple[Site, Bench]) -> None
     assert callers[0] == callers[1] != callers[2]
 
 
-def test_a_slow_answer_costs_others_no_connection(pair: tuple[Site, Bench]) -> None:
+def test_a_slow_response_does_not_close_the_shared_connection(pair: tuple[Site, Bench]) -> None:
     site, bench = pair
     submit(bench, f"{site.url}/held", "exe_slow", timeout="1s")
     wait_for(lambda: site.seen)
@@ -181,7 +185,9 @@ def test_a_slow_answer_costs_others_no_connection(pair: tuple[Site, Bench]) -> N
     assert len({caller for _, caller, _ in site.seen}) == 1
 
 
-def test_one_that_ends_early_leaves_the_others_alone(pair: tuple[Site, Bench]) -> None:
+def test_a_cancelled_or_timed_out_stream_does_not_affect_the_others(
+    pair: tuple[Site, Bench],
+) -> None:
     site, bench = pair
     run(bench, site.url, "exe_first")
     submit(bench, f"{site.url}/held", "exe_a", "exe_b", "exe_cancelled")
@@ -190,21 +196,21 @@ def test_one_that_ends_early_leaves_the_others_alone(pair: tuple[Site, Bench]) -
     bench.worker.cancel("exe_cancelled")
     assert results(bench, "exe_late")["exe_late"].outcome is TIMEOUT
     site.release()
-    found = results(bench, "exe_a", "exe_b")
-    assert {one.outcome for one in found.values()} == {SUCCESS}
+    by_run = results(bench, "exe_a", "exe_b")
+    assert {result.outcome for result in by_run.values()} == {SUCCESS}
     assert len({caller for _, caller, _ in site.seen}) == 1
 
 
-def test_a_restart_loses_and_doubles_nothing(pair: tuple[Site, Bench]) -> None:
+def test_a_server_restart_neither_loses_nor_duplicates_requests(pair: tuple[Site, Bench]) -> None:
     site, bench = pair
-    found = run(bench, site.url, "exe_first")
+    by_run = run(bench, site.url, "exe_first")
     before = [f"exe_{number}" for number in range(20)]
     submit(bench, f"{site.url}/held", *before)
     wait_for(lambda: len(site.seen) == 1 + len(before))
     site.close()
     site.open()
-    found |= results(bench, *before) | run(bench, site.url, "exe_after")
-    assert {one.outcome for one in found.values()} == {SUCCESS}, {
-        one.error for one in found.values()
+    by_run |= results(bench, *before) | run(bench, site.url, "exe_after")
+    assert {result.outcome for result in by_run.values()} == {SUCCESS}, {
+        result.error for result in by_run.values()
     }
-    assert sorted(name for _, _, name in site.seen) == sorted(found)
+    assert sorted(name for _, _, name in site.seen) == sorted(by_run)

@@ -1,4 +1,4 @@
-"""Webhooks by a connection: its URL, credentials and certificates, each as it is now."""
+"""Tests that webhooks use a connection's current URL, credentials and certificates."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ CANARY = "c4n4ry-0f-a-connection"
 
 
 class Working(Bench):
-    """A worker that knows one connection, `default/api`; it may be changed."""
+    """A worker with a single connection, `default/api`, which tests can replace."""
 
     def __init__(self, server: Connection, secrets: dict[str, Secret], **settings: Any):
         self.server = server
@@ -54,7 +54,7 @@ class Working(Bench):
         )
 
     def run(self, name: str = "exe_1", **webhook: Any) -> AttemptResult:
-        """One attempt by the connection."""
+        """Run one attempt through the connection and return its result."""
         before = len(self.results)
         webhook = {"connection": "api", "url": "/run", **webhook}
         self.worker.submit([request(name, webhook=webhook, timeout="20s")])
@@ -81,26 +81,26 @@ def working(
         ({"auth": "header", "username": "X-Key", "password": CANARY}, ("X-Key", CANARY)),
     ],
 )
-def test_its_url_is_the_base_and_its_credentials_are_sent_and_never_shown(
+def test_the_connection_supplies_the_base_url_and_redacted_credentials(
     how: dict[str, str], header: tuple[str, str]
 ) -> None:
-    said = answer("200 OK", body=f"I heard {CANARY}".encode())
-    with speaking(said) as (url, heard), working(Connection(f"{url}/api/", **how)) as bench:
+    response = answer("200 OK", body=f"I heard {CANARY}".encode())
+    with speaking(response) as (url, received), working(Connection(f"{url}/api/", **how)) as bench:
         result = bench.run(url="/run?day=1")
     assert result.outcome is SUCCESS, result.error
-    assert heard[0].startswith(b"POST /api/run?day=1 HTTP/1.1\r\n")
-    assert lines_of(heard[0])[header[0]].startswith(header[1])
+    assert received[0].startswith(b"POST /api/run?day=1 HTTP/1.1\r\n")
+    assert lines_of(received[0])[header[0]].startswith(header[1])
     assert CANARY not in result.response + result.trace
     assert '"auth"' in result.trace
 
 
-def test_a_job_s_own_credentials_go_before_those_of_its_connection() -> None:
-    with speaking(GOOD) as (url, heard), working(Connection(url, "ann", CANARY)) as bench:
+def test_job_credentials_override_those_of_the_connection() -> None:
+    with speaking(GOOD) as (url, received), working(Connection(url, "ann", CANARY)) as bench:
         bench.run(auth={"type": "bearer", "token": "mine"})
-    assert lines_of(heard[0])["Authorization"] == "Bearer mine"
+    assert lines_of(received[0])["Authorization"] == "Bearer mine"
 
 
-def test_a_changed_connection_is_taken_up_by_the_next_attempt() -> None:
+def test_the_next_attempt_uses_a_changed_connection() -> None:
     with (
         speaking(GOOD) as (first, before),
         speaking(GOOD) as (then, after),
@@ -112,16 +112,16 @@ def test_a_changed_connection_is_taken_up_by_the_next_attempt() -> None:
     assert (len(before), len(after)) == (1, 1)
 
 
-def test_its_credentials_do_not_follow_a_redirect_to_another_host() -> None:
-    with speaking(GOOD) as (other, heard):
-        away = f"Location: {other.replace('127.0.0.1', 'localhost')}/b"
+def test_credentials_do_not_follow_a_redirect_to_another_host() -> None:
+    with speaking(GOOD) as (other_url, received):
+        away = f"Location: {other_url.replace('127.0.0.1', 'localhost')}/b"
         with (
             speaking(answer("307 Moved", away)) as (url, _),
             working(Connection(url, "ann", CANARY), follows_redirects=True) as bench,
         ):
             result = bench.run()
     assert result.outcome is SUCCESS
-    assert "Authorization" not in lines_of(heard[0])
+    assert "Authorization" not in lines_of(received[0])
 
 
 @pytest.mark.parametrize(
@@ -143,7 +143,7 @@ def test_its_credentials_do_not_follow_a_redirect_to_another_host() -> None:
         (Connection("http://127.0.0.1:9", auth="google", password="{}"), "is not a JSON key"),
     ],
 )
-def test_what_cannot_be_sent_says_why(server: Connection, reason: str) -> None:
+def test_an_unusable_connection_fails_with_a_reason(server: Connection, reason: str) -> None:
     with working(server) as bench:
         result = bench.run()
     assert (result.outcome, result.reached) == (FAILED, False)
@@ -155,7 +155,7 @@ def test_what_cannot_be_sent_says_why(server: Connection, reason: str) -> None:
 
 @contextlib.contextmanager
 def asking(files: tuple[Path, Path], clients: Path | None = None) -> Iterator[str]:
-    """A target behind TLS, that wants a certificate of its clients if an authority is named."""
+    """Serve a TLS target, which requires client certificates if `clients` names a CA."""
 
     class Handler(BaseHTTPRequestHandler):
         def do_POST(self) -> None:
@@ -165,7 +165,8 @@ def asking(files: tuple[Path, Path], clients: Path | None = None) -> Iterator[st
             pass
 
     server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-    server.handle_error = lambda *_: None  # type: ignore[method-assign]  # refused handshakes are wanted
+    # failed handshakes are expected
+    server.handle_error = lambda *_: None  # type: ignore[method-assign]
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(*files)
     if clients:
@@ -178,20 +179,20 @@ def asking(files: tuple[Path, Path], clients: Path | None = None) -> Iterator[st
     server.server_close()
 
 
-def test_its_authority_is_trusted_and_its_certificate_is_shown(tmp_path: Path) -> None:
-    ours = Authority(tmp_path)
-    certificate, key = (path.read_text() for path in ours.issue("client"))
-    with asking(ours.issue("server"), ours.file) as url:
-        known = Connection(url, ca=ours.file.read_text())
-        with working(known) as bench:
+def test_the_ca_and_client_certificate_of_the_connection_are_used(tmp_path: Path) -> None:
+    authority = Authority(tmp_path)
+    certificate, key = (path.read_text() for path in authority.issue("client"))
+    with asking(authority.issue("server"), authority.file) as url:
+        connection = Connection(url, ca=authority.file.read_text())
+        with working(connection) as bench:
             assert "TLS" in bench.run("exe_1").error or bench.results[-1].outcome is FAILED
-            bench.server = known._replace(certificate=certificate, private_key=key)
+            bench.server = connection._replace(certificate=certificate, private_key=key)
             assert bench.run("exe_2").outcome is SUCCESS, bench.results[-1].error
             bench.server = Connection(url, certificate=certificate, private_key=key)
             assert "certificate is not trusted" in bench.run("exe_3").error
 
 
-def test_a_node_shows_its_own_certificate_and_takes_up_a_changed_authority(tmp_path: Path) -> None:
+def test_a_node_presents_its_certificate_and_reloads_a_changed_ca(tmp_path: Path) -> None:
     old, new = Authority(tmp_path / "a"), Authority(tmp_path / "b")
     trusted = tmp_path / "trusted.pem"
     shutil.copy(old.file, trusted)
@@ -224,7 +225,9 @@ def test_one_token_serves_all_attempts_and_a_refused_one_is_replaced(
             webhook = {"connection": "api", "url": "/run"}
             bench.worker.submit([request(f"exe_{k}", webhook=webhook) for k in range(20)])
             wait_for(lambda: len(bench.results) == 20)
-            assert {one.outcome for one in bench.results} == {SUCCESS}, bench.results[0].error
+            assert {attempt.outcome for attempt in bench.results} == {SUCCESS}, bench.results[
+                0
+            ].error
             assert len(tokens.given) == 1
             assert tokens.given[0]["scope"] == "jobs"
             tokens.revoke()
@@ -237,17 +240,17 @@ def test_one_token_serves_all_attempts_and_a_refused_one_is_replaced(
                 assert token["access_token"] not in result.trace + result.response
 
 
-def test_a_token_is_renewed_before_it_is_over(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_token_is_renewed_before_it_expires(monkeypatch: pytest.MonkeyPatch) -> None:
     with token_server(monkeypatch, lasts_s=2) as tokens:
         server = Connection(tokens.url, ID, SECRET, auth="oauth2", token_url=f"{tokens.url}/token")
         with working(server) as bench:
             bench.run("exe_0")
             wait_for(lambda: bench.run(f"exe_{time.monotonic_ns()}") and len(tokens.given) > 1)
-            assert {one.outcome for one in bench.results} == {SUCCESS}
-            assert not any('"status":401' in one.trace for one in bench.results)
+            assert {result.outcome for result in bench.results} == {SUCCESS}
+            assert not any('"status":401' in result.trace for result in bench.results)
 
 
-def test_who_gets_no_token_hears_why(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_failed_token_request_reports_the_reason(monkeypatch: pytest.MonkeyPatch) -> None:
     with token_server(monkeypatch) as tokens:
         url = f"{tokens.url}/token"
         with working(Connection(tokens.url, ID, "wrong", auth="oauth2", token_url=url)) as bench:
@@ -259,7 +262,7 @@ def test_who_gets_no_token_hears_why(monkeypatch: pytest.MonkeyPatch) -> None:
         assert tokens.seen == []
 
 
-def test_an_attempt_ends_in_time_whose_token_does_not_come() -> None:
+def test_an_attempt_times_out_while_waiting_for_a_token() -> None:
     with speaking() as (silent, _):
         server = Connection(silent, ID, SECRET, auth="oauth2", token_url=f"{silent}/token")
         with working(server) as bench:
@@ -272,7 +275,7 @@ def test_an_attempt_ends_in_time_whose_token_does_not_come() -> None:
 
 
 class Cloud:
-    """What Google and Azure answer, as their documentation says, on loopback."""
+    """A loopback mock of the Google and Azure token endpoints, following their docs."""
 
     def __init__(self) -> None:
         self.asked: list[tuple[str, dict[str, str], str]] = []
@@ -306,12 +309,12 @@ class Cloud:
 
 @pytest.fixture
 def cloud() -> Iterator[Cloud]:
-    made = Cloud()
-    yield made
-    made.stop()
+    mock = Cloud()
+    yield mock
+    mock.stop()
 
 
-def test_google_knows_a_service_account_by_its_key(cloud: Cloud) -> None:
+def test_google_auth_uses_a_service_account_key(cloud: Cloud) -> None:
     key = rsa.generate_private_key(65537, 2048)
     pem = key.private_bytes(
         serialization.Encoding.PEM,
@@ -325,12 +328,12 @@ def test_google_knows_a_service_account_by_its_key(cloud: Cloud) -> None:
         assert bench.run().outcome is SUCCESS, bench.results[0].error
     (_, _, form), (path, headers, _) = cloud.asked
     assertion = form.partition("assertion=")[2]
-    said = jwt.decode(assertion, key.public_key(), ["RS256"], audience=f"{cloud.url}/token")
-    assert (said["iss"], said["target_audience"]) == ("jobs@p.test", cloud.url)
+    claims = jwt.decode(assertion, key.public_key(), ["RS256"], audience=f"{cloud.url}/token")
+    assert (claims["iss"], claims["target_audience"]) == ("jobs@p.test", cloud.url)
     assert (path, headers["Authorization"]) == ("/run", "Bearer of-cloud")
 
 
-def test_azure_knows_an_application_by_its_secret(cloud: Cloud) -> None:
+def test_azure_auth_uses_a_client_secret(cloud: Cloud) -> None:
     url = f"{cloud.url}/tenant/oauth2/v2.0/token"
     server = Connection(cloud.url, "app", "pw", auth="azure", token_url=url)
     with working(server) as bench:
@@ -346,7 +349,7 @@ def test_azure_knows_an_application_by_its_secret(cloud: Cloud) -> None:
         ("azure", "azure_identity", "Metadata", "of-cloud"),
     ],
 )
-def test_a_machine_calls_as_itself_only_where_its_operator_lets_it(
+def test_the_machine_identity_is_used_when_the_operator_enables_it(
     cloud: Cloud, auth: str, setting: str, header: str, token: str
 ) -> None:
     with working(Connection(cloud.url, auth=auth), **{setting: cloud.url}) as bench:

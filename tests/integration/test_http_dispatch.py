@@ -1,4 +1,4 @@
-"""Attempts against real sockets: good, bad, slow, huge, broken and silent targets."""
+"""Tests of HTTP attempts against healthy, failing, slow and broken local targets."""
 
 from __future__ import annotations
 
@@ -59,12 +59,12 @@ class Handler(BaseHTTPRequestHandler):
         if path.startswith("/endless"):
             self._speak_for_ever()
             return
-        answer = b"x" * (50 << 20) if path.startswith("/huge") else b"ok"
+        content = b"x" * (50 << 20) if path.startswith("/huge") else b"ok"
         self.send_response(int(path[1:]) if path[1:].isdigit() else 200)
-        self.send_header("Content-Length", str(len(answer)))
+        self.send_header("Content-Length", str(len(content)))
         self.end_headers()
         try:
-            self.wfile.write(answer)
+            self.wfile.write(content)
         except OSError:
             self.close_connection = True
 
@@ -87,7 +87,8 @@ def target() -> Iterator[str]:
     Handler.seen, Handler.connections = [], set()
     server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
     server.daemon_threads = True
-    server.handle_error = lambda *_: None  # type: ignore[method-assign]  # broken pipes are wanted
+    # broken pipes are expected
+    server.handle_error = lambda *_: None  # type: ignore[method-assign]
     threading.Thread(target=server.serve_forever, daemon=True).start()
     yield f"http://127.0.0.1:{server.server_address[1]}"
     server.shutdown()
@@ -95,7 +96,7 @@ def target() -> Iterator[str]:
 
 
 class Bench:
-    """A worker and what came out of it."""
+    """A dispatch worker and the results that it produced."""
 
     def __init__(
         self,
@@ -127,7 +128,10 @@ class Bench:
 
 @pytest.fixture(params=["plain", "libcurl"], autouse=True)
 def way(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> str:
-    """Our own client, or libcurl: it takes all where a proxy is set, here one for no host."""
+    """Select the built-in client or libcurl.
+
+    libcurl handles all requests when a proxy is set, so set one that applies to no host.
+    """
     if request.param == "libcurl":
         monkeypatch.setenv("http_proxy", "http://127.0.0.1:9")
         monkeypatch.setenv("no_proxy", "*")
@@ -136,9 +140,9 @@ def way(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> str:
 
 @pytest.fixture
 def bench() -> Iterator[Bench]:
-    made = Bench()
-    yield made
-    made.worker.stop(SECOND)
+    instance = Bench()
+    yield instance
+    instance.worker.stop(SECOND)
 
 
 def request(execution: str, *, scheduled_us: int = 1, **fields: Any) -> Request:
@@ -159,7 +163,7 @@ def request(execution: str, *, scheduled_us: int = 1, **fields: Any) -> Request:
     return Request(execution=run, job=job)
 
 
-def test_a_target_is_told_which_fire_it_is(bench: Bench, target: str) -> None:
+def test_request_headers_identify_the_run(bench: Bench, target: str) -> None:
     result = bench.one(webhook={"url": f"{target}/x"})
     assert (result.outcome, result.status_code, result.response) == ("success", 200, "ok")
     headers = Handler.seen[0]["headers"]
@@ -180,7 +184,7 @@ def test_a_target_is_told_which_fire_it_is(bench: Bench, target: str) -> None:
         ("/200", ["300-399"], AttemptOutcome.FAILED),
     ],
 )
-def test_the_success_codes_judge(
+def test_success_codes_decide_the_outcome(
     bench: Bench, target: str, path: str, codes: Any, outcome: AttemptOutcome
 ) -> None:
     result = bench.one(webhook={"url": target + path, "success_codes": codes})
@@ -196,7 +200,7 @@ def test_the_success_codes_judge(
         {"type": "api_key", "api_key": SECRET, "header": "X-Custom"},
     ],
 )
-def test_credentials_are_sent_and_never_written_down(
+def test_credentials_are_sent_but_not_recorded(
     bench: Bench, target: str, auth: dict[str, str]
 ) -> None:
     headers = {"X-Api-Key": SECRET, "Accept": "text/plain"}
@@ -211,19 +215,21 @@ def test_credentials_are_sent_and_never_written_down(
 def test_a_slow_target_times_out(bench: Bench, target: str) -> None:
     result = bench.one(webhook={"url": f"{target}/slow"}, timeout="200ms")
     assert result.outcome is AttemptOutcome.TIMEOUT
-    told = re.fullmatch(r"no answer within (\d+\.\d) s", result.error)
-    assert told, result.error
-    assert float(told[1]) >= 0.2
+    match = re.fullmatch(r"no answer within (\d+\.\d) s", result.error)
+    assert match, result.error
+    assert float(match[1]) >= 0.2
 
 
-def test_a_huge_answer_is_cut_and_judged_by_its_status(bench: Bench, target: str) -> None:
+def test_a_huge_response_is_truncated_and_its_status_decides_the_outcome(
+    bench: Bench, target: str
+) -> None:
     result = bench.one(webhook={"url": f"{target}/huge"})
     assert result.outcome is AttemptOutcome.SUCCESS
     assert len(result.response) == 4096
     assert '"cut":true' in result.trace
 
 
-def test_targets_that_say_too_much_cost_little_and_hold_up_nobody(
+def test_oversized_responses_use_little_memory_and_block_no_other_attempt(
     bench: Bench, target: str
 ) -> None:
     before = psutil.Process().memory_info().rss
@@ -234,17 +240,17 @@ def test_targets_that_say_too_much_cost_little_and_hold_up_nobody(
     wait_for(lambda: len(bench.results) == 28)
     assert {result.outcome for result in bench.results} == {AttemptOutcome.SUCCESS}
     assert max(len(result.response) for result in bench.results) == 4096
-    kept = psutil.Process().memory_info().rss - before
-    assert kept < 200 << 20, "four answers of 50 MB, made in this very process, and no more"
+    growth = psutil.Process().memory_info().rss - before
+    assert growth < 200 << 20, "four answers of 50 MB, made in this very process, and no more"
 
 
-def test_a_closed_connection_is_named(bench: Bench, target: str) -> None:
+def test_a_closed_connection_is_reported(bench: Bench, target: str) -> None:
     result = bench.one(webhook={"url": f"{target}/close"})
     assert result.outcome is AttemptOutcome.FAILED
     assert "closed" in result.error
 
 
-def test_nobody_listening_is_named(bench: Bench) -> None:
+def test_a_refused_connection_is_reported(bench: Bench) -> None:
     result = bench.one(webhook={"url": f"http://127.0.0.1:{free_ports(1)[0]}/"})
     assert result.outcome is AttemptOutcome.FAILED
     assert "refused" in result.error
@@ -265,7 +271,7 @@ def test_garbage_is_a_failure_not_a_crash(bench: Bench) -> None:
     assert result.outcome is AttemptOutcome.FAILED
 
 
-def test_connections_are_kept_and_used_again(bench: Bench, target: str) -> None:
+def test_connections_are_reused(bench: Bench, target: str) -> None:
     for k in range(20):
         bench.worker.submit([request(f"exe_{k}", webhook={"url": target})])
         wait_for(lambda count=k + 1: len(bench.results) == count)
@@ -291,7 +297,7 @@ def test_nothing_is_sent_while_the_lease_is_in_doubt(target: str) -> None:
     bench.worker.stop(SECOND)
 
 
-def test_what_waits_is_forgotten_when_leadership_is_lost(target: str) -> None:
+def test_queued_attempts_are_dropped_when_leadership_is_lost(target: str) -> None:
     bench = Bench(may_send=lambda: False)
     bench.worker.submit([request("exe_1", webhook={"url": target})])
     wait_for(lambda: bench.worker.queued == 1)
@@ -301,7 +307,7 @@ def test_what_waits_is_forgotten_when_leadership_is_lost(target: str) -> None:
     assert not Handler.seen
 
 
-def test_over_the_bound_the_oldest_fire_time_goes_first(target: str) -> None:
+def test_at_the_in_flight_limit_the_oldest_fire_time_goes_first(target: str) -> None:
     bench = Bench(in_flight_max=1)
     bench.worker.submit(
         [
@@ -314,7 +320,7 @@ def test_over_the_bound_the_oldest_fire_time_goes_first(target: str) -> None:
     assert [result.execution_id for result in bench.results] == ["exe_early", "exe_late"]
 
 
-def test_attempts_of_one_job_wait_for_each_other_where_bounded(target: str) -> None:
+def test_the_per_job_limit_serializes_attempts(target: str) -> None:
     bench = Bench(per_job_max=1)
     bench.worker.submit(
         [request(f"exe_{k}", scheduled_us=k, webhook={"url": target}) for k in range(5)]
@@ -324,7 +330,7 @@ def test_attempts_of_one_job_wait_for_each_other_where_bounded(target: str) -> N
     assert [result.execution_id for result in bench.results] == [f"exe_{k}" for k in range(5)]
 
 
-def test_what_is_not_sent_when_the_lease_is_lost_is_never_sent(target: str) -> None:
+def test_attempts_unsent_when_the_lease_is_lost_are_never_sent(target: str) -> None:
     lease = [True]
     bench = Bench(may_send=lambda: bool(lease), per_target_max=1)
     bench.worker.submit([request(f"exe_{k}", webhook={"url": f"{target}/slow"}) for k in range(3)])
@@ -349,7 +355,7 @@ def test_the_deadline_of_an_attempt_begins_when_it_is_sent(target: str) -> None:
     assert {result.outcome for result in bench.results} == {AttemptOutcome.SUCCESS}
 
 
-def test_forgetting_after_a_cancellation_forgets_everything(target: str) -> None:
+def test_forget_after_cancel_empties_the_queue(target: str) -> None:
     bench = Bench(may_send=lambda: False)
     waiting = [request(f"exe_{k}", webhook={"url": target}) for k in range(3)]
     for _ in range(200):
@@ -361,11 +367,11 @@ def test_forgetting_after_a_cancellation_forgets_everything(target: str) -> None
     bench.worker.stop(SECOND)
 
 
-def test_a_stopped_worker_leaves_foreign_files_alone(tmp_path: Path) -> None:
+def test_a_stopped_worker_does_not_write_to_reused_file_descriptors(tmp_path: Path) -> None:
     bench = Bench()
     bench.worker.stop(SECOND)
     with contextlib.ExitStack() as files:
-        # The lowest free descriptors: those that the worker has given back are among them.
+        # Open the lowest free descriptors, which include those that the worker closed.
         paths = [tmp_path / str(k) for k in range(64)]
         for path in paths:
             files.enter_context(path.open("wb"))
@@ -375,7 +381,7 @@ def test_a_stopped_worker_leaves_foreign_files_alone(tmp_path: Path) -> None:
     assert not any(path.stat().st_size for path in paths)
 
 
-def test_a_target_that_never_accepts_is_named(bench: Bench) -> None:
+def test_a_connect_timeout_is_reported(bench: Bench) -> None:
     with contextlib.ExitStack() as sockets:
         server = sockets.enter_context(socket.socket())
         server.bind(("127.0.0.1", 0))
@@ -391,22 +397,22 @@ def test_a_target_that_never_accepts_is_named(bench: Bench) -> None:
 
 
 def test_a_header_with_a_line_break_is_not_sent(bench: Bench, target: str) -> None:
-    made = request("exe_1", webhook={"url": target})
-    webhook = structs.replace(made.job.spec.webhook, headers={"A": f"{SECRET}\r\nX: y"})
+    attempt = request("exe_1", webhook={"url": target})
+    webhook = structs.replace(attempt.job.spec.webhook, headers={"A": f"{SECRET}\r\nX: y"})
     job = structs.replace(
-        made.job,
+        attempt.job,
         id="job_of_its_own",
         version=1,
-        spec=structs.replace(made.job.spec, webhook=webhook),
+        spec=structs.replace(attempt.job.spec, webhook=webhook),
     )
-    bench.worker.submit([structs.replace(made, job=job)])
+    bench.worker.submit([structs.replace(attempt, job=job)])
     wait_for(lambda: bench.results)
     assert bench.results[0].outcome is AttemptOutcome.FAILED
     assert SECRET not in bench.results[0].error
     assert not Handler.seen
 
 
-def test_a_burst_wider_than_the_idle_bound_still_uses_connections_again(target: str) -> None:
+def test_a_burst_above_the_idle_limit_still_reuses_connections(target: str) -> None:
     bench = Bench(in_flight_max=16, idle_connections_max=1)
     bench.worker.submit([request(f"exe_{k}", webhook={"url": target}) for k in range(320)])
     wait_for(lambda: len(bench.results) == 320)
@@ -415,7 +421,7 @@ def test_a_burst_wider_than_the_idle_bound_still_uses_connections_again(target: 
 
 
 def doubtful(url: str, status: int, **fields: Any) -> Request:
-    """An attempt of which nobody knows whether the one before it was seen."""
+    """Return a second attempt for a run whose first attempt is in doubt."""
     webhook = {"url": url, "headers": {"X-Team": "data"}}
     webhook["status_url"] = f"/status/{status}/{{execution_id}}"
     first = request("exe_1", webhook=webhook, guarantee="effect_once", **fields)
@@ -429,47 +435,51 @@ def outcome_of(bench: Bench, attempt: Request) -> AttemptResult:
     return bench.results[0]
 
 
-def test_a_target_that_has_seen_it_is_not_sent_to_again(bench: Bench, target: str) -> None:
+def test_a_request_that_the_target_already_received_is_not_resent(
+    bench: Bench, target: str
+) -> None:
     result = outcome_of(bench, doubtful(f"{target}/run", 200))
     assert (result.outcome, result.status_code) == (AttemptOutcome.SUCCESS, 200)
-    [asked] = Handler.seen
-    assert asked["path"] == "/status/200/exe_1"
-    assert asked["headers"]["X-Team"] == "data"
+    [status_check] = Handler.seen
+    assert status_check["path"] == "/status/200/exe_1"
+    assert status_check["headers"]["X-Team"] == "data"
 
 
 @pytest.mark.parametrize("status", [404, 410])
-def test_a_target_that_has_not_seen_it_is_sent_to(bench: Bench, target: str, status: int) -> None:
+def test_a_request_that_the_target_did_not_receive_is_resent(
+    bench: Bench, target: str, status: int
+) -> None:
     result = outcome_of(bench, doubtful(f"{target}/run", status))
     assert (result.outcome, result.status_code) == (AttemptOutcome.SUCCESS, 200)
-    assert [one["path"] for one in Handler.seen] == [f"/status/{status}/exe_1", "/run"]
+    assert [seen["path"] for seen in Handler.seen] == [f"/status/{status}/exe_1", "/run"]
     assert Handler.seen[1]["headers"]["Idempotency-Key"] == "exe_1"
     assert Handler.seen[1]["headers"]["X-Chronos-Attempt"] == "2"
 
 
-def test_what_the_target_has_not_seen_is_sent_within_the_lease_only(target: str) -> None:
+def test_a_request_is_resent_only_while_the_lease_holds(target: str) -> None:
     lease = iter([True])
     bench = Bench(may_send=lambda: next(lease, False))
     result = outcome_of(bench, doubtful(f"{target}/run", 404))
     bench.worker.stop(SECOND)
     assert (result.outcome, result.is_doubtful) == (AttemptOutcome.FAILED, False)
-    assert [one["path"] for one in Handler.seen] == ["/status/404/exe_1"]
+    assert [seen["path"] for seen in Handler.seen] == ["/status/404/exe_1"]
 
 
 @pytest.mark.parametrize("status", [401, 503])
-def test_a_target_that_cannot_say_is_asked_again(bench: Bench, target: str, status: int) -> None:
+def test_a_failed_status_check_is_retried(bench: Bench, target: str, status: int) -> None:
     result = outcome_of(bench, doubtful(f"{target}/run", status))
     assert (result.outcome, result.retry_after_us) == (AttemptOutcome.FAILED, 0)
     assert "could not check whether" in result.error
     assert len(Handler.seen) == 1
 
 
-def test_a_question_and_its_attempt_share_the_time_out(bench: Bench, target: str) -> None:
+def test_the_status_check_and_the_request_share_one_timeout(bench: Bench, target: str) -> None:
     result = outcome_of(bench, doubtful(f"{target}/slow", 404, timeout="1s"))
     assert result.outcome is AttemptOutcome.TIMEOUT
     assert result.is_doubtful
 
 
-def test_what_certainly_did_not_leave_is_not_in_doubt(bench: Bench) -> None:
+def test_a_request_that_was_never_sent_is_not_in_doubt(bench: Bench) -> None:
     nobody = f"http://127.0.0.1:{free_ports(1)[0]}/run"
     result = outcome_of(bench, request("exe_1", webhook={"url": nobody}))
     assert result.outcome is AttemptOutcome.FAILED
@@ -477,43 +487,43 @@ def test_what_certainly_did_not_leave_is_not_in_doubt(bench: Bench) -> None:
 
 
 @contextlib.contextmanager
-def speaking(*answers: bytes, close: bool = True) -> Iterator[tuple[str, list[bytes]]]:
-    """A target that gives these answers, one a request, on as many connections as it takes."""
-    heard: list[bytes] = []
-    left = list(answers)
+def speaking(*responses: bytes, close: bool = True) -> Iterator[tuple[str, list[bytes]]]:
+    """Serve the given responses, one per request, over as many connections as needed."""
+    received: list[bytes] = []
+    remaining = list(responses)
     server = socket.create_server(("127.0.0.1", 0))
 
     def serve() -> None:
         with contextlib.suppress(OSError):
-            while left:
+            while remaining:
                 connection, _ = server.accept()
                 with connection:
-                    while left and (data := connection.recv(65536)):
-                        heard.append(data)
-                        connection.sendall(left.pop(0))
+                    while remaining and (data := connection.recv(65536)):
+                        received.append(data)
+                        connection.sendall(remaining.pop(0))
                         if close:
                             break
 
     thread = threading.Thread(target=serve, daemon=True)
     thread.start()
-    yield f"http://127.0.0.1:{server.getsockname()[1]}", heard
+    yield f"http://127.0.0.1:{server.getsockname()[1]}", received
     server.close()
     thread.join()
 
 
 @contextlib.contextmanager
-def closing_after_the_second(answer: bytes) -> Iterator[tuple[str, list[bytes]]]:
-    """A target that reads its second request and closes without a word; it answers all others."""
-    heard: list[bytes] = []
+def closing_after_the_second(response: bytes) -> Iterator[tuple[str, list[bytes]]]:
+    """Serve a target that closes the connection on its second request without responding."""
+    received: list[bytes] = []
     server = socket.create_server(("127.0.0.1", 0))
 
     def serve(connection: socket.socket) -> None:
         with connection, contextlib.suppress(OSError):
             while data := connection.recv(65536):
-                heard.append(data)
-                if len(heard) == 2:
+                received.append(data)
+                if len(received) == 2:
                     return
-                connection.sendall(answer)
+                connection.sendall(response)
 
     def accept() -> None:
         with contextlib.suppress(OSError):
@@ -521,7 +531,7 @@ def closing_after_the_second(answer: bytes) -> Iterator[tuple[str, list[bytes]]]
                 threading.Thread(target=serve, args=[server.accept()[0]], daemon=True).start()
 
     threading.Thread(target=accept, daemon=True).start()
-    yield f"http://127.0.0.1:{server.getsockname()[1]}", heard
+    yield f"http://127.0.0.1:{server.getsockname()[1]}", received
     server.close()
 
 
@@ -537,13 +547,13 @@ OK = b"HTTP/1.1 200 OK\r\n"
         b"HTTP/1.0 200 OK\r\nContent-Length: 2\r\n\r\nok",
     ],
 )
-def test_an_answer_is_read_however_it_is_framed(bench: Bench, answer: bytes) -> None:
+def test_a_response_is_read_with_any_framing(bench: Bench, answer: bytes) -> None:
     with speaking(answer) as (url, _):
         result = bench.one(webhook={"url": url})
     assert (result.outcome, result.response) == (AttemptOutcome.SUCCESS, "ok"), result.error
 
 
-def test_half_an_answer_is_a_failure_that_was_seen(bench: Bench) -> None:
+def test_an_incomplete_response_fails_and_is_recorded(bench: Bench) -> None:
     with speaking(OK + b"Content-Length: 20\r\n\r\nhalf") as (url, _):
         result = bench.one(webhook={"url": url})
     assert result.outcome is AttemptOutcome.FAILED
@@ -552,24 +562,25 @@ def test_half_an_answer_is_a_failure_that_was_seen(bench: Bench) -> None:
 
 
 def test_a_connection_that_the_target_closed_is_not_used_again(bench: Bench) -> None:
-    answer = OK + b"Content-Length: 2\r\n\r\nok"
-    with speaking(*[answer] * 3) as (url, heard):
+    response = OK + b"Content-Length: 2\r\n\r\nok"
+    with speaking(*[response] * 3) as (url, received):
         for k in range(3):
-            time.sleep(0.1)  # the close arrives
+            time.sleep(0.1)  # let the close arrive
             bench.worker.submit([request(f"exe_{k}", webhook={"url": url})])
             wait_for(lambda count=k + 1: len(bench.results) == count)
     assert {result.outcome for result in bench.results} == {AttemptOutcome.SUCCESS}
-    assert len(heard) == 3
+    assert len(received) == 3
 
 
-def test_a_connection_is_left_before_the_target_leaves_it(bench: Bench, way: str) -> None:
-    answer = OK + b"Keep-Alive: timeout=1\r\nContent-Length: 2\r\n\r\nok"
-    with speaking(answer, answer, close=way == "plain") as (url, heard):  # libcurl does not ask
+def test_a_connection_is_dropped_before_its_keep_alive_timeout(bench: Bench, way: str) -> None:
+    response = OK + b"Keep-Alive: timeout=1\r\nContent-Length: 2\r\n\r\nok"
+    # libcurl ignores Keep-Alive
+    with speaking(response, response, close=way == "plain") as (url, received):
         for k in range(2):
             bench.worker.submit([request(f"exe_{k}", webhook={"url": url})])
             wait_for(lambda count=k + 1: len(bench.results) == count)
     assert {result.outcome for result in bench.results} == {AttemptOutcome.SUCCESS}
-    assert len(heard) == 2
+    assert len(received) == 2
 
 
 @pytest.mark.parametrize(
@@ -580,29 +591,29 @@ def test_a_connection_is_left_before_the_target_leaves_it(bench: Bench, way: str
         ("effect_once", AttemptOutcome.FAILED),
     ],
 )
-def test_a_kept_connection_that_closes_unanswered_is_judged_by_the_guarantee(
+def test_the_guarantee_decides_on_resending_after_a_reused_connection_closes(
     bench: Bench, guarantee: str, outcome: AttemptOutcome
 ) -> None:
     good = OK + b"Content-Length: 2\r\n\r\nok"
-    with closing_after_the_second(good) as (url, heard):
+    with closing_after_the_second(good) as (url, received):
         for k in range(2):
             webhook = {"url": url, "status_url": "/seen/{execution_id}"}
-            one = request(f"exe_{k}", webhook=webhook, guarantee=guarantee)
-            bench.worker.submit([one])
+            attempt = request(f"exe_{k}", webhook=webhook, guarantee=guarantee)
+            bench.worker.submit([attempt])
             wait_for(lambda count=k + 1: len(bench.results) == count)
     first, second = bench.results
     assert (first.outcome, second.outcome) == (AttemptOutcome.SUCCESS, outcome)
     assert second.is_doubtful == (outcome is AttemptOutcome.FAILED)
-    assert [b"exe_1" in head for head in heard] == [False, True, True][: len(heard)]
-    assert len(heard) == (3 if outcome is AttemptOutcome.SUCCESS else 2)
+    assert [b"exe_1" in head for head in received] == [False, True, True][: len(received)]
+    assert len(received) == (3 if outcome is AttemptOutcome.SUCCESS else 2)
 
 
-def test_a_host_is_found_by_its_name(bench: Bench, target: str) -> None:
+def test_a_host_name_is_resolved(bench: Bench, target: str) -> None:
     result = bench.one(webhook={"url": target.replace("127.0.0.1", "localhost")})
     assert result.outcome is AttemptOutcome.SUCCESS, result.error
 
 
-def test_a_name_that_nobody_has_is_named(bench: Bench) -> None:
+def test_an_unresolvable_host_name_is_reported(bench: Bench) -> None:
     result = bench.one(webhook={"url": "http://nobody.invalid/"})
     assert result.outcome is AttemptOutcome.FAILED
     assert "does not resolve" in result.error
@@ -610,13 +621,14 @@ def test_a_name_that_nobody_has_is_named(bench: Bench) -> None:
 
 
 def test_a_request_larger_than_a_sockets_buffer_arrives_whole(bench: Bench, target: str) -> None:
-    body = "x" * (8 << 20)  # more than a job may hold, so that it leaves in pieces for certain
-    one = request("exe_1", webhook={"url": target})
-    webhook = structs.replace(one.job.spec.webhook, body=body)
-    one = structs.replace(
-        one, job=structs.replace(one.job, spec=structs.replace(one.job.spec, webhook=webhook))
+    body = "x" * (8 << 20)  # larger than a job allows, to force several writes
+    attempt = request("exe_1", webhook={"url": target})
+    webhook = structs.replace(attempt.job.spec.webhook, body=body)
+    attempt = structs.replace(
+        attempt,
+        job=structs.replace(attempt.job, spec=structs.replace(attempt.job.spec, webhook=webhook)),
     )
-    bench.worker.submit([one])
+    bench.worker.submit([attempt])
     [result] = wait_for(lambda: bench.results)
     assert result.outcome is AttemptOutcome.SUCCESS, result.error
     assert len(Handler.seen[0]["body"]) == len(body)
@@ -624,16 +636,19 @@ def test_a_request_larger_than_a_sockets_buffer_arrives_whole(bench: Bench, targ
 
 @pytest.mark.parametrize("method", ["GET", "HEAD", "DELETE", "PUT"])
 def test_each_method_is_sent_as_it_is(bench: Bench, method: str) -> None:
-    with speaking(OK + b"Content-Length: 2\r\n\r\n" + b"ok" * (method != "HEAD")) as (url, heard):
+    with speaking(OK + b"Content-Length: 2\r\n\r\n" + b"ok" * (method != "HEAD")) as (
+        url,
+        received,
+    ):
         result = bench.one(webhook={"url": f"{url}/a?b=c", "method": method, "body": ""})
     assert result.outcome is AttemptOutcome.SUCCESS, result.error
-    first, *lines = heard[0].decode().split("\r\n")
+    first, *lines = received[0].decode().split("\r\n")
     assert first == f"{method} /a?b=c HTTP/1.1"
     assert f"Host: {url.removeprefix('http://')}" in lines
     assert ("Content-Length: 0" in lines) is (method == "PUT")
 
 
-def test_an_execution_that_sends_otherwise_sends_its_own(bench: Bench, target: str) -> None:
+def test_a_run_with_an_overridden_webhook_sends_its_own_headers(bench: Bench, target: str) -> None:
     first = request("exe_1", webhook={"url": target, "headers": {"X-Kind": "usual"}})
     webhook = structs.replace(first.job.spec.webhook, headers={"X-Kind": "changed"})
     spec_ = structs.replace(first.job.spec, webhook=webhook)
@@ -643,7 +658,7 @@ def test_an_execution_that_sends_otherwise_sends_its_own(bench: Bench, target: s
         (first, second, structs.replace(first, execution=second.execution))
     ):
         bench.worker.submit([attempt])
-        wait_for(lambda wanted=count + 1: len(bench.results) == wanted)
-    kinds = [one["headers"]["X-Kind"] for one in Handler.seen]
+        wait_for(lambda expected=count + 1: len(bench.results) == expected)
+    kinds = [seen["headers"]["X-Kind"] for seen in Handler.seen]
     assert kinds == ["usual", "changed", "usual"]
     assert '"X-Kind":"changed"' in bench.results[1].trace

@@ -1,4 +1,4 @@
-"""A namespace that may not call everything: by name, by address, and after redirects."""
+"""Tests that egress policies apply to host names, addresses and redirects."""
 
 from __future__ import annotations
 
@@ -40,41 +40,41 @@ def working(reach: EgressPolicy, **settings: Any) -> Iterator[Bench]:
         (EgressPolicy("etl", allowed=("10.0.0.0/8",)), "is not among the hosts"),
     ],
 )
-def test_a_name_is_refused_by_what_it_leads_to(reach: EgressPolicy, reason: str) -> None:
-    with serving(GOOD) as (url, heard), working(reach) as bench:
+def test_a_host_is_denied_by_its_name_or_resolved_address(reach: EgressPolicy, reason: str) -> None:
+    with serving(GOOD) as (url, received), working(reach) as bench:
         result = bench.one(webhook={"url": url.replace("127.0.0.1", "localhost")})
-        assert heard == []
+        assert received == []
     assert (result.outcome, result.retry_after_us, result.reached) == (FAILED, None, False)
     assert reason in result.error, result.error
 
 
-def test_what_is_allowed_is_called_also_again() -> None:
+def test_an_allowed_host_can_be_called_repeatedly() -> None:
     reach = EgressPolicy("etl", allowed=("localhost",), denied=("10.0.0.0/8",))
-    with serving(GOOD) as (url, heard), working(reach) as bench:
+    with serving(GOOD) as (url, received), working(reach) as bench:
         for k in range(3):
             webhook = {"url": url.replace("127.0.0.1", "localhost")}
             bench.worker.submit([request(f"exe_{k}", webhook=webhook)])
             wait_for(lambda count=k + 1: len(bench.results) == count)
-    assert {one.outcome for one in bench.results} == {SUCCESS}, bench.results[0].error
-    assert len(heard) == 3
+    assert {result.outcome for result in bench.results} == {SUCCESS}, bench.results[0].error
+    assert len(received) == 3
 
 
-def test_no_redirect_leads_out() -> None:
-    with serving(GOOD) as (other, heard):
-        away = f"Location: {other.replace('127.0.0.1', 'localhost')}/b"
+def test_a_redirect_cannot_bypass_the_policy() -> None:
+    with serving(GOOD) as (other_url, received):
+        away = f"Location: {other_url.replace('127.0.0.1', 'localhost')}/b"
         with (
             speaking(answer("302 Found", away)) as (url, _),
             working(EgressPolicy("etl", denied=("localhost",)), follows_redirects=True) as bench,
         ):
             result = bench.one(webhook={"url": url})
-        assert heard == []
+        assert received == []
     assert (result.outcome, result.retry_after_us) == (FAILED, None)
     assert "localhost" in result.error
 
 
-def test_a_connection_that_others_opened_is_asked_about() -> None:
-    """Kept connections are shared; what one namespace may call, another may not."""
-    with serving(GOOD) as (url, heard), working(EgressPolicy("etl", denied=("::1",))) as bench:
+def test_the_policy_also_applies_to_pooled_connections() -> None:
+    """Pooled connections are shared between namespaces that have different policies."""
+    with serving(GOOD) as (url, received), working(EgressPolicy("etl", denied=("::1",))) as bench:
         named = url.replace("127.0.0.1", "localhost")
         bench.worker.submit([request("exe_1", webhook={"url": named})])
         wait_for(lambda: len(bench.results) == 1)
@@ -83,19 +83,19 @@ def test_a_connection_that_others_opened_is_asked_about() -> None:
         )
         bench.worker.submit([request("exe_2", webhook={"url": named})])
         wait_for(lambda: len(bench.results) == 2)
-    assert [one.outcome for one in bench.results] == [SUCCESS, FAILED], bench.results
-    assert len(heard) == 1
+    assert [result.outcome for result in bench.results] == [SUCCESS, FAILED], bench.results
+    assert len(received) == 1
     assert "127.0.0.0/8" in bench.results[1].error
 
 
 @pytest.mark.parametrize("way", ["plain"], indirect=True)
-def test_through_a_proxy_a_name_is_judged_and_its_address_is_the_proxy_s_matter() -> None:
+def test_a_proxied_request_is_checked_by_host_name_only() -> None:
     reach = EgressPolicy("etl", allowed=("far.example",), denied=("127.0.0.0/8",))
-    with serving(GOOD) as (proxy, asked), working(reach, proxy=proxy) as bench:
+    with serving(GOOD) as (proxy, proxied), working(reach, proxy=proxy) as bench:
         for k, url in enumerate(("http://far.example/", "http://near.example/")):
             bench.worker.submit([request(f"exe_{k}", webhook={"url": url})])
             wait_for(lambda count=k + 1: len(bench.results) == count)
         bench.worker.submit([request("exe_3", webhook={"url": proxy})])  # never proxied
         wait_for(lambda: len(bench.results) == 3)
-    assert [one.outcome for one in bench.results] == [SUCCESS, FAILED, FAILED]
-    assert len(asked) == 1
+    assert [result.outcome for result in bench.results] == [SUCCESS, FAILED, FAILED]
+    assert len(proxied) == 1

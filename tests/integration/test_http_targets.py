@@ -1,4 +1,4 @@
-"""Targets as real use has them: proxies, private authorities, old servers, redirects."""
+"""Tests of real-world HTTP targets: proxies, private CAs, old servers and redirects."""
 
 from __future__ import annotations
 
@@ -47,16 +47,16 @@ GOOD = OK + b"Content-Length: 2\r\n\r\nok"
 
 @contextlib.contextmanager
 def working(**settings: Any) -> Iterator[Bench]:
-    """A worker of a node with these settings."""
-    made = Bench(own={"http": partial(HttpDispatcher, settings=HttpSettings(**settings))})
-    yield made
-    made.worker.stop(SECOND)
+    """Yield a worker with the given HTTP settings."""
+    instance = Bench(own={"http": partial(HttpDispatcher, settings=HttpSettings(**settings))})
+    yield instance
+    instance.worker.stop(SECOND)
 
 
 @pytest.fixture
 def bench() -> Iterator[Bench]:
-    with working() as made:
-        yield made
+    with working() as instance:
+        yield instance
 
 
 def answer(status: str, *headers: str, body: bytes = b"") -> bytes:
@@ -64,36 +64,36 @@ def answer(status: str, *headers: str, body: bytes = b"") -> bytes:
     return "\r\n".join(lines).encode("latin-1") + b"\r\n\r\n" + body
 
 
-def lines_of(heard: bytes) -> dict[str, str]:
-    """The headers of a request by their names."""
+def lines_of(raw_request: bytes) -> dict[str, str]:
+    """Return the headers of a raw request by name."""
     return dict(
-        line.split(": ", 1) for line in heard.decode().split("\r\n\r\n")[0].split("\r\n")[1:]
+        line.split(": ", 1) for line in raw_request.decode().split("\r\n\r\n")[0].split("\r\n")[1:]
     )
 
 
-# ---- what is sent -------------------------------------------------------------------------------
+# ---- requests -----------------------------------------------------------------------------------
 
 
-def test_receivers_of_both_spellings_know_the_fire(bench: Bench) -> None:
-    with speaking(GOOD) as (url, heard):
+def test_both_spellings_of_the_id_headers_are_sent(bench: Bench) -> None:
+    with speaking(GOOD) as (url, received):
         bench.one(webhook={"url": url})
-    sent = lines_of(heard[0])
+    sent = lines_of(received[0])
     assert sent["X-Chronos-Execution-ID"] == sent["X-Chronos-Execution"] == "exe_1"
     assert sent["X-Chronos-Job-ID"] == sent["X-Chronos-Job"] == "job_1"
 
 
-def test_a_url_in_any_letters_goes_out_in_ascii(bench: Bench) -> None:
-    with speaking(GOOD) as (url, heard):
+def test_a_non_ascii_url_is_percent_encoded(bench: Bench) -> None:
+    with speaking(GOOD) as (url, received):
         bench.one(webhook={"url": f"{url}/größe?name=Müller&done=%C3%A4&is={{100%}}"})
     query = b"name=M%C3%BCller&done=%C3%A4&is=%7B100%25%7D"
-    assert heard[0].startswith(b"POST /gr%C3%B6%C3%9Fe?" + query + b" HTTP/1.1\r\n")
+    assert received[0].startswith(b"POST /gr%C3%B6%C3%9Fe?" + query + b" HTTP/1.1\r\n")
 
 
 def arrow(body: bytes, codec: str) -> bytes:
     return pa.compress(body, codec, asbytes=True)
 
 
-# ---- what comes back ----------------------------------------------------------------------------
+# ---- responses ----------------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize(
@@ -118,13 +118,13 @@ def arrow(body: bytes, codec: str) -> bytes:
         (["Content-Encoding: lzma"], b"not at all", "(10 bytes, compressed as lzma)"),
     ],
 )
-def test_an_answer_is_kept_as_text(
+def test_a_response_is_decoded_and_stored_as_text(
     bench: Bench, headers: list[str], body: bytes, text: str
 ) -> None:
-    with speaking(answer("200 OK", *headers, body=body)) as (url, heard):
+    with speaking(answer("200 OK", *headers, body=body)) as (url, received):
         result = bench.one(webhook={"url": url})
     assert result.response == text
-    assert lines_of(heard[0])["Accept-Encoding"] == "identity"
+    assert lines_of(received[0])["Accept-Encoding"] == "identity"
 
 
 NOON = "Fri, 18 Dec 2026 12:00:00 GMT"
@@ -145,7 +145,7 @@ NOON = "Fri, 18 Dec 2026 12:00:00 GMT"
         ("404 Unknown", [], {"max_attempts": 5}, 0),
     ],
 )
-def test_what_an_answer_says_of_another_try(
+def test_status_and_retry_after_decide_the_retry_delay(
     bench: Bench, status: str, headers: list[str], policy: dict[str, int], wait_us: int | None
 ) -> None:
     with speaking(answer(status, *headers)) as (url, _):
@@ -169,7 +169,7 @@ def test_what_an_answer_says_of_another_try(
         ([429], "429 Slow Down", 8 * SECOND),
     ],
 )
-def test_a_job_says_which_answers_are_worth_another_try(
+def test_retry_codes_decide_which_responses_are_retried(
     bench: Bench, codes: list[Any], status: str, wait_us: int | None
 ) -> None:
     with speaking(answer(status, "Retry-After: 8") if "429" in status else answer(status)) as (
@@ -198,7 +198,7 @@ def test_a_failure_to_fetch_the_result_leaves_the_attempt_in_doubt(
 # ---- redirects ----------------------------------------------------------------------------------
 
 
-def test_a_redirect_says_where_it_leads(bench: Bench) -> None:
+def test_an_unfollowed_redirect_reports_its_location(bench: Bench) -> None:
     with speaking(answer("302 Found", "Location: /login?token=abc")) as (url, _):
         result = bench.one(webhook={"url": url})
     assert result.error == "HTTP 302 to /login?token=***; redirects are not followed"
@@ -206,77 +206,77 @@ def test_a_redirect_says_where_it_leads(bench: Bench) -> None:
 
 def test_a_node_can_follow_redirects() -> None:
     moved = [answer("307 Moved", "Location: /b"), answer("303 Done", "Location: c?d")]
-    with speaking(*moved, GOOD) as (url, heard), working(follows_redirects=True) as bench:
+    with speaking(*moved, GOOD) as (url, received), working(follows_redirects=True) as bench:
         result = bench.one(webhook={"url": f"{url}/a", "headers": {"X-Api-Key": "k"}})
     assert (result.outcome, result.status_code, result.response) == (SUCCESS, 200, "ok")
-    assert [one.split(b" HTTP")[0] for one in heard] == [b"POST /a", b"POST /b", b"GET /c?d"]
-    assert all(lines_of(one)["X-Api-Key"] == "k" for one in heard)
+    assert [raw.split(b" HTTP")[0] for raw in received] == [b"POST /a", b"POST /b", b"GET /c?d"]
+    assert all(lines_of(raw)["X-Api-Key"] == "k" for raw in received)
     steps = json.loads(result.trace)
     assert [step[0] for step in steps][2:] == [*["request", "response"] * 3, "complete"]
     assert [step[1] for step in steps] == sorted(step[1] for step in steps)
 
 
 @pytest.mark.parametrize("node_follows", [True, False])
-def test_a_job_says_whether_redirects_are_followed(node_follows: bool) -> None:
+def test_a_job_overrides_whether_redirects_are_followed(node_follows: bool) -> None:
     moved = answer("302 Found", "Location: /b")
     webhook = {"follow_redirects": not node_follows}
-    answers = [moved] if node_follows else [moved, GOOD]
-    with speaking(*answers) as (url, heard), working(follows_redirects=node_follows) as bench:
+    responses = [moved] if node_follows else [moved, GOOD]
+    with speaking(*responses) as (url, received), working(follows_redirects=node_follows) as bench:
         result = bench.one(webhook={"url": f"{url}/a", **webhook})
         assert result.outcome is (FAILED if node_follows else SUCCESS)
-        assert len(heard) == (1 if node_follows else 2)
+        assert len(received) == (1 if node_follows else 2)
 
 
-def test_credentials_stay_with_the_host_that_they_are_for() -> None:
+def test_credentials_are_not_forwarded_to_another_host() -> None:
     auth = {"type": "bearer", "token": "t"}
     headers = {"X-Api-Key": "k", "X-Team": "data"}
-    with speaking(GOOD) as (other, heard), working(follows_redirects=True) as bench:
-        elsewhere = other.replace("127.0.0.1", "localhost")
+    with speaking(GOOD) as (other_url, received), working(follows_redirects=True) as bench:
+        elsewhere = other_url.replace("127.0.0.1", "localhost")
         with speaking(answer("307 Moved", f"Location: {elsewhere}/b")) as (url, _):
             result = bench.one(webhook={"url": url, "headers": headers, "auth": auth})
     assert result.outcome is SUCCESS
-    sent = lines_of(heard[0])
+    sent = lines_of(received[0])
     assert sent["X-Team"] == "data"
     assert not {"X-Api-Key", "Authorization"} & set(sent)
 
 
-def test_a_job_may_have_run_whose_answer_points_to_where_nobody_listens() -> None:
-    """Else it would be sent again, though it may run at most once."""
+def test_a_redirect_to_a_closed_port_counts_as_having_reached_the_target() -> None:
+    """Otherwise an at-most-once job would be sent again."""
     with socket.socket() as deaf, working(follows_redirects=True) as bench:
         deaf.bind(("127.0.0.1", 0))
-        there = f"Location: http://127.0.0.1:{deaf.getsockname()[1]}/done"
-        with speaking(answer("303 Done", there)) as (url, heard):
+        location = f"Location: http://127.0.0.1:{deaf.getsockname()[1]}/done"
+        with speaking(answer("303 Done", location)) as (url, received):
             result = bench.one(webhook={"url": url})
-    assert len(heard) == 1
+    assert len(received) == 1
     assert result.outcome is FAILED
     assert result.reached
 
 
 @pytest.mark.parametrize("location", ["/", "file:///etc/passwd", "ftp://a.example/"])
-def test_a_redirect_that_leads_nowhere_ends(location: str) -> None:
+def test_redirect_loops_and_unsupported_schemes_fail(location: str) -> None:
     around = answer("302 Found", f"Location: {location}")
-    with serving(around) as (url, heard), working(follows_redirects=True) as bench:
+    with serving(around) as (url, received), working(follows_redirects=True) as bench:
         result = bench.one(webhook={"url": url})
     assert result.outcome is FAILED
     assert result.error == f"HTTP 302 to {location}; it was not followed"
-    assert len(heard) == (11 if location == "/" else 1)
+    assert len(received) == (11 if location == "/" else 1)
 
 
 # ---- connections --------------------------------------------------------------------------------
 
 
 @contextlib.contextmanager
-def serving(answer: bytes, idle_s: float = 30) -> Iterator[tuple[str, list[bytes]]]:
-    """A target that answers all alike, and closes a connection that was idle for so long."""
-    heard: list[bytes] = []
+def serving(response: bytes, idle_s: float = 30) -> Iterator[tuple[str, list[bytes]]]:
+    """Serve one fixed response, and close connections that are idle for `idle_s` seconds."""
+    received: list[bytes] = []
     server = socket.create_server(("127.0.0.1", 0))
 
     def serve(connection: socket.socket) -> None:
         connection.settimeout(idle_s)
         with connection, contextlib.suppress(OSError):
             while data := connection.recv(65536):
-                heard.append(data)
-                connection.sendall(answer)
+                received.append(data)
+                connection.sendall(response)
 
     def accept() -> None:
         with contextlib.suppress(OSError):
@@ -284,21 +284,21 @@ def serving(answer: bytes, idle_s: float = 30) -> Iterator[tuple[str, list[bytes
                 threading.Thread(target=serve, args=[server.accept()[0]], daemon=True).start()
 
     threading.Thread(target=accept, daemon=True).start()
-    yield f"http://127.0.0.1:{server.getsockname()[1]}", heard
+    yield f"http://127.0.0.1:{server.getsockname()[1]}", received
     server.close()
 
 
 @contextlib.contextmanager
 def leaving() -> Iterator[tuple[str, list[str]]]:
-    """A target that closes an idle connection at the moment at which another request comes."""
-    heard: list[str] = []
+    """Serve a target that closes an idle connection just as the next request arrives."""
+    received: list[str] = []
     server = socket.create_server(("127.0.0.1", 0))
 
     def serve(connection: socket.socket) -> None:
         with connection, contextlib.suppress(OSError):
-            heard.append(lines_of(connection.recv(65536))["Idempotency-Key"])
+            received.append(lines_of(connection.recv(65536))["Idempotency-Key"])
             connection.sendall(GOOD)
-            connection.recv(1, socket.MSG_PEEK)  # it has come, and is not read
+            connection.recv(1, socket.MSG_PEEK)  # wait for the request without reading it
 
     def accept() -> None:
         with contextlib.suppress(OSError):
@@ -306,11 +306,11 @@ def leaving() -> Iterator[tuple[str, list[str]]]:
                 threading.Thread(target=serve, args=[server.accept()[0]], daemon=True).start()
 
     threading.Thread(target=accept, daemon=True).start()
-    yield f"http://127.0.0.1:{server.getsockname()[1]}", heard
+    yield f"http://127.0.0.1:{server.getsockname()[1]}", received
     server.close()
 
 
-def test_a_connection_that_nobody_may_use_again_is_closed(bench: Bench) -> None:
+def test_a_connection_that_cannot_be_reused_is_closed(bench: Bench) -> None:
     with serving(GOOD) as (url, _):
         port = int(url.split(":")[-1])
         for k in range(5):
@@ -321,7 +321,7 @@ def test_a_connection_that_nobody_may_use_again_is_closed(bench: Bench) -> None:
 
         def left() -> int:
             connections = psutil.Process().net_connections("tcp")
-            return sum(one.raddr[1:] == (port,) for one in connections)
+            return sum(connection.raddr[1:] == (port,) for connection in connections)
 
         wait_for(lambda: not left())
 
@@ -330,16 +330,16 @@ def test_a_connection_that_nobody_may_use_again_is_closed(bench: Bench) -> None:
 def test_no_run_is_in_doubt_because_its_target_closes_idle_connections(
     bench: Bench, guarantee: str
 ) -> None:
-    with leaving() as (url, heard):
+    with leaving() as (url, received):
         for k in range(5):
             bench.worker.submit([request(f"exe_{k}", webhook={"url": url}, guarantee=guarantee)])
             wait_for(lambda count=k + 1: len(bench.results) == count)
     assert {result.error for result in bench.results} == {""}
-    assert heard == [f"exe_{k}" for k in range(5)]
+    assert received == [f"exe_{k}" for k in range(5)]
 
 
-@pytest.mark.parametrize("way", ["plain"], indirect=True)  # libcurl sends again, and learns nothing
-def test_a_connection_is_not_used_for_as_long_as_its_target_closed_one_after() -> None:
+@pytest.mark.parametrize("way", ["plain"], indirect=True)  # libcurl resends and does not adapt
+def test_the_idle_timeout_of_a_target_is_learned() -> None:
     with serving(GOOD, idle_s=1.2) as (url, _), working() as bench:
         for k, pause_s in enumerate((1.5, 0.6, 0.1)):
             bench.worker.submit([request(f"exe_{k}", webhook={"url": url})])
@@ -355,7 +355,10 @@ def test_a_connection_is_not_used_for_as_long_as_its_target_closed_one_after() -
 def two_addresses(
     monkeypatch: pytest.MonkeyPatch, *, first_answers: bool
 ) -> Iterator[tuple[str, socket.socket]]:
-    """`two.example`: one address accepts, after a second where it is the first; one never does."""
+    """Resolve `two.example` to two addresses, of which only one accepts connections.
+
+    If that one is the first address, it accepts only after a second.
+    """
     with contextlib.ExitStack() as sockets:
         addresses = ("127.0.0.2", "127.0.0.3")
         port = free_ports(1)[0]
@@ -367,16 +370,16 @@ def two_addresses(
             servers.append(server)
         good = servers[0] if first_answers else servers[1]
         for server in servers if first_answers else servers[:1]:
-            for _ in range(2):  # its queue is full: whoever connects hears nothing
+            for _ in range(2):  # fill the backlog, so that new connections hang
                 caller = sockets.enter_context(socket.socket())
                 caller.setblocking(False)
                 caller.connect_ex(server.getsockname())
 
         def find(host: str, port: int, **_: Any) -> list[Any]:
-            return [(socket.AF_INET, socket.SOCK_STREAM, 6, "", (one, port)) for one in addresses]
+            return [(socket.AF_INET, socket.SOCK_STREAM, 6, "", (ip, port)) for ip in addresses]
 
-        def prepare(handle: Any, *given: Any, **more: Any) -> None:
-            plain_prepare(handle, *given, **more)
+        def prepare(handle: Any, *args: Any, **kwargs: Any) -> None:
+            plain_prepare(handle, *args, **kwargs)
             handle.setopt(pycurl.RESOLVE, [f"two.example:{port}:{','.join(addresses)}"])
 
         plain_prepare = transfer.prepare
@@ -408,12 +411,12 @@ def test_the_first_address_that_connects_is_taken(
     assert result.finished_us - result.started_us < 8 * SECOND
 
 
-# ---- proxies and authorities --------------------------------------------------------------------
+# ---- proxies and certificate authorities --------------------------------------------------------
 
 
 @pytest.fixture
 def clean(monkeypatch: pytest.MonkeyPatch) -> pytest.MonkeyPatch:
-    """An environment that says nothing of proxies and authorities."""
+    """Remove the proxy and CA variables from the environment."""
     for name in ("http", "https", "all", "no"):
         monkeypatch.delenv(f"{name}_proxy", raising=False)
         monkeypatch.delenv(f"{name}_PROXY".upper(), raising=False)
@@ -423,8 +426,10 @@ def clean(monkeypatch: pytest.MonkeyPatch) -> pytest.MonkeyPatch:
 
 
 @pytest.mark.parametrize("name", ["HTTP_PROXY", "http_proxy", "ALL_PROXY", "a setting"])
-def test_a_proxy_is_asked_for_all_but_this_machine(clean: pytest.MonkeyPatch, name: str) -> None:
-    with serving(GOOD) as (proxy, asked), serving(GOOD) as (url, heard):
+def test_the_proxy_is_used_for_all_hosts_except_loopback(
+    clean: pytest.MonkeyPatch, name: str
+) -> None:
+    with serving(GOOD) as (proxy, proxied), serving(GOOD) as (url, received):
         clean.setenv("NO_PROXY", "internal.example")
         settings = {"proxy": proxy} if name == "a setting" else {}
         if not settings:
@@ -435,12 +440,12 @@ def test_a_proxy_is_asked_for_all_but_this_machine(clean: pytest.MonkeyPatch, na
                 bench.worker.submit([request(f"exe_{k}", webhook={"url": target})])
                 wait_for(lambda count=k + 1: len(bench.results) == count)
     assert {result.outcome for result in bench.results} == {SUCCESS}
-    assert [one.split(b" HTTP")[0] for one in asked] == [b"POST http://far.example/a"]
-    assert len(heard) == 2
+    assert [raw.split(b" HTTP")[0] for raw in proxied] == [b"POST http://far.example/a"]
+    assert len(received) == 2
 
 
 def certificates(folder: Path) -> tuple[Path, Path]:
-    """An authority of our own, and a server's certificate with its key."""
+    """Create a private CA and a server certificate with its key, and return their paths."""
     start = to_datetime(SystemClock().now_us()) - datetime.timedelta(days=1)
 
     def issue(
@@ -473,7 +478,7 @@ def certificates(folder: Path) -> tuple[Path, Path]:
 
 @contextlib.contextmanager
 def secured(chain: Path) -> Iterator[str]:
-    """A target behind TLS."""
+    """Serve a TLS target and yield its URL."""
 
     class Handler(BaseHTTPRequestHandler):
         def do_POST(self) -> None:
@@ -483,7 +488,8 @@ def secured(chain: Path) -> Iterator[str]:
             pass
 
     server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-    server.handle_error = lambda *_: None  # type: ignore[method-assign]  # refused handshakes are wanted
+    # failed handshakes are expected
+    server.handle_error = lambda *_: None  # type: ignore[method-assign]
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(chain)
     server.socket = context.wrap_socket(server.socket, server_side=True)
@@ -493,9 +499,9 @@ def secured(chain: Path) -> Iterator[str]:
     server.server_close()
 
 
-@pytest.mark.parametrize("way", ["libcurl"], indirect=True)  # TLS is always its work
+@pytest.mark.parametrize("way", ["libcurl"], indirect=True)  # TLS always goes through libcurl
 @pytest.mark.parametrize("name", [*CA_BUNDLE_VARIABLES, CA_DIR_VARIABLE, "a setting", "nothing"])
-def test_an_authority_of_ones_own_is_trusted_where_it_is_named(
+def test_a_private_ca_is_trusted_when_configured(
     clean: pytest.MonkeyPatch, tmp_path: Path, name: str
 ) -> None:
     ca_file, chain = certificates(tmp_path)

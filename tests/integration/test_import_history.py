@@ -1,4 +1,4 @@
-"""A real node takes a file's past in, is killed, and takes nothing twice."""
+"""Tests that history imported into a real node survives a kill and is not duplicated."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def imported(node: Node) -> int:
     return total
 
 
-def test_a_past_survives_a_kill_and_the_same_file_adds_nothing(tmp_path: Path) -> None:
+def test_imported_history_survives_a_kill_and_reimporting_adds_nothing(tmp_path: Path) -> None:
     file = write(tmp_path / "old.csv", ROWS)
     with cluster(tmp_path / "nodes", 1) as nodes:
         node = nodes.leader()
@@ -55,12 +55,12 @@ def test_a_past_survives_a_kill_and_the_same_file_adds_nothing(tmp_path: Path) -
         node.start()
         wait_for(node.healthy, what="the node is back")
         wait_for(lambda: imported(node) == ROWS, what="every row is there")
-        again = chronosctl(node, "import", "history", file, "--label", "cron")
-        assert again.returncode == 0, again.stderr
-        assert f"0 imported, {ROWS} there already" in again.stderr
+        second = chronosctl(node, "import", "history", file, "--label", "cron")
+        assert second.returncode == 0, second.stderr
+        assert f"0 imported, {ROWS} there already" in second.stderr
         grown = write(tmp_path / "old.csv", ROWS + 11)
-        more = chronosctl(node, "import", "history", grown, "--label", "cron")
-        assert "11 imported" in more.stderr
+        third = chronosctl(node, "import", "history", grown, "--label", "cron")
+        assert "11 imported" in third.stderr
         wait_for(lambda: imported(node) == ROWS + 11, what="eleven more")
         newest = node.request("GET", "/api/v1/executions?limit=1")["executions"][0]
         assert newest["scheduled_time"] == rfc3339(FIRST_US + (ROWS + 10) * MINUTE_US)

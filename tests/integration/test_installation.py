@@ -1,4 +1,4 @@
-"""The wheel in an environment of its own, used from a folder full of a user's modules."""
+"""Tests the wheel in its own environment, next to user modules with clashing names."""
 
 from __future__ import annotations
 
@@ -31,13 +31,13 @@ service.job(schedule="@daily", name="b", **elsewhere)(lambda: None)
 with Clock(service) as clock:
     print(len(clock.advance(days=3)))
 """
-"""What tests of a service do: they need the plain installation beside the client."""
+"""A service's test script, which needs the base installation as well as the client."""
 
 
 def run(
     *command: str | Path, code: int = 0, cwd: Path = ROOT, env: dict[str, str] | None = None
 ) -> str:
-    """What a program says before it ends with an exit code."""
+    """Run a command, assert its exit code and return its output."""
     done = subprocess.run(command, cwd=cwd, env=env, capture_output=True, text=True, check=False)
     assert done.returncode == code, done.stdout + done.stderr
     return done.stdout + done.stderr
@@ -56,19 +56,19 @@ def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 def installed(folder: Path, wheel: Path, *extras: str) -> Path:
-    """The programs of an environment with the wheel and, as locked, what some extras need."""
-    wanted = folder / "requirements.txt"
-    chosen = [word for extra in extras for word in ("--extra", extra)]
+    """Install the wheel with the locked dependencies of `extras`; return the bin directory."""
+    requirements = folder / "requirements.txt"
+    chosen = [argument for extra in extras for argument in ("--extra", extra)]
     shape = ("--frozen", "--no-dev", "--no-emit-project", "--no-hashes")
-    uv("export", "--project", ROOT, *shape, *chosen, "--output-file", wanted)
+    uv("export", "--project", ROOT, *shape, *chosen, "--output-file", requirements)
     uv("venv", "--python", sys.executable, folder / "env")
-    uv("pip", "install", "--python", folder / "env", "--no-deps", "-r", wanted, wheel)
+    uv("pip", "install", "--python", folder / "env", "--no-deps", "-r", requirements, wheel)
     return folder / "env" / "bin"
 
 
 @dataclass(frozen=True)
 class Used:
-    """An installation at work: its programs, the folder they are used in, and where they answer."""
+    """A running installation: its programs, working directory and URLs."""
 
     programs: Path
     folder: Path
@@ -83,13 +83,13 @@ class Used:
 
 @pytest.fixture(scope="module")
 def used(tmp_path_factory: pytest.TempPathFactory, wheel: Path) -> Iterator[Used]:
-    """`chronos console` beside a user's modules, where other programs have the usual ports."""
+    """Run `chronos console` next to user modules, with its configured ports already taken."""
     folder = tmp_path_factory.mktemp("used")
     programs = installed(folder, wheel, "console", "reports")
     (packages,) = (folder / "env").glob("lib/python*/site-packages")
-    for place in (folder, packages):
+    for directory in (folder, packages):
         for name in THEIRS:
-            (place / f"{name}.py").write_text(SPOILT)
+            (directory / f"{name}.py").write_text(SPOILT)
     (folder / "pages").mkdir()
     (folder / "pages" / "__init__.py").write_text(SPOILT)
     (port,) = free_ports(1)
@@ -113,8 +113,8 @@ def used(tmp_path_factory: pytest.TempPathFactory, wheel: Path) -> Iterator[Used
             return re.search(r"CHRONOS_URL=(\S+)", log_file.read_text())
 
         try:
-            found = wait_for(node, what=f"the console names its node: {log_file}")
-            environment["CHRONOS_URL"] = found[1]
+            match = wait_for(node, what=f"the console names its node: {log_file}")
+            environment["CHRONOS_URL"] = match[1]
             console = f"http://127.0.0.1:{port}"
             yield Used(programs, folder, environment, console, log_file.read_text())
         finally:
@@ -122,18 +122,18 @@ def used(tmp_path_factory: pytest.TempPathFactory, wheel: Path) -> Iterator[Used
             process.wait(PATIENCE_S)
 
 
-def test_the_embedded_node_keeps_its_data_where_one_stands(used: Used) -> None:
+def test_the_embedded_node_stores_data_in_the_working_directory(used: Used) -> None:
     assert str(used.folder / "data" / "var" / "chronos-1") in used.output
     assert (used.folder / "data" / "var" / "chronos-1" / "raft").is_dir()
 
 
-def test_templates_queries_and_the_demo_are_there(used: Used) -> None:
+def test_templates_queries_and_the_demo_are_packaged(used: Used) -> None:
     assert "clickhouse-backup" in used.chronosctl("template", "list")
     assert "created in namespace demo" in used.chronosctl("demo", "load")
     assert "status" in used.chronosctl("query", "run", "runs-per-day")
 
 
-def test_a_report_is_written_as_pdf_and_draws_as_html(used: Used) -> None:
+def test_reports_export_as_pdf_and_as_html_with_charts(used: Used) -> None:
     used.chronosctl("export", "weekly", "--format", "pdf", "--output", "weekly.pdf")
     assert (used.folder / "weekly.pdf").read_bytes().startswith(b"%PDF-")
     used.chronosctl("export", "capacity", "--output", "capacity.html")
@@ -151,7 +151,7 @@ def test_the_console_draws_its_pages_with_its_own_fonts_and_logo(used: Used) -> 
         browser.close()
 
 
-def test_what_an_extra_would_bring_is_named(used: Used) -> None:
+def test_a_missing_extra_is_named_in_the_log(used: Used) -> None:
     log = (used.folder / "data" / "var" / "chronos-1" / "node.log").read_text()
     assert "chronos-cron[analytics]" in log
 
@@ -161,7 +161,9 @@ def test_a_module_of_the_user_is_found_by_the_users_own_programs(used: Used) -> 
     assert "this is the module of a user" in output
 
 
-def test_a_plain_installation_is_chronosctl_alone_and_small(tmp_path: Path, wheel: Path) -> None:
+def test_the_base_installation_is_small_and_runs_only_chronosctl(
+    tmp_path: Path, wheel: Path
+) -> None:
     programs = installed(tmp_path, wheel)
     assert "Talk to a Chronos cluster" in run(programs / "chronosctl", "--help")
     files = [path for path in (tmp_path / "env" / "lib").rglob("*") if path.suffix != ".pyc"]
@@ -175,7 +177,7 @@ def test_a_plain_installation_is_chronosctl_alone_and_small(tmp_path: Path, whee
     assert run(programs / "python", "nights.py", cwd=tmp_path) == "3\n"
 
 
-def test_the_client_alone_has_nothing_of_the_server_and_types_for_its_users(tmp_path: Path) -> None:
+def test_the_client_package_is_typed_and_imports_no_server_code(tmp_path: Path) -> None:
     uv("venv", "--python", sys.executable, tmp_path / "env")
     python = tmp_path / "env" / "bin" / "python"
     uv("pip", "install", "--python", python, ROOT / "app" / "sdk")

@@ -1,4 +1,4 @@
-"""Functions as jobs: the manual's examples, in each framework, called by a real node."""
+"""Runs the manual's examples of Python jobs in each framework against a real node."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ EXAMPLES = {
     text.partition("\n")[0].removeprefix("# "): text
     for text in re.findall(r"```python\n(.*?)```", PAGE.read_text("utf-8"), re.DOTALL)
 }
-"""Each by its first line."""
+"""The manual's code examples, keyed by their first line."""
 KEY = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"
 
 
@@ -42,7 +42,7 @@ def chronos(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Client]:
 
 @pytest.fixture
 def address(chronos: Client, monkeypatch: pytest.MonkeyPatch) -> Iterator[socket.socket]:
-    """Where a service will be, and the environment that its examples read."""
+    """Yield a service's listening socket, and set the variables that the examples read."""
     with socket.create_server(("127.0.0.1", 0)) as listener:
         monkeypatch.setenv("CHRONOS_URL", ",".join(chronos.nodes))
         monkeypatch.setenv("BILLING_KEY", KEY)
@@ -55,11 +55,11 @@ def url_of(listener: socket.socket) -> str:
 
 
 def module(monkeypatch: pytest.MonkeyPatch, name: str, example: str) -> ModuleType:
-    """An example as a module, which others can import."""
-    made = ModuleType(name)
-    monkeypatch.setitem(sys.modules, name, made)
-    exec(compile(EXAMPLES[example], example, "exec"), vars(made))
-    return made
+    """Load an example as an importable module."""
+    loaded = ModuleType(name)
+    monkeypatch.setitem(sys.modules, name, loaded)
+    exec(compile(EXAMPLES[example], example, "exec"), vars(loaded))
+    return loaded
 
 
 @contextmanager
@@ -90,9 +90,9 @@ def of_flask(monkeypatch: pytest.MonkeyPatch) -> Any:
 
 
 def of_django(monkeypatch: pytest.MonkeyPatch) -> Any:
-    said = vars(module(monkeypatch, "shop_settings", "Django: settings.py"))
-    own = {name: one for name, one in said.items() if name.isupper()}
-    with django_settings(**own):
+    variables = vars(module(monkeypatch, "shop_settings", "Django: settings.py"))
+    settings = {name: value for name, value in variables.items() if name.isupper()}
+    with django_settings(**settings):
         return wsgi, get_wsgi_application()
 
 
@@ -120,19 +120,21 @@ def test_a_function_is_registered_and_called(
 
 
 def of_service(chronos: Client, address: socket.socket) -> list[Any]:
-    """The jobs that point to an address."""
-    found = [chronos.jobs.read(one["id"]) for one in chronos.jobs.list(tag=["service:billing"])]
-    return [job for job in found if job["webhook"]["url"].startswith(url_of(address))]
+    """Return the jobs whose webhook points to `address`."""
+    jobs = [
+        chronos.jobs.read(summary["id"]) for summary in chronos.jobs.list(tag=["service:billing"])
+    ]
+    return [job for job in jobs if job["webhook"]["url"].startswith(url_of(address))]
 
 
 @pytest.fixture
 def billing(chronos: Client, address: socket.socket) -> Iterator[Service]:
-    made = Service("shop", key=KEY, url=url_of(address), client=chronos, guards=["/own"])
-    with closing(made):
-        yield made
+    service = Service("shop", key=KEY, url=url_of(address), client=chronos, guards=["/own"])
+    with closing(service):
+        yield service
 
 
-def test_long_work_reports_what_it_does_and_its_end(
+def test_a_long_job_reports_progress_and_its_result(
     chronos: Client, address: socket.socket, billing: Service, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("chronos_client.asgi.PATIENCE_S", 0.1)
@@ -174,11 +176,11 @@ def test_long_work_reports_what_it_does_and_its_end(
 
 
 def ended_run(chronos: Client, run: str) -> Any:
-    found = chronos.executions.read(run)
-    return found if found["completed_at"] else None
+    execution = chronos.executions.read(run)
+    return execution if execution["completed_at"] else None
 
 
-def test_a_route_of_its_own_hands_its_run_to_another_process(
+def test_a_custom_route_hands_its_run_to_another_process(
     chronos: Client, address: socket.socket, billing: Service
 ) -> None:
     app = FastAPI()
@@ -205,19 +207,19 @@ def test_a_route_of_its_own_hands_its_run_to_another_process(
             resumed.log("at work")
         ended = wait_for(lambda: ended_run(chronos, run["id"]))
         assert ended["status"] == "success"
-        assert ended["response"].endswith("at work")  # the report may come before the answer
+        assert ended["response"].endswith("at work")  # the report may arrive before the response
 
 
-def test_the_latest_build_decides_what_the_jobs_are(chronos: Client) -> None:
+def test_the_latest_build_defines_the_jobs(chronos: Client) -> None:
     def replica(build: int, *jobs: tuple[str, str]) -> Service:
-        made = Service("mill", key=KEY, url="http://127.0.0.1:9", client=chronos, build=build)
+        service = Service("mill", key=KEY, url="http://127.0.0.1:9", client=chronos, build=build)
         for name, schedule in jobs:
-            made.job(schedule=schedule, name=name)(lambda: None)
-        return made
+            service.job(schedule=schedule, name=name)(lambda: None)
+        return service
 
     def jobs() -> dict[str, tuple[str, bool]]:
-        found = chronos.jobs.list(tag=["service:mill"])
-        return {job["name"]: (job["schedule"], job["enabled"]) for job in found}
+        listed = chronos.jobs.list(tag=["service:mill"])
+        return {job["name"]: (job["schedule"], job["enabled"]) for job in listed}
 
     old, new = replica(1, ("grind", "@daily"), ("rest", "@daily")), replica(2, ("grind", "@hourly"))
     starts = [threading.Thread(target=old.register) for _ in range(4)]
@@ -236,7 +238,7 @@ def test_the_latest_build_decides_what_the_jobs_are(chronos: Client) -> None:
     assert jobs()["rest"] == ("@weekly", False), "people disabled it"
 
 
-def test_a_job_of_somebody_else_is_left_alone(chronos: Client) -> None:
+def test_a_job_that_the_service_does_not_own_is_not_changed(chronos: Client) -> None:
     chronos.jobs.create(
         {"name": "taken", "schedule": "@daily", "webhook": {"url": "http://a.test"}}
     )
@@ -258,7 +260,7 @@ def test_the_example_of_the_client_runs(
     assert re.fullmatch(r"a None\n.*nightly-load.*\n", capsys.readouterr().out)
 
 
-def test_the_clock_of_the_manual_knows_what_ran(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_test_clock_example_passes(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("BILLING_KEY", KEY)
     with closing(module(monkeypatch, "jobs", "jobs.py").service):
         test = module(monkeypatch, "test_jobs", "test_jobs.py")

@@ -1,4 +1,4 @@
-"""A target that answers 202, and tells by its status when it is done; over real sockets."""
+"""Tests of targets that respond 202 and are polled for completion, over real sockets."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ class Sealing(NoCallbacks):
         return sealed[::-1]
 
 
-def test_an_attempt_goes_on_until_its_status_tells_the_end() -> None:
+def test_an_accepted_attempt_stays_open_until_its_status_reports_completion() -> None:
     results: list[AttemptResult] = []
     worker = Worker(
         limits=WorkerLimits(),
@@ -51,23 +51,23 @@ def test_an_attempt_goes_on_until_its_status_tells_the_end() -> None:
         body = f"echo {TOKEN}".encode()
         head = b"HTTP/1.1 202 Accepted\r\nLocation: /runs/7\r\nRetry-After: 1\r\n"
         accepted = head + b"Content-Length: %d\r\n\r\n%b" % (len(body), body)
-        with speaking(accepted) as (url, heard):
+        with speaking(accepted) as (url, received):
             webhook: Any = {"url": f"{url}/run", "accepted": {"timeout": "1h"}}
             first = request("exe_1", webhook=webhook)
             worker.submit([first])
             wait_for(lambda: results)
         (begun,) = results
-        assert f"X-Chronos-Token: {TOKEN}".encode() in heard[0]
+        assert f"X-Chronos-Token: {TOKEN}".encode() in received[0]
         assert begun.lease is not UNSET
         assert begun.lease.status_url == f"{url}/runs/7"[::-1]
         assert TOKEN not in begun.trace + begun.response, "its target answered with it"
         done = b"HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nwell"
-        with speaking(done) as (status, heard):
+        with speaking(done) as (status, received):
             lease = structs.replace(begun.lease, status_url=f"{status}/runs/7"[::-1])
             execution = structs.replace(first.execution, lease=lease)
             worker.submit([structs.replace(first, execution=execution)])
             wait_for(lambda: len(results) > 1)
-        assert heard[0].startswith(b"GET /runs/7 HTTP/1.1\r\n")
+        assert received[0].startswith(b"GET /runs/7 HTTP/1.1\r\n")
         ended = results[1]
         assert (ended.outcome, ended.response) == (AttemptOutcome.SUCCESS, "well")
         assert ended.lease is UNSET
@@ -78,7 +78,7 @@ def test_an_attempt_goes_on_until_its_status_tells_the_end() -> None:
 
 @pytest.fixture
 def send() -> Iterator[Callable[[Request], AttemptResult]]:
-    """Sends a request through a worker and returns its result."""
+    """Yield a function that sends a request through a worker and returns its result."""
     results: list[AttemptResult] = []
     worker = Worker(
         limits=WorkerLimits(),
@@ -99,7 +99,7 @@ def send() -> Iterator[Callable[[Request], AttemptResult]]:
 
 
 def poll(send, response: bytes, *, expects_state=False, **webhook: Any) -> AttemptResult:
-    """The result of one request for the status of an accepted attempt."""
+    """Poll the status of an accepted attempt once and return the result."""
     with speaking(response) as (url, _):
         first = request("exe_1", webhook={"url": url, "accepted": {"timeout": "1h"}, **webhook})
         lease = Lease(status_url=f"{url}/7"[::-1], expects_state=expects_state)

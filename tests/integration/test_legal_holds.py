@@ -1,4 +1,4 @@
-"""Legal holds, from the request that sets one to the runs that retention leaves."""
+"""End-to-end tests of legal holds, from the API request to the runs that are retained."""
 
 from __future__ import annotations
 
@@ -77,8 +77,8 @@ async def cluster(tmp_path):
     "entries", [{"jobs": ["pay-eu/second"]}, {"jobs": ["first"]}, {"namespaces": ["pay-*"]}]
 )
 async def test_a_hold_follows_renames_moves_and_deletion(cluster, entries):
-    job, other = await cluster.job("shop/first"), await cluster.job("shop/other")
-    await cluster.run(job, other)
+    job, other_job = await cluster.job("shop/first"), await cluster.job("shop/other")
+    await cluster.run(job, other_job)
     await cluster.call("PATCH", f"jobs/{job}", {"name": "second", "namespace": "pay-eu"})
     await cluster.run(job)
     await cluster.hold(**entries)
@@ -133,9 +133,9 @@ async def test_cold_storage_keeps_the_steps_of_a_renamed_workflow_that_still_run
         assert sorted((tmp_path / "depot").rglob("*.parquet")) == before
         node.door.store.is_ready = True
         await node.depots.look()
-        kept = attempts_in(tmp_path / "depot", before)
-        assert sorted(kept) == sorted(held)
-        assert len(kept) >= 2
+        retained = attempts_in(tmp_path / "depot", before)
+        assert sorted(retained) == sorted(held)
+        assert len(retained) >= 2
 
 
 async def test_an_entry_that_matches_nothing_is_refused(cluster):
@@ -155,7 +155,7 @@ async def test_an_entry_that_matches_nothing_is_refused(cluster):
     await cluster.call("PUT", "holds/case", await cluster.call("GET", "holds/case"))
 
 
-async def test_a_hold_may_name_what_is_applied_with_it(cluster):
+async def test_a_hold_may_refer_to_resources_in_the_same_apply(cluster):
     hold = {"jobs": ["new"], "namespaces": ["empty"], "people": ["ann"]}
     documents = [
         {"kind": "hold", "name": "case", **hold},
@@ -167,7 +167,7 @@ async def test_a_hold_may_name_what_is_applied_with_it(cluster):
     assert (await cluster.call("GET", "holds/case"))["protection"]["unmatched"] == []
 
 
-async def test_a_stored_hold_that_matches_nothing_says_so_and_stays_in_force(cluster):
+async def test_a_stored_hold_that_matches_nothing_is_flagged_and_stays_in_force(cluster):
     cluster.store_hold("case", jobs=["shop/later"])
     (hold,) = (await cluster.call("GET", "holds"))["holds"]
     assert (hold["protection"]["state"], hold["protection"]["runs"]) == ("matches_nothing", 0)
@@ -206,8 +206,8 @@ async def test_a_node_without_a_leader_deletes_nothing_and_raises_an_alarm(clust
         return history.retention_fault
 
     cluster.door.store.is_ready = False
-    faults = [await asyncio.to_thread(retry) for _ in range(ALARM_FAILURES)]
-    assert [bool(fault) for fault in faults] == [False, False, True]
+    errors = [await asyncio.to_thread(retry) for _ in range(ALARM_FAILURES)]
+    assert [bool(error) for error in errors] == [False, False, True]
     assert len(failures.current()) == 1
     assert cluster.column("SELECT job_name FROM executions") == ["export"]
     cluster.door.store.is_ready = True

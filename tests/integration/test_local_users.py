@@ -1,4 +1,4 @@
-"""A real second user of the machine cannot run commands through a node without authentication."""
+"""Tests that another OS user cannot run commands on a node that has no authentication."""
 
 import json
 import os
@@ -34,7 +34,7 @@ def node(tmp_path_factory):
 
 
 def status(user, url, *arguments):
-    """The HTTP status that curl receives when it runs as a user; None is the node's own."""
+    """Return the HTTP status that curl gets when run as `user` (None: the node's user)."""
     command = ["curl", "-q", "--silent", "--globoff", "--noproxy", "*", "--output", os.devnull]
     command += ["--write-out", "%{http_code}", *arguments, url]
     result = subprocess.run(
@@ -44,7 +44,7 @@ def status(user, url, *arguments):
 
 
 def forged_forwarding(url):
-    """An open connection of the node's user, and curl arguments that claim to be that one."""
+    """Open a connection as the node's user; return it and curl arguments that claim it."""
     connection = socket.create_connection(("127.0.0.1", int(url.rpartition(":")[2])))
     return connection, ("-H", f"X-Forwarded-For: 127.0.0.1:{connection.getsockname()[1]}")
 

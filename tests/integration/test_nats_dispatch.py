@@ -1,4 +1,4 @@
-"""What an attempt says of a NATS server that does not do what the job wants."""
+"""Tests of the errors that attempts report when a real NATS server rejects them."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ RIGHTS = {
 
 
 class Bench:
-    """A server with users, and a worker that sends one attempt at a time."""
+    """A NATS server with users, and a worker that sends one attempt at a time."""
 
     def __init__(self, folder: Path) -> None:
         users = [
@@ -68,10 +68,10 @@ class Bench:
 
 @pytest.fixture(scope="module")
 def bench(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Bench]:
-    made = Bench(tmp_path_factory.mktemp("nats"))
-    yield made
-    made.worker.stop(SECOND)
-    made.server.stop()
+    instance = Bench(tmp_path_factory.mktemp("nats"))
+    yield instance
+    instance.worker.stop(SECOND)
+    instance.server.stop()
 
 
 @pytest.mark.parametrize(
@@ -87,7 +87,7 @@ def bench(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Bench]:
         ({"delivery": "jetstream"}, "no stream stores the subject open.a"),
     ],
 )
-def test_the_reason_is_what_the_server_or_the_system_said(
+def test_the_error_quotes_the_server_or_the_operating_system(
     bench: Bench, caplog: pytest.LogCaptureFixture, how: dict[str, Any], reason: str
 ) -> None:
     result = bench.sent(**how)
@@ -99,7 +99,7 @@ def test_the_reason_is_what_the_server_or_the_system_said(
     assert not caplog.records
 
 
-def test_an_attempt_under_way_ends_with_its_server(bench: Bench) -> None:
+def test_attempts_fail_while_the_server_is_down_and_succeed_afterwards(bench: Bench) -> None:
     assert not bench.sent().error
     bench.server.stop()
     error = bench.sent().error  # the client may not have noticed yet

@@ -1,4 +1,4 @@
-"""While a cluster is upgraded, today's `chronosctl` and console work with nodes of the release."""
+"""Tests that the current CLI and console work with nodes of the previous release."""
 
 from __future__ import annotations
 
@@ -28,12 +28,12 @@ def url(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
         yield served.url
 
 
-def chronosctl(url: str, *given: str, stdin: str = "") -> tuple[int, str]:
-    done = CliRunner().invoke(app, ["--url", url, *given], input=stdin)
+def chronosctl(url: str, *arguments: str, stdin: str = "") -> tuple[int, str]:
+    done = CliRunner().invoke(app, ["--url", url, *arguments], input=stdin)
     return done.exit_code, done.output
 
 
-def test_files_of_jobs_are_compared_and_applied(url: str) -> None:
+def test_job_files_are_diffed_and_applied(url: str) -> None:
     changed = JOBS.replace("@hourly", "@daily") + JOBS.splitlines()[1].replace("name: a", "name: c")
     difference = chronosctl(url, "job", "diff", "-f", "-", stdin=changed)
     assert difference[0] == 1
@@ -52,7 +52,7 @@ def test_files_of_jobs_are_compared_and_applied(url: str) -> None:
     ("given", "told"),
     [(("job", "next", "default/a", "--past", "2"), "Every day at 02:30"), (("batch",), " fires: ")],
 )
-def test_answers_with_fewer_fields_are_shown(url: str, given: tuple[str, ...], told: str) -> None:
+def test_responses_with_fewer_fields_are_shown(url: str, given: tuple[str, ...], told: str) -> None:
     code, text = chronosctl(url, *given)
     assert code == 0
     assert told in text
@@ -65,22 +65,22 @@ def test_answers_with_fewer_fields_are_shown(url: str, given: tuple[str, ...], t
         ("operate.job", {"id": "default/a", "job_tab": "Why"}),
     ],
 )
-def test_pages_are_drawn(url: str, page: str, params: dict[str, str]) -> None:
+def test_pages_render(url: str, page: str, params: dict[str, str]) -> None:
     with closing(Client(url)) as client:
-        at = Pages(client).open(page, **params)
-        assert not at.exception
-        assert not at.error
+        app_test = Pages(client).open(page, **params)
+        assert not app_test.exception
+        assert not app_test.error
 
 
-def test_a_tag_can_be_written_where_none_are_listed(url: str) -> None:
+def test_the_tag_selector_works_when_the_node_lists_no_tags(url: str) -> None:
     with closing(Client(url)) as client:
-        at = Pages(client).open("operate.pauses")
-        at.selectbox(key="pause_kind").set_value("tag").run()
-        assert not at.exception
-        assert at.selectbox(key="pause_tag").options == []
+        app_test = Pages(client).open("operate.pauses")
+        app_test.selectbox(key="pause_kind").set_value("tag").run()
+        assert not app_test.exception
+        assert app_test.selectbox(key="pause_tag").options == []
 
 
-def test_several_jobs_are_acted_on(url: str) -> None:
+def test_bulk_actions_work(url: str) -> None:
     with closing(Client(url)) as client:
         jobs = [client.job("default/a"), client.job("default/b")]
         enable = next(action for action in ACTIONS if action.do == "enable")

@@ -1,4 +1,4 @@
-"""What an operator sees and does beside a node that runs: its files' modes, its log."""
+"""Tests of a node's file permissions, backup safety and log rotation."""
 
 from __future__ import annotations
 
@@ -19,14 +19,14 @@ from tests.kit.cluster import Node, free_ports, wait_for
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
-    """A node on a directory that an earlier release left open to all, with a log file."""
+    """A node that logs to a file, in a directory that an earlier release left readable."""
     folder = tmp_path_factory.mktemp("operated")
     http, raft = free_ports(2)
     node = Node("n1", folder / "data", f"127.0.0.1:{http}", f"127.0.0.1:{raft}")
     (node.data_dir / "export" / "executions").mkdir(parents=True)
-    left = node.data_dir / "export" / "executions" / "left.parquet.txt"
-    left.write_text("of an earlier release")
-    left.chmod(0o644)
+    leftover = node.data_dir / "export" / "executions" / "left.parquet.txt"
+    leftover.write_text("of an earlier release")
+    leftover.chmod(0o644)
     os.environ["CHRONOS_LOGGING__OUTPUT"] = str(folder / "logs" / "chronos.log")
     try:
         node.start()
@@ -46,14 +46,14 @@ def open_to_others(folder: Path) -> list[str]:
     ]
 
 
-def test_nobody_else_reads_a_nodes_files(node: Node) -> None:
+def test_node_files_are_private_to_their_owner(node: Node) -> None:
     wait_for((node.data_dir / "history.duckdb").exists)
     assert open_to_others(node.data_dir) == []
     assert stat.S_IMODE(node.data_dir.stat().st_mode) == 0o700
     assert stat.S_IMODE((node.data_dir / "raft" / "raft.journal").stat().st_mode) == 0o600
 
 
-def test_a_backup_is_private_and_so_is_what_comes_from_an_open_one(tmp_path: Path) -> None:
+def test_backups_and_restored_files_are_private(tmp_path: Path) -> None:
     old = tmp_path / "old"
     (old / "raft").mkdir(parents=True)
     (old / "raft" / "raft.journal").write_bytes(b"entries")
@@ -77,7 +77,7 @@ def test_a_backup_cannot_write_outside_the_data_directory(tmp_path: Path, name: 
     assert not list(tmp_path.rglob("outside"))
 
 
-def test_files_of_others_in_the_same_folder_stay_as_they_are(tmp_path: Path) -> None:
+def test_unrelated_files_in_the_data_directory_keep_their_mode(tmp_path: Path) -> None:
     (tmp_path / "raft").mkdir(mode=0o755)
     (tmp_path / "letters").mkdir(mode=0o755)
     tmp_path.chmod(0o755)
@@ -89,7 +89,7 @@ def test_files_of_others_in_the_same_folder_stay_as_they_are(tmp_path: Path) -> 
 
 
 @pytest.mark.parametrize(("folder", "mode"), [("data", 0o600), ("logs", 0o640)])
-def test_a_log_has_one_mode_from_its_first_line_on(tmp_path: Path, folder: str, mode: int) -> None:
+def test_a_log_file_is_created_with_its_final_mode(tmp_path: Path, folder: str, mode: int) -> None:
     log = tmp_path / folder / "chronos.log"
     logs._handler(str(log), tmp_path / "data").close()
     assert stat.S_IMODE(log.stat().st_mode) == mode
@@ -97,7 +97,7 @@ def test_a_log_has_one_mode_from_its_first_line_on(tmp_path: Path, folder: str, 
         assert stat.S_IMODE(log.stat().st_mode) == mode
 
 
-def test_a_log_that_was_moved_is_begun_anew_and_the_node_lives_on(node: Node) -> None:
+def test_sighup_reopens_a_rotated_log(node: Node) -> None:
     log = node.data_dir.parent / "logs" / "chronos.log"
     moved = log.rename(log.with_suffix(".log.1"))
     assert node.process is not None

@@ -1,4 +1,4 @@
-"""A real Prometheus scrapes a real node: alerts fire, and each query of a dashboard is answered."""
+"""Tests alert rules and dashboard queries with a real Prometheus and a real node."""
 
 from __future__ import annotations
 
@@ -24,8 +24,8 @@ DEPLOY = ROOT / "data" / "deploy"
 ALERTS = DEPLOY / "prometheus" / "alerts.yaml"
 DOWN_S = 4
 LATE_S = 2
-AWAY_S = 12  # for less than ten seconds a fire time is late, not missed
-"""Instead of a minute, so that the test needs none."""
+AWAY_S = 12  # a fire time delayed by under ten seconds is late, not missed
+"""Shortened from a minute to keep the test fast."""
 
 EARLIER = (
     "sum(chronos_raft_is_leader)",
@@ -42,11 +42,11 @@ EARLIER = (
     "chronos_raft_peers",
     "chronos_raft_last_contact_seconds",
 )
-"""What dashboards of the earlier Chronos ask."""
+"""Queries used by dashboards of the earlier Chronos."""
 
 
 class Prometheus:
-    """A server on loopback that scrapes one node each second and judges it by our rules."""
+    """A Prometheus on loopback that scrapes one node each second and evaluates our rules."""
 
     def __init__(self, folder: Path, node: Node):
         rules = ALERTS.read_text().replace("_seconds) > 60", f"_seconds) > {LATE_S}")
@@ -80,14 +80,14 @@ class Prometheus:
 
     def get(self, path: str, **params: str) -> Any:
         try:
-            answer = HTTP.get(f"{self.url}/api/v1/{path}", params=params, timeout=30)
+            response = HTTP.get(f"{self.url}/api/v1/{path}", params=params, timeout=30)
         except httpx.HTTPError:
             return {}
-        assert answer.status_code in (200, 503), answer.text
-        return answer.json()["data"] if answer.status_code == 200 else {}
+        assert response.status_code in (200, 503), response.text
+        return response.json()["data"] if response.status_code == 200 else {}
 
     def firing(self) -> set[tuple[str, str]]:
-        """The alerts that fire, each with the job that it names."""
+        """Return the firing alerts as (alert name, job name) pairs."""
         return {
             (alert["labels"]["alertname"], alert["labels"].get("job_name", ""))
             for alert in self.get("alerts").get("alerts", [])
@@ -95,7 +95,7 @@ class Prometheus:
         }
 
     def finds(self, query: str, cluster: str = "chronos") -> bool:
-        """Whether a query of a dashboard has an answer that is a number."""
+        """Return whether a dashboard query yields a number."""
         chosen = {"$__rate_interval": "30s", "$instance": ".+", "$job": cluster}
         for name, value in chosen.items():
             query = query.replace(name, value)
@@ -105,7 +105,7 @@ class Prometheus:
 
 @pytest.fixture(scope="module")
 def watched(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Node, Prometheus]]:
-    """A node that was away while jobs were due, and what watched it."""
+    """A node that was down while jobs were due, and the Prometheus that scrapes it."""
     folder = tmp_path_factory.mktemp("watched")
     http, raft = free_ports(2)
     node = Node("n1", folder / "n1", f"127.0.0.1:{http}", f"127.0.0.1:{raft}").start()
@@ -140,7 +140,7 @@ def _leave_and_return(node: Node, sink: Target) -> None:
     wait_for(node.healthy)
 
 
-def test_the_rules_hold_what_they_say() -> None:
+def test_the_rules_pass_promtool() -> None:
     promtool = require_program("promtool", "prometheus")
     for command in (["check", "rules", str(ALERTS)], ["test", "rules", "tests/data/alerts.yaml"]):
         done = subprocess.run(
@@ -166,23 +166,23 @@ def _panels() -> list[dict[str, Any]]:
 
 
 def _shown() -> list[str]:
-    return [one["expr"] for panel in _panels() for one in panel["targets"]]
+    return [panel_target["expr"] for panel in _panels() for panel_target in panel["targets"]]
 
 
 def _queries() -> list[str]:
     return [*_shown(), *EARLIER]
 
 
-def test_each_panel_says_what_it_shows_and_in_which_unit() -> None:
+def test_each_panel_has_a_title_description_and_unit() -> None:
     for panel in _panels():
         assert panel["title"]
         assert panel["description"], panel["title"]
         assert panel["fieldConfig"]["defaults"]["unit"], panel["title"]
-        for asked in (panel, *panel["targets"]):
-            assert asked["datasource"] == {"type": "prometheus", "uid": "${datasource}"}
+        for element in (panel, *panel["targets"]):
+            assert element["datasource"] == {"type": "prometheus", "uid": "${datasource}"}
 
 
-def test_every_query_of_the_dashboards_has_an_answer(watched: tuple[Node, Prometheus]) -> None:
+def test_every_dashboard_query_returns_data(watched: tuple[Node, Prometheus]) -> None:
     _, prometheus = watched
     missing = _queries()
 
@@ -196,14 +196,14 @@ def test_every_query_of_the_dashboards_has_an_answer(watched: tuple[Node, Promet
         pytest.fail(f"no answer to {missing}")
 
 
-def test_the_dashboard_shows_no_cluster_but_the_chosen_one(
+def test_the_dashboard_shows_only_the_selected_cluster(
     watched: tuple[Node, Prometheus],
 ) -> None:
     _, prometheus = watched
     assert [query for query in _shown() if prometheus.finds(query, "chronos-trial")] == []
 
 
-def test_the_metrics_are_documented_and_rules_ask_for_no_others(
+def test_all_served_and_queried_metrics_are_documented(
     watched: tuple[Node, Prometheus],
 ) -> None:
     node, _ = watched
@@ -213,6 +213,6 @@ def test_the_metrics_are_documented_and_rules_ask_for_no_others(
     page = (ROOT / "docs" / "reference" / "metrics.md").read_text()
     documented = set(re.findall(r"`(chronos_\w+)`", page))
     assert served == documented
-    asked = set(re.findall(r"chronos_\w+", " ".join([ALERTS.read_text(), *_queries()])))
-    asked = {re.sub(r"_(bucket|sum|count)$", "", name) for name in asked}
-    assert asked <= documented
+    queried = set(re.findall(r"chronos_\w+", " ".join([ALERTS.read_text(), *_queries()])))
+    queried = {re.sub(r"_(bucket|sum|count)$", "", name) for name in queried}
+    assert queried <= documented

@@ -1,4 +1,4 @@
-"""Own templates on real nodes: after a kill, after a restart, and when the leader is gone."""
+"""Tests that published templates survive a kill, a restart and loss of the leader."""
 
 from __future__ import annotations
 
@@ -21,11 +21,11 @@ def publish(node: Node, version: str) -> None:
 
 
 def versions(node: Node) -> list[str]:
-    answer: dict[str, Any] = node.request("GET", f"{REF}?consistency=linearizable")
-    return [one["version"] for one in answer["versions"]]
+    response: dict[str, Any] = node.request("GET", f"{REF}?consistency=linearizable")
+    return [entry["version"] for entry in response["versions"]]
 
 
-def test_a_published_template_survives_a_kill_and_an_upgrade_follows(tmp_path: Path) -> None:
+def test_a_published_template_survives_a_kill_and_can_be_upgraded(tmp_path: Path) -> None:
     with cluster(tmp_path, 1) as nodes:
         (node,) = nodes.nodes
         publish(node, "1.0.0")

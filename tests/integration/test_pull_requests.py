@@ -1,4 +1,4 @@
-"""Pull requests say what they would change here, at a real Gitea."""
+"""Tests of GitOps plans, drift proposals and promotion against a real Gitea."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def server() -> Iterator[Gitea]:
 
 
 class Project(WorkTree):
-    """A repository there, whose changes people propose, and a node that keeps to it."""
+    """A Gitea repository with pull requests, and a node that syncs from it."""
 
     def __init__(self, folder: Path, server: Gitea, name: str, keeper: Keeper):
         super().__init__(folder)
@@ -43,11 +43,11 @@ class Project(WorkTree):
         view, fetcher = door.store.view, Fetcher(door.opener.egress, folder / "plans")
         offers = DriftProposer(view, Drift(view, door.history), Defaults(), fetcher)
         forges = Forges(door.opener.egress, fetcher)
-        how = (door.planner, forges, offers, "http://console")
-        self.plans = PullPlans(view, door.clock, *how)
+        arguments = (door.planner, forges, offers, "http://console")
+        self.plans = PullPlans(view, door.clock, *arguments)
 
     def push(self, branch: str, files: dict[str, str | None], onto: str = "main") -> str:
-        """Commit to a branch, which begins at another."""
+        """Commit files to a branch that starts at `onto`, and push it."""
         if branch != "main":
             self.git("checkout", "--quiet", "-B", branch, onto)
         commit = self.commit(files)
@@ -57,41 +57,42 @@ class Project(WorkTree):
         return commit
 
     def _is_known(self, branch: str, commit: str) -> bool:
-        """Whether the server has done what follows a push: it does so later."""
+        """Return whether Gitea has finished processing a push, which it does asynchronously."""
         if self.server.ask("GET", self.path)["empty"]:
             return False
-        heads = [one["head"] for one in self.server.ask("GET", f"{self.path}/pulls?state=open")]
-        return all(one["sha"] == commit for one in heads if one["ref"] == branch)
+        heads = [pull["head"] for pull in self.server.ask("GET", f"{self.path}/pulls?state=open")]
+        return all(head["sha"] == commit for head in heads if head["ref"] == branch)
 
     def propose(self, branch: str) -> int:
-        """Open a pull request of a branch."""
-        asked = {"head": branch, "base": "main", "title": branch}
-        return int(self.server.ask("POST", f"{self.path}/pulls", asked)["number"])
+        """Open a pull request for a branch and return its number."""
+        body = {"head": branch, "base": "main", "title": branch}
+        return int(self.server.ask("POST", f"{self.path}/pulls", body)["number"])
 
     async def look(self) -> None:
-        """Look at the pull requests, as the leader does."""
+        """Process the open pull requests, as the leader does."""
         await self.plans.look(self.keeper.resource)
         assert not [*self.plans.alarms()]
 
     def comments(self, number: int) -> list[str]:
         return [
-            one["body"] for one in self.server.ask("GET", f"{self.path}/issues/{number}/comments")
+            comment["body"]
+            for comment in self.server.ask("GET", f"{self.path}/issues/{number}/comments")
         ]
 
     def states(self, commit: str) -> list[tuple[str, str]]:
-        """Of a commit, each with its words, the latest last."""
-        found = self.server.ask("GET", f"{self.path}/commits/{commit}/statuses?sort=oldest")
-        return [(one["status"], one["description"]) for one in found]
+        """Return a commit's statuses with their descriptions, oldest first."""
+        statuses = self.server.ask("GET", f"{self.path}/commits/{commit}/statuses?sort=oldest")
+        return [(status["status"], status["description"]) for status in statuses]
 
 
 @asynccontextmanager
-async def keeping(folder: Path, server: Gitea, name: str, **more: Any) -> AsyncIterator[Project]:
+async def keeping(folder: Path, server: Gitea, name: str, **fields: Any) -> AsyncIterator[Project]:
     async with open_door(folder / "node") as (door, client):
         keeper = Keeper(door, client, folder / "fetched")
         login = {"name": "gitea", "url": server.url, "username": USER, "password": server.token}
         await keeper.post("connections", login)
-        known = {"name": "ops", "url": f"/{USER}/{name}.git", "connection": "gitea"}
-        await keeper.post("repositories", known | {"forge": "gitea"} | more)
+        repository = {"name": "ops", "url": f"/{USER}/{name}.git", "connection": "gitea"}
+        await keeper.post("repositories", repository | {"forge": "gitea"} | fields)
         yield Project(folder, server, name, keeper)
 
 
@@ -99,7 +100,7 @@ def on(name: str, schedule: str = "@daily") -> str:
     return job(name, schedule, enabled="true")
 
 
-async def test_a_pull_request_says_what_it_changes_in_one_comment(
+async def test_the_plan_of_a_pull_request_is_posted_as_one_comment(
     server: Gitea, tmp_path: Path
 ) -> None:
     async with keeping(tmp_path, server, "one") as project:
@@ -122,7 +123,7 @@ async def test_a_pull_request_says_what_it_changes_in_one_comment(
 
         await project.look()
         assert project.states(head) == done, "nothing is said twice"
-        # What is merged meanwhile is no part of the plan, and that of others is not undone.
+        # Changes merged in the meantime are not part of the plan, and are not reverted by it.
         project.push("main", {"e.yaml": on("e")})
         await project.keeper.now()
         project.push("hourly", {"a.yaml": on("a", "@weekly")}, "hourly")
@@ -132,7 +133,9 @@ async def test_a_pull_request_says_what_it_changes_in_one_comment(
         assert "job/default/e" not in text
 
 
-async def test_a_pull_request_that_would_fail_says_why(server: Gitea, tmp_path: Path) -> None:
+async def test_a_pull_request_that_would_fail_gets_the_reason(
+    server: Gitea, tmp_path: Path
+) -> None:
     async with keeping(tmp_path, server, "two") as project:
         project.push("main", {f"{n}.yaml": on(f"j{n}") for n in range(12)})
         await project.keeper.look()
@@ -140,7 +143,7 @@ async def test_a_pull_request_that_would_fail_says_why(server: Gitea, tmp_path: 
         wrong = project.push("wrong", {"0.yaml": on("j0", evil), "bad.yaml": "kind: job\n  x"})
         number = project.propose("wrong")
         much = project.push("much", {f"{n}.yaml": None for n in range(11)})
-        other = project.propose("much")
+        second = project.propose("much")
         clash = project.push("clash", {"11.yaml": on("j11", "@weekly")})
         third = project.propose("clash")
         project.push("main", {"11.yaml": on("j11", "@hourly")})
@@ -148,20 +151,21 @@ async def test_a_pull_request_that_would_fail_says_why(server: Gitea, tmp_path: 
         assert [state for state, _ in project.states(wrong)] == ["pending", "failure"]
         assert "bad.yaml" in project.comments(number)[0]
         assert project.states(much)[-1][1].endswith("a person is asked first")
-        assert "a person is asked first" in project.comments(other)[0]
+        assert "a person is asked first" in project.comments(second)[0]
         assert "conflicts with main in 11.yaml" in project.states(clash)[-1][1]
         assert "conflicts with main" in project.comments(third)[0]
         project.push("wrong", {"bad.yaml": None}, "wrong")
         await project.look()
         (text,) = project.comments(number)
-        shown = project.server.ask("POST", "/markdown", {"Text": text, "Mode": "gfm"})
+        rendered = project.server.ask("POST", "/markdown", {"Text": text, "Mode": "gfm"})
         assert (
-            "<code>0.yaml: j0.schedule: &#39;@ann ![x](x.png) &lt;b&gt;#1&lt;/b&gt;&#39;" in shown
+            "<code>0.yaml: j0.schedule: &#39;@ann ![x](x.png) &lt;b&gt;#1&lt;/b&gt;&#39;"
+            in rendered
         )
-        assert "<img" not in shown
+        assert "<img" not in rendered
 
 
-async def test_what_others_change_is_offered_to_git_field_by_field(
+async def test_drift_is_proposed_as_a_pull_request_field_by_field(
     server: Gitea, tmp_path: Path
 ) -> None:
     async with keeping(tmp_path, server, "three", drift="offer") as project:
@@ -172,11 +176,13 @@ async def test_what_others_change_is_offered_to_git_field_by_field(
         await project.look()
         assert not project.server.ask("GET", f"{project.path}/pulls?state=open")
         changed = {"schedule": "@hourly", "description": "@ann's"}
-        answer = await keeper.client.patch("/api/v1/jobs/default/a", json=changed)
-        assert answer.is_success, answer.text
+        response = await keeper.client.patch("/api/v1/jobs/default/a", json=changed)
+        assert response.is_success, response.text
         await keeper.client.delete("/api/v1/jobs/default/c")
         (a, c) = (await keeper.status())["drifted"]
-        assert {one["field"]: (one["git"], one["here"], one["by"]) for one in a["fields"]} == {
+        assert {
+            field["field"]: (field["git"], field["here"], field["by"]) for field in a["fields"]
+        } == {
             "schedule": ("@daily", "@hourly", "anonymous"),
             "description": ("", "@ann's", "anonymous"),
         }
@@ -216,15 +222,15 @@ async def test_staging_is_promoted_to_production(server: Gitea, tmp_path: Path) 
         await keeper.look()
         project.push("staging", {"b.yaml": on("b")})
         path = "/api/v1/repositories/ops/-/promote"
-        said = (await keeper.client.post(path, json={"branch": "staging"})).json()["data"]
-        again = (await keeper.client.post(path, json={"branch": "staging"})).json()["data"]
+        first = (await keeper.client.post(path, json={"branch": "staging"})).json()["data"]
+        second = (await keeper.client.post(path, json={"branch": "staging"})).json()["data"]
         (pull,) = project.server.ask("GET", f"{project.path}/pulls?state=open")
-        assert said["url"] == again["url"] == pull["html_url"]
-        assert said["plan"]["summary"] == "1 created"
+        assert first["url"] == second["url"] == pull["html_url"]
+        assert first["plan"]["summary"] == "1 created"
         merged = await keeper.client.post(path, json={"branch": "staging", "merge": True})
         assert merged.is_success, merged.text
         status = await keeper.look()
         assert (status["commit"], keeper.jobs()) == (merged.json()["data"]["commit"], {"a", "b"})
         for wrong, code in (("main", 409), ("nowhere", 400), ("-x", 400)):
-            answer = await keeper.client.post(path, json={"branch": wrong, "merge": True})
-            assert answer.status_code == code, answer.text
+            response = await keeper.client.post(path, json={"branch": wrong, "merge": True})
+            assert response.status_code == code, response.text

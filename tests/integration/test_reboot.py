@@ -1,4 +1,4 @@
-"""A real node runs its `@reboot` jobs when it starts."""
+"""Tests that a real node runs its `@reboot` jobs when it starts."""
 
 import pytest
 

@@ -1,7 +1,7 @@
-"""Our fire times against recordings of real crons: Debian's daemon, robfig's in Go, and Quartz.
+"""Compares fire times with recordings of Debian's cron, robfig/cron (Go) and Quartz.
 
-`tests/recorders/` has the programs that recorded them. Every difference is wanted and named here;
-`docs/reference/schedules.md` tells people why.
+The recording programs are in `tests/recorders/`. Every difference is intentional and listed here.
+`docs/reference/schedules.md` gives the reasons.
 """
 
 from __future__ import annotations
@@ -39,17 +39,17 @@ ROBFIG_STEPS_IN_HOURS = {
     *("Australia/Lord_Howe", "Pacific/Chatham", "Antarctica/Troll"),
     *("Asia/Beirut", "America/Santiago", "Atlantic/Azores", "Africa/Cairo", "America/Havana"),
 }
-"""There it loses and invents fires: its walk to the next match adds whole hours and days."""
+"""Zones where robfig loses and invents fires, as it searches in whole hours and days."""
 
 QUARTZ_LOSES_FIRES = {
     *("America/Nuuk", "America/Scoresbysund", "Antarctica/Troll"),
     *("Australia/Lord_Howe", "Pacific/Chatham"),
 }
-"""Around a gap it leaves out fires at times that exist."""
+"""Zones where Quartz omits fires at valid times around a daylight saving gap."""
 
 
 def rows(name: str) -> Iterator[dict[str, Any]]:
-    """The rows; offsets changed in many countries, so they hold for one release of the zones."""
+    """Yield the rows of a recording, which is valid for one tzdata release only."""
     with gzip.open(DATA / f"{name}.jsonl.gz", "rt") as lines:
         head = json.loads(next(lines))
         release = version("tzdata").replace(".", "")  # 2026.6 is 2026f
@@ -59,7 +59,7 @@ def rows(name: str) -> Iterator[dict[str, Any]]:
 
 
 def meant(row: dict[str, Any], dialect: Dialect, dst: DstPolicy) -> Schedule | str:
-    """The schedule of a row, or why it is refused."""
+    """Return the schedule of a row, or the error message if it is rejected."""
     timing = Timing(text=row["e"], timezone=row.get("z", "UTC"), dialect=dialect, dst=dst)
     try:
         return schedule_of(timing)
@@ -68,17 +68,17 @@ def meant(row: dict[str, Any], dialect: Dialect, dst: DstPolicy) -> Schedule | s
 
 
 def fires(schedule: Schedule, row: dict[str, Any]) -> list[int]:
-    """The fires that the row tells, as we see them, in seconds."""
+    """Return our fire times for the period of a row, in seconds."""
     start, count = row["at"] * SECOND_US, len(row["next"])
     if "until" in row:
-        found = schedule.between(start, row["until"] * SECOND_US, 60)
+        instants = schedule.between(start, row["until"] * SECOND_US, 60)
     else:
-        found = schedule.between(start, 1 << 62, count) if count else []
-    return [fire // SECOND_US for fire in found]
+        instants = schedule.between(start, 1 << 62, count) if count else []
+    return [fire // SECOND_US for fire in instants]
 
 
 @pytest.mark.slow
-def test_debian_never_disagrees() -> None:
+def test_fire_times_match_debian() -> None:
     """136,578 cases over all zones and their changes of offset since 1990."""
     cases, zones = 0, set()
     for row in rows("debian"):
@@ -87,13 +87,13 @@ def test_debian_never_disagrees() -> None:
         for text, expected in row["cases"]:
             cases += 1
             schedule = schedule_of(Timing(text=text, timezone=row["z"]))
-            found = [(fire - start) / SECOND_US / 60 for fire in schedule.between(start, until)]
-            assert found == expected, (row["z"], row["at"], text)
+            actual = [(fire - start) / SECOND_US / 60 for fire in schedule.between(start, until)]
+            assert actual == expected, (row["z"], row["at"], text)
     assert cases > 100_000
     assert len(zones) == 597
 
 
-def test_robfig_takes_and_fires_what_we_do() -> None:
+def test_accepted_expressions_and_fire_times_match_robfig() -> None:
     same = Counter[str]()
     for row in rows("robfig"):
         if "every" in row:
@@ -101,26 +101,28 @@ def test_robfig_takes_and_fires_what_we_do() -> None:
         dialect = Dialect.ROBFIG if row.get("s") else Dialect.KUBERNETES
         schedule = meant(row, dialect, DstPolicy.BOTH)
         if isinstance(schedule, str):
-            assert "error" in row or any(fault in schedule for fault in ROBFIG_REFUSED_BY_US), row
+            assert "error" in row or any(message in schedule for message in ROBFIG_REFUSED_BY_US), (
+                row
+            )
             same["refused"] += 1
         elif "error" in row:
-            # Without seconds ours is the dialect kubernetes; H is our own; case and blanks of a
-            # descriptor are not told apart.
+            # Without seconds we use the kubernetes dialect. H is our own extension, and we ignore
+            # case and whitespace in descriptors.
             assert "H" in row["e"] or "@" in row["e"] or len(row["e"].split()) == 5, row
         elif row["z"] not in ROBFIG_STEPS_IN_HOURS:
-            found = fires(schedule, row)
-            assert found == row["next"], row
+            actual = fires(schedule, row)
+            assert actual == row["next"], row
             same["fires"] += 1
     assert same["fires"] > 30_000
     assert same["refused"] > 1_000
 
 
-def test_quartz_takes_and_fires_what_we_do() -> None:
+def test_accepted_expressions_and_fire_times_match_quartz() -> None:
     same = Counter[str]()
     for row in rows("quartz"):
         schedule = meant(row, Dialect.QUARTZ, DstPolicy.SKIP)
         if isinstance(schedule, str):
-            # What we refuse and Quartz takes, it takes by dropping part of what was written.
+            # Quartz accepts some expressions that we reject, but only by ignoring part of them.
             same["refused"] += 1
         elif "error" in row or "throws" in row:
             assert (
@@ -128,11 +130,11 @@ def test_quartz_takes_and_fires_what_we_do() -> None:
                 or "L" in row["e"].upper()
             ), row
         elif "until" not in row:
-            # It loses fires of a W day that has several, and of an L-n beside other days.
-            found = fires(schedule, row)
+            # Quartz loses fires on a W day that has several, and for L-n combined with other days.
+            actual = fires(schedule, row)
             is_lossy = "W" in row["e"].upper() or re.search(r"L-\d+,|,L-\d", row["e"].upper())
-            assert found == row["next"] or is_lossy, row
-            same["utc"] += found == row["next"]
+            assert actual == row["next"] or is_lossy, row
+            same["utc"] += actual == row["next"]
         elif row["z"] not in QUARTZ_LOSES_FIRES and "W" not in row["e"].upper():
             assert walls(row, fires(schedule, row)) == walls(row, row["next"]), row
             same["zones"] += 1
@@ -141,10 +143,12 @@ def test_quartz_takes_and_fires_what_we_do() -> None:
 
 
 def walls(row: dict[str, Any], instants: list[int]) -> list[datetime]:
-    """What the clock shows: of a repeated hour Quartz runs the second pass, and we the first."""
+    """Return wall-clock times: in a repeated hour Quartz runs the second pass, we the first."""
     zone = ZoneInfo(row["z"])
-    shown = {datetime.fromtimestamp(at, zone).replace(tzinfo=None) for at in instants}
-    if len(row["next"]) == 60:  # cut: both end at the same time of the clock at the latest
+    local_times = {
+        datetime.fromtimestamp(instant, zone).replace(tzinfo=None) for instant in instants
+    }
+    if len(row["next"]) == 60:  # truncated recording: compare only up to its last wall-clock time
         last = datetime.fromtimestamp(row["next"][-1], zone).replace(tzinfo=None)
-        shown = {wall for wall in shown if wall < last}
-    return sorted(shown)
+        local_times = {wall for wall in local_times if wall < last}
+    return sorted(local_times)

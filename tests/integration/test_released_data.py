@@ -1,7 +1,7 @@
-"""The data directory and the backup that each release wrote still open, with nothing lost.
+"""Tests that the data directory and backup of each release open with nothing lost.
 
 The node's clock is ten years ahead, so the tests behave the same as the recordings age. The node
-starts held, and its targets are changed to a server of the test before it may run anything.
+starts in standby, and its targets are changed to a test server before it may run anything.
 """
 
 import json
@@ -70,13 +70,13 @@ def restored(request, tmp_path_factory):
 
 
 def losses(old, new, path):
-    """Lists the recorded values that the current response lacks. It may have additional ones."""
+    """Yield the recorded values that the current response lacks. Additions are allowed."""
     if isinstance(old, dict) and isinstance(new, dict):
         for key in old.keys() - VOLATILE:
             yield from losses(old[key], new.get(key, "(absent)"), f"{path} > {key}")
     elif isinstance(old, list) and isinstance(new, list):
         for item in old:
-            candidates = (list(losses(item, other, path)) for other in new)
+            candidates = (list(losses(item, new_item, path)) for new_item in new)
             yield from min(candidates, key=len, default=[f"{path} lacks {item!r}"])
     elif old != new:
         yield f"{path} was {old!r} and is {new!r}"
@@ -99,12 +99,12 @@ def test_a_lost_item_or_a_changed_field_is_noticed():
 
 
 def test_everything_that_the_release_returned_is_still_returned(restored):
-    found = [
+    lost = [
         loss
         for path, response in restored.expected["responses"].items()
         for loss in losses(response, restored.call("GET", path), path)
     ]
-    assert found == []
+    assert lost == []
 
 
 def test_a_user_can_still_log_in(restored):

@@ -1,4 +1,4 @@
-"""The protocol that writes reports keeps what every dispatcher promises."""
+"""Tests that the report protocol meets the contract of every dispatcher."""
 
 from __future__ import annotations
 
@@ -58,19 +58,19 @@ class Bench:
 
 @pytest.fixture
 def bench(tmp_path: Path) -> Iterator[Bench]:
-    made = Bench(tmp_path)
-    yield made
-    made.reporter.close()
-    made.worker.stop(0)
+    instance = Bench(tmp_path)
+    yield instance
+    instance.reporter.close()
+    instance.worker.stop(0)
 
 
 def exported(folder: Path) -> None:
-    """As if a node with an empty history had just exported it, for a long time to come."""
+    """Mark an empty history as exported up to a time far in the future."""
     text = json.dumps({"index": 7, "as_of_us": 1 << 61})
     (folder / "progress.json").write_text(text, encoding="utf-8")
 
 
-def test_a_report_leaves_its_record_and_its_steps(bench: Bench, tmp_path: Path) -> None:
+def test_a_report_run_stores_its_record_and_steps(bench: Bench, tmp_path: Path) -> None:
     exported(tmp_path)
     bench.send("exe_1", report={"tags": {"team": "x" * 990}})
     wait_for(lambda: bench.results, what="the report is written")
@@ -86,7 +86,7 @@ def test_a_report_leaves_its_record_and_its_steps(bench: Bench, tmp_path: Path) 
     ]
 
 
-def test_an_unknown_report_fails_by_its_name(bench: Bench, tmp_path: Path) -> None:
+def test_an_unknown_report_kind_is_named_in_the_error(bench: Bench, tmp_path: Path) -> None:
     exported(tmp_path)
     bench.send("exe_1", report={"kind": "weakly"})
     wait_for(lambda: bench.results, what="it ends")
@@ -94,8 +94,8 @@ def test_an_unknown_report_fails_by_its_name(bench: Bench, tmp_path: Path) -> No
     assert "weakly" in bench.results[0].error
 
 
-def test_what_does_not_come_in_time_is_a_time_out(bench: Bench) -> None:
-    bench.send("exe_1", timeout="1s")  # nothing is exported, so that it waits
+def test_a_report_that_takes_too_long_times_out(bench: Bench) -> None:
+    bench.send("exe_1", timeout="1s")  # nothing is exported, so the report waits
     wait_for(lambda: bench.results, what="it ends")
     assert bench.results[0].outcome is AttemptOutcome.TIMEOUT
 
@@ -108,4 +108,4 @@ def test_an_attempt_that_is_cancelled_is_not_reported(bench: Bench, tmp_path: Pa
     exported(tmp_path)
     bench.send("exe_2")
     wait_for(lambda: bench.results, what="the next one is written")
-    assert [one.execution_id for one in bench.results] == ["exe_2"]
+    assert [result.execution_id for result in bench.results] == ["exe_2"]

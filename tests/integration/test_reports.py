@@ -1,4 +1,4 @@
-"""Reports of a real node over a known history: the numbers are those of SQL, in every form."""
+"""Tests that the reports of a real node agree with SQL, in every format."""
 
 from __future__ import annotations
 
@@ -30,13 +30,13 @@ def asked(node: Node, sql: str) -> Any:
     return node.request("POST", "/api/v1/sql", json={"sql": sql})["rows"]
 
 
-def written(node: Node, kind: str, more: str = "") -> dict[str, Any]:
-    found: dict[str, Any] = node.request("GET", f"/api/v1/reports/{kind}?{more}")
-    return found
+def written(node: Node, kind: str, query: str = "") -> dict[str, Any]:
+    report: dict[str, Any] = node.request("GET", f"/api/v1/reports/{kind}?{query}")
+    return report
 
 
 def chosen(report: dict[str, Any]) -> str:
-    """The condition that the report's runs fulfil, in SQL of the same history."""
+    """Return the SQL condition that selects the runs of a report."""
     began = "coalesce(started_at, scheduled_time)"
     return (
         f"{began} >= TIMESTAMP '{report['since'][:19]}' AND {began} < TIMESTAMP "
@@ -45,12 +45,12 @@ def chosen(report: dict[str, Any]) -> str:
 
 
 def figures(report: dict[str, Any]) -> dict[str, Any]:
-    return {one["title"]: one["value"] for one in report["figures"]}
+    return {figure["title"]: figure["value"] for figure in report["figures"]}
 
 
 def table(report: dict[str, Any], name: str) -> list[list[Any]]:
-    tables = [one for section in report["sections"] for one in section["tables"]]
-    rows: list[list[Any]] = next(one["rows"] for one in tables if one["name"] == name)
+    tables = [entry for section in report["sections"] for entry in section["tables"]]
+    rows: list[list[Any]] = next(entry["rows"] for entry in tables if entry["name"] == name)
     return rows
 
 
@@ -67,7 +67,7 @@ def test_the_weekly_report_counts_what_sql_counts(node: Node) -> None:
     assert sum(row[1] for row in table(report, "days")) == runs
 
 
-def test_the_failures_are_grouped_by_what_they_share(node: Node) -> None:
+def test_failures_are_grouped_by_cause_host_and_job(node: Node) -> None:
     report = written(node, "failures")
     causes, hosts = table(report, "by_cause"), table(report, "by_host")
     assert causes
@@ -77,15 +77,15 @@ def test_the_failures_are_grouped_by_what_they_share(node: Node) -> None:
     assert sum(row[1] for row in table(report, "jobs")) == total
 
 
-def test_the_error_budget_is_what_the_objective_leaves(node: Node) -> None:
+def test_the_error_budget_follows_from_the_objective(node: Node) -> None:
     report = written(node, "reliability", "slo=0.9")
-    found = figures(report)
+    values = figures(report)
     judged = sum(row[1] for row in table(report, "jobs"))
-    assert found["Objective"] == 0.9
-    assert found["Budget spent"] == pytest.approx(found["Failures"] / (judged * 0.1))
+    assert values["Objective"] == 0.9
+    assert values["Budget spent"] == pytest.approx(values["Failures"] / (judged * 0.1))
 
 
-def test_capacity_knows_the_busiest_hour(node: Node) -> None:
+def test_the_capacity_report_finds_the_busiest_hour(node: Node) -> None:
     report = written(node, "capacity")
     ((hour, runs),) = asked(
         node,
@@ -96,36 +96,36 @@ def test_capacity_knows_the_busiest_hour(node: Node) -> None:
     assert busiest[:2] == [hour, runs]
 
 
-def test_days_are_those_of_the_zone_asked_for(node: Node) -> None:
-    there = written(node, "weekly", "zone=Asia/Tokyo")
+def test_days_use_the_requested_time_zone(node: Node) -> None:
+    report = written(node, "weekly", "zone=Asia/Tokyo")
     ((runs,),) = asked(
         node,
-        f"SELECT count(*) FROM executions WHERE {chosen(there)} AND coalesce(started_at, "
-        f"scheduled_time) + INTERVAL 9 HOUR < TIMESTAMP '{table(there, 'days')[1][0]}'",
+        f"SELECT count(*) FROM executions WHERE {chosen(report)} AND coalesce(started_at, "
+        f"scheduled_time) + INTERVAL 9 HOUR < TIMESTAMP '{table(report, 'days')[1][0]}'",
     )
-    assert table(there, "days")[0][1] == runs
+    assert table(report, "days")[0][1] == runs
 
 
-def test_filters_choose_runs_of_one_job(node: Node) -> None:
+def test_the_job_filter_selects_one_job(node: Node) -> None:
     report = written(node, "weekly", "job=demo/report-build")
     assert [row[0] for row in table(report, "jobs")] == ["demo/report-build"]
 
 
 @pytest.mark.parametrize("kind", ["weekly", "reliability", "failures", "capacity"])
-def test_each_form_opens_and_says_the_same(node: Node, kind: str) -> None:
+def test_each_format_opens_and_has_the_same_content(node: Node, kind: str) -> None:
     report = written(node, kind)
     span = f"from={report['since']}&to={report['until']}"
 
     def form(name: str) -> bytes:
-        answer = HTTP.get(f"{node.url}/api/v1/reports/{kind}?{span}&format={name}", timeout=120)
-        assert answer.status_code == 200, answer.text
-        return answer.content
+        response = HTTP.get(f"{node.url}/api/v1/reports/{kind}?{span}&format={name}", timeout=120)
+        assert response.status_code == 200, response.text
+        return response.content
 
     assert report["title"] in form("html").decode()
     pages = pypdf.PdfReader(io.BytesIO(form("pdf"))).pages
     assert report["title"] in pages[0].extract_text()
     book = openpyxl.load_workbook(io.BytesIO(form("xlsx")))
-    names = [one["name"] for section in report["sections"] for one in section["tables"]]
+    names = [entry["name"] for section in report["sections"] for entry in section["tables"]]
     assert book.sheetnames == ["summary", *names]
 
 
@@ -140,25 +140,25 @@ def test_each_form_opens_and_says_the_same(node: Node, kind: str) -> None:
         ("weekly?format=csv&table=dais", "table", "days"),
     ],
 )
-def test_what_is_wrong_is_named_with_what_would_be_right(
+def test_an_invalid_parameter_is_named_with_a_hint(
     node: Node, query: str, field: str, right: str
 ) -> None:
-    answer = HTTP.get(f"{node.url}/api/v1/reports/{query}", timeout=120)
-    assert answer.status_code == 400
-    (detail,) = answer.json()["error"]["details"]
+    response = HTTP.get(f"{node.url}/api/v1/reports/{query}", timeout=120)
+    assert response.status_code == 400
+    (detail,) = response.json()["error"]["details"]
     assert detail["field"] == field
     assert right in detail["hint"]
 
 
-def test_a_report_that_is_none_is_not_found(node: Node) -> None:
-    answer = HTTP.get(f"{node.url}/api/v1/reports/weakly", timeout=120)
-    assert answer.status_code == 404
-    assert "weekly" in json.dumps(answer.json())
+def test_an_unknown_report_is_not_found(node: Node) -> None:
+    response = HTTP.get(f"{node.url}/api/v1/reports/weakly", timeout=120)
+    assert response.status_code == 404
+    assert "weekly" in json.dumps(response.json())
 
 
 def test_saved_queries_count_past_runs_on_the_days_on_which_they_ended(node: Node) -> None:
     query = node.request("GET", "/api/v1/queries/runs-per-day")
-    answer = node.request(
+    result = node.request(
         "POST", "/api/v1/sql", json={"sql": query["sql"], "parameters": {"days": 7}}
     )
-    assert len({row[0] for row in answer["rows"]}) in (7, 8)
+    assert len({row[0] for row in result["rows"]}) in (7, 8)

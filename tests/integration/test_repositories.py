@@ -1,4 +1,4 @@
-"""The cluster keeps to a Git repository, and removes nothing by accident."""
+"""Tests that the cluster syncs from a Git repository and deletes nothing by accident."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ pytestmark = pytest.mark.external
 
 
 def made_key(folder: Path) -> Path:
-    """A key of SSH; its public half is beside it."""
+    """Generate an SSH key pair and return the path of the private key."""
     key = folder / "key"
     subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True)
     return key
@@ -35,12 +35,12 @@ async def keeping(folder: Path, **repository: Any) -> AsyncIterator[tuple[GitSer
             keeper = Keeper(door, client, folder / "fetched")
             login = {"name": "forge", "url": forge.url, "username": USER, "password": TOKEN}
             await keeper.post("connections", login)
-            known = {"name": "ops", "url": "/jobs.git", "connection": "forge"}
-            await keeper.post("repositories", known | repository)
+            defaults = {"name": "ops", "url": "/jobs.git", "connection": "forge"}
+            await keeper.post("repositories", defaults | repository)
             yield forge, keeper
 
 
-async def test_commits_create_change_and_remove_things(tmp_path: Path) -> None:
+async def test_commits_create_change_and_remove_resources(tmp_path: Path) -> None:
     async with keeping(tmp_path) as (forge, keeper):
         rule = "kind: semaphore\nname: warehouse\npermits: 2\n"
         pod = "apiVersion: v1\nkind: Pod\nname: x\n"
@@ -52,31 +52,33 @@ async def test_commits_create_change_and_remove_things(tmp_path: Path) -> None:
         assert keeper.jobs() == {"a", "b"}
         forge.commit({"a.yaml": job("a", "@hourly")})
         await keeper.now()
-        (left,) = keeper.door.store.view.jobs()
-        assert (left.name, left.spec.schedule, left.version) == ("a", "@hourly", 2)
-        assert left.updated_by == "repository:ops"
+        (remaining,) = keeper.door.store.view.jobs()
+        assert (remaining.name, remaining.spec.schedule, remaining.version) == ("a", "@hourly", 2)
+        assert remaining.updated_by == "repository:ops"
 
 
-async def test_what_others_change_is_set_back_or_shown(tmp_path: Path) -> None:
+async def test_drift_is_reported_and_reverted(tmp_path: Path) -> None:
     async with keeping(tmp_path) as (forge, keeper):
         forge.commit({"a.yaml": job("a"), "b.yaml": job("b")})
         await keeper.look()
         edited = {"name": "a", "schedule": "@weekly", "webhook": {"url": "http://127.0.0.1:9/"}}
-        answer = await keeper.client.put("/api/v1/jobs/default/a", json=edited)
-        assert answer.is_success, answer.text
+        response = await keeper.client.put("/api/v1/jobs/default/a", json=edited)
+        assert response.is_success, response.text
         await keeper.client.delete("/api/v1/jobs/default/b")
-        assert {one["thing"] for one in (await keeper.status())["drifted"]} == {
+        assert {drift["thing"] for drift in (await keeper.status())["drifted"]} == {
             "job/default/a",
             "job/default/b",
         }
         assert not (await keeper.look())["drifted"]
-        assert {(one.name, one.spec.schedule) for one in keeper.door.store.view.jobs()} == {
+        assert {
+            (stored.name, stored.spec.schedule) for stored in keeper.door.store.view.jobs()
+        } == {
             ("a", "@daily"),
             ("b", "@daily"),
         }
 
 
-async def test_much_is_removed_only_once_a_person_agrees(tmp_path: Path) -> None:
+async def test_a_mass_deletion_needs_approval(tmp_path: Path) -> None:
     async with keeping(tmp_path) as (forge, keeper):
         forge.commit({f"{n}.yaml": job(f"j{n}") for n in range(12)})
         await keeper.look()
@@ -93,7 +95,7 @@ async def test_much_is_removed_only_once_a_person_agrees(tmp_path: Path) -> None
         assert keeper.jobs() == {"j11"}
 
 
-async def test_a_faulty_commit_changes_nothing_and_says_why(tmp_path: Path) -> None:
+async def test_an_invalid_commit_changes_nothing_and_reports_the_error(tmp_path: Path) -> None:
     async with keeping(tmp_path) as (forge, keeper):
         good = forge.commit({"a.yaml": job("a")})
         await keeper.look()
@@ -101,7 +103,7 @@ async def test_a_faulty_commit_changes_nothing_and_says_why(tmp_path: Path) -> N
         status = await keeper.now()
         assert (status["state"], status["commit"]) == ("failing", good)
         assert "b.yaml" in status["fault"]
-        assert [one.spec.schedule for one in keeper.door.store.view.jobs()] == ["@daily"]
+        assert [stored.spec.schedule for stored in keeper.door.store.view.jobs()] == ["@daily"]
         forge.commit({"b.yaml": job("b", "every now and then")})
         assert "b.yaml: b.schedule" in (await keeper.now())["fault"]
         forge.commit({"b.yaml": job("b", namespace="finance")})
@@ -110,7 +112,7 @@ async def test_a_faulty_commit_changes_nothing_and_says_why(tmp_path: Path) -> N
         assert (await keeper.now())["state"] == "synced"
 
 
-async def test_only_commits_count_that_a_signer_has_signed(tmp_path: Path) -> None:
+async def test_only_commits_signed_by_an_allowed_signer_are_applied(tmp_path: Path) -> None:
     key = made_key(tmp_path)
     signers = f"ann@example.com {key.with_suffix('.pub').read_text()}"
     async with keeping(tmp_path, signers=signers) as (forge, keeper):
@@ -124,7 +126,7 @@ async def test_only_commits_count_that_a_signer_has_signed(tmp_path: Path) -> No
         assert keeper.jobs() == {"a", "b"}
 
 
-async def test_a_repository_is_read_over_ssh_from_a_server_that_is_known(tmp_path: Path) -> None:
+async def test_ssh_sync_verifies_the_host_key(tmp_path: Path) -> None:
     key, host = made_key(tmp_path), sshd(tmp_path / "host", "unused")
     (host.folder / "authorized_keys").write_text(key.with_suffix(".pub").read_text())
     host.start()
@@ -135,40 +137,42 @@ async def test_a_repository_is_read_over_ssh_from_a_server_that_is_known(tmp_pat
             login = {"url": f"ssh://127.0.0.1:{host.port}", "username": "ann"}
             login |= {"private_key": key.read_text(), "host_keys": named}
             await keeper.post("connections", login | {"name": "host"})
-            known = {"name": "ops", "url": str(forge.tree), "connection": "host"}
-            answer = await keeper.client.put("/api/v1/repositories/ops", json=known)
-            assert answer.is_success, answer.text
+            repository = {"name": "ops", "url": str(forge.tree), "connection": "host"}
+            response = await keeper.client.put("/api/v1/repositories/ops", json=repository)
+            assert response.is_success, response.text
             status = await keeper.look()
             assert (status["state"], keeper.jobs()) == ("synced", {"a"}), status
-            other = {"host_keys": named.replace(str(host.port), "1")}
-            answer = await keeper.client.put(
-                "/api/v1/connections/host", json=login | other | {"name": "host"}
+            wrong_host = {"host_keys": named.replace(str(host.port), "1")}
+            response = await keeper.client.put(
+                "/api/v1/connections/host", json=login | wrong_host | {"name": "host"}
             )
-            assert answer.is_success, answer.text
+            assert response.is_success, response.text
             forge.commit({"b.yaml": job("b")})
             assert "verification failed" in (await keeper.now())["fault"]
     finally:
         host.stop()
 
 
-async def test_a_signed_push_has_the_repository_looked_at(tmp_path: Path) -> None:
+async def test_a_signed_push_webhook_requests_a_sync(tmp_path: Path) -> None:
     async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
         await door.keyring.ready()
-        known = {"name": "ops", "url": "https://git.example.com/a.git"}
+        repository = {"name": "ops", "url": "https://git.example.com/a.git"}
         hook = {"webhook": "github", "secret": "s3cret"}
-        answer = await client.post("/api/v1/repositories", json=known | hook, headers=bearer(ADMIN))
-        assert answer.is_success, answer.text
+        response = await client.post(
+            "/api/v1/repositories", json=repository | hook, headers=bearer(ADMIN)
+        )
+        assert response.is_success, response.text
         path, body = "/hooks/-/repositories/ops", b"{}"
         assert (await client.post(path, content=body)).status_code == 401
         assert not door.store.view.synced("ops").asked_us
         digest = hmac.digest(b"s3cret", body, "sha256").hex()
         signed = {"X-Hub-Signature-256": f"sha256={digest}"}
-        answer = await client.post(path, content=body, headers=signed)
-        assert answer.status_code == 202, answer.text
+        response = await client.post(path, content=body, headers=signed)
+        assert response.status_code == 202, response.text
         assert door.store.view.synced("ops").asked_us
 
 
-async def test_a_login_that_is_wrong_is_told_without_its_token(tmp_path: Path) -> None:
+async def test_a_failed_login_is_reported_without_the_token(tmp_path: Path) -> None:
     async with keeping(tmp_path) as (forge, keeper):
         forge.commit({"a.yaml": job("a")})
         wrong = {"name": "forge", "url": forge.url, "username": USER, "password": "wr0ng"}
@@ -182,22 +186,22 @@ async def test_a_login_that_is_wrong_is_told_without_its_token(tmp_path: Path) -
 async def test_edits_on_both_sides_converge(tmp_path: Path, seed: int) -> None:
     chosen = random.Random(seed)
     async with keeping(tmp_path, removals=100) as (forge, keeper):
-        wanted: dict[str, str] = {}
+        expected: dict[str, str] = {}
         for _ in range(6):
             for name in chosen.sample("abcdefgh", 3):
-                if name in wanted and chosen.random() < 0.4 and len(wanted) > 2:
-                    del wanted[name]
+                if name in expected and chosen.random() < 0.4 and len(expected) > 2:
+                    del expected[name]
                 else:
-                    wanted[name] = chosen.choice(["@daily", "@hourly", "@weekly"])
-            there = {path.stem for path in forge.tree.glob("*.yaml")}
-            files = {f"{name}.yaml": job(name, text) for name, text in wanted.items()}
-            forge.commit(files | {f"{name}.yaml": None for name in there - wanted.keys()})
-            for one in chosen.sample([*keeper.jobs()], min(2, len(keeper.jobs()))):
-                await keeper.client.delete(f"/api/v1/jobs/default/{one}")
+                    expected[name] = chosen.choice(["@daily", "@hourly", "@weekly"])
+            in_git = {path.stem for path in forge.tree.glob("*.yaml")}
+            files = {f"{name}.yaml": job(name, text) for name, text in expected.items()}
+            forge.commit(files | {f"{name}.yaml": None for name in in_git - expected.keys()})
+            for job_name in chosen.sample([*keeper.jobs()], min(2, len(keeper.jobs()))):
+                await keeper.client.delete(f"/api/v1/jobs/default/{job_name}")
             status = await keeper.now()
             if status["state"] == "asking":
                 await keeper.post("repositories/ops/-/sync", {"agreed": status["tried"]})
                 status = await keeper.look()
             assert status["state"] == "synced", status
-            found = {one.name: one.spec.schedule for one in keeper.door.store.view.jobs()}
-            assert found == wanted
+            actual = {stored.name: stored.spec.schedule for stored in keeper.door.store.view.jobs()}
+            assert actual == expected

@@ -1,4 +1,4 @@
-"""Git sync never reports `synced` while it skips, duplicates or fails to remove something."""
+"""Tests that Git sync is never `synced` after a skip, duplicate or failed removal."""
 
 from __future__ import annotations
 
@@ -46,8 +46,8 @@ async def test_resources_are_removed_before_what_they_refer_to(tmp_path):
         await keeper.post("triggers", {"name": "manual", "job": "b"})
         await keeper.now()
         await keeper.post("repositories/ops/-/sync", {"agreed": commit})
-        fault = (await keeper.look())["fault"]
-        assert fault.startswith("job/default/b: cannot be removed: the trigger default/manual")
+        error = (await keeper.look())["fault"]
+        assert error.startswith("job/default/b: cannot be removed: the trigger default/manual")
         assert (keeper.jobs(), keeper.door.store.view.resources("semaphore")) == ({"b"}, [])
         await keeper.client.delete("/api/v1/triggers/manual")
         assert ((await keeper.now())["state"], keeper.jobs()) == ("synced", set())
@@ -167,8 +167,8 @@ async def test_an_upgrade_does_not_enable_a_job_that_was_disabled_before(tmp_pat
         commit = forge.commit({f"{name}.yaml": job(name, enabled="true") for name in "ab"})
         await keeper.look()
         short = {
-            key: SyncedResource(held.version, ".".join(held.digest.split(".")[:2]))
-            for key, held in store.view.synced("ops").things.items()
+            key: SyncedResource(synced.version, ".".join(synced.digest.split(".")[:2]))
+            for key, synced in store.view.synced("ops").things.items()
         }
         store.apply(NoteSync(epoch=store.view.epoch, repository="ops", commit=commit, kept=short))
         await keeper.post("jobs/default/a/disable", None)

@@ -1,7 +1,7 @@
-"""Jobs full of secrets run on a real node, and everything that it keeps and gives is searched.
+"""Runs jobs with secrets on a real node, then searches its files and responses for them.
 
-One has them in its own text; it is shown where it is edited. The others name them, and nothing of
-those is anywhere: each begins with `oriole`.
+One job has inline secrets, and its body is shown where the job is edited. The other jobs refer to
+secrets by name. Those values all start with `oriole` and must not appear anywhere.
 """
 
 from __future__ import annotations
@@ -47,7 +47,7 @@ PLACES = [
     "/metrics",
 ]
 EDITED = set(PLACES[:3])
-"""A job's body is shown where it is edited, as it was written."""
+"""Paths that return a job's body as written, for editing."""
 TABLES = ["executions", "attempts", "steps", "jobs", "job_versions", "audit"]
 
 
@@ -58,8 +58,8 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="module")
 def collector() -> Iterator[Collector]:
-    with closing(Collector()) as made:
-        yield made
+    with closing(Collector()) as instance:
+        yield instance
 
 
 @pytest.fixture(scope="module")
@@ -109,17 +109,17 @@ def _sql(node: Any, sql: str) -> Any:
 
 
 @pytest.mark.parametrize("path", PLACES)
-def test_no_answer_holds_a_secret(node: Cluster, path: str) -> None:
+def test_no_response_contains_a_secret(node: Cluster, path: str) -> None:
     text = httpx.get(node.leader().url + path).text
     if path in EDITED:
         text = text.replace(json.dumps(json.dumps({"password": SECRET}))[1:-1], "")
     assert SECRET not in text
 
 
-def test_an_execution_holds_no_secret_and_shows_that_there_were_some(node: Cluster) -> None:
+def test_an_execution_shows_secrets_as_redacted(node: Cluster) -> None:
     leader = node.leader()
-    found = leader.request("GET", "/api/v1/executions?status=success")["executions"][0]
-    detail = leader.request("GET", f"/api/v1/executions/{found['id']}")
+    execution = leader.request("GET", "/api/v1/executions?status=success")["executions"][0]
+    detail = leader.request("GET", f"/api/v1/executions/{execution['id']}")
     assert SECRET not in json.dumps(detail)
     assert detail["request"]["headers"] == {"X-Api-Key": "***"}
     assert json.loads(detail["request"]["body"]) == {"password": "***"}
@@ -127,16 +127,16 @@ def test_an_execution_holds_no_secret_and_shows_that_there_were_some(node: Clust
 
 
 @pytest.mark.parametrize("table", TABLES)
-def test_no_table_holds_a_secret(node: Cluster, table: str) -> None:
-    answer = json.dumps(_sql(node.leader(), f"SELECT * FROM {table}"))
+def test_no_table_contains_a_secret(node: Cluster, table: str) -> None:
+    text = json.dumps(_sql(node.leader(), f"SELECT * FROM {table}"))
     written = json.dumps(json.dumps({"password": SECRET}))[1:-1]
-    for _ in range(3):  # the body lies in a JSON column, in a JSON answer
-        answer = answer.replace(written, "")
+    for _ in range(3):  # the body is nested in a JSON column in a JSON response
+        text = text.replace(written, "")
         written = json.dumps(written)[1:-1]
-    assert SECRET not in answer
+    assert SECRET not in text
 
 
-def test_neither_the_log_of_the_node_nor_the_exported_files_hold_a_secret(node: Cluster) -> None:
+def test_neither_the_log_nor_exported_files_contain_a_secret(node: Cluster) -> None:
     leader = node.leader()
     assert SECRET not in leader.log()
     files = list(Path(leader.data_dir, "export").rglob("*.parquet"))
@@ -148,7 +148,7 @@ def test_neither_the_log_of_the_node_nor_the_exported_files_hold_a_secret(node: 
 
 
 class Echo:
-    """Repeats all that it hears, with the status that the path begins with; below /held nothing."""
+    """An echo server whose status comes from the path. It never responds under /held."""
 
     def __init__(self, files: tuple[Path, Path], authority: Authority) -> None:
         self.heard: list[str] = []
@@ -159,17 +159,17 @@ class Echo:
 
             def do_POST(self) -> None:
                 body = self.rfile.read(int(self.headers["Content-Length"])).decode()
-                said = f"{self.path}\n{self.headers}\n{body}"
-                echo.heard.append(said)
+                echoed = f"{self.path}\n{self.headers}\n{body}"
+                echo.heard.append(echoed)
                 status = self.path.split("/")[1].partition("?")[0]
                 if status == "held":
-                    self.rfile.read(1)  # until the caller leaves
+                    self.rfile.read(1)  # block until the client disconnects
                     return
                 self.send_response(int(status))
                 self.send_header("X-Heard", self.headers.get("Authorization", ""))
-                self.send_header("Content-Length", str(len(said)))
+                self.send_header("Content-Length", str(len(echoed)))
                 self.end_headers()
-                self.wfile.write(said.encode())
+                self.wfile.write(echoed.encode())
 
             def log_message(self, *_: object) -> None:
                 pass
@@ -193,8 +193,10 @@ class Echo:
 
 
 @pytest.mark.external
-def test_what_jobs_only_name_is_nowhere(node: Cluster, folder: Path, collector: Collector) -> None:
-    """The last test: it ends the node, to look at what it leaves."""
+def test_referenced_secrets_appear_nowhere(
+    node: Cluster, folder: Path, collector: Collector
+) -> None:
+    """This test must run last, because it stops the node to inspect its files."""
     leader = node.leader()
     authority = Authority(folder / "certificates")
     certificate, key = authority.issue("client")
@@ -211,23 +213,29 @@ def test_what_jobs_only_name_is_nowhere(node: Cluster, folder: Path, collector: 
             address = f"{echo.url}/{status}/oriole-of-a-channel?key=oriole#whsec_b3Jpb2xl"
             make(leader, "channels", f"hook-{status}", address=address)
         run_all(leader, jobs(echo.url, json.dumps(sources)))
-        wait_for(lambda: sum("oriole-of-a-channel" in one for one in echo.heard) > 1)
-        said = dict([*answers(leader), *pages(leader)])
-        heard = "\n".join(echo.heard)
-        messages = [one.partition("\n\n")[2] for one in echo.heard if "oriole-of-a-channel" in one]
-    assert all(f"oriole-of-{one}" in heard for one in (*sources, "a-channel"))
+        wait_for(lambda: sum("oriole-of-a-channel" in request for request in echo.heard) > 1)
+        outputs = dict([*answers(leader), *pages(leader)])
+        received = "\n".join(echo.heard)
+        messages = [
+            request.partition("\n\n")[2]
+            for request in echo.heard
+            if "oriole-of-a-channel" in request
+        ]
+    assert all(f"oriole-of-{source}" in received for source in (*sources, "a-channel"))
     leader.stop()
-    found = secrets.below(leader.data_dir)
+    leaks = secrets.below(leader.data_dir)
     read = " ".join(Secrets("redis-good").below(leader.data_dir))
-    assert all(place in read for place in ("node.log", "history.duckdb", "export/", "raft/"))
+    assert all(location in read for location in ("node.log", "history.duckdb", "export/", "raft/"))
     back_up(leader.data_dir, folder / "node.tar.gz", VERSION)
     restore(folder / "node.tar.gz", folder / "restored", replace=False)
-    found |= secrets.below(folder / "restored")
-    said |= {f"trace {number}": body for number, body in enumerate(collector.bodies)}
-    said |= {f"message {number}": body.encode() for number, body in enumerate(messages)}
-    found |= {place: around for place, text in said.items() if (around := secrets.within(text))}
+    leaks |= secrets.below(folder / "restored")
+    outputs |= {f"trace {number}": body for number, body in enumerate(collector.bodies)}
+    outputs |= {f"message {number}": body.encode() for number, body in enumerate(messages)}
+    leaks |= {
+        location: around for location, text in outputs.items() if (around := secrets.within(text))
+    }
     assert collector.bodies
-    assert found == {}
+    assert leaks == {}
 
 
 def make(node: Node, plural: str, name: str, **fields: Any) -> None:
@@ -235,29 +243,34 @@ def make(node: Node, plural: str, name: str, **fields: Any) -> None:
 
 
 def secret_sources(node: Node, folder: Path, stack: ExitStack) -> dict[str, str]:
-    """How jobs name a secret, by where it is: that of `a-file` is `oriole-of-a-file`."""
+    """Return a secret reference per source. The value of `a-file` is `oriole-of-a-file`."""
     mounted = folder / "mounted"
     mounted.mkdir()
     (mounted / "token").write_text("oriole-of-a-file")
     make(node, "secrets", "own", value="oriole-of-the-cluster")
-    found = {"the-cluster": "${secret:own}", "a-variable": "${env:JOBS_TOKEN}"}
-    found["a-file"] = f"${{file:{mounted}/token}}"
+    references = {"the-cluster": "${secret:own}", "a-variable": "${env:JOBS_TOKEN}"}
+    references["a-file"] = f"${{file:{mounted}/token}}"
     for name, peer in stack.enter_context(vaults(folder / "vaults")).items():
         provider = name.partition("-")[0]
-        if provider in found:
+        if provider in references:
             continue
         peer.put(f"oriole-of-{provider}")
         access = peer.access(f"http://127.0.0.1:{peer.port}")
         if provider == "kubernetes":
             (mounted / "pod").write_text(peer.token)  # type: ignore[attr-defined]
             access = access._replace(password=f"${{file:{mounted}/pod}}")
-        make(node, "vaults", provider, **{key: one for key, one in access._asdict().items() if one})
-        found[provider] = f"${{secret:{provider}/{peer.path}#password}}"
-    return found
+        make(
+            node,
+            "vaults",
+            provider,
+            **{key: value for key, value in access._asdict().items() if value},
+        )
+        references[provider] = f"${{secret:{provider}/{peer.path}#password}}"
+    return references
 
 
 def make_caches(node: Node, folder: Path, stack: ExitStack) -> None:
-    """Connections to a Redis: one that lets in, one that refuses, and one that keeps silent."""
+    """Create three Redis connections: working, wrong password and unresponsive."""
     server = redis_server(folder / "redis", "--requirepass", "oriole-of-a-cache").start()
     stack.callback(server.stop)
     silent = stack.enter_context(socket.create_server(("127.0.0.1", 0)))
@@ -269,10 +282,10 @@ def make_caches(node: Node, folder: Path, stack: ExitStack) -> None:
 
 
 def jobs(url: str, said: str) -> dict[str, dict[str, Any]]:
-    """By each protocol one that its target takes, one that it refuses, and one without an end."""
-    found: dict[str, dict[str, Any]] = {}
+    """Return three jobs per protocol: one succeeds, one fails and one never ends."""
+    documents: dict[str, dict[str, Any]] = {}
     message = {"body": said, "headers": {"X-Said": said}}
-    by = {"method": "POST", "auth": {"type": "bearer", "token": "${secret:own}"}}
+    authenticated = {"method": "POST", "auth": {"type": "bearer", "token": "${secret:own}"}}
     for end, status, command in (
         ("good", 200, "true"),
         ("bad", 500, "false"),
@@ -280,8 +293,8 @@ def jobs(url: str, said: str) -> dict[str, dict[str, Any]]:
     ):
         path = f"/{status}?token=${{secret:own}}"
         run = {"run": f'echo "$SAID"; cat >&2; {command}', "env": {"SAID": said}, "input": said}
-        found |= {
-            f"http-{end}": {"webhook": message | by | {"url": url + path}},
+        documents |= {
+            f"http-{end}": {"webhook": message | authenticated | {"url": url + path}},
             f"connection-{end}": {
                 "webhook": message | {"connection": "api", "url": path, "method": "POST"}
             },
@@ -290,66 +303,67 @@ def jobs(url: str, said: str) -> dict[str, dict[str, Any]]:
                 "dispatch": {"type": "redis", "redis": message | {"connection": end, "key": "k"}}
             },
         }
-    return found
+    return documents
 
 
-def run_all(node: Node, found: dict[str, dict[str, Any]]) -> None:
-    """Run each, and what ended once more; cancel what does not end."""
+def run_all(node: Node, documents: dict[str, dict[str, Any]]) -> None:
+    """Run each job, replay the runs that end, and cancel the others."""
     usual = {"schedule": "@yearly", "enabled": True, "timeout": "60s"}
     usual["retry_policy"] = {"max_attempts": 2, "initial_interval": "10ms"}
     runs = {}
-    for name, what in found.items():
-        make(node, "jobs", name, **usual, **what)
+    for name, document in documents.items():
+        make(node, "jobs", name, **usual, **document)
         runs[name] = node.request("POST", f"/api/v1/jobs/default%2F{name}/trigger")["id"]
 
     def have_ended(*names: str) -> bool:
-        wanted = {runs[name] for name in names}
+        run_ids = {runs[name] for name in names}
         ended = ("success", "failed", "cancelled")
-        return wanted <= {one["id"] for one in node.executions() if one["status"] in ended}
+        return run_ids <= {run["id"] for run in node.executions() if run["status"] in ended}
 
     endless = [name for name in runs if name.endswith("held")]
-    others = [name for name in runs if name not in endless]
-    wait_for(lambda: have_ended(*others))
+    finite = [name for name in runs if name not in endless]
+    wait_for(lambda: have_ended(*finite))
     for name in endless:
         node.request("POST", f"/api/v1/executions/{runs[name]}/cancel")
-    for name in others:
-        body = found[name].get("webhook", {}).get("body")
+    for name in finite:
+        body = documents[name].get("webhook", {}).get("body")
         change = {"change": {"body": f"again: {body}"}} if body else {}
-        again = node.request("POST", f"/api/v1/executions/{runs[name]}/replay", json=change)
-        runs[f"{name} again"] = again["replay_execution_id"]
+        replay = node.request("POST", f"/api/v1/executions/{runs[name]}/replay", json=change)
+        runs[f"{name} again"] = replay["replay_execution_id"]
     wait_for(lambda: have_ended(*runs))
-    statuses = {one["id"]: one["status"] for one in node.executions()}
+    statuses = {run["id"]: run["status"] for run in node.executions()}
     for name, identity in runs.items():
-        wanted = {"good": "success", "bad": "failed", "held": "cancelled"}
-        assert statuses[identity] == wanted[name.split()[0].partition("-")[2]], name
+        expected = {"good": "success", "bad": "failed", "held": "cancelled"}
+        assert statuses[identity] == expected[name.split()[0].partition("-")[2]], name
 
 
 def answers(node: Node) -> Iterator[tuple[str, bytes]]:
-    """What each GET route says, of each thing that there is."""
-    latest = {one["job_name"]: one["id"] for one in node.executions() if one["job_name"] != "a"}
+    """Yield the response of each GET route for each existing resource."""
+    latest = {run["job_name"]: run["id"] for run in node.executions() if run["job_name"] != "a"}
     runs = list(latest.values())
     incidents = node.request("GET", "/api/v1/incidents")["incidents"]
-    known = {
+    parameters = {
         "execution_id": runs,
         "other": runs[:1],
         "number": ["1"],
         "kind": ["failures"],
         "framework": ["soc2"],
-        "incident_id": [one["id"] for one in incidents],
+        "incident_id": [incident["id"] for incident in incidents],
     }
     paths = []
     for route in describe_app().routes:
         path = getattr(route, "path_format", "")
-        if "GET" not in getattr(route, "methods", ()) or path == "/api/v1/events":  # has no end
+        # an endless stream
+        if "GET" not in getattr(route, "methods", ()) or path == "/api/v1/events":
             continue
         names = re.findall(r"\{(\w+)\}", path)
         if "ref" in names:
             plural = path.partition("/{ref}")[0].rpartition("/")[2]
-            known["ref"] = [
-                one["id"] if plural == "jobs" else one["name"]
-                for one in node.request("GET", f"/api/v1/{plural}")[plural]
+            parameters["ref"] = [
+                resource["id"] if plural == "jobs" else resource["name"]
+                for resource in node.request("GET", f"/api/v1/{plural}")[plural]
             ]
-        for values in product(*(known.get(name, ["none"]) for name in names)):
+        for values in product(*(parameters.get(name, ["none"]) for name in names)):
             paths.append(path.format(**dict(zip(names, values, strict=True))))
     paths += [f"/api/v1/reports/failures?format={form}" for form in ("html", "pdf", "xlsx", "csv")]
     paths += [f"/api/v1/executions/{runs[0]}/report?format=pdf", "/api/v1/audit/export?format=csv"]
@@ -359,20 +373,22 @@ def answers(node: Node) -> Iterator[tuple[str, bytes]]:
 
 
 def shown_on(page: AppTest) -> bytes:
-    """All that a page sends to the browser."""
-    return "\n".join(str(getattr(one, "proto", "")) for one in page._tree).encode()
+    """Return everything that a page sends to the browser."""
+    return "\n".join(str(getattr(element, "proto", "")) for element in page._tree).encode()
 
 
 def pages(node: Node) -> Iterator[tuple[str, bytes]]:
-    """What the console shows of the jobs that were refused, with their errors."""
-    refused = {one["job_id"]: one["id"] for one in node.executions() if "-bad" in one["job_name"]}
-    shown = [("operate.job", identity) for identity in refused]
-    shown += [
-        (f"operate.{name}", one) for one in refused.values() for name in ("execution", "replay")
+    """Yield the console pages that show the failed jobs and their errors."""
+    refused = {run["job_id"]: run["id"] for run in node.executions() if "-bad" in run["job_name"]}
+    to_open = [("operate.job", identity) for identity in refused]
+    to_open += [
+        (f"operate.{name}", run_id)
+        for run_id in refused.values()
+        for name in ("execution", "replay")
     ]
-    shown += [(f"operate.{name}", "") for name in ("executions", "dead_letters", "notifications")]
+    to_open += [(f"operate.{name}", "") for name in ("executions", "dead_letters", "notifications")]
     with closing(Client(node.url)) as client:
-        for name, identity in shown:
+        for name, identity in to_open:
             page = Pages(client).open(name, id=identity)  # type: ignore[arg-type]
             assert not page.exception, name
             yield f"{name} {identity}", shown_on(page)

@@ -1,4 +1,4 @@
-"""Requests that are signed, as who checks them sees it: the library of Standard Webhooks."""
+"""Tests of signed webhook requests, verified with the Standard Webhooks library."""
 
 from __future__ import annotations
 
@@ -21,12 +21,12 @@ BODY = '{"größe": 1}'
 
 
 @pytest.mark.parametrize("keys", [KEYS, KEYS[:1]])
-def test_either_secret_verifies_while_one_is_changed(keys: list[str]) -> None:
+def test_either_secret_verifies_during_key_rotation(keys: list[str]) -> None:
     secrets = {"default/new": Secret(NEW), "default/old": Secret(OLD)}
-    with speaking(GOOD) as (url, heard), working(Connection(url), secrets) as bench:
+    with speaking(GOOD) as (url, received), working(Connection(url), secrets) as bench:
         result = bench.run(signing_keys=keys, body=BODY)
     assert result.outcome is AttemptOutcome.SUCCESS, result.error
-    headers, body = lines_of(heard[0]), heard[0].partition(b"\r\n\r\n")[2]
+    headers, body = lines_of(received[0]), received[0].partition(b"\r\n\r\n")[2]
     assert headers["webhook-id"] == headers["Idempotency-Key"]
     assert Webhook(NEW).verify(body, headers) == {"größe": 1}
     if len(keys) == 2:
@@ -38,20 +38,20 @@ def test_either_secret_verifies_while_one_is_changed(keys: list[str]) -> None:
         Webhook(NEW).verify(body + b" ", headers)
 
 
-def test_a_private_key_signs_for_who_has_the_public_one() -> None:
+def test_an_ed25519_signature_verifies_with_the_public_key() -> None:
     key = Ed25519PrivateKey.generate()
     secrets = {"default/new": Secret(f"whsk_{b64encode(key.private_bytes_raw()).decode()}")}
-    with speaking(GOOD) as (url, heard), working(Connection(url), secrets) as bench:
+    with speaking(GOOD) as (url, received), working(Connection(url), secrets) as bench:
         bench.run(signing_keys=KEYS[:1], body=BODY)
-    headers, body = lines_of(heard[0]), heard[0].partition(b"\r\n\r\n")[2]
+    headers, body = lines_of(received[0]), received[0].partition(b"\r\n\r\n")[2]
     version, _, signature = headers["webhook-signature"].partition(",")
-    said = f"{headers['webhook-id']}.{headers['webhook-timestamp']}.".encode() + body
+    signed_content = f"{headers['webhook-id']}.{headers['webhook-timestamp']}.".encode() + body
     assert version == "v1a"
-    key.public_key().verify(b64decode(signature), said)
+    key.public_key().verify(b64decode(signature), signed_content)
 
 
 @pytest.mark.parametrize("text", ["whsec_", "plain text!", "whsk_c2hvcnQ="])
-def test_what_is_no_key_signs_nothing(text: str) -> None:
+def test_an_invalid_signing_key_fails_the_attempt(text: str) -> None:
     with working(Connection("http://127.0.0.1:9"), {"default/new": Secret(text)}) as bench:
         result = bench.run(signing_keys=KEYS[:1])
     assert "signing failed: a signing key must be" in result.error
@@ -59,13 +59,13 @@ def test_what_is_no_key_signs_nothing(text: str) -> None:
     assert text not in result.error
 
 
-def test_aws_gets_a_signature_of_what_is_sent() -> None:
-    with speaking(GOOD) as (url, heard):
+def test_aws_requests_are_signed() -> None:
+    with speaking(GOOD) as (url, received):
         server = Connection(url, "AKID", "secret", auth="aws", scope="eu-west-1/sqs")
         with working(server) as bench:
             result = bench.run(headers={"X-Amz-Target": "A.B", "Authorization": "mine"})
-    headers = lines_of(heard[0])
+    headers = lines_of(received[0])
     names = "content-type;host;x-amz-content-sha256;x-amz-date;x-amz-target"
     assert f"SignedHeaders={names}, " in headers["Authorization"]
-    assert heard[0].count(b"Authorization") == 1
+    assert received[0].count(b"Authorization") == 1
     assert '"type":"signature"' in result.trace

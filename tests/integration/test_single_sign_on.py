@@ -1,4 +1,4 @@
-"""People at a terminal and in the console log in at a provider, over real connections."""
+"""Tests of single sign-on from the CLI and the console, over real connections."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from app.console.cookie import session_cookie_name
 from app.console.sso import BEGIN, END, ROUTES
 from tests.kit.provider import agree, node_with_provider
 
-# The provider's libraries warn each other, in threads of its own.
+# The provider's libraries emit warnings in their own threads.
 pytestmark = pytest.mark.filterwarnings("ignore")
 
 
@@ -31,35 +31,35 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
         yield served.url
 
 
-def walk(url: str, who: str) -> httpx.Response:
-    """What a browser does with an address, and who sits there: the last page that it gets."""
+def walk(url: str, user: str) -> httpx.Response:
+    """Follow redirects like a browser, logging in as a user, and return the final page."""
     with httpx.Client(trust_env=False) as browser:
-        answer = browser.get(url)
-        while answer.is_redirect:
-            url = answer.headers["location"]
+        response = browser.get(url)
+        while response.is_redirect:
+            url = response.headers["location"]
             at_provider = "/oauth2/authorize" in url
-            answer = browser.get(agree(url, who) if at_provider else url)
-        return answer
+            response = browser.get(agree(url, user) if at_provider else url)
+        return response
 
 
-def test_a_terminal_gets_a_session_by_the_browser(
+def test_the_cli_logs_in_through_a_browser(
     node: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     pages: list[str] = []
 
-    def browser(who: str) -> None:
+    def browser(user: str) -> None:
         def visit(url: str) -> None:
-            seen = threading.Thread(target=lambda: pages.append(walk(url, who).text))
-            seen.start()
-            seen.join(10)
+            thread = threading.Thread(target=lambda: pages.append(walk(url, user).text))
+            thread.start()
+            thread.join(10)
 
         monkeypatch.setattr(webbrowser, "open", visit)
 
     monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
     command = ["--url", node, "login", "--sso", "--browser"]
     browser("ann")
-    shown = CliRunner().invoke(app, command)
-    assert "ann is logged in" in shown.output, shown
+    result = CliRunner().invoke(app, command)
+    assert "ann is logged in" in result.output, result
     assert "You are logged in" in pages[0]
     listed = CliRunner().invoke(app, ["--url", node, "auth", "can-i", "job:delete"])
     assert listed.output.endswith("yes\n")
@@ -70,7 +70,7 @@ def test_a_terminal_gets_a_session_by_the_browser(
     assert "local account" in refused.output
 
 
-def test_a_terminal_without_a_browser_takes_the_code_from_another(
+def test_the_cli_without_a_browser_accepts_a_pasted_code(
     node: str, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     def typed(*_: object, **__: object) -> str:
@@ -88,12 +88,12 @@ async def test_the_console_gets_a_session_in_a_cookie(
     monkeypatch.setenv("CHRONOS_URL", node)
     console = httpx.ASGITransport(app=Starlette(routes=list(ROUTES)))
     async with httpx.AsyncClient(transport=console, base_url="http://localhost:8501") as browser:
-        came = {"Referer": "http://localhost:8501/jobs?status=failed"}
-        begun = await browser.get(BEGIN, headers=came)
+        referer = {"Referer": "http://localhost:8501/jobs?status=failed"}
+        begun = await browser.get(BEGIN, headers=referer)
         assert begun.status_code == 303
-        async with httpx.AsyncClient(trust_env=False) as other:
-            to_provider = (await other.get(begun.headers["location"])).headers["location"]
-            back = (await other.get(agree(to_provider, "ann"))).headers["location"]
+        async with httpx.AsyncClient(trust_env=False) as provider_client:
+            to_provider = (await provider_client.get(begun.headers["location"])).headers["location"]
+            back = (await provider_client.get(agree(to_provider, "ann"))).headers["location"]
         assert back.startswith(f"http://localhost:8501{END}?code=")
         home = await browser.get(back)
         assert home.headers["location"] == "/jobs?status=failed"

@@ -1,4 +1,4 @@
-"""Callers that stall are let go, and others are served; over real sockets."""
+"""Tests that stalled clients are disconnected and others are served, over real sockets."""
 
 from __future__ import annotations
 
@@ -56,24 +56,24 @@ def port() -> Iterator[int]:
         return Response(str(len(await request.body())))
 
     app.add_middleware(TimeoutMiddleware, read_us=300_000, write_us=300_000)
-    with served(app) as at:
-        yield at
+    with served(app) as server_port:
+        yield server_port
 
 
-def test_half_a_body_is_answered_408_and_the_next_caller_is_served(port: int) -> None:
+def test_an_incomplete_body_gets_408_and_the_next_client_is_served(port: int) -> None:
     with socket.create_connection(("127.0.0.1", port)) as caller:
         caller.sendall(b"POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 10\r\n\r\nhalf")
-        answer = b""
-        while b"REQUEST_TIMEOUT" not in answer:
+        response = b""
+        while b"REQUEST_TIMEOUT" not in response:
             piece = caller.recv(65536)
-            assert piece, answer
-            answer += piece
-    assert answer.startswith(b"HTTP/1.1 408")
-    assert b'"field":"body"' in answer
+            assert piece, response
+            response += piece
+    assert response.startswith(b"HTTP/1.1 408")
+    assert b'"field":"body"' in response
     assert httpx.post(f"http://127.0.0.1:{port}/", content=b"whole").text == "5"
 
 
-def test_an_answer_that_nobody_takes_is_dropped(tmp_path: Path) -> None:
+def test_a_response_that_the_client_does_not_read_is_dropped(tmp_path: Path) -> None:
     ended: list[int] = []
 
     async def endless(scope: Any, receive: Any, send: Any) -> None:
@@ -88,24 +88,26 @@ def test_an_answer_that_nobody_takes_is_dropped(tmp_path: Path) -> None:
     ):
         caller.sendall(b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
         wait_for(lambda: ended)
-        # The server has closed: after what was in flight comes the end.
+        # The server has closed the connection, so EOF follows the buffered data.
         while caller.recv(1 << 20):
             pass
 
 
-def test_a_request_that_a_stop_cuts_off_is_answered(caplog: pytest.LogCaptureFixture) -> None:
+def test_a_request_interrupted_by_shutdown_gets_503(caplog: pytest.LogCaptureFixture) -> None:
     inside = threading.Event()
 
     async def waits(scope: Any, receive: Any, send: Any) -> None:
         inside.set()
         await asyncio.sleep(60)
 
-    answers: list[httpx.Response] = []
+    responses: list[httpx.Response] = []
     with served(TimeoutMiddleware(waits, read_us=1_000_000, write_us=1_000_000), grace_s=1) as port:
         url = f"http://127.0.0.1:{port}/"
-        asking = threading.Thread(target=lambda: answers.append(httpx.get(url, timeout=30)))
-        asking.start()
+        client_thread = threading.Thread(
+            target=lambda: responses.append(httpx.get(url, timeout=30))
+        )
+        client_thread.start()
         assert inside.wait(20)
-    asking.join()
-    assert answers[0].status_code == 503
+    client_thread.join()
+    assert responses[0].status_code == 503
     assert "Traceback" not in caplog.text

@@ -1,4 +1,4 @@
-"""A restricted caller's SQL has the same results, errors and plans with or without hidden rows."""
+"""Tests that hidden rows do not affect a caller's SQL results, errors or plans."""
 
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
@@ -52,8 +52,10 @@ SUCCEEDING = [
 
 
 def only(namespace):
-    places = NamespaceSet(frozenset({namespace}))
-    return Visibility(places, places, places, (("secret", places), ("", places)))
+    namespaces = NamespaceSet(frozenset({namespace}))
+    return Visibility(
+        namespaces, namespaces, namespaces, (("secret", namespaces), ("", namespaces))
+    )
 
 
 def make_row(table, namespace, number):
@@ -70,16 +72,18 @@ def make_row(table, namespace, number):
 
 
 def export(folder, *, with_hidden):
-    """Write three rows of `beta` to each table but `incidents`, and perhaps many of `alpha`."""
+    """Write three `beta` rows to each table except `incidents`, and optionally `alpha` rows."""
     for table in TABLES:
-        own = [make_row(table, "beta", n) for n in (3, 1, 2) if table.name != "incidents"]
+        visible = [make_row(table, "beta", n) for n in (3, 1, 2) if table.name != "incidents"]
         hidden = [make_row(table, "alpha", n) for n in range(300) if with_hidden]
         files = {
-            segment_path(folder, table.name, "2026-11-25", 1, 9): hidden[:99] + own + hidden[99:],
+            segment_path(folder, table.name, "2026-11-25", 1, 9): hidden[:99]
+            + visible
+            + hidden[99:],
             segment_path(folder, table.name, "2026-11-26", 10, 19): hidden[:9],
         }
         if table is JOBS:
-            files = {folder / "jobs" / "jobs.parquet": hidden[:9] + own}
+            files = {folder / "jobs" / "jobs.parquet": hidden[:9] + visible}
         for path, rows in files.items():
             if rows:
                 path.parent.mkdir(parents=True, exist_ok=True)
@@ -91,7 +95,7 @@ def without_times(node):
 
 
 def observe(sandbox, sql):
-    """All that a caller learns from a query, except how long it took."""
+    """Return everything that a caller learns from a query, except its duration."""
     try:
         result = sandbox.query(sql, 100, sight=only("beta"))
     except InvalidDocument as error:
@@ -114,7 +118,7 @@ def sandbox(folder):
 
 @pytest.fixture(scope="module")
 def without_hidden(folder, sandbox):
-    """What each query gave before the hidden rows were added."""
+    """The outcome of each query before the hidden rows were added."""
     export(folder, with_hidden=False)
     observed = {sql: observe(sandbox, sql) for sql in FAILING + SUCCEEDING}
     export(folder, with_hidden=True)

@@ -1,4 +1,4 @@
-"""The outputs of scripts and HTTP calls reach later steps whole, on a real node."""
+"""Tests that script and HTTP outputs reach later workflow steps intact, on a real node."""
 
 from __future__ import annotations
 
@@ -47,8 +47,8 @@ def start(node, name, nodes, edges):
 
 def final_steps(node, path, run):
     def finished():
-        found = node.request("GET", f"{path}/runs/{run}")
-        return found["ended_at"] and found["node_states"]
+        workflow_run = node.request("GET", f"{path}/runs/{run}")
+        return workflow_run["ended_at"] and workflow_run["node_states"]
 
     return wait_for(finished, what="the run has ended")
 

@@ -1,4 +1,4 @@
-"""Every background task of a real node is supervised, and survives an error."""
+"""Tests that every background task of a real node is supervised and survives an error."""
 
 import asyncio
 import gc
@@ -31,7 +31,7 @@ from tests.kit.injection import InjectedError, fail_task, fail_thread, traceable
 pytestmark = pytest.mark.slow
 
 CRITICAL_THREADS = {"raft", "api"}
-"""A restart is unsafe, so their failure stops the node."""
+"""Threads that are unsafe to restart, so their failure stops the node."""
 UNSUPERVISED_THREADS = ("asyncio_", "AnyIO worker thread", "notify_", "Thread-")
 """Pools, whose errors reach the caller that waits for them, and this test's own servers."""
 UNSUPERVISED_TASKS = {"Hold.before.<locals>.released", "Event.wait"}
@@ -77,7 +77,7 @@ def target():
 
 @pytest.fixture(autouse=True)
 def quick_alarms(monkeypatch):
-    """Alarms are sent without delay, and last until the test lets the tasks recover."""
+    """Send alarms without delay, and keep them until the test lets the tasks recover."""
     monkeypatch.setattr(supervisor, "STABLE_S", 3600)
     monkeypatch.setattr(supervisor, "RECURRENCE_S", 0)
     monkeypatch.setattr(notifier, "EVALUATION_INTERVAL_US", 0)
@@ -93,20 +93,20 @@ def quick_alarms(monkeypatch):
     gc.unfreeze()
 
 
-async def until(condition, what):
-    """The first true result of `condition`, which may be a coroutine function."""
+async def until(condition, description):
+    """Wait for a truthy result of `condition`, which may be async, and return it."""
     deadline = time.monotonic() + PATIENCE_S
     while time.monotonic() < deadline:
         result = condition()
         if result := await result if asyncio.iscoroutine(result) else result:
             return result
         await asyncio.sleep(0.02)
-    raise AssertionError(f"timed out: {what() if callable(what) else what}")
+    raise AssertionError(f"timed out: {description() if callable(description) else description}")
 
 
 @asynccontextmanager
 async def running_node(folder, name, raft_port, peer_ports=(), **sections):
-    """A node in this process, and a client of its API."""
+    """Run a node in this process, and yield it with an API client."""
     http = f"127.0.0.1:{free_ports(1)[0]}"
     raft = {"address": f"127.0.0.1:{raft_port}", "peers": [f"127.0.0.1:{p}" for p in peer_ports]}
     settings = {
@@ -162,15 +162,15 @@ async def inject_error(node, name):
 
 
 def unsupervised(node):
-    """The tasks and threads of this process that the node's supervisor does not know."""
+    """Return the tasks and threads of this process that the supervisor does not track."""
     names = task_names(node)
-    found = {
+    tasks = {
         task
         for task in asyncio.all_tasks()
         if task.get_name().removeprefix("supervisor of ") not in names
         and task.get_coro().__qualname__ not in UNSUPERVISED_TASKS
     }
-    return found | {
+    return tasks | {
         thread
         for thread in threading.enumerate()
         if thread.name not in names and not thread.name.startswith(UNSUPERVISED_THREADS)
@@ -191,7 +191,7 @@ async def test_every_task_is_logged_alarmed_and_restarted(tmp_path, monkeypatch,
         await until(lambda: "subscription-delivery" in task_names(node), "the leader's tasks run")
         assert (await get(client, "/health"))["degraded"] is False
 
-        # First, because it starts the leader's other tasks anew.
+        # This comes first, because it restarts the leader's other tasks.
         await inject_error(node, "leadership")
         await until(lambda: "subscription-delivery" in task_names(node), "the leader's tasks run")
         epoch = (await get(client, "/api/v1/cluster/status"))["epoch"]

@@ -1,4 +1,4 @@
-"""Every built-in template, filled and sent by the real dispatcher to a peer that is strict."""
+"""Sends every built-in template through the real dispatcher to a strict mock service."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from tests.kit.services import SERVICES, Peer, peer
 NUMBERS = count()
 TEMPLATES = {shelf.newest.ref: shelf.newest for shelf in built_in()}
 AWKWARD = 'say "hi" & \\bye/ 100% <ünïcode> {"a": 1}'
-"""A text that breaks a body or a query which is put together carelessly."""
+"""Text that breaks a request body or query string unless it is escaped."""
 
 
 @pytest.fixture(scope="module")
@@ -37,20 +37,20 @@ def service() -> Iterator[Peer]:
 
 @pytest.fixture
 def results() -> Iterator[tuple[Worker, list[AttemptResult]]]:
-    found: list[AttemptResult] = []
+    collected: list[AttemptResult] = []
     worker = Worker(
         limits=WorkerLimits(),
         clock=SystemClock(),
         may_send=lambda: True,
-        on_results=found.extend,
+        on_results=collected.extend,
     )
     worker.start()
-    yield worker, found
+    yield worker, collected
     worker.stop(SECOND)
 
 
 def samples(template: Template, text: str = "") -> dict[str, Any]:
-    """Values as a person would give them; with `text` in each gap that takes any."""
+    """Return sample values, with `text` in every variable that accepts free text."""
     values = sample_values(template)
     for variable in template.variables:
         free = variable.type is VariableType.STRING and not variable.pattern and not variable.most
@@ -83,7 +83,7 @@ def sent(job: Job, worker: Worker, found: list[AttemptResult]) -> AttemptResult:
     return found[0]
 
 
-def test_every_template_is_held_against_its_service() -> None:
+def test_every_template_has_a_mock_service() -> None:
     assert sorted(TEMPLATES) == sorted(SERVICES)
 
 
@@ -106,7 +106,7 @@ def test_a_service_accepts_what_its_template_sends(
     assert service.calls == 1
 
 
-def test_the_peer_refuses_what_the_service_would(
+def test_the_mock_rejects_what_the_real_service_would(
     service: Peer, results: tuple[Worker, list[AttemptResult]]
 ) -> None:
     template = TEMPLATES["notification/pagerduty-event"]
@@ -118,5 +118,5 @@ def test_the_peer_refuses_what_the_service_would(
     )
     result = sent(structs.replace(job, spec=structs.replace(job.spec, webhook=webhook)), *results)
     assert result.outcome is AttemptOutcome.FAILED
-    assert any("405" in fault for fault in service.faults)
-    assert any("routing_key" in fault for fault in service.faults)
+    assert any("405" in error for error in service.faults)
+    assert any("routing_key" in error for error in service.faults)

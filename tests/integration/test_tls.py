@@ -1,4 +1,4 @@
-"""HTTPS over real sockets: whom a node knows by a certificate, and files that change."""
+"""Tests of HTTPS over real sockets: client certificates and certificate reloading."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ from tests.kit.door import Door
 
 
 class Node(NamedTuple):
-    """A server that asks for certificates, and does not insist."""
+    """An API server that accepts client certificates but does not require them."""
 
     door: Door
     api: ApiServer
@@ -82,13 +82,13 @@ def client(node: Node, files: tuple[Path, Path] | None = None, **how: Any) -> ht
 
 def whoami(node: Node, files: tuple[Path, Path] | None, **headers: str) -> tuple[int, str]:
     with client(node, files) as caller:
-        answer = caller.get("/api/v1/auth/whoami", headers=headers)
-    return answer.status_code, answer.text
+        response = caller.get("/api/v1/auth/whoami", headers=headers)
+    return response.status_code, response.text
 
 
-def test_a_certificate_stands_for_whom_its_name_is_written_with(node: Node) -> None:
+def test_a_client_certificate_authenticates_the_user_or_key_that_names_it(node: Node) -> None:
     mail = x509.RFC822Name("ann@example.org")
-    ann, ci, other = (
+    ann, ci, unknown = (
         node.authority.issue("Ann", mail),
         node.authority.issue("ci"),
         node.authority.issue("other"),
@@ -99,13 +99,13 @@ def test_a_certificate_stands_for_whom_its_name_is_written_with(node: Node) -> N
         assert root.post("/api/v1/users", json=user).status_code == 201
         key = {"name": "builds", "roles": ["viewer"], "certificate": digest.upper()}
         assert root.post("/api/v1/keys", json=key).status_code == 201
-        assert whoami(node, None)[0] == whoami(node, other)[0] == 401
+        assert whoami(node, None)[0] == whoami(node, unknown)[0] == 401
         assert '"ann"' in whoami(node, ann)[1]
         assert '"key:builds"' in whoami(node, ci)[1]
         assert '"root"' in whoami(node, ann, **bearer(ADMIN))[1]
         assert whoami(node, ann, **bearer("no key of anybody"))[0] == 401
         assert whoami(node, ann, **{"Sec-Fetch-Site": "cross-site"})[0] == 401
-        # Where two say that they are meant, nobody is.
+        # A certificate that matches two users authenticates neither.
         assert root.post("/api/v1/users", json=user | {"name": "eve"}).status_code == 201
         assert whoami(node, ann)[0] == 401
         assert root.delete("/api/v1/users/eve").is_success
@@ -119,7 +119,7 @@ def _sha256() -> Any:
     return SHA256()
 
 
-def test_new_certificates_are_taken_up_and_open_connections_go_on(node: Node) -> None:
+def test_new_certificates_are_reloaded_without_closing_connections(node: Node) -> None:
     assert node.api.tls is not None
 
     def shown() -> str:
@@ -131,7 +131,7 @@ def test_new_certificates_are_taken_up_and_open_connections_go_on(node: Node) ->
         old, saved = shown(), [path.read_bytes() for path in node.files]
         for path, new in zip(node.files, node.authority.issue("new"), strict=True):
             shutil.copy(new, path)
-            # One file without the other is no certificate.
+            # The new certificate is not used until its key has been replaced too.
             assert node.api.tls.renew() is (path == node.files[1])
             assert (shown() == old) is (path == node.files[0])
         assert not node.api.tls.renew()
@@ -143,7 +143,7 @@ def test_new_certificates_are_taken_up_and_open_connections_go_on(node: Node) ->
     assert node.api.tls.renew()
 
 
-def test_a_crowd_is_refused_before_its_connections_are_encrypted(
+def test_excess_connections_are_refused_before_the_handshake(
     node: Node, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with client(node) as caller:
@@ -154,26 +154,28 @@ def test_a_crowd_is_refused_before_its_connections_are_encrypted(
         assert caller.get("/live").is_success
 
 
-def test_a_trusted_proxy_says_who_calls(node: Node) -> None:
+def test_a_trusted_proxy_supplies_the_client_address(node: Node) -> None:
     with client(node, headers={"X-Forwarded-For": "10.9.9.9, 203.0.113.9"}) as caller:
         assert caller.get("/api/v1/jobs").status_code == 401
-    known = node.api._server.config.app.state.limits.address._kept
-    assert "203.0.113.9" in known
-    assert "10.9.9.9" not in known, "anybody can write that"
+    addresses = node.api._server.config.app.state.limits.address._kept
+    assert "203.0.113.9" in addresses
+    assert "10.9.9.9" not in addresses, "anybody can write that"
     with pytest.raises(InvalidDocument, match="not an IP address or network"):
         load_config(None, {"server": {"http": {"trusted_proxies": ["proxy.example"]}}})
 
 
-async def test_nodes_know_each_other_by_the_address_book(node: Node, tmp_path: Path) -> None:
+async def test_nodes_verify_peers_against_their_registered_certificates(
+    node: Node, tmp_path: Path
+) -> None:
     await node.door.keyring.ready()
     address = node.url.removeprefix("https://")
-    other = leaf_certificate(TlsFiles(*node.authority.issue("other")))
+    wrong_certificate = leaf_certificate(TlsFiles(*node.authority.issue("other")))
 
     async def fetched(certificate: str) -> bytes:
-        one = NodeRegistered(
+        registration = NodeRegistered(
             node="n1", raft_address="", http_address=address, version="", certificate=certificate
         )
-        peers = Peers(lambda: [one], [one.raft_address])
+        peers = Peers(lambda: [registration], [registration.raft_address])
         ring = Keyring(tmp_path / "keys", peers=peers.urls, tokens=("peer-token",))
         await ring.fetch()
         limit = Limit("address", Rate(100, 3600), clock_us=lambda: 1)
@@ -183,12 +185,12 @@ async def test_nodes_know_each_other_by_the_address_book(node: Node, tmp_path: P
         )
         return ring.export_keys()
 
-    assert not await fetched(other)
+    assert not await fetched(wrong_certificate)
     assert not await fetched(""), "it speaks no plain HTTP"
     assert await fetched(leaf_certificate(TlsFiles(*node.files)))
 
 
-def test_the_command_line_trusts_and_shows_what_the_environment_names(
+def test_the_cli_takes_its_ca_and_client_certificate_from_the_environment(
     node: Node, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     def run(**environment: object) -> tuple[int, str]:
@@ -211,19 +213,19 @@ def test_the_command_line_trusts_and_shows_what_the_environment_names(
     assert reaching("http://chronos.example")["verify"].get_ca_certs() == []
 
 
-def test_who_must_show_a_certificate_is_refused_without(node: Node) -> None:
+def test_a_required_client_certificate_is_enforced(node: Node) -> None:
     files = TlsFiles(*node.files, node.authority.file, ssl.CERT_REQUIRED)
-    server, shown = listener_context(files), leaf_certificate(files)
-    assert "certificate" in handshake_error(server, pinned_client_context(shown)).lower()
-    assert handshake_error(server, pinned_client_context(shown, files)) == ""
+    server, pinned = listener_context(files), leaf_certificate(files)
+    assert "certificate" in handshake_error(server, pinned_client_context(pinned)).lower()
+    assert handshake_error(server, pinned_client_context(pinned, files)) == ""
     stranger = Authority(node.authority.folder, "stranger").issue("node-of-others")
-    assert handshake_error(server, pinned_client_context(shown, TlsFiles(*stranger)))
+    assert handshake_error(server, pinned_client_context(pinned, TlsFiles(*stranger)))
     assert server.minimum_version is ssl.TLSVersion.TLSv1_2
 
 
-def test_files_that_cannot_be_used_are_named(node: Node, tmp_path: Path) -> None:
+def test_unusable_tls_files_are_named_in_the_error(node: Node, tmp_path: Path) -> None:
     cert, key = map(str, node.files)
-    other = str(node.authority.issue("another")[1])
+    other_key = str(node.authority.issue("another")[1])
     authority = str(node.authority.file)
     served = node.authority.issue("served", uses=(SERVER,))
 
@@ -236,11 +238,11 @@ def test_files_that_cannot_be_used_are_named(node: Node, tmp_path: Path) -> None
 
     assert "tls.key_file: is missing" in wrong(cert_file=cert)
     assert f"{tmp_path}/none cannot be read" in wrong(cert_file=f"{tmp_path}/none", key_file=key)
-    assert f"{other} is not the key of {cert}" in wrong(cert_file=cert, key_file=other)
+    assert f"{other_key} is not the key of {cert}" in wrong(cert_file=cert, key_file=other_key)
     assert f"{cert} contains no private key" in wrong(cert_file=cert, key_file=cert)
     assert f"{key} contains no certificate" in wrong(cert_file=key, key_file=key)
-    asked = {"cert_file": cert, "key_file": key, "client_ca_file": authority}
-    assert "client_auth" in wrong(**asked)
-    asked |= {"client_auth": "required"}
+    settings = {"cert_file": cert, "key_file": key, "client_ca_file": authority}
+    assert "client_auth" in wrong(**settings)
+    settings |= {"client_auth": "required"}
     served_files = {"cert_file": str(served[0]), "key_file": str(served[1])}
-    assert "which nodes present to each other" in wrong(**(asked | served_files))
+    assert "which nodes present to each other" in wrong(**(settings | served_files))

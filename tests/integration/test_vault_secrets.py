@@ -1,4 +1,4 @@
-"""Jobs whose secrets are in a vault: nobody else waits for it, and nothing of it is reported."""
+"""Tests that vault lookups block no other jobs, and that their secrets are not recorded."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ class Server(ThreadingHTTPServer):
 
 
 class Target:
-    """Lets in who has its password, and repeats it to everybody."""
+    """A server that checks a bearer token and echoes it in every response."""
 
     def __init__(self) -> None:
         self.password = OLD
@@ -52,10 +52,10 @@ class Target:
             protocol_version = "HTTP/1.1"
 
             def do_GET(self) -> None:
-                said = self.headers.get("Authorization", "").removeprefix("Bearer ")
-                target.seen.append(said)
-                data = f"you are {said}".encode()
-                self.send_response(200 if said in ("", target.password) else 401)
+                token = self.headers.get("Authorization", "").removeprefix("Bearer ")
+                target.seen.append(token)
+                data = f"you are {token}".encode()
+                self.send_response(200 if token in ("", target.password) else 401)
                 self.send_header("Content-Length", str(len(data)))
                 self.end_headers()
                 self.wfile.write(data)
@@ -74,7 +74,7 @@ class Target:
 
 
 class Bench:
-    """A worker with one vault, and what came out of it."""
+    """A worker with one vault, and the results that it produced."""
 
     def __init__(self) -> None:
         self.clouds, self.target, self.clock = Clouds(), Target(), Clock()
@@ -114,8 +114,10 @@ class Bench:
         connected = {"connection": "api", "url": "/", "method": "GET", "body": ""}
         job = request(name, webhook=connected) if by_connection else self.job(name)
         self.worker.submit([job])
-        (found,) = wait_for(lambda: [one for one in self.results if one.execution_id == name])
-        return found
+        (result,) = wait_for(
+            lambda: [candidate for candidate in self.results if candidate.execution_id == name]
+        )
+        return result
 
 
 @pytest.fixture
@@ -125,25 +127,25 @@ def bench() -> Iterator[Bench]:
     bench.stop()
 
 
-def test_many_attempts_ask_once_and_report_nothing_of_it(bench: Bench) -> None:
+def test_many_attempts_share_one_lookup_and_redact_the_secret(bench: Bench) -> None:
     bench.worker.submit([bench.job(f"exe_{number}") for number in range(300)])
     wait_for(lambda: len(bench.results) == 300)
-    assert {one.outcome for one in bench.results} == {AttemptOutcome.SUCCESS}
+    assert {result.outcome for result in bench.results} == {AttemptOutcome.SUCCESS}
     assert bench.target.seen == [OLD] * 300
     assert len(bench.clouds.asked) == 1
-    said = msgspec.json.encode(bench.results).decode()
-    assert "you are ***" in said
-    assert "canary" not in said
+    recorded = msgspec.json.encode(bench.results).decode()
+    assert "you are ***" in recorded
+    assert "canary" not in recorded
 
 
-def test_who_waits_for_a_vault_holds_nobody_up_and_can_be_stopped(bench: Bench) -> None:
+def test_an_attempt_waiting_for_a_vault_blocks_no_other_and_can_be_cancelled(bench: Bench) -> None:
     bench.clouds.answers.clear()
     names = ("exe_waits", "exe_cancelled")
     bench.worker.submit([bench.job(name) for name in names])
     wait_for(lambda: bench.clouds.asked)
     bench.worker.submit([bench.job("exe_open", is_open=True)])
     wait_for(lambda: bench.results)
-    assert [one.execution_id for one in bench.results] == ["exe_open"]
+    assert [result.execution_id for result in bench.results] == ["exe_open"]
     wait_for(lambda: bench.worker.queued == 2)
     assert not bench.worker.is_behind, "results of others need not wait"
     assert all(bench.worker.holds((name, 1)) for name in names)
@@ -155,7 +157,7 @@ def test_who_waits_for_a_vault_holds_nobody_up_and_can_be_stopped(bench: Bench) 
     assert bench.target.seen == ["", OLD]
 
 
-def test_whose_leadership_is_lost_sends_nothing_once_the_vault_answers(bench: Bench) -> None:
+def test_an_attempt_waiting_for_a_vault_is_not_sent_after_losing_leadership(bench: Bench) -> None:
     bench.clouds.answers.clear()
     bench.worker.submit([bench.job("exe_a")])
     wait_for(lambda: bench.clouds.asked)
@@ -181,7 +183,7 @@ def test_without_its_secret_an_attempt_fails_with_the_reason(bench: Bench) -> No
 
 
 @pytest.mark.parametrize("by_connection", [False, True])
-def test_a_target_that_has_the_new_value_first_gets_it_with_the_next_attempt(
+def test_the_next_attempt_uses_the_new_secret_if_the_target_rotated_first(
     bench: Bench, by_connection: bool
 ) -> None:
     run = partial(bench.run, by_connection=by_connection)
@@ -194,7 +196,7 @@ def test_a_target_that_has_the_new_value_first_gets_it_with_the_next_attempt(
     assert run("exe_c").outcome is AttemptOutcome.SUCCESS
 
 
-def test_a_target_that_has_the_old_value_yet_gets_it_with_the_next_attempt(bench: Bench) -> None:
+def test_the_next_attempt_uses_the_old_secret_if_the_vault_rotated_first(bench: Bench) -> None:
     assert bench.run("exe_a").outcome is AttemptOutcome.SUCCESS
     bench.clouds.secrets["default/db"] = {"password": NEW}
     bench.clock.ahead_us += 300 * SECOND

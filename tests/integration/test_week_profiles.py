@@ -1,4 +1,4 @@
-"""Statistics by hour of week: merged from parts, equal to counting anew, through restarts."""
+"""Tests that merged hour-of-week statistics equal a full recount, across restarts."""
 
 from __future__ import annotations
 
@@ -34,13 +34,13 @@ def on(job: Job, zone: str) -> Job:
 JOBS = (
     on(make_job(1), "Europe/Berlin"),
     on(make_job(1, version=2), "Asia/Kathmandu"),
-    on(make_job(2), "UTC"),  # of which the history knows no version: an imported one
+    on(make_job(2), "UTC"),  # an imported job: the history has no version of it
 )
 
 runs = st.tuples(
     st.sampled_from(JOBS),
     st.integers(0, YEAR_S),
-    st.integers(0, 100_000_000),  # microseconds that it took
+    st.integers(0, 100_000_000),  # duration in microseconds
     st.sampled_from([Status.SUCCESS, Status.SUCCESS, Status.FAILED, Status.UNKNOWN]),
 )
 Run = tuple[Job, int, int, Status]
@@ -49,9 +49,11 @@ Run = tuple[Job, int, int, Status]
 def write(history: History, batch: list[Run]) -> None:
     index = history.watermark + 1
     events = []
-    for place, (job, after_s, took, status) in enumerate(batch):
+    for position, (job, after_s, took, status) in enumerate(batch):
         at = NOON + after_s * SECOND
-        (end,) = (e for e in ended(index, place, job=job, at=at) if isinstance(e, ExecutionEnded))
+        (end,) = (
+            e for e in ended(index, position, job=job, at=at) if isinstance(e, ExecutionEnded)
+        )
         events.append(structs.replace(end, status=status, completed_us=at + 20_000 + took))
     history.project(committed(index, "RecordExecutions", *events))
     assert history.wait_for(index, 120)
@@ -76,10 +78,10 @@ def counted_anew(all_runs: list[Run], job_id: str) -> dict[int, tuple[int, Momen
             by_hour[int(hours_of_week(at, run[0].spec.timezone)[0])].append(run)
     return {
         hour: (
-            sum(run[3] is not Status.SUCCESS for run in found),
-            Moments.of((20_000 + run[2] - 20_000) / 1000 for run in found),
+            sum(run[3] is not Status.SUCCESS for run in hour_runs),
+            Moments.of((20_000 + run[2] - 20_000) / 1000 for run in hour_runs),
         )
-        for hour, found in by_hour.items()
+        for hour, hour_runs in by_hour.items()
     }
 
 
@@ -89,7 +91,7 @@ def test_merged_parts_equal_a_recount_from_history(
     batches: list[list[Run]], data: st.DataObject
 ) -> None:
     with TemporaryDirectory() as folder, pytest.MonkeyPatch.context() as patch:
-        patch.setattr(derived, "MERGE_EVERY", 8)  # so that parts are united, too
+        patch.setattr(derived, "MERGE_EVERY", 8)  # so that parts get merged too
         history = opened(Path(folder))
         try:
             for batch in batches:
@@ -101,21 +103,21 @@ def test_merged_parts_equal_a_recount_from_history(
                     history = opened(Path(folder))
             everything = [run for batch in batches for run in batch]
             for job_id in ("job_1", "job_2", "job_3"):
-                wanted = counted_anew(everything, job_id)
-                found = {hour.hour: hour for hour in week_profile(history, job_id)}
-                assert found.keys() == wanted.keys()
-                for hour, (failed, moments) in wanted.items():
-                    one = found[hour]
-                    assert (one.runs, one.failed) == (moments.count, failed)
-                    assert one.duration.count == moments.count
-                    assert one.duration.mean == pytest.approx(moments.mean, rel=1e-9, abs=1e-6)
-                    assert one.duration.m2 == pytest.approx(moments.m2, rel=1e-6, abs=1e-3)
-                    assert one.lateness.most == 20.0
+                expected = counted_anew(everything, job_id)
+                actual = {hour.hour: hour for hour in week_profile(history, job_id)}
+                assert actual.keys() == expected.keys()
+                for hour, (failed, moments) in expected.items():
+                    profile = actual[hour]
+                    assert (profile.runs, profile.failed) == (moments.count, failed)
+                    assert profile.duration.count == moments.count
+                    assert profile.duration.mean == pytest.approx(moments.mean, rel=1e-9, abs=1e-6)
+                    assert profile.duration.m2 == pytest.approx(moments.m2, rel=1e-6, abs=1e-3)
+                    assert profile.lateness.most == 20.0
         finally:
             history.stop()
 
 
-def test_a_run_is_counted_once_whatever_the_thread_does(tmp_path: Path) -> None:
+def test_a_run_is_counted_once_however_often_aggregation_runs(tmp_path: Path) -> None:
     history = opened(tmp_path)
     try:
         write(history, [(JOBS[0], 0, 5_000, Status.SUCCESS)] * 3)

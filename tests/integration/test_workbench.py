@@ -1,4 +1,4 @@
-"""The workbench over a real node: parameters, plans, cancelling, saved queries, other readers."""
+"""Tests of the SQL workbench on a real node: parameters, plans and saved queries."""
 
 from __future__ import annotations
 
@@ -38,18 +38,18 @@ print(table.count_rows())
 @pytest.fixture(scope="module")
 def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
     cluster = Cluster(tmp_path_factory.mktemp("workbench"), 1).start()
-    one = cluster.nodes[0]
-    desk = {"name": "desk", "address": f"{one.url}/echo"}  # else nobody is told, and nothing noted
-    one.request("POST", "/api/v1/channels", json=desk)
-    past = one.request("POST", "/api/v1/demo?history=90d")["history"]["executions"]
+    started = cluster.nodes[0]
+    desk = {"name": "desk", "address": f"{started.url}/echo"}  # needed to record incidents
+    started.request("POST", "/api/v1/channels", json=desk)
+    past = started.request("POST", "/api/v1/demo?history=90d")["history"]["executions"]
 
     def exported() -> bool:
         count = {"sql": "SELECT count(*) FROM executions"}
-        return bool(one.request("POST", "/api/v1/sql", json=count)["rows"][0][0] >= past)
+        return bool(started.request("POST", "/api/v1/sql", json=count)["rows"][0][0] >= past)
 
     wait_for(exported, what="the demo's history is exported")
-    yield one
-    one.stop()
+    yield started
+    started.stop()
 
 
 @pytest.fixture
@@ -59,22 +59,24 @@ def client(node: Node) -> Iterator[Client]:
 
 
 @pytest.mark.parametrize("name", sorted(built_in_queries()))
-def test_a_built_in_query_gives_rows_on_the_demos_history(client: Client, name: str) -> None:
+def test_a_built_in_query_returns_rows_for_the_demo_history(client: Client, name: str) -> None:
     days = {"hours": 2160} if name == "failures-last-night" else {}
 
     def ran() -> dict[str, Any] | None:
-        answer = client.run_query(name, parameters=days)
-        return answer if answer["row_count"] else None
+        result = client.run_query(name, parameters=days)
+        return result if result["row_count"] else None
 
-    found = wait_for(ran, what=f"{name} has rows; skips come of the demo's own jobs, after a while")
-    columns = [column["name"] for column in found["columns"]]
+    result = wait_for(
+        ran, what=f"{name} has rows; skips come of the demo's own jobs, after a while"
+    )
+    columns = [column["name"] for column in result["columns"]]
     chart = client.saved_query(name)["chart"] or {}
     assert {chart[key] for key in ("x", "y", "color") if chart.get(key)} <= set(columns)
 
 
-def test_parameters_are_bound_and_never_pasted(client: Client) -> None:
+def test_parameters_are_bound_not_interpolated(client: Client) -> None:
     evil = "x' OR '1'='1"
-    found = client.sql(
+    result = client.sql(
         "SELECT $Job, typeof($day), typeof($n), typeof($at)",
         parameters={
             "job": evil,
@@ -83,7 +85,7 @@ def test_parameters_are_bound_and_never_pasted(client: Client) -> None:
             "at": "2026-01-31T10:00:00+01:00",
         },
     )
-    assert found["rows"] == [[evil, "DATE", "INTEGER", "TIMESTAMP"]]
+    assert result["rows"] == [[evil, "DATE", "INTEGER", "TIMESTAMP"]]
 
 
 @pytest.mark.parametrize(
@@ -96,7 +98,7 @@ def test_parameters_are_bound_and_never_pasted(client: Client) -> None:
         ({"n": [1]}, "parameters.n", "plain value"),
     ],
 )
-def test_a_parameter_at_fault_is_named(
+def test_an_invalid_parameter_is_named(
     client: Client, given: dict[str, Any], field: str, reason: str
 ) -> None:
     with pytest.raises(ApiError) as caught:
@@ -126,22 +128,22 @@ def test_a_plan_is_a_tree_and_a_text(client: Client) -> None:
 
 
 def test_a_running_query_is_cancelled_by_its_id(node: Node, client: Client) -> None:
-    with ThreadPoolExecutor(1) as pool, closing(Client(node.url, timeout_s=120)) as other:
-        asked = pool.submit(other.sql, ENDLESS, id="long-one")
+    with ThreadPoolExecutor(1) as pool, closing(Client(node.url, timeout_s=120)) as second_client:
+        future = pool.submit(second_client.sql, ENDLESS, id="long-one")
 
         def running() -> bool:
-            return "long-one" in [one["id"] for one in client.sql_running()["queries"]]
+            return "long-one" in [query["id"] for query in client.sql_running()["queries"]]
 
         wait_for(running, what="the query is running")
         assert client.cancel_sql("long-one") == {"id": "long-one", "cancelled": True}
         with pytest.raises(ApiError, match="was cancelled"):
-            asked.result(60)
+            future.result(60)
     with pytest.raises(ApiError) as caught:
         client.cancel_sql("long-one")
     assert caught.value.status == 404
 
 
-def test_the_schema_can_tell_what_stands_in_the_tables(client: Client) -> None:
+def test_the_schema_includes_table_statistics_on_request(client: Client) -> None:
     tables = {table["name"]: table for table in client.sql_schema(facts=True)["tables"]}
     assert tables["executions"]["rows"] > 1000
     assert tables["executions"]["first_at"] < tables["executions"]["last_at"]
@@ -169,7 +171,7 @@ def test_other_processes_read_the_export_while_the_engine_writes(
     client.delete_job(job["id"])
 
 
-def test_a_saved_query_is_kept_edited_with_care_and_survives_a_restart(
+def test_a_saved_query_rejects_stale_edits_and_survives_a_restart(
     node: Node, client: Client
 ) -> None:
     document = {
@@ -181,15 +183,15 @@ def test_a_saved_query_is_kept_edited_with_care_and_survives_a_restart(
     first = client.create_query(document)
     assert (first["version"], first["built_in"]) == (1, False)
     assert client.update_query({**first, "title": "Mine"})["version"] == 2
-    for again, reason in ((client.create_query, "already"), (client.update_query, "version 2")):
+    for write, reason in ((client.create_query, "already"), (client.update_query, "version 2")):
         with pytest.raises(ApiError, match=reason) as caught:
-            again(first)
+            write(first)
         assert caught.value.status == 409
     node.stop()
     node.start()
     wait_for(node.healthy, what="the node is back")
-    kept = client.saved_query("mine")
-    assert (kept["version"], kept["title"]) == (2, "Mine")
+    saved = client.saved_query("mine")
+    assert (saved["version"], saved["title"]) == (2, "Mine")
     assert client.run_query("mine")["rows"] == [[5]]
     assert client.run_query("mine", parameters={"N": "41"})["rows"] == [[42]]
     client.delete_query("mine")

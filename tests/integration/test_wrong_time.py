@@ -1,4 +1,4 @@
-"""What the history makes of a time that was wrong, and tells of it."""
+"""Tests of how the history is corrected after a wrong clock has been set back."""
 
 from __future__ import annotations
 
@@ -71,7 +71,7 @@ def _run(fire: int, at: int) -> Event:
 
 
 def _story(ahead: int) -> list[Committed]:
-    """The clock is right at noon, `ahead` for some seconds, and right again."""
+    """Return entries for a clock that is right, briefly `ahead`, and then right again."""
     wrong = NOON + ahead
     return [
         _entry(1, NOON, _run(NOON, NOON)),
@@ -82,7 +82,7 @@ def _story(ahead: int) -> list[Committed]:
 
 
 @pytest.mark.parametrize("ahead", [HOUR, YEARS])
-def test_what_was_skipped_by_a_wrong_time_is_open_again(tmp_path: Path, ahead: int) -> None:
+def test_fire_times_skipped_by_a_wrong_clock_are_reopened(tmp_path: Path, ahead: int) -> None:
     history = History(tmp_path, node="a", clock=SystemClock(), export_every_s=0)
     history.start()
     try:
@@ -95,14 +95,14 @@ def test_what_was_skipped_by_a_wrong_time_is_open_again(tmp_path: Path, ahead: i
         history.project(story[3])
         assert history.wait_for(4, 60)
         assert past.stamps_around(NOON + 20 * SECOND) == (NOON + 20 * SECOND, None)
-        known = past.ran_ahead(4, NOON + 20 * SECOND, 4)
-        assert known is not None
+        by_job = past.ran_ahead(4, NOON + 20 * SECOND, 4)
+        assert by_job is not None
         first = NOON + 60 * SECOND
-        assert known[JOB.id].open == ((first, execution_id(JOB.id, 1, first)),)
-        assert known[JOB.id].ran == ((NOON + ahead, NOON + ahead + 1),)
+        assert by_job[JOB.id].open == ((first, execution_id(JOB.id, 1, first)),)
+        assert by_job[JOB.id].ran == ((NOON + ahead, NOON + ahead + 1),)
         (skip,) = Queries(history).executions(status="skipped")[0]
         assert skip["reason"].startswith("taken back, since the clock was wrong: missed:")
-        # The id is that of the fire time, which is free to run.
+        # The skip no longer holds the fire time's ID, so the fire time can still run.
         assert Queries(history).execution(execution_id(JOB.id, 1, first)) is None
         assert Queries(history).execution(skip["id"]) is not None
     finally:
@@ -110,7 +110,7 @@ def test_what_was_skipped_by_a_wrong_time_is_open_again(tmp_path: Path, ahead: i
 
 
 @pytest.mark.parametrize("was_due", [False, True])
-def test_what_an_edit_superseded_is_open_again_if_it_was_not_due(
+def test_a_superseded_fire_time_is_reopened_if_it_was_not_yet_due(
     tmp_path: Path, was_due: bool
 ) -> None:
     history = History(tmp_path, node="a", clock=SystemClock(), export_every_s=0)
@@ -128,7 +128,7 @@ def test_what_an_edit_superseded_is_open_again_if_it_was_not_due(
 
 
 @pytest.mark.parametrize("ahead", [HOUR, YEARS])
-def test_what_ran_ahead_stands_where_it_happened(tmp_path: Path, ahead: int) -> None:
+def test_runs_under_a_wrong_clock_get_their_real_timestamps(tmp_path: Path, ahead: int) -> None:
     history = History(tmp_path, node="a", clock=SystemClock(), export_every_s=0)
     history.start()
     try:
@@ -136,7 +136,7 @@ def test_what_ran_ahead_stands_where_it_happened(tmp_path: Path, ahead: int) -> 
             history.project(entry)
         assert history.wait_for(4, 60)
         run = Queries(history).executions(status="success")[0][0]
-        assert run["scheduled_time"] == rfc3339(NOON + ahead)  # its fire time stays what it is
+        assert run["scheduled_time"] == rfc3339(NOON + ahead)  # the fire time is unchanged
         assert run["started_at"] == "2026-11-25T12:00:10Z"
         assert run["completed_at"] == "2026-11-25T12:00:11Z"
         assert run["lateness_ms"] is None
@@ -144,26 +144,26 @@ def test_what_ran_ahead_stands_where_it_happened(tmp_path: Path, ahead: int) -> 
         history.stop()
 
 
-def test_peers_and_exports_have_the_rows_as_they_are_now(tmp_path: Path) -> None:
-    here, there = (
+def test_peers_and_exports_get_the_corrected_rows(tmp_path: Path) -> None:
+    source, peer = (
         History(tmp_path / name, node=name, clock=SystemClock(), export_every_s=0.1)
         for name in ("a", "b")
     )
-    here.start()
-    there.start()
+    source.start()
+    peer.start()
     try:
         story = _story(YEARS)
         for entry in story[:3]:
-            here.project(entry)
-        assert here.wait_for(3, 60)
-        there.import_range(here.export_range(0, 3))  # from one that has not heard of it yet
-        here.project(story[3])
-        assert here.wait_for(4, 60)
-        there.import_range(here.export_range(0, 4))
-        assert there.content_hash(4) == here.content_hash(4)
+            source.project(entry)
+        assert source.wait_for(3, 60)
+        peer.import_range(source.export_range(0, 3))  # imported before the clock was set back
+        source.project(story[3])
+        assert source.wait_for(4, 60)
+        peer.import_range(source.export_range(0, 4))
+        assert peer.content_hash(4) == source.content_hash(4)
     finally:
-        here.stop()
-        there.stop()
+        source.stop()
+        peer.stop()
     for name in ("a", "b"):
         files = str(tmp_path / name / "export" / "executions" / "**" / "*.parquet")
         rows = duckdb.sql(
@@ -177,8 +177,8 @@ def test_peers_and_exports_have_the_rows_as_they_are_now(tmp_path: Path) -> None
         assert export_progress(tmp_path / name / "export")[0] == 4
 
 
-def test_what_ran_within_a_skip_that_is_taken_back_is_known(tmp_path: Path) -> None:
-    """As where the time was wrong twice: the second skip covers runs of the first time."""
+def test_runs_within_a_reverted_skip_are_remembered(tmp_path: Path) -> None:
+    """If the clock was wrong twice, the second skip covers runs from the first time."""
     history = History(tmp_path, node="a", clock=SystemClock(), export_every_s=0)
     history.start()
     try:
@@ -189,8 +189,8 @@ def test_what_ran_within_a_skip_that_is_taken_back_is_known(tmp_path: Path) -> N
             _set_back(3, NOON + HOUR, NOON + 600 * SECOND),
         ):
             history.project(entry)
-        known = TimeResetHistory(history).ran_ahead(3, NOON + 600 * SECOND, 3)
-        assert known is not None
-        assert known[JOB.id].ran == ((ran, ran + 1),)
+        by_job = TimeResetHistory(history).ran_ahead(3, NOON + 600 * SECOND, 3)
+        assert by_job is not None
+        assert by_job[JOB.id].ran == ((ran, ran + 1),)
     finally:
         history.stop()

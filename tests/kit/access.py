@@ -1,4 +1,4 @@
-"""Keys of the cluster for tests: each with a role in some namespaces."""
+"""Helpers that create API keys with roles in given namespaces."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ ADMIN = "an-administrator's-key"
 
 
 def guarded(data_dir: str, **more: Any) -> Config:
-    """The settings of a node that asks for keys, and `more`."""
+    """Return the settings of a node that requires API keys, plus the sections in `more`."""
     auth = {"type": "api_key", "keys": [{"name": "root", "key": ADMIN}]}
     return load_config(None, {"cluster": {"data_dir": data_dir}, "auth": auth} | more)
 
@@ -24,8 +24,8 @@ def bearer(text: str) -> dict[str, str]:
 async def give_key(
     client: httpx.AsyncClient, name: str, roles: list[str], *namespaces: str
 ) -> dict[str, str]:
-    """Make a key; the header that shows it."""
+    """Create an API key and return its Authorization header."""
     body = {"name": name, "roles": roles, "namespaces": list(namespaces)}
-    answer = await client.post("/api/v1/keys", json=body, headers=bearer(ADMIN))
-    assert answer.status_code == 201, answer.text
-    return bearer(answer.json()["data"]["secret"])
+    response = await client.post("/api/v1/keys", json=body, headers=bearer(ADMIN))
+    assert response.status_code == 201, response.text
+    return bearer(response.json()["data"]["secret"])

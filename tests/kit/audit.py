@@ -1,4 +1,4 @@
-"""Records of the audit by the thousand."""
+"""Bulk generation of audit records."""
 
 from __future__ import annotations
 
@@ -15,6 +15,6 @@ FROM range($first, $last) AS r(n)
 
 
 def fill(history: History, count: int, *, first: int = 0) -> None:
-    """Add records, each from an entry of its own, counted from 1."""
+    """Insert `count` audit records, one per log index, starting at index `first` + 1."""
     with history.cursor() as db:
         db.execute(ROWS, {"first": first + 1, "last": first + count + 1})

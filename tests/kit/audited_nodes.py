@@ -1,4 +1,4 @@
-"""Nodes in one process that share a log: the real state machine, history and audit keeper."""
+"""In-process nodes that share a log, with real state, history and audit verifiers."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ class ShiftedClock(SystemClock):
 
 
 class AuditedNode:
-    """One node. It is also the store of its keeper."""
+    """One node, which also acts as the store of its audit verifier."""
 
     def __init__(self, group: AuditedNodes, name: str):
         self.group, self.name, self.folder = group, name, group.folder / name
@@ -55,7 +55,7 @@ class AuditedNode:
         self.tree = AuditTree(self.history)
         self.keeper = AuditVerifier(
             self.name,
-            self,  # type: ignore[arg-type]  # the part of a store that the keeper uses
+            self,  # type: ignore[arg-type]  # implements the part of a store that the verifier uses
             group.clock,
             history=self.history,
             tree=self.tree,
@@ -70,7 +70,7 @@ class AuditedNode:
 
     @contextmanager
     def stopped(self) -> Iterator[duckdb.DuckDBPyConnection]:
-        """A cursor, after which the node restarts. To save time, its history file stays open."""
+        """Yield a cursor, then restart the node. The history file stays open to save time."""
         self.catch_up()
         with self.history.cursor() as db:
             yield db
@@ -86,7 +86,7 @@ class AuditedNode:
 
 
 class AuditedNodes:
-    """The nodes, of which the first leads. With a `log`, they reuse the files in `folder`."""
+    """A group of nodes, led by the first. Given a `log`, they reuse the files in `folder`."""
 
     def __init__(self, folder: Path, count: int, log: tuple[bytes, ...] = (), level: int = 4):
         self.folder, self.count, self.log, self.level = folder, count, list(log), level
@@ -132,9 +132,9 @@ class AuditedNodes:
     def erase(self, name: str) -> str:
         """Erase a person, and return the pseudonym."""
         self.nodes[0].catch_up()
-        found = plan_erasure(self.nodes[0].history, name)._asdict() if self.level >= 4 else {}
+        erasure = plan_erasure(self.nodes[0].history, name)._asdict() if self.level >= 4 else {}
         previous = next(reversed([*self.nodes[0].view.erased()]), "")
-        result = self.apply(ErasePerson(name=name, previous=previous, **found))
+        result = self.apply(ErasePerson(name=name, previous=previous, **erasure))
         return str(result.value)  # type: ignore[union-attr]  # accepted
 
     async def look(self) -> None:

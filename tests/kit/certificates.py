@@ -1,4 +1,4 @@
-"""Certificates for tests: an authority of their own, and what it issues."""
+"""A private certificate authority for tests."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ DAY = datetime.timedelta(days=1)
 
 
 class Authority:
-    """Issues certificates into a folder; its own is in `file`."""
+    """A CA that issues certificates into a folder. Its own certificate is at `file`."""
 
     def __init__(self, folder: Path, name: str = "authority"):
         folder.mkdir(exist_ok=True)
@@ -30,13 +30,13 @@ class Authority:
         self.file.write_bytes(certificate.public_bytes(serialization.Encoding.PEM))
 
     def issue(
-        self, name: str, *others: x509.GeneralName, uses: tuple[Any, ...] = (SERVER, CLIENT)
+        self, name: str, *alt_names: x509.GeneralName, uses: tuple[Any, ...] = (SERVER, CLIENT)
     ) -> tuple[Path, Path]:
-        """The files of a certificate for this machine, and of its key."""
+        """Issue a certificate for 127.0.0.1, and return its path and that of its key."""
         key = ec.generate_private_key(ec.SECP256R1())
         local = x509.IPAddress(ipaddress.ip_address("127.0.0.1"))
         extensions = [
-            (x509.SubjectAlternativeName([local, *others]), False),
+            (x509.SubjectAlternativeName([local, *alt_names]), False),
             (x509.ExtendedKeyUsage(uses), False),
         ]
         certificate = self._signed(_named(name), key, extensions)
@@ -54,7 +54,7 @@ class Authority:
     def _signed(
         self, subject: x509.Name, key: ec.EllipticCurvePrivateKey, extensions: list[Any]
     ) -> x509.Certificate:
-        now = datetime.datetime.now(datetime.UTC)  # noqa: TID251  # OpenSSL goes by this clock
+        now = datetime.datetime.now(datetime.UTC)  # noqa: TID251  # OpenSSL uses the system clock
         identifier = x509.AuthorityKeyIdentifier.from_issuer_public_key(self._key.public_key())
         builder = (
             x509.CertificateBuilder()

@@ -1,4 +1,4 @@
-"""Slack and Teams as they call: each message signed as its makers describe."""
+"""Helpers that send requests signed as Slack and Teams document it."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ TOKEN = "vqF0En+Z0ucuRTM/01o2GuhMH3hKKk/N2bOmlM31zaA="
 async def from_slack(
     client: httpx.AsyncClient, body: bytes, at: int = 0, secret: str = SECRET
 ) -> httpx.Response:
-    """Send a body as Slack does; `at` in seconds since 1970, now if none is given."""
+    """Send a signed Slack request. `at` is a Unix time in seconds, and defaults to now."""
     at = at or int(time.time())
     digest = hmac.new(secret.encode(), b"v0:%d:%s" % (at, body), hashlib.sha256).hexdigest()
     headers = {
@@ -33,14 +33,14 @@ async def from_slack(
 
 
 def typed(text: str, user: str = "U1", hook: str = "") -> bytes:
-    """The body of a slash command; each is another one."""
+    """Return the body of a slash command, with a unique trigger ID."""
     fields = {"team_id": "T1", "channel_id": "C1", "user_id": user, "command": "/chronos"}
-    more = {"text": text, "response_url": hook, "trigger_id": str(time.monotonic_ns())}
-    return urlencode(fields | more).encode()
+    details = {"text": text, "response_url": hook, "trigger_id": str(time.monotonic_ns())}
+    return urlencode(fields | details).encode()
 
 
 def pressed(value: str, hook: str = "") -> bytes:
-    """The body of a click on a button."""
+    """Return the body of a button click."""
     payload = {
         "type": "block_actions",
         "user": {"id": "U1", "team_id": "T1"},
@@ -53,7 +53,7 @@ def pressed(value: str, hook: str = "") -> bytes:
 
 
 async def from_teams(client: httpx.AsyncClient, text: str, **said: Any) -> httpx.Response:
-    """Send what somebody typed behind the name of a webhook."""
+    """Send a signed Teams message that mentions the webhook, followed by `text`."""
     body = {
         "type": "message",
         "id": str(time.monotonic_ns()),
@@ -70,11 +70,11 @@ async def from_teams(client: httpx.AsyncClient, text: str, **said: Any) -> httpx
     return await client.post("/chat/teams", content=content, headers=headers)
 
 
-def words(answer: httpx.Response | dict[str, Any]) -> str:
-    """The text that people see of an answer, whichever service it is for."""
-    shown = answer.json() if isinstance(answer, httpx.Response) else answer
-    if "attachments" in shown:
-        lines = shown["attachments"][0]["content"]["body"]
+def words(reply: httpx.Response | dict[str, Any]) -> str:
+    """Return the visible text of a Slack or Teams reply."""
+    payload = reply.json() if isinstance(reply, httpx.Response) else reply
+    if "attachments" in payload:
+        lines = payload["attachments"][0]["content"]["body"]
         return "\n".join("".join(run["text"] for run in line["inlines"]) for line in lines)
-    parts = shown["blocks"][0]["elements"][0]["elements"]
+    parts = payload["blocks"][0]["elements"][0]["elements"]
     return "".join(part.get("text", part.get("fallback")) for part in parts)

@@ -1,7 +1,7 @@
-"""The typed calls of the SDK, from the OpenAPI document.
+"""Generates the SDK's typed calls from the OpenAPI document.
 
-`python -m tests.kit.client_calls` writes them anew; `tests.kit.reference` does so, too. What is
-the same for each kind of resource is written by hand, in `kinds.py` of the SDK.
+Run `python -m tests.kit.client_calls` to regenerate them; `tests.kit.reference` does so too. The
+calls that all resource kinds share are written by hand, in the SDK's `kinds.py`.
 """
 
 from __future__ import annotations
@@ -28,11 +28,11 @@ LEFT_OUT: Final = re.compile(
     r"|/api/v1/(workers|heartbeats)/"
     r"|/api/v1/executions/{execution_id}/(complete|heartbeat|log)$"
 )
-"""What others than programs call: targets, workers, chats and probes."""
+"""Paths used by targets, workers, chat services and probes, which the SDK omits."""
 KIND: Final = ("list", "create", "read", "update", "patch", "delete")
 OF_EACH_KIND: Final = re.compile(r"/-/(versions|versions/{number}|rollback/{number})$")
 OWN_PARAMETERS: Final = frozenset({"consistency", "cursor", "offset", "idempotency-key"})
-"""What the client itself says."""
+"""Parameters that the client sets itself."""
 RENAMED: Final = {"Exception": "PolicyException"}
 PLAIN: Final = {
     "string": "str",
@@ -55,25 +55,25 @@ class Call(NamedTuple):
 
     @property
     def answers(self) -> list[str]:
-        """The names of the schemas of its `data`."""
-        found = []
-        for status, one in self.says["responses"].items():
-            for content in (one.get("content") or {}).values() if status[0] == "2" else ():
+        """The names of the envelope schemas of its successful responses."""
+        names = []
+        for status, response in self.says["responses"].items():
+            for content in (response.get("content") or {}).values() if status[0] == "2" else ():
                 name = content.get("schema", {}).get("$ref", "").rpartition("/")[2]
                 if name.startswith("Envelope_"):
-                    found.append(name)
-        return list(dict.fromkeys(found))
+                    names.append(name)
+        return list(dict.fromkeys(names))
 
     @property
     def body(self) -> Schema | None:
-        """The schema of what is sent."""
+        """The schema of the request body."""
         content = (self.says.get("requestBody") or {}).get("content") or {}
-        wanted = content.get("application/json") or next(iter(content.values()), None)
-        return wanted and wanted["schema"]
+        media = content.get("application/json") or next(iter(content.values()), None)
+        return media and media["schema"]
 
 
 class Kind(NamedTuple):
-    """A kind of resource: the types of what is written, changed and read."""
+    """A resource kind, with the type names of its document, patch and response."""
 
     plural: str
     written: str
@@ -82,7 +82,7 @@ class Kind(NamedTuple):
 
 
 class Api:
-    """The OpenAPI document, as the SDK sees it."""
+    """The OpenAPI document, parsed into the SDK's calls and resource kinds."""
 
     def __init__(self, document: Schema):
         self.schemas: dict[str, Schema] = document["components"]["schemas"]
@@ -92,52 +92,54 @@ class Api:
         by_place: dict[str, list[tuple[str, str, Schema]]] = defaultdict(list)
         for path, methods in document["paths"].items():
             if not LEFT_OUT.search(path):
-                place = path.removeprefix("/api/v1").strip("/").partition("/")[0]
-                by_place[place] += [(method, path, one) for method, one in methods.items()]
-        for place, operations in by_place.items():
-            self._take(place.replace("-", "_"), operations)
+                group = path.removeprefix("/api/v1").strip("/").partition("/")[0]
+                by_place[group] += [
+                    (method, path, operation) for method, operation in methods.items()
+                ]
+        for group, operations in by_place.items():
+            self._take(group.replace("-", "_"), operations)
 
-    def _take(self, place: str, operations: list[tuple[str, str, Schema]]) -> None:
+    def _take(self, group: str, operations: list[tuple[str, str, Schema]]) -> None:
         paths = {path for _, path, _ in operations}
-        is_kind = f"/api/v1/{place}/{{ref}}/-/versions" in paths
+        is_kind = f"/api/v1/{group}/{{ref}}/-/versions" in paths
         if is_kind:
-            self.kinds.append(self._kind(place, operations))
+            self.kinds.append(self._kind(group, operations))
             operations = [
-                one
-                for one in operations
-                if not OF_EACH_KIND.search(one[1])
-                and one[1] not in (f"/api/v1/{place}", f"/api/v1/{place}/{{ref}}")
+                operation
+                for operation in operations
+                if not OF_EACH_KIND.search(operation[1])
+                and operation[1] not in (f"/api/v1/{group}", f"/api/v1/{group}/{{ref}}")
             ]
         is_alone = len(operations) == 1 and not is_kind
         for method, path, says in operations:
             name = says["operationId"]
             if not is_alone:
-                name = _short(name, place)
-            call = Call("" if is_alone else place, name, method.upper(), path, says)
+                name = _short(name, group)
+            call = Call("" if is_alone else group, name, method.upper(), path, says)
             if call.answers:
                 self.calls.append(call)
 
-    def _kind(self, place: str, operations: list[tuple[str, str, Schema]]) -> Kind:
+    def _kind(self, group: str, operations: list[tuple[str, str, Schema]]) -> Kind:
         def call(method: str, path: str) -> Call:
-            found = next(one for one in operations if one[:2] == (method, path))
-            return Call(place, "", method, path, found[2])
+            match = next(operation for operation in operations if operation[:2] == (method, path))
+            return Call(group, "", method, path, match[2])
 
-        one = f"/api/v1/{place}/{{ref}}"
-        created = call("post", f"/api/v1/{place}")
+        item_path = f"/api/v1/{group}/{{ref}}"
+        created = call("post", f"/api/v1/{group}")
         return Kind(
-            place,
+            group,
             self.typed(created.body or {}),
-            self.typed(call("patch", one).body or {}),
+            self.typed(call("patch", item_path).body or {}),
             self.data(created.answers[0]),
         )
 
     def data(self, envelope: str) -> str:
-        """The type of what an envelope holds."""
+        """Return the type annotation of an envelope's `data`."""
         return self.typed(self.schemas[envelope]["properties"]["data"])
 
     def items(self, call: Call) -> tuple[str, str] | None:
-        """The key and the type of the rows of a call that answers in pages."""
-        if "cursor" not in {one["name"] for one in call.says.get("parameters", ())}:
+        """Return the key and type of a paged call's rows, or None if it is not paged."""
+        if "cursor" not in {parameter["name"] for parameter in call.says.get("parameters", ())}:
             return None
         data = self.schemas[call.answers[0]]["properties"]["data"]["$ref"].rpartition("/")[2]
         fields = self.schemas[data]["properties"]
@@ -149,7 +151,7 @@ class Api:
         return None
 
     def typed(self, schema: Schema, inside: str = "types.") -> str:
-        """A schema as an annotation."""
+        """Return the Python type annotation for a schema."""
         if "$ref" in schema:
             name = schema["$ref"].rpartition("/")[2]
             if not self.schemas[name].get("properties"):
@@ -162,43 +164,45 @@ class Api:
             return f"Literal[{', '.join(map(repr, schema['enum']))}]"
         for several in ("anyOf", "oneOf"):
             if several in schema:
-                found = dict.fromkeys(self.typed(one, inside) for one in schema[several])
-                return "Any" if "Any" in found else " | ".join(found)
+                alternatives = dict.fromkeys(
+                    self.typed(alternative, inside) for alternative in schema[several]
+                )
+                return "Any" if "Any" in alternatives else " | ".join(alternatives)
         kind = schema.get("type")
-        if kind == "array":  # a group has a method `list`
+        if kind == "array":  # a group's `list` method shadows the builtin
             many = "Sequence" if inside else "list"
             return f"{many}[{self.typed(schema.get('items') or {}, inside)}]"
         if kind == "object":
-            more = schema.get("additionalProperties")
-            return f"dict[str, {self.typed(more, inside) if isinstance(more, dict) else 'Any'}]"
+            values = schema.get("additionalProperties")
+            return f"dict[str, {self.typed(values, inside) if isinstance(values, dict) else 'Any'}]"
         return PLAIN.get(kind, "Any") if isinstance(kind, str) else "Any"
 
 
-def _short(name: str, place: str) -> str:
-    """An operation's name without that of its group.
+def _short(name: str, group: str) -> str:
+    """Return an operation's name without the name of its group.
 
     >>> _short("list_jobs", "jobs"), _short("job_next_fires", "jobs"), _short("roll_back", "jobs")
     ('list', 'next_fires', 'roll_back')
     """
-    for word in (place, place.removesuffix("s"), re.sub("ies$", "y", place)):
-        short = re.sub(rf"(?:^|_){word}(?=_|$)", "", name).strip("_")
+    for variant in (group, group.removesuffix("s"), re.sub("ies$", "y", group)):
+        short = re.sub(rf"(?:^|_){variant}(?=_|$)", "", name).strip("_")
         if short and short != name and not keyword.iskeyword(short):
             return short
     return name
 
 
 def types_text(api: Api) -> str:
-    """The module with the types of documents."""
+    """Return the source of the module that defines the document types."""
     done: dict[str, str] = {}
     job = api.schemas["JobDocument"]
-    own = ("name", "schedule", "webhook", "dispatch", "enabled", "tags", "timeout")
-    options = {name: one for name, one in job["properties"].items() if name not in own}
+    excluded = ("name", "schedule", "webhook", "dispatch", "enabled", "tags", "timeout")
+    options = {name: field for name, field in job["properties"].items() if name not in excluded}
     says = "What a job's document may say besides its name, its schedule and its target."
     done["JobOptions"] = _type(api, "JobOptions", {"properties": options, "description": says})
     for name in ("JobDocument", "ResourceVersions", "RolledBackResource"):
         api.used.setdefault(name)
-    while left := [name for name in api.used if name not in done]:
-        for name in left:
+    while pending := [name for name in api.used if name not in done]:
+        for name in pending:
             done[name] = _type(api, name, api.schemas[name])
     head = f'''"""The documents of the REST API, as dictionaries with known keys.
 
@@ -216,8 +220,8 @@ from typing import Any, Literal, NotRequired, TypedDict
 def _type(api: Api, name: str, schema: Schema) -> str:
     needed = set(schema.get("required", ()))
     fields = {}
-    for field, one in schema["properties"].items():
-        kind = api.typed(one, "")
+    for field, field_schema in schema["properties"].items():
+        kind = api.typed(field_schema, "")
         fields[field] = kind if field in needed else f"NotRequired[{kind}]"
     named, says = RENAMED.get(name, name), schema.get("description") or f"See {name}."
     if not all(field.isidentifier() and not keyword.iskeyword(field) for field in fields):
@@ -226,21 +230,21 @@ def _type(api: Api, name: str, schema: Schema) -> str:
     lines = [f"class {named}(TypedDict):", _doc(says, 4)]
     for field, kind in fields.items():
         lines.append(f"    {field}: {kind}")
-        if words := schema["properties"][field].get("description"):
-            lines.append(_doc(words, 4).rstrip())
+        if description := schema["properties"][field].get("description"):
+            lines.append(_doc(description, 4).rstrip())
     return "\n".join(lines) + "\n"
 
 
-def _doc(text: str, indent: int, more: list[str] | None = None) -> str:
-    """A docstring, wrapped."""
-    parts = [" ".join(one.split()) for one in text.replace("\\", "").split("\n\n")]
+def _doc(text: str, indent: int, extra_lines: list[str] | None = None) -> str:
+    """Return `text` as a wrapped docstring."""
+    parts = [" ".join(paragraph.split()) for paragraph in text.replace("\\", "").split("\n\n")]
     if not parts[0].endswith((".", "?", "!")):
         parts[0] += "."
     wide = 99 - indent
     lines = textwrap.wrap(parts[0], wide - 6, break_long_words=False, break_on_hyphens=False)
     for part in parts[1:]:
         lines += ["", *textwrap.wrap(part, wide, break_long_words=False, break_on_hyphens=False)]
-    lines += more or []
+    lines += extra_lines or []
     pad = " " * indent
     body = f"\n{pad}".join(lines)
     end = '"""' if len(lines) == 1 else f'\n{pad}"""'
@@ -248,14 +252,14 @@ def _doc(text: str, indent: int, more: list[str] | None = None) -> str:
 
 
 def calls_text(api: Api, *, is_async: bool) -> str:
-    """The module with the methods of the client."""
-    a, word = ("Async", "async ") if is_async else ("", "")
+    """Return the source of the module that defines the client's methods."""
+    a, prefix = ("Async", "async ") if is_async else ("", "")
     title = "that are awaited" if is_async else "of the REST API"
     groups: dict[str, list[Call]] = defaultdict(list)
     for call in api.calls:
         groups[call.group].append(call)
     kinds = {kind.plural: kind for kind in api.kinds}
-    places = sorted({*groups, *kinds} - {""})
+    group_names = sorted({*groups, *kinds} - {""})
     out = [
         f'"""The calls {title}, by what they are about.\n\n{BY_HAND}\n"""\n',
         "from __future__ import annotations\n",
@@ -266,106 +270,108 @@ def calls_text(api: Api, *, is_async: bool) -> str:
         f"from .pages import {a}Pages\n",
         "if TYPE_CHECKING:\n    from . import types\n",
     ]
-    for place in places:
-        if not groups[place]:
+    for group in group_names:
+        if not groups[group]:
             continue
-        kind = kinds.get(place)
+        kind = kinds.get(group)
         base = f"{a}Asking"
         if kind:
             base = f'{a}Kind["{kind.written}", "{kind.patch}", "{kind.found}"]'
-        out.append(f"\nclass {a}{_title(place)}({base}):")
-        out.append(f'    """{_title(place, " ")}: see the methods."""\n')
-        out += [_method(api, call, word, a) for call in groups[place]]
+        out.append(f"\nclass {a}{_title(group)}({base}):")
+        out.append(f'    """{_title(group, " ")}: see the methods."""\n')
+        out += [_method(api, call, prefix, a) for call in groups[group]]
     out.append(f"\nclass {a}Calls({a}Asking):")
     out.append('    """All calls: what stands alone, and a group for each thing."""\n')
     out.append(f"    def __init__(self, asks: {a}Asks):\n        super().__init__(asks)")
-    for place in places:
-        kind = kinds.get(place)
-        if groups[place]:
-            made = f"{a}{_title(place)}(asks"
+    for group in group_names:
+        kind = kinds.get(group)
+        if groups[group]:
+            constructor = f"{a}{_title(group)}(asks"
         else:
             assert kind is not None
             types = f'"{kind.written}", "{kind.patch}", "{kind.found}"'
-            made = f"{a}Kind[{types}](asks"
-        made += f', "{place}")' if kind else ")"
-        out.append(f"        self.{place} = {made}")
+            constructor = f"{a}Kind[{types}](asks"
+        constructor += f', "{group}")' if kind else ")"
+        out.append(f"        self.{group} = {constructor}")
     out.append("")
-    out += [_method(api, call, word, a) for call in groups[""]]
+    out += [_method(api, call, prefix, a) for call in groups[""]]
     return "\n".join(out)
 
 
-def _title(place: str, between: str = "") -> str:
-    words = place.replace("_", " ")
-    return words.title().replace(" ", "") if not between else words.capitalize()
+def _title(group: str, between: str = "") -> str:
+    spaced = group.replace("_", " ")
+    return spaced.title().replace(" ", "") if not between else spaced.capitalize()
 
 
-def _method(api: Api, call: Call, word: str, a: str) -> str:
-    path, arguments, query, more = call.path, ["self"], {}, []
+def _method(api: Api, call: Call, prefix: str, a: str) -> str:
+    path, arguments, query, arg_docs = call.path, ["self"], {}, []
     options: list[str] = []
     items = api.items(call)
-    for one in call.says.get("parameters", ()):
-        name, schema = one["name"], one["schema"]
+    for parameter in call.says.get("parameters", ()):
+        name, schema = parameter["name"], parameter["schema"]
         if name in OWN_PARAMETERS:
             continue
-        own = name.replace("-", "_")
-        own += "_" if keyword.iskeyword(own) else ""
+        identifier = name.replace("-", "_")
+        identifier += "_" if keyword.iskeyword(identifier) else ""
         kind = api.typed(schema).removesuffix(" | None")
-        if one["in"] == "path":
-            arguments.append(f"{own}: {kind}")
-            path = path.replace(f"{{{name}}}", f"{{{own}}}")
+        if parameter["in"] == "path":
+            arguments.append(f"{identifier}: {kind}")
+            path = path.replace(f"{{{name}}}", f"{{{identifier}}}")
             continue
         if name == "if-match":
             options.append("if_match: int | str | None = None")
             continue
-        options.append(f"{own}: {kind} | None = None")
-        query[name] = own
-        if says := schema.get("description") or one.get("description"):
-            text = f"{own}: {says}" + ("" if says.endswith(".") else ".")
-            more += textwrap.wrap(
+        options.append(f"{identifier}: {kind} | None = None")
+        query[name] = identifier
+        if says := schema.get("description") or parameter.get("description"):
+            text = f"{identifier}: {says}" + ("" if says.endswith(".") else ".")
+            arg_docs += textwrap.wrap(
                 text, 91, initial_indent="    ", subsequent_indent=" " * 8, break_on_hyphens=False
             )
-    given = [f'"{call.method}"', f'{"f" if "{" in path else ""}"{path}"']
+    passed = [f'"{call.method}"', f'{"f" if "{" in path else ""}"{path}"']
     if query:
-        given.append("{" + ", ".join(f'"{name}": {own}' for name, own in query.items()) + "}")
+        passed.append(
+            "{" + ", ".join(f'"{name}": {variable}' for name, variable in query.items()) + "}"
+        )
     if call.body is not None:
         is_needed = call.says["requestBody"].get("required", False)
         kind = api.typed(call.body)
         arguments.append(f"document: {kind}" + ("" if is_needed else " | None = None"))
-        given.append("document=document")
+        passed.append("document=document")
     if call.method != "GET":
         options.append("idempotency_key: str | None = None")
-        given.append("key=idempotency_key")
-    if any(one.startswith("if_match") for one in options):
-        given.append("if_match=if_match")
+        passed.append("key=idempotency_key")
+    if any(option.startswith("if_match") for option in options):
+        passed.append("if_match=if_match")
     if options:
         arguments += ["*", *options]
     says = call.says.get("description") or call.says["summary"]
-    doc = _doc(says, 8, ["", "Args:", *more] if more else None)
+    doc = _doc(says, 8, ["", "Args:", *arg_docs] if arg_docs else None)
     if items:
         key, row = items
-        found = api.data(call.answers[0])
-        asked = ", ".join(given[1:]) + ("" if query else ", {}")
-        kind = f"{a}Pages[{row}, {found}]"
+        page_type = api.data(call.answers[0])
+        page_arguments = ", ".join(passed[1:]) + ("" if query else ", {}")
+        kind = f"{a}Pages[{row}, {page_type}]"
         return (
             f"    def {call.name}({', '.join(arguments)}) -> {kind}:\n{doc}"
-            f'        return {a}Pages(self._asks, {asked}, "{key}")\n'
+            f'        return {a}Pages(self._asks, {page_arguments}, "{key}")\n'
         )
-    kind = " | ".join(dict.fromkeys(api.data(one) for one in call.answers))
-    wait = "await " if word else ""
+    kind = " | ".join(dict.fromkeys(api.data(envelope) for envelope in call.answers))
+    wait = "await " if prefix else ""
     return (
-        f"    {word}def {call.name}({', '.join(arguments)}) -> {kind}:\n{doc}"
-        f"        found: {kind} = {wait}self._asks({', '.join(given)})\n        return found\n"
+        f"    {prefix}def {call.name}({', '.join(arguments)}) -> {kind}:\n{doc}"
+        f"        found: {kind} = {wait}self._asks({', '.join(passed)})\n        return found\n"
     )
 
 
 def modules() -> Iterator[tuple[Path, str]]:
-    """Each written module, and what it holds."""
+    """Yield the path and source of each generated module."""
     api = Api(json.loads(DOCUMENT.read_text(encoding="utf-8")))
     texts = {
         "calls.py": calls_text(api, is_async=False),
         "async_calls.py": calls_text(api, is_async=True),
     }
-    texts["types.py"] = types_text(api)  # knows by now which are used
+    texts["types.py"] = types_text(api)  # last, once the used types are known
     for name, text in texts.items():
         yield PACKAGE / name, _formatted(text, PACKAGE / name)
 
@@ -375,14 +381,14 @@ def _formatted(text: str, path: Path) -> str:
         ("check", "--fix", "--quiet", "--exit-zero", "--select", "I,F401"),
         ("format",),
     ):
-        words = [sys.executable, "-m", "ruff", *command, "--stdin-filename", path, "-"]
-        done = subprocess.run(words, input=text, capture_output=True, text=True, check=True)
+        arguments = [sys.executable, "-m", "ruff", *command, "--stdin-filename", path, "-"]
+        done = subprocess.run(arguments, input=text, capture_output=True, text=True, check=True)
         text = done.stdout
     return text
 
 
 def write() -> None:
-    """Write the modules."""
+    """Write the generated modules."""
     for path, text in modules():
         path.write_text(text, encoding="utf-8")
 

@@ -1,4 +1,4 @@
-"""Clocks that tests move."""
+"""A manually controlled clock for tests."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ EPOCH: Instant = 1_800_000_000 * SECOND
 
 
 class SetClock:
-    """The two clocks of a machine; they stand still until a test moves them."""
+    """A wall clock and a monotonic clock that only move when a test moves them."""
 
     def __init__(self) -> None:
         self.wall, self.monotonic = EPOCH, 0
@@ -21,10 +21,10 @@ class SetClock:
         return self.monotonic
 
     def pass_(self, us: int) -> None:
-        """So much time goes by."""
+        """Advance both clocks by `us` microseconds."""
         self.wall += us
         self.monotonic += us
 
     def step(self, us: int) -> None:
-        """Somebody sets the wall clock."""
+        """Shift only the wall clock by `us` microseconds."""
         self.wall += us

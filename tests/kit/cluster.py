@@ -1,4 +1,4 @@
-"""Real nodes as child processes on loopback, with verbs; and a real target that remembers."""
+"""Real nodes as child processes on loopback, and an HTTP target that records requests."""
 
 from __future__ import annotations
 
@@ -31,27 +31,27 @@ FORKABLE = frozenset({*SERVE, "tests.kit.future_node", "tests.cluster.faulty_nod
 ROOT = Path(__file__).resolve().parents[2]
 
 PATIENCE_S = 240.0
-"""How long a test waits for what must come: long, for a busy machine; it ends when it came."""
+"""Default wait timeout in seconds. It is generous, to allow for a busy machine."""
 
 PORT_BLOCK = 500
 
 HTTP = httpx.Client(verify=False, trust_env=False, limits=httpx.Limits(max_keepalive_connections=0))
-"""For nodes that come and go: no kept connections, and no certificates read for each call."""
+"""Shared client without keep-alive (nodes restart) or per-call certificate loading."""
 
 
 def free_ports(count: int) -> list[int]:
-    """Ports on loopback that nobody listens on.
+    """Return unused loopback ports.
 
     They come from a block that this process has reserved, so no parallel test takes the port of a
     server that has not started yet or that is restarting.
     """
-    found: list[int] = []
+    available: list[int] = []
     _, ports = _reserve_ports()
-    while len(found) < count:
+    while len(available) < count:
         port = next(ports)
         with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port)):
-            found.append(port)
-    return found
+            available.append(port)
+    return available
 
 
 @cache
@@ -72,8 +72,8 @@ def wait_for(condition: Callable[[], Any], seconds: float = PATIENCE_S, what: st
     """
     start = time.monotonic()
     while (waited := time.monotonic() - start) < seconds:
-        if answer := condition():
-            return answer
+        if result := condition():
+            return result
         time.sleep(min(0.01 + waited / 10, 0.2))
     raise AssertionError(f"not within {seconds} s: {what or condition}")
 
@@ -90,7 +90,7 @@ class Arrival:
 
 
 class Target:
-    """An HTTP server that answers 200 after `takes_s`, and writes down what it got."""
+    """An HTTP server that records each request and responds 200 after `takes_s` seconds."""
 
     def __init__(self, port: int = 0, host: str = "127.0.0.1") -> None:
         arrivals = self.arrivals = []  # type: list[Arrival]
@@ -128,7 +128,7 @@ class Target:
             request_queue_size = 1024  # a burst must not overflow the listener's backlog
 
             def handle_error(self, request: object, client_address: object) -> None:
-                """A killed node leaves broken pipes; they are what the test is about."""
+                """Ignore errors, because killed nodes are expected to leave broken pipes."""
 
         self.server = Server((host, port), Handler)
         self.url = f"http://{host}:{self.server.server_address[1]}"
@@ -144,7 +144,7 @@ class Node:
     """One `chronos serve` process."""
 
     forks: ClassVar[Forks | None] = None
-    """What starts it in a moment; None outside of tests, where it starts as people start it."""
+    """Fork server for fast starts. None outside of tests, where nodes start normally."""
 
     environment: ClassVar[dict[str, str]] = {}
     """Variables added for every node that is forked."""
@@ -156,10 +156,10 @@ class Node:
     peers: list[str] = field(default_factory=list)
     process: subprocess.Popen[bytes] | Forked | None = None
     program: tuple[str, ...] = SERVE
-    """The module that is run, and what it is told before the arguments of `serve`."""
+    """The module to run, followed by arguments that precede those of `serve`."""
     flags: tuple[str, ...] = ()
     settings: dict[str, Any] = field(default_factory=dict)
-    """Of `cluster.raft`, what differs from the defaults."""
+    """Overrides for the `cluster.raft` settings."""
 
     @property
     def url(self) -> str:
@@ -190,14 +190,14 @@ class Node:
         return self
 
     def kill(self) -> None:
-        """As the power cut does to a process: SIGKILL."""
+        """Kill the node with SIGKILL."""
         assert self.process is not None
         os.kill(self.process.pid, signal.SIGKILL)
         self.process.wait()
         self.process = None
 
     def stop(self) -> int:
-        """As an operator does: SIGTERM; the exit code."""
+        """Stop the node with SIGTERM and return its exit code."""
         if self.process is None:
             return 0
         self.process.terminate()
@@ -210,19 +210,19 @@ class Node:
         return code
 
     def request(self, method: str, path: str, **how: Any) -> Any:
-        """The `data` of an answer; AssertionError with the whole answer if it is an error.
+        """Return the `data` of a response, or raise AssertionError with an error response.
 
-        While no leader is known, it asks again, as the answer says.
+        Retries while the node responds with NO_LEADER.
         """
 
         def answered() -> httpx.Response | None:
-            answer = HTTP.request(method, self.url + path, timeout=PATIENCE_S, **how)
-            waits = answer.status_code == 503 and answer.json()["error"]["code"] == "NO_LEADER"
-            return None if waits else answer
+            reply = HTTP.request(method, self.url + path, timeout=PATIENCE_S, **how)
+            waits = reply.status_code == 503 and reply.json()["error"]["code"] == "NO_LEADER"
+            return None if waits else reply
 
-        answer = wait_for(answered, what=f"{self.name} knows a leader")
-        assert answer.status_code < 300, answer.text
-        return answer.json()["data"]
+        response = wait_for(answered, what=f"{self.name} knows a leader")
+        assert response.status_code < 300, response.text
+        return response.json()["data"]
 
     def healthy(self) -> bool:
         try:
@@ -231,19 +231,19 @@ class Node:
             return False
 
     def status(self) -> dict[str, Any]:
-        answer: dict[str, Any] = self.request("GET", "/api/v1/cluster/status")
-        return answer
+        data: dict[str, Any] = self.request("GET", "/api/v1/cluster/status")
+        return data
 
     def executions(self) -> list[dict[str, Any]]:
-        """All that it tells of, in the order of their ids."""
-        found: list[dict[str, Any]] = []
+        """Return all executions, sorted by ID."""
+        rows: list[dict[str, Any]] = []
         cursor: str | None = ""
         while cursor is not None:
             after = f"&cursor={cursor}" if cursor else ""
             page = self.request("GET", f"/api/v1/executions?limit=1000{after}")
-            found += page["executions"]
+            rows += page["executions"]
             cursor = page["next_cursor"]
-        return sorted(found, key=lambda row: str(row["id"]))
+        return sorted(rows, key=lambda row: str(row["id"]))
 
     def log(self) -> str:
         return (self.data_dir / "node.log").read_text(errors="replace")
@@ -277,7 +277,7 @@ class Cluster:
         return self
 
     def stop(self) -> None:
-        """All at once, as each would wait for a majority of the others."""
+        """Stop all nodes at once, since each would otherwise wait for a majority."""
         for node in self.up():
             assert node.process is not None
             node.process.terminate()
@@ -288,7 +288,7 @@ class Cluster:
         return [node for node in self.nodes if node.process is not None]
 
     def leader(self) -> Node:
-        """The node that owns scheduling; waits for one."""
+        """Wait for a leader and return it."""
 
         def find() -> Node | None:
             for node in self.up():
@@ -299,11 +299,11 @@ class Cluster:
                     continue
             return None
 
-        found: Node = wait_for(find, what="a leader")
-        return found
+        elected: Node = wait_for(find, what="a leader")
+        return elected
 
     def settled(self) -> bool:
-        """Whether all that are up have applied, and written down, the same entries."""
+        """Return whether all running nodes have applied and stored the same entries."""
         marks = [node.status() for node in self.up()]
         return len({mark["applied_index"] for mark in marks}) == 1 and all(
             mark["history"]["lag_entries"] == 0 and not mark["history"]["backfilling"]
@@ -319,7 +319,7 @@ class Cluster:
 def cluster(
     folder: Path, count: int, program: tuple[str, ...] = SERVE, **settings: Any
 ) -> Iterator[Cluster]:
-    """A started cluster that is stopped at the end, whatever happens."""
+    """Start a cluster, and stop it on exit."""
     nodes = Cluster(folder, count, program, **settings)
     try:
         yield nodes.start()
@@ -329,7 +329,7 @@ def cluster(
 
 @contextmanager
 def target() -> Iterator[Target]:
-    """A target that is closed at the end."""
+    """Start a target, and close it on exit."""
     server = Target()
     try:
         yield server
@@ -338,7 +338,7 @@ def target() -> Iterator[Target]:
 
 
 def job(name: str, url: str, **fields: Any) -> dict[str, Any]:
-    """The document of an enabled job that posts to `url` every second."""
+    """Return the document of an enabled job that posts to `url` every second."""
     return {
         "name": name,
         "schedule": "@every 1s",

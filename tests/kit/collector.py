@@ -1,4 +1,4 @@
-"""A collector of OpenTelemetry in the test's process, by the official messages and service."""
+"""An in-process OpenTelemetry collector, built on the official protobuf definitions."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from opentelemetry.proto.collector.trace.v1.trace_service_pb2_grpc import (
 
 
 class Collector:
-    """What arrived, whichever way; `answer` is the status that HTTP gets."""
+    """Records traces sent over HTTP or gRPC. `answer` is the HTTP status to respond with."""
 
     def __init__(self) -> None:
         self.batches: list[Any] = []
@@ -42,7 +42,7 @@ class Collector:
         ]
 
     def http(self, port: int = 0, certificate: tuple[Path, Path] | None = None) -> str:
-        """Listen; the address."""
+        """Start an HTTP listener and return its URL."""
         collector = self
 
         class Handler(BaseHTTPRequestHandler):
@@ -54,17 +54,17 @@ class Collector:
                     body = gzip.decompress(body)
                 collector.headers.append({k.lower(): v for k, v in self.headers.items()})
                 collector.paths.append(self.path)
-                answer = b""
+                response = b""
                 if collector.answer == 200:
                     collector.bodies.append(body)
                     if self.headers["Content-Type"] == "application/x-protobuf":
                         collector.batches.append(ExportTraceServiceRequest.FromString(body))
-                        answer = ExportTraceServiceResponse().SerializeToString()
+                        response = ExportTraceServiceResponse().SerializeToString()
                 self.send_response(collector.answer)
                 self.send_header("Content-Type", "application/x-protobuf")
-                self.send_header("Content-Length", str(len(answer)))
+                self.send_header("Content-Length", str(len(response)))
                 self.end_headers()
-                self.wfile.write(answer)
+                self.wfile.write(response)
 
             def log_message(self, *_: object) -> None:
                 pass
@@ -80,11 +80,12 @@ class Collector:
         return f"http{'s' if certificate else ''}://127.0.0.1:{server.server_address[1]}"
 
     def grpc(self) -> str:
-        """Listen; the address."""
+        """Start a gRPC listener and return its URL."""
         collector = self
 
         class Service(TraceServiceServicer):
-            def Export(self, request: Any, context: Any) -> Any:  # noqa: N802  # the service's name
+            # named by the gRPC service
+            def Export(self, request: Any, context: Any) -> Any:  # noqa: N802
                 collector.headers.append(dict(context.invocation_metadata()))
                 collector.batches.append(request)
                 return ExportTraceServiceResponse()

@@ -15,7 +15,7 @@ echo finished | tee -a events
 
 
 class RecordedCommand:
-    """Runs until `finish` is called, and takes a second to handle SIGTERM."""
+    """A command that runs until `finish` is called, and takes a second to handle SIGTERM."""
 
     def __init__(self, node: Node, folder: Path, labels=None, **fields):
         self.folder = folder
@@ -47,7 +47,7 @@ class RecordedCommand:
 
 
 def ended(node: Node, run: str) -> dict:
-    """The run, once it has ended."""
+    """Wait for a run to end, and return it."""
 
     def find() -> dict | None:
         execution = node.request("GET", f"/api/v1/executions/{run}")

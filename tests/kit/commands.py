@@ -1,4 +1,4 @@
-"""Commands as tests run them: an order without a log, and what came of it."""
+"""Helpers that run shell commands directly, without a Raft log."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ ALL = CommandSettings(modes=("host", "sandbox"), users=("*",))
 
 
 def order(line: str, timeout_s: float = 30, **options: Any) -> Order:
-    """One that runs a line; `secrets` are by `default/name`."""
+    """Return an order that runs a shell line. `secrets` is keyed by `default/name`."""
     return Order(
         execution_id="exe_1",
         attempt=1,
@@ -26,11 +26,11 @@ def order(line: str, timeout_s: float = 30, **options: Any) -> Order:
 
 
 async def ran(line: str, settings: CommandSettings = ALL, **how: Any) -> Ran:
-    """What came of a line."""
+    """Run a shell line and return its result."""
     return await run(order(line, **how), settings, lambda _: None)
 
 
 async def boxed(line: str, settings: CommandSettings = ALL, **how: Any) -> Ran:
-    """What came of a line in a sandbox."""
+    """Run a shell line in a sandbox and return its result."""
     require_program("bwrap", "bubblewrap")
     return await ran(line, settings, mode="sandbox", **how)

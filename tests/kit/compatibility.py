@@ -13,21 +13,21 @@ LOWER_LIMITS = ("minimum", "exclusiveMinimum", "minLength", "minItems", "minProp
 
 def breaking_changes(old, new, path=""):
     for key, value in old.items():
-        here = f"{path}{key}"
+        location = f"{path}{key}"
         if key == "required" and isinstance(value, bool):
             continue  # what was required may become optional
         if key not in new:
-            yield f"{here} is gone"
+            yield f"{location} is gone"
         elif key in (ACCEPTS, RETURNS):
             comparison = SchemaComparison(value, new[key], is_request=key == ACCEPTS)
-            yield from (here + change for change in comparison.changes(value, new[key]))
+            yield from (location + change for change in comparison.changes(value, new[key]))
         elif isinstance(value, dict) and isinstance(new[key], dict) and key != "default":
-            yield from breaking_changes(value, new[key], f"{here} > ")
-        elif key == "arguments" and isinstance(value, list):  # of a command, by position
+            yield from breaking_changes(value, new[key], f"{location} > ")
+        elif key == "arguments" and isinstance(value, list):  # a CLI command's positional arguments
             before, after = dict(enumerate(value)), dict(enumerate(new[key]))
-            yield from breaking_changes(before, after, f"{here} > ")
+            yield from breaking_changes(before, after, f"{location} > ")
         elif new[key] != value:
-            yield f"{here} was {value!r} and is {new[key]!r}"
+            yield f"{location} was {value!r} and is {new[key]!r}"
     for key, value in new.items():
         # The first release recorded only the names of parameters, each with an empty entry.
         if _is_required(value) and old.get(key) != {} and not _is_required(old.get(key)):
@@ -39,7 +39,7 @@ def _is_required(entry):
 
 
 def breaking_api_changes(old, new):
-    """The same for two OpenAPI documents."""
+    """Yield the breaking changes between two OpenAPI documents."""
     requests = SchemaComparison(old, new, is_request=True)
     responses = SchemaComparison(old, new, is_request=False)
     for path, operations in old["paths"].items():
@@ -105,7 +105,7 @@ class SchemaComparison:
         self._cache = {}
 
     def changes(self, old, new):
-        """Each change, as a path relative to the schema followed by a phrase."""
+        """Return each breaking change as a path relative to the schema, followed by a phrase."""
         before, after = (
             _alternatives(old, self._old_document),
             _alternatives(new, self._new_document),
@@ -121,7 +121,7 @@ class SchemaComparison:
             changes.append(f" can now be {added}")
         for schema in before:
             # An alternative is kept if any new one of its type is compatible with it.
-            candidates = [other for other in after if other["type"] == schema["type"]]
+            candidates = [candidate for candidate in after if candidate["type"] == schema["type"]]
             changes += min((self._cached(schema, c) for c in candidates), key=len, default=[])
         return changes
 
@@ -169,11 +169,11 @@ def _values(schema):
 
 
 def _alternatives(schema, document):
-    """The alternatives of a schema that have a JSON type; none if it allows any value."""
+    """Return the typed alternatives of a schema, or none if it allows any value."""
     while "$ref" in schema:
         path, schema = schema["$ref"], document
         for key in path.split("/")[1:]:
             schema = schema[key]
     parts = schema.get("anyOf", schema.get("oneOf", ()))
-    found = [alternative for part in parts for alternative in _alternatives(part, document)]
-    return [*found, schema] if isinstance(schema.get("type"), str) else found
+    alternatives = [alternative for part in parts for alternative in _alternatives(part, document)]
+    return [*alternatives, schema] if isinstance(schema.get("type"), str) else alternatives

@@ -40,7 +40,7 @@ HAS_NAME = {"condition": {"field": "name", "operator": "not_equals", "value": "f
 
 
 class Cluster:
-    """A node, a client that is an administrator, and the state that the node reports of peers."""
+    """A node with an administrator's client and a simulated status of its peers."""
 
     def __init__(self, door: Door, client: httpx.AsyncClient):
         self.door = door
@@ -54,14 +54,14 @@ class Cluster:
         door.status = lambda *_: {"nodes": self.nodes, "alarms": self.alarms}
 
     async def controls(self, framework: str) -> dict[str, dict[str, Any]]:
-        answer = await self.client.get(f"/api/v1/compliance/{framework}")
-        assert answer.status_code == 200, answer.text
-        return {control["control_id"]: control for control in answer.json()["data"]["controls"]}
+        response = await self.client.get(f"/api/v1/compliance/{framework}")
+        assert response.status_code == 200, response.text
+        return {control["control_id"]: control for control in response.json()["data"]["controls"]}
 
     async def create(self, plural: str, **body: Any) -> dict[str, Any]:
-        answer = await self.client.post(f"/api/v1/{plural}", json=body)
-        assert answer.is_success, answer.text
-        return answer.json()["data"]
+        response = await self.client.post(f"/api/v1/{plural}", json=body)
+        assert response.is_success, response.text
+        return response.json()["data"]
 
     async def job(self, name: str = "bad", **fields: Any) -> dict[str, Any]:
         target = {} if "dispatch" in fields else {"webhook": SECURE}
@@ -117,7 +117,7 @@ class Cluster:
         self.door.store.apply(NoteBackup(epoch=epoch, backup="nightly", archived=archived))
 
     async def sign_audit(self) -> None:
-        for _ in range(2):  # the second look verifies the signature
+        for _ in range(2):  # the second pass verifies the signature
             assert self.door.history.wait_for(self.door.store.index, 60)
             await self.door.audit_keeper.look()
 
@@ -135,7 +135,7 @@ def node(folder: Path) -> Iterator[Door]:
 
 @asynccontextmanager
 async def empty_cluster(door: Door, **settings: Any) -> AsyncIterator[Cluster]:
-    """Reset a node to only an administrator and these settings; that is faster than a new node."""
+    """Reset a node to one administrator and `settings`, which is faster than a new node."""
     config = load_config(None, {"auth": AUTH, "history": {"retention": RETENTION}} | settings)
     callers = Callers(config.auth, door.store, door.clock, door.services.callers.sessions)
     door.app.state.visible = Visible(replace(door.services, config=config, callers=callers))
@@ -150,8 +150,8 @@ async def empty_cluster(door: Door, **settings: Any) -> AsyncIterator[Cluster]:
         cluster.delete(*(resource.key for resource in view.resources()))
         assert (view.resources(), view.jobs()) == ([], ())
         cluster.save("user", "root", roles=["admin"])
-        own = {"hashes": {digest(ADMIN): ""}}
-        cluster.save("key", "root", own=own, owner="root", expires_at=cluster.in_days(30))
+        key_state = {"hashes": {digest(ADMIN): ""}}
+        cluster.save("key", "root", own=key_state, owner="root", expires_at=cluster.in_days(30))
         yield cluster
 
 
@@ -166,7 +166,7 @@ async def make_compliant(cluster: Cluster) -> None:
 
 
 class Violation(NamedTuple):
-    """A change that makes a check fail, the text that shows it, and the settings that it needs."""
+    """A change that makes a check fail, with its expected evidence and required settings."""
 
     name: str
     evidence: str
@@ -177,7 +177,7 @@ class Violation(NamedTuple):
 LASTING = ("expired run", "altered audit log")
 """The violations that `empty_cluster` cannot undo."""
 VIOLATIONS: defaultdict[str, list[Violation]] = defaultdict(list)
-"""By the name of the check."""
+"""Violations by the name of the check that they fail."""
 
 
 def violates(

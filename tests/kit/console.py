@@ -1,4 +1,4 @@
-"""A real console on a node, and the real browser that looks at it."""
+"""Helpers that run a real console for a node and drive it with a real browser."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ FLAGS = [
     "--disable-sync",
 ]
 RAN = "[data-testid=stApp][data-test-script-state=notRunning]"
-"""Matches once a page's script is over."""
+"""Selector that matches once a page's script has finished."""
 GO_TO = """url => {
   history.pushState({}, "", url)
   dispatchEvent(new PopStateEvent("popstate"))
@@ -57,7 +57,7 @@ def launch_chromium(playwright: Playwright, *flags: str, program: str = "chromiu
 
 @dataclass(frozen=True)
 class Console:
-    """A console that runs, and its process id."""
+    """The URL and process ID of a running console."""
 
     forks: ClassVar[Forks | None] = None
     """Starts consoles with their libraries already imported. None outside of tests."""
@@ -68,7 +68,7 @@ class Console:
 
 @contextmanager
 def console_of(node: Node, folder: Path) -> Iterator[Console]:
-    """A console that shows a node; its log goes to `folder`."""
+    """Run a console for a node, with its log in `folder`."""
     (port,) = free_ports(1)
     url = f"http://127.0.0.1:{port}"
     arguments = ["run", "app", "--server.port", str(port)]
@@ -96,7 +96,7 @@ def console_of(node: Node, folder: Path) -> Iterator[Console]:
 
 
 def idle(page: Page) -> None:
-    """Wait until the script ran and nothing is a skeleton."""
+    """Wait until the script has finished and no loading skeleton is left."""
     page.wait_for_timeout(300)
     page.wait_for_selector(RAN)
     page.wait_for_function("!document.querySelector('[data-testid=stSkeleton]')")

@@ -1,4 +1,4 @@
-"""What happens to a file on a bad disk, by name."""
+"""Functions that corrupt a file as a bad disk would."""
 
 from __future__ import annotations
 
@@ -8,8 +8,8 @@ from pathlib import Path
 
 def flipped(path: Path) -> None:
     data = bytearray(path.read_bytes())
-    for place in range(len(data) // 4, len(data), max(1, len(data) // 8)):
-        data[place] ^= 0x5A
+    for offset in range(len(data) // 4, len(data), max(1, len(data) // 8)):
+        data[offset] ^= 0x5A
     path.write_bytes(data)
 
 

@@ -1,4 +1,4 @@
-"""The runs of the demo's synthetic history, as the analyst sees them."""
+"""The demo's synthetic history, in the forms that the analytics code takes."""
 
 from __future__ import annotations
 
@@ -21,31 +21,31 @@ _history = cache(synthetic_history)
 
 
 def demo_history(end_us: Instant) -> list[FinishedRun]:
-    """The whole history of 90 days that ends at `end_us`, made once."""
+    """Return the cached 90-day history that ends at `end_us`."""
     return _history(end_us)
 
 
 def demo_runs(name: str, end_us: Instant, upto_us: Instant | None = None) -> Runs:
-    """The latest runs of a job of the demo, up to an instant."""
+    """Return the latest runs of a demo job before `upto_us`."""
     upto = end_us if upto_us is None else upto_us
-    mine = [r for r in _history(end_us) if r.name == name and r.scheduled_us < upto][
+    runs = [r for r in _history(end_us) if r.name == name and r.scheduled_us < upto][
         -runs_needed() :
     ]
-    started = np.array([run.started_us or 0 for run in mine], dtype=np.int64)
-    at = np.array([run.scheduled_us for run in mine], dtype=np.int64)
+    started = np.array([run.started_us or 0 for run in runs], dtype=np.int64)
+    at = np.array([run.scheduled_us for run in runs], dtype=np.int64)
     return Runs(
-        ids=np.array([f"{name}_{run.scheduled_us}" for run in mine], dtype=str),
+        ids=np.array([f"{name}_{run.scheduled_us}" for run in runs], dtype=str),
         at_us=at,
-        duration_ms=(np.array([run.completed_us for run in mine]) - started) / 1000,
+        duration_ms=(np.array([run.completed_us for run in runs]) - started) / 1000,
         lateness_ms=(started - at) / 1000,
-        failed=np.array([run.status == "failed" for run in mine]),
-        attempts=np.ones(len(mine), dtype=np.int64),
-        version=np.ones(len(mine), dtype=np.int64),
+        failed=np.array([run.status == "failed" for run in runs]),
+        attempts=np.ones(len(runs), dtype=np.int64),
+        version=np.ones(len(runs), dtype=np.int64),
     )
 
 
 def planned(job: facts.DemoJob, window: str | None = None) -> BalancedJob:
-    """A job of the demo as the balancer plans it, with another window if one is given."""
+    """Return a demo job as input for the balancer, optionally with another window."""
     return BalancedJob(
         id=job.name,
         name=job.name,
@@ -59,7 +59,7 @@ def planned(job: facts.DemoJob, window: str | None = None) -> BalancedJob:
 def demo_failures(
     end_us: Instant, days: int = facts.DAYS
 ) -> tuple[list[Failure], dict[str, float], dict[str, str]]:
-    """What failed in the last days of the demo, each job's failure rate, and the jobs' names."""
+    """Return the demo's recent failures, the failure rate per job, and the job names."""
     runs = synthetic_history(end_us, days)
     failed = [run for run in runs if run.status == "failed"]
     names = {job.name: job.name for job in facts.JOBS}

@@ -1,4 +1,4 @@
-"""Disks that fail: a running node's system calls are made to fail, or to take long, and let go."""
+"""Injects errors and delays into a running node's system calls, to simulate bad disks."""
 
 from __future__ import annotations
 
@@ -13,13 +13,13 @@ from tests.kit.programs import require_program
 
 @contextlib.contextmanager
 def failing(pid: int, calls: str, fault: str, *, path: Path | None = None) -> Iterator[None]:
-    """Within the block these calls of the process meet the fault, on one file if it is named.
+    """Inject a fault into system calls of a process while the block runs.
 
     Args:
-        pid: of a process that runs; it goes on as before behind the block.
-        calls: names of system calls with commas between.
-        fault: as strace says it: `error=EIO`, `delay_enter=900ms`.
-        path: only calls on this file.
+        pid: a running process, which behaves normally again after the block.
+        calls: comma-separated names of system calls.
+        fault: in strace syntax, such as `error=EIO` or `delay_enter=900ms`.
+        path: if given, only calls on this file are affected.
     """
     command = [require_program("strace"), "-f", "-qq", "-o", "/dev/null", "-p", str(pid)]
     command += ["-e", f"trace={calls}", "-e", f"inject={calls}:{fault}"]

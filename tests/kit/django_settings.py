@@ -1,4 +1,4 @@
-"""Settings of Django for a while: its own are set once a process."""
+"""Temporary Django settings, since Django can be configured only once per process."""
 
 from __future__ import annotations
 
@@ -10,8 +10,8 @@ from django.test.utils import override_settings
 
 
 def django_settings(**said: Any) -> AbstractContextManager[Any]:
-    """These settings, and else the defaults, for what is made inside."""
+    """Return a context manager that overrides the default Django settings."""
     if not settings.configured:
         settings.configure(ALLOWED_HOSTS=["*"], ROOT_URLCONF="")
-    found: AbstractContextManager[Any] = override_settings(**said)
-    return found
+    override: AbstractContextManager[Any] = override_settings(**said)
+    return override

@@ -1,6 +1,6 @@
-"""An editor that speaks the Debug Adapter Protocol, and checks each answer by its schema.
+"""A Debug Adapter Protocol client that validates each message against the schema.
 
-The schema is that of the protocol's makers, as their debugger for Python brings it.
+It uses the official schema that ships with debugpy.
 """
 
 from __future__ import annotations
@@ -21,7 +21,9 @@ Json = dict[str, Any]
 
 @cache
 def _schema() -> Json:
-    (file,) = (one for one in files("debugpy") or () if one.name == "debugProtocol.json")
+    (file,) = (
+        candidate for candidate in files("debugpy") or () if candidate.name == "debugProtocol.json"
+    )
     read: Json = json.loads(file.read_text())
     return read
 
@@ -35,11 +37,11 @@ def _shape(name: str) -> jsonschema_rs.Draft4Validator:
 
 
 class Refusal(AssertionError):
-    """The adapter says that it cannot."""
+    """The debug adapter rejected a request."""
 
 
 class Editor:
-    """A session with `chronosctl debug`, which it starts."""
+    """A client session that starts and drives `chronosctl debug`."""
 
     def __init__(self, url: str):
         command = [sys.executable, "-m", "app.cli.main", "--url", url, "debug"]
@@ -49,22 +51,22 @@ class Editor:
         self.events: list[Json] = []
 
     def ask(self, command: str, **arguments: Any) -> Any:
-        """The body of an answer; what happened meanwhile is in `events`."""
+        """Send a request and return the response body. Events are collected in `events`."""
         self._asked += 1
         message = {"seq": self._asked, "type": "request", "command": command}
         content = json.dumps(message | {"arguments": arguments}).encode()
         assert self._adapter.stdin is not None
         self._adapter.stdin.write(b"Content-Length: %d\r\n\r\n%b" % (len(content), content))
         self._adapter.stdin.flush()
-        while (answer := self._read())["type"] == "event":
-            self.events.append(answer)
-        assert answer["request_seq"] == self._asked
-        if not answer["success"]:
-            raise Refusal(answer["message"])
-        return answer.get("body")
+        while (response := self._read())["type"] == "event":
+            self.events.append(response)
+        assert response["request_seq"] == self._asked
+        if not response["success"]:
+            raise Refusal(response["message"])
+        return response.get("body")
 
     def event(self, name: str) -> Json:
-        """The next event of that name; those before it are passed over."""
+        """Return the body of the next event with this name, discarding earlier events."""
         while True:
             event = self.events.pop(0) if self.events else self._read()
             assert event["type"] == "event"
@@ -73,7 +75,7 @@ class Editor:
                 return body
 
     def open(self, *filters: str, **wanted: Any) -> Json:
-        """Begin as editors do; where the run stops first."""
+        """Initialize and launch a session, and return the first `stopped` event."""
         self.ask("initialize", adapterID="chronos", supportsVariableType=True)
         self.ask("launch", **wanted)
         self.event("initialized")
@@ -82,14 +84,14 @@ class Editor:
         return self.event("stopped")
 
     def go(self, how: str, thread: int = 1) -> tuple[str, int, str]:
-        """Move: why it stops, at which line, and the name of the step."""
+        """Send a stepping command, and return the stop reason, line and step name."""
         self.ask(how, threadId=thread)
         stopped = self.event("stopped")
         (top,) = self.ask("stackTrace", threadId=stopped["threadId"], levels=1)["stackFrames"]
         return stopped["reason"], top["line"], top["name"]
 
     def close(self) -> int:
-        """End as editors do; the exit code."""
+        """Disconnect and return the adapter's exit code."""
         self.ask("disconnect")
         self._adapter.communicate()
         return self._adapter.returncode

@@ -1,4 +1,4 @@
-"""People who edit one text together, on any node, whose connections break."""
+"""Clients that edit one shared text through any node, over connections that can break."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ WORDS = ("schedule", "0 2 * * *", "\n", "timezone: ", "größer", "🕑", "x", "
 
 
 class Editor:
-    """One program with a text of its own, which follows that of the others while it can."""
+    """A client with its own copy of the text, which it syncs while connected."""
 
     def __init__(self, url: str, room: str, **headers: str):
         self.url = f"{url.replace('http', 'ws', 1)}/api/v1/rooms/{room}"
@@ -60,7 +60,7 @@ class Editor:
             await asyncio.sleep(0.05)
 
     async def edit(self, at: int, removed: int, added: str) -> None:
-        """Type; what cannot be sent now goes with the next greeting."""
+        """Edit the text. Changes made while offline are sent at the next sync."""
         before, text = self.doc.get_state(), self.text
         begin = len(text[:at].encode())  # pycrdt counts bytes
         with self.doc.transaction():
@@ -73,7 +73,7 @@ class Editor:
                 await self.socket.send(create_update_message(self.doc.get_update(before)))
 
     async def cut(self) -> None:
-        """Lose the connection, without a word to the other side."""
+        """Abort the connection without notifying the server."""
         if self.socket is not None:
             self.socket.transport.abort()
 
@@ -88,22 +88,27 @@ async def edit_together(
     seed: int,
     halfway: Callable[[], Awaitable[None]] | None = None,
 ) -> str:
-    """Have all edit at random, cut now and then, and return the text in which they end."""
+    """Make random edits and disconnections, and return the text that all converge on."""
     chance = random.Random(seed)
     for number in range(edits):
-        one = chance.choice(editors)
-        size = len(one.text)
-        at = chance.randint(0, size)
-        removed = min(chance.choice((0, 0, 1, 3)), size - at)
-        await one.edit(at, removed, chance.choice(WORDS) if chance.random() < 0.8 else "")
+        chosen = chance.choice(editors)
+        size = len(chosen.text)
+        position = chance.randint(0, size)
+        removed = min(chance.choice((0, 0, 1, 3)), size - position)
+        await chosen.edit(position, removed, chance.choice(WORDS) if chance.random() < 0.8 else "")
         if chance.random() < 0.01:
-            await one.cut()
+            await chosen.cut()
         if number % 20 == 0:
             await asyncio.sleep(0)
         if halfway is not None and number == edits // 2:
             await halfway()
     for _ in range(400):
-        if all(one.synced.is_set() for one in editors) and len({one.text for one in editors}) == 1:
+        if (
+            all(editor.synced.is_set() for editor in editors)
+            and len({editor.text for editor in editors}) == 1
+        ):
             return editors[0].text
         await asyncio.sleep(0.1)
-    raise AssertionError(f"seed {seed}: " + str([(len(one.text), one.url) for one in editors]))
+    raise AssertionError(
+        f"seed {seed}: " + str([(len(editor.text), editor.url) for editor in editors])
+    )

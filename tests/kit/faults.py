@@ -1,4 +1,4 @@
-"""What the dispatcher reports of attempts that an experiment affects."""
+"""Dispatcher reports for attempts that a chaos experiment affects."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ from tests.kit.clocks import SetClock
 EXPERIMENT = "default/drill"
 
 
-def report(view: View, run: Execution, what: str | int, now: int) -> RecordExecutions:
-    """The report of a running attempt: a real status code, or the kind of an injected fault.
+def report(view: View, run: Execution, outcome: str | int, now: int) -> RecordExecutions:
+    """Return the report of a running attempt, given a real status code or a fault kind.
 
     `hangs` leaves the attempt open, and `slow` delays a success.
     """
-    code = what if isinstance(what, int) else 200
+    code = outcome if isinstance(outcome, int) else 200
     real = AttemptResult(
         execution_id=run.id,
         attempt=run.attempt,
@@ -29,16 +29,16 @@ def report(view: View, run: Execution, what: str | int, now: int) -> RecordExecu
         finished_us=now,
         status_code=code,
         error="" if code == 200 else f"HTTP {code}",
-        response=f"the experiment {EXPERIMENT} answers with HTTP 503",  # an imitation
+        response=f"the experiment {EXPERIMENT} answers with HTTP 503",  # mimics a fault
     )
-    if isinstance(what, int):
+    if isinstance(outcome, int):
         return RecordExecutions(results=(real,))
     clock, results = SetClock(), list[AttemptResult]()
     clock.wall = now
     request = Request(execution=run, job=view.sent_by(run))
     with closing(Reactor(clock)) as reactor:
         disturber = FaultInjector(reactor, clock, results.append)
-        disturber.obey([Fault(EXPERIMENT, what, "default", ("*",), 100, 503, 1)])
+        disturber.obey([Fault(EXPERIMENT, outcome, "default", ("*",), 100, 503, 1)])
         if not disturber.takes(request) and disturber.delays(request, real):
             disturber.obey([])
         return RecordExecutions(results=(*results, *disturber.collect()))

@@ -1,4 +1,4 @@
-"""Regions in one process: real machines, gates and routes, and lines that can be cut."""
+"""In-process regions with real state machines and APIs, and links that can be cut."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from tests.kit.door import Door, open_door
 
 
 class Line:
-    """Calls the API of another region, as `Calls` does."""
+    """A client for another region's API, with the interface of `Calls`."""
 
     def __init__(self, region: Region):
         self._region = region
@@ -34,19 +34,22 @@ class Line:
         if self._region.is_cut:
             raise ClusterRequestError("nobody answers")
         params = how.get("params")
-        asking = self._region.client.request(method, path, json=document, params=params)
-        # Who asks may be cancelled, and the region that answers is not, which would say so instead.
-        answer = await asyncio.shield(asyncio.ensure_future(asking))
-        if not answer.is_success:
-            raise ClusterRequestError(answer.text)
-        return answer.json()["data"]
+        request = self._region.client.request(method, path, json=document, params=params)
+        # Shield the request, so that cancelling the caller does not cancel the responding region,
+        # which would turn the cancellation into a response.
+        response = await asyncio.shield(asyncio.ensure_future(request))
+        if not response.is_success:
+            raise ClusterRequestError(response.text)
+        return response.json()["data"]
 
 
 class Region:
-    """One of them; `is_cut` where it neither asks nor answers others."""
+    """One region. While `is_cut` is set, it neither sends nor serves cross-region requests."""
 
-    def __init__(self, name: str, door: Door, client: httpx.AsyncClient, known: dict[str, Region]):
-        self.name, self.door, self.client, self._known = name, door, client, known
+    def __init__(
+        self, name: str, door: Door, client: httpx.AsyncClient, regions: dict[str, Region]
+    ):
+        self.name, self.door, self.client, self._known = name, door, client, regions
         self.is_cut = False
         self.syncing = RegionReplicator(
             name,
@@ -64,27 +67,27 @@ class Region:
         return Line(self._known[region.name])
 
     async def write(self, method: str, path: str, document: Any = None) -> dict[str, Any]:
-        answer = await self.client.request(method, f"/api/v1/{path}", json=document)
-        assert answer.is_success, answer.text
-        found: dict[str, Any] = answer.json()["data"]
-        return found
+        response = await self.client.request(method, f"/api/v1/{path}", json=document)
+        assert response.is_success, response.text
+        data: dict[str, Any] = response.json()["data"]
+        return data
 
     async def read(self, path: str) -> dict[str, Any]:
-        """What is there; nothing where it is not."""
-        answer = await self.client.get(f"/api/v1/{path}")
-        return answer.json()["data"] or {}
+        """Return the data at an API path, or an empty dict if there is none."""
+        response = await self.client.get(f"/api/v1/{path}")
+        return response.json()["data"] or {}
 
     async def until(self, path: str, holds: Callable[[dict[str, Any]], Any]) -> dict[str, Any]:
-        """What is there once something holds of it."""
+        """Poll an API path until its data satisfies `holds`, and return that data."""
         return await until(lambda: self.read(path), holds)
 
 
-async def until(ask: Callable[[], Awaitable[Any]], holds: Callable[[Any], Any]) -> Any:
-    """The first answer of which something holds."""
+async def until(fetch: Callable[[], Awaitable[Any]], holds: Callable[[Any], Any]) -> Any:
+    """Poll until a result satisfies `holds`, and return that result."""
     async with asyncio.timeout(PATIENCE_S):
-        while not holds(found := await ask()):  # noqa: ASYNC110  # what it waits for is elsewhere
+        while not holds(result := await fetch()):  # noqa: ASYNC110  # there is no event to wait on
             await asyncio.sleep(0.02)
-    return found
+    return result
 
 
 @asynccontextmanager
@@ -94,24 +97,24 @@ async def federated(
     opened: Callable[[Path], AbstractAsyncContextManager[Any]] = open_door,
     **placement: Any,
 ) -> AsyncIterator[list[Region]]:
-    """Regions that share what a placement selects; each has a door that is `opened`."""
+    """Yield regions that share what a placement selects. `opened` starts each one's node."""
     async with AsyncExitStack() as doors:
-        known: dict[str, Region] = {}
+        regions: dict[str, Region] = {}
         for name in names:
             door = await doors.enter_async_context(opened(folder / name))
-            known[name] = Region(name, *door, known)
-        for one in known.values():
-            others = [name for name in names if name != one.name]
-            documents = [{"kind": "connection", "name": name, "url": "http://a"} for name in others]
-            documents += [{"kind": "region", "name": name, "connection": name} for name in others]
-            documents.append({"kind": "region", "name": one.name})
-            await one.write("POST", "apply", {"documents": documents})
+            regions[name] = Region(name, *door, regions)
+        for region in regions.values():
+            peers = [name for name in names if name != region.name]
+            documents = [{"kind": "connection", "name": name, "url": "http://a"} for name in peers]
+            documents += [{"kind": "region", "name": name, "connection": name} for name in peers]
+            documents.append({"kind": "region", "name": region.name})
+            await region.write("POST", "apply", {"documents": documents})
         shared = {"kind": "placement", "name": "all"} | placement
-        await known[names[0]].write("POST", "apply", {"documents": [shared]})
-        tasks = [asyncio.create_task(one.syncing.run()) for one in known.values()]
-        for one in known.values():
-            await one.until("placements/all", bool)
-        yield [*known.values()]
+        await regions[names[0]].write("POST", "apply", {"documents": [shared]})
+        tasks = [asyncio.create_task(member.syncing.run()) for member in regions.values()]
+        for region in regions.values():
+            await region.until("placements/all", bool)
+        yield [*regions.values()]
         for task in tasks:
             task.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)

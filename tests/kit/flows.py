@@ -1,4 +1,4 @@
-"""Runs of workflows without a cluster: the machine and the planner, and answers by a function."""
+"""Runs workflows on the state machine and planner alone, with simulated targets."""
 
 from __future__ import annotations
 
@@ -25,18 +25,18 @@ from engine.state.view import View
 from tests.kit.jobs import SECOND, Log
 
 Answer = Callable[[str, Execution], str | None]
-"""What a step answers, by its job's name; None where it fails."""
+"""Maps a step's job name and run to its response, or to None for a failure."""
 
 
 class Flows(Log):
-    """A log whose leader goes on with workflows, and whose targets answer at once."""
+    """A log whose leader advances workflows, and whose targets respond immediately."""
 
-    def __init__(self, answer: Answer = lambda _name, _run: "ok") -> None:
+    def __init__(self, respond: Answer = lambda _name, _run: "ok") -> None:
         super().__init__()
         self.now = SECOND
         self.view = View(self.state, nullcontext())
         self.due = DueWorkflowRuns(self.view)
-        self.answer = answer
+        self.answer = respond
         self.sent: list[tuple[str, str]] = []
         self.take_over()
 
@@ -66,64 +66,64 @@ class Flows(Log):
 
     def _start_waiting(self) -> None:
         due = [
-            one
-            for one in self.state.executions.values()
-            if one.starts_at_due_time and one.due_us <= self.now
+            execution
+            for execution in self.state.executions.values()
+            if execution.starts_at_due_time and execution.due_us <= self.now
         ]
         due += self.view.next_in_line(1_000)
         if due:
-            begins = tuple(Begin(one.id, one.attempt) for one in due)
+            begins = tuple(Begin(run.id, run.attempt) for run in due)
             self.ok(StartExecutions(epoch=self.state.epoch, begins=begins))
 
     def step(self) -> bool:
-        """One look of the leader, and the answers to what was sent; False where nothing is left."""
+        """Run one leader pass and complete the sent attempts. Return False if nothing is left."""
         self._start_waiting()
         command = self.due.plan(self.now, epoch=self.state.epoch, policies=None)
         if command is not None:
             self.ok(command)
         running = [
-            one
-            for one in self.state.executions.values()
-            if one.status is Status.RUNNING and one.lease is None
+            execution
+            for execution in self.state.executions.values()
+            if execution.status is Status.RUNNING and execution.lease is None
         ]
         if running:
             self.ok(RecordExecutions(results=tuple(map(self._answered, running))))
         return bool(command or running or self.view.next_in_line(1))
 
-    def _answered(self, one: Execution) -> AttemptResult:
-        name = self.state.sent_by(one).name.rpartition(".")[2]
-        said = self.answer(name, one)
-        self.sent.append((name, one.id))
+    def _answered(self, execution: Execution) -> AttemptResult:
+        name = self.state.sent_by(execution).name.rpartition(".")[2]
+        response = self.answer(name, execution)
+        self.sent.append((name, execution.id))
         return AttemptResult(
-            execution_id=one.id,
-            attempt=one.attempt,
-            outcome=AttemptOutcome.FAILED if said is None else AttemptOutcome.SUCCESS,
+            execution_id=execution.id,
+            attempt=execution.attempt,
+            outcome=AttemptOutcome.FAILED if response is None else AttemptOutcome.SUCCESS,
             started_us=self.now,
             finished_us=self.now,
-            status_code=500 if said is None else 200,
-            error="broke" if said is None else "",
-            response=said or "",
-            retry_after_us=None if said is None else 0,
+            status_code=500 if response is None else 200,
+            error="broke" if response is None else "",
+            response=response or "",
+            retry_after_us=None if response is None else 0,
         )
 
     def finish(self, most: int = 100_000) -> None:
-        """Go on until nothing is left to do now."""
+        """Step until nothing is left to do at the current time."""
         while self.step():
             most -= 1
             assert most, "it never ends"
 
     def run(self, **how: Any) -> ExecutionEnded:
-        """Begin a run, finish it, and give its end."""
+        """Start a run, finish it, and return its end event."""
         run = self.begin(**how)
         self.finish()
         return self.end(run)
 
     def end(self, run: ExecutionId) -> ExecutionEnded:
-        """The one end of a run."""
+        """Return the end event of a run, asserting that there is exactly one."""
         ends = [
             event
-            for one in self.committed
-            for event in one.events
+            for entry in self.committed
+            for event in entry.events
             if isinstance(event, ExecutionEnded) and event.execution.id == run
         ]
         assert len(ends) == 1, ends
@@ -131,6 +131,8 @@ class Flows(Log):
 
     @property
     def settled(self) -> dict[str, StepSettled]:
-        """The latest word on each step that is no run of a job."""
-        events = (event for one in self.committed for event in one.events)
-        return {one.settled.node: one for one in events if isinstance(one, StepSettled)}
+        """The latest `StepSettled` event of each step that does not run a job."""
+        events = (event for entry in self.committed for event in entry.events)
+        return {
+            outcome.settled.node: outcome for outcome in events if isinstance(outcome, StepSettled)
+        }

@@ -1,6 +1,6 @@
-"""The FOCUS validator, by the FinOps Foundation: it needs another Python, and libraries of its own.
+"""Runs the FinOps Foundation's FOCUS validator, which needs its own Python environment.
 
-`python -m tests.kit.focus` gets both into a cache of this machine.
+`python -m tests.kit.focus` installs that environment into a cache on this machine.
 """
 
 from __future__ import annotations
@@ -14,27 +14,27 @@ from tests.kit.servers import conda
 
 VERSION = "2.2.1"
 LIBRARIES = ("pyarrow<21",)
-"""Newer ones want a newer NumPy than it takes."""
+"""Newer pyarrow versions need a newer NumPy than the validator allows."""
 FAILED = re.compile(r"^❌ (\S+): FAIL", re.MULTILINE)
 EITHER = frozenset({"InvoiceId-C-005-C"})
-"""Of this rule and InvoiceId-C-004-C one must hold, and the other is reported as failed."""
+"""Only one of this rule and InvoiceId-C-004-C must hold; the other is reported as failed."""
 
 
 def program() -> Path:
-    """Its path, once it is here."""
+    """Return the validator's path, installing it if necessary."""
     python = Path(conda.program("python3.12", "python=3.12", alone=False))
-    found = python.with_name("focus-validator")
-    if not found.exists():
+    validator = python.with_name("focus-validator")
+    if not validator.exists():
         install = [sys.executable, "-m", "uv", "pip", "install", "-q", "--python", str(python)]
         subprocess.run([*install, f"focus-validator=={VERSION}", *LIBRARIES], check=True)
-    return found
+    return validator
 
 
 def faults(file: Path) -> set[str]:
-    """The rules of FOCUS 1.2 that a file breaks; nothing is fetched from elsewhere."""
-    found = program()
-    packages = found.parents[1] / "lib" / "python3.12" / "site-packages"
-    command = [str(found), "--data-file", str(file), "--validate-version", "1.2"]
+    """Return the FOCUS 1.2 rules that a file violates, without downloading rule files."""
+    validator = program()
+    packages = validator.parents[1] / "lib" / "python3.12" / "site-packages"
+    command = [str(validator), "--data-file", str(file), "--validate-version", "1.2"]
     done = subprocess.run(
         [*command, "--block-download"], cwd=packages, capture_output=True, text=True, check=False
     )

@@ -1,6 +1,7 @@
-"""Requests that GitHub and GitLab take for pull requests, and what they answer, by their documents.
+"""Mock GitHub and GitLab pull request APIs, following their documentation.
 
-`Recorded` is a server that answers so, and refuses a request of another shape with what is wrong.
+`Recorded` serves the documented responses, and rejects a request of any other shape with a list of
+what is wrong.
 """
 
 from __future__ import annotations
@@ -21,23 +22,25 @@ AUTH = "authorization:Bearer"
 
 
 class Row(NamedTuple):
-    """A request and its answer; with `more` another page follows."""
+    """An expected request and its response. `more` means that another page follows."""
 
     asked: Service
     answer: Any
     more: bool = False
 
 
-def _github(method: str, path: str, answer: Any, status: int = 200, **how: Any) -> Row:
-    more = how.pop("more", False)
-    how |= {"content": JSON} if "body" in how else {}
+def _github(method: str, path: str, response: Any, status: int = 200, **options: Any) -> Row:
+    has_next_page = options.pop("more", False)
+    options |= {"content": JSON} if "body" in options else {}
     path = f"/api/v3/repos/ops/jobs/{path}"
-    return Row(Service(method, "", path, status, AUTH, headers=GITHUB, **how), answer, more)
+    return Row(
+        Service(method, "", path, status, AUTH, headers=GITHUB, **options), response, has_next_page
+    )
 
 
-def _gitlab(method: str, path: str, answer: Any, status: int = 200, **how: Any) -> Row:
-    how |= {"content": JSON} if "body" in how else {}
-    return Row(Service(method, "", f"/api/v4/{path}", status, AUTH, **how), answer)
+def _gitlab(method: str, path: str, response: Any, status: int = 200, **options: Any) -> Row:
+    options |= {"content": JSON} if "body" in options else {}
+    return Row(Service(method, "", f"/api/v4/{path}", status, AUTH, **options), response)
 
 
 PROJECT = "projects/ops%2Fjobs"
@@ -170,7 +173,7 @@ ROWS: dict[str, Sequence[Row]] = {
 
 
 class Recorded:
-    """See the module; `asked` has what came, without the names of hosts."""
+    """A mock forge server. `asked` lists the method and path of each request received."""
 
     def __init__(self, rows: Sequence[Row]):
         self.asked: list[str] = []
@@ -183,10 +186,10 @@ class Recorded:
                 tried = [
                     row.asked.faults(self.command, self.path, self.headers, body) for row in rows
                 ]
-                faults = min(tried, key=len)
-                row = rows[tried.index(faults)]
-                text = json.dumps(faults or row.answer).encode()
-                self.send_response(422 if faults else row.asked.status)
+                errors = min(tried, key=len)
+                row = rows[tried.index(errors)]
+                text = json.dumps(errors or row.answer).encode()
+                self.send_response(422 if errors else row.asked.status)
                 if row.more:
                     self.send_header("Link", f'<{peer.url}{self.path}&page=2>; rel="next"')
                 self.send_header("Content-Length", str(len(text)))
@@ -206,10 +209,10 @@ class Recorded:
 
 @contextmanager
 def recorded(name: str) -> Iterator[Recorded]:
-    """Such a server, closed at the end."""
-    made = Recorded(ROWS[name])
+    """Start the mock server of a forge, and close it on exit."""
+    forge = Recorded(ROWS[name])
     try:
-        yield made
+        yield forge
     finally:
-        made.server.shutdown()
-        made.server.server_close()
+        forge.server.shutdown()
+        forge.server.server_close()

@@ -1,4 +1,4 @@
-"""A Git repository behind a real server over HTTP, which asks for a login."""
+"""A Git repository served over HTTP with basic authentication."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ from tests.kit.programs import require_program
 
 USER, TOKEN = "ann", "t0ken-of-the-forge"
 WHO = {
-    f"GIT_{role}_{what}": value
+    f"GIT_{role}_{field}": value
     for role in ("AUTHOR", "COMMITTER")
-    for what, value in (("NAME", "Ann"), ("EMAIL", "ann@example.com"))
+    for field, value in (("NAME", "Ann"), ("EMAIL", "ann@example.com"))
 }
 
 
 class WorkTree:
-    """A repository with its files, as a person has it."""
+    """A Git repository with a working tree."""
 
     def __init__(self, folder: Path):
         require_program("git")
@@ -37,8 +37,8 @@ class WorkTree:
         )
         return ended.stdout.decode().strip()
 
-    def commit(self, files: Mapping[str, str | None], *how: str) -> str:
-        """Write files, or remove those that are None; the commit."""
+    def commit(self, files: Mapping[str, str | None], *flags: str) -> str:
+        """Commit files, removing those mapped to None, and return the commit hash."""
         for name, text in files.items():
             path = self.tree / name
             path.parent.mkdir(parents=True, exist_ok=True)
@@ -47,12 +47,12 @@ class WorkTree:
             else:
                 path.write_text(text, encoding="utf-8")
         self.git("add", "--all")
-        self.git("commit", "--quiet", "--allow-empty", "--message=change", *how)
+        self.git("commit", "--quiet", "--allow-empty", "--message=change", *flags)
         return self.git("rev-parse", "HEAD")
 
 
 class GitServer(WorkTree):
-    """See the module; `commit` writes to its repository, as a push would."""
+    """An HTTP Git server. `commit` writes to its repository, as a push would."""
 
     def __init__(self, folder: Path):
         super().__init__(folder)
@@ -76,7 +76,7 @@ class GitServer(WorkTree):
         threading.Thread(target=self.server.serve_forever, daemon=True).start()
 
     def answer(self, asked: BaseHTTPRequestHandler) -> None:
-        """What Git's own program for servers says."""
+        """Check the credentials and serve the request with `git http-backend`."""
         login = b64encode(f"{USER}:{TOKEN}".encode()).decode()
         if asked.headers["Authorization"] != f"Basic {login}":
             asked.send_response(401)
@@ -98,14 +98,14 @@ class GitServer(WorkTree):
             "HTTP_CONTENT_ENCODING": asked.headers.get("Content-Encoding", ""),
             "GIT_PROTOCOL": asked.headers.get("Git-Protocol", ""),
         }
-        said = subprocess.run(
+        output = subprocess.run(
             ["git", "http-backend"],
             input=asked.rfile.read(length),
             env=env,
             capture_output=True,
             check=True,
         ).stdout
-        head, _, body = said.partition(b"\r\n\r\n")
+        head, _, body = output.partition(b"\r\n\r\n")
         lines = [line.split(": ", 1) for line in head.decode().split("\r\n")]
         status = next((text for name, text in lines if name == "Status"), "200")
         asked.send_response(int(status.split()[0]))
@@ -118,10 +118,10 @@ class GitServer(WorkTree):
 
 @contextmanager
 def git_server(folder: Path) -> Iterator[GitServer]:
-    """Such a server, closed at the end."""
-    made = GitServer(folder)
+    """Start a Git server, and close it on exit."""
+    server = GitServer(folder)
     try:
-        yield made
+        yield server
     finally:
-        made.server.shutdown()
-        made.server.server_close()
+        server.server.shutdown()
+        server.server.server_close()

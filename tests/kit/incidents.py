@@ -1,4 +1,4 @@
-"""Incidents as tests want them."""
+"""A factory of incidents for tests."""
 
 from __future__ import annotations
 
@@ -8,8 +8,8 @@ from engine.model.incident import AlertKind, Incident
 
 
 def incident(**fields: Any) -> Incident:
-    """An open one of a failed job."""
-    given = {
+    """Return an open incident for a failed job."""
+    defaults = {
         "id": "inc_1",
         "key": "failed:x",
         "kind": AlertKind.FAILED,
@@ -18,4 +18,4 @@ def incident(**fields: Any) -> Incident:
         "opened_us": 1_000_000,
         "last_us": 1_000_000,
     }
-    return Incident(**given | fields)
+    return Incident(**defaults | fields)

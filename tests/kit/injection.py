@@ -8,14 +8,14 @@ from contextlib import contextmanager
 
 
 class InjectedError(Exception):
-    """Stands for a bug. Its message must appear in the log only."""
+    """A simulated bug. Its message must appear only in the log."""
 
     def __init__(self):
         super().__init__("confidential detail")
 
 
 def fail_task(task):
-    """Raise in a task that waits for a timer, an event or other tasks; else return False."""
+    """Raise in a task that is waiting for a timer, event or task; otherwise return False."""
     coroutine = task.get_coro()
     while asyncio.iscoroutine(inner := coroutine.cr_await) and hasattr(inner, "cr_await"):
         coroutine = inner

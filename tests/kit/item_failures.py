@@ -13,7 +13,7 @@ REASON = "RuntimeError: injected"
 
 
 def failing_when(function: Callable[..., Any], condition: Callable[..., Any]) -> Any:
-    """`function`, except that it raises an error for arguments that meet `condition`."""
+    """Wrap `function` so that it raises for arguments that meet `condition`."""
 
     def wrapper(*args: Any, **kwargs: Any) -> Any:
         if condition(*args):
@@ -38,7 +38,7 @@ class Injector:
         monkeypatch.setattr(ItemFailures, "record_failure", spy)
 
     def fail(self, owner: Any, name: Any, when: Callable[..., Any]) -> None:
-        """Replace an attribute or a dictionary entry by a function that fails `when`."""
+        """Patch an attribute or dict entry to raise for arguments that meet `when`."""
         if isinstance(owner, dict):
             self._monkeypatch.setitem(owner, name, failing_when(owner[name], when))
         else:

@@ -1,4 +1,4 @@
-"""Jobs and entries as tests want them."""
+"""Factories of jobs, and an in-memory log, for tests."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ DAY = 86_400 * SECOND
 
 
 def spec(name: str = "backup", **fields: Any) -> JobSpec:
-    """A valid spec with the given fields of the public document."""
+    """Return a valid job spec with the given fields of the public document."""
     document = {
         "name": name,
         "schedule": "@every 10s",
@@ -30,12 +30,12 @@ def spec(name: str = "backup", **fields: Any) -> JobSpec:
 
 
 def new_job(name: str = "backup", next_us: Instant = 10 * SECOND, **fields: Any) -> NewJob:
-    """An enabled job whose id is `job_<name>`."""
+    """Return an enabled job whose ID is `job_<name>`."""
     return NewJob(id=f"job_{name}", spec=spec(name, **fields), enabled=True, next_us=next_us)
 
 
 def known(job_id: JobId, spec: JobSpec, *, enabled: bool = True, version: int = 1) -> Job:
-    """A job as the cluster would know it."""
+    """Return a job as the cluster would store it."""
     return Job(
         id=job_id,
         spec=spec,
@@ -49,7 +49,7 @@ def known(job_id: JobId, spec: JobSpec, *, enabled: bool = True, version: int = 
 
 
 class Log:
-    """A state with its own counter of entries; `do` applies, `ok` insists on acceptance."""
+    """A state machine with a log index. `do` applies a command; `ok` asserts acceptance."""
 
     def __init__(self) -> None:
         self.state = State()
@@ -75,7 +75,7 @@ class Log:
         return result
 
     def live(self, us: int) -> None:
-        """So much time goes by, with an entry a day: what leaps further may be a wrong clock."""
+        """Advance time with one entry per day, as a larger jump may count as a wrong clock."""
         end = self.now + us
         while self.now < end:
             self.now = min(end, self.now + DAY)

@@ -1,4 +1,4 @@
-"""A server that speaks as OpenAI's and Anthropic's APIs do, and answers what a test says."""
+"""A mock of the OpenAI and Anthropic APIs, with responses chosen by the test."""
 
 from __future__ import annotations
 
@@ -11,15 +11,15 @@ from typing import Any
 
 KEY = "key-of-a-model"
 Answering = Callable[[str, dict[str, Any]], str]
-"""The text that is answered to a system prompt and what the user said."""
+"""Maps a system prompt and a user message to the response text."""
 
 
 class LanguageModel(ThreadingHTTPServer):
-    """Takes only requests with all that the real APIs need, and keeps them."""
+    """A server that records requests, and requires what the real APIs require."""
 
     def __init__(self) -> None:
         super().__init__(("127.0.0.1", 0), _Handler)
-        self.answers: Answering = lambda _system, _said: "{}"
+        self.answers: Answering = lambda _system, _user: "{}"
         self.asked: list[dict[str, Any]] = []
 
     @property
@@ -35,24 +35,24 @@ class _Handler(BaseHTTPRequestHandler):
         self.server.asked.append(body)
         if self.path == "/v1/chat/completions":
             is_known = self.headers["Authorization"] == f"Bearer {KEY}"
-            system, user = (one["content"] for one in body["messages"])
+            system, user = (turn["content"] for turn in body["messages"])
             text = self.server.answers(system, json.loads(user)) if is_known else ""
             message = {"role": "assistant", "content": text, "refusal": None}
             choice = {"index": 0, "finish_reason": "stop", "message": message}
-            answer = {"object": "chat.completion", "model": body["model"], "choices": [choice]}
+            response = {"object": "chat.completion", "model": body["model"], "choices": [choice]}
         elif self.path == "/v1/messages":
             is_known = self.headers["x-api-key"] == KEY and bool(self.headers["anthropic-version"])
             assert body["max_tokens"] > 0
-            (user,) = (one["content"] for one in body["messages"])
+            (user,) = (turn["content"] for turn in body["messages"])
             text = self.server.answers(body["system"], json.loads(user)) if is_known else ""
             content = [{"type": "thinking", "thinking": "{"}, {"type": "text", "text": text}]
-            answer = {"type": "message", "model": body["model"], "content": content}
+            response = {"type": "message", "model": body["model"], "content": content}
         else:
             self.send_error(404)
             return
         if not is_known:
-            answer = {"error": {"type": "authentication_error", "message": "invalid key"}}
-        data = json.dumps(answer).encode()
+            response = {"error": {"type": "authentication_error", "message": "invalid key"}}
+        data = json.dumps(response).encode()
         self.send_response(200 if is_known else 401)
         self.send_header("Content-Type", "application/json")
         self.send_header("Content-Length", str(len(data)))
@@ -60,12 +60,12 @@ class _Handler(BaseHTTPRequestHandler):
         self.wfile.write(data)
 
     def log_message(self, *_: Any) -> None:
-        """Tests are quiet."""
+        """Suppress request logging."""
 
 
 @contextmanager
 def language_model() -> Iterator[LanguageModel]:
-    """One on loopback, for as long as it is needed."""
+    """Run a mock language model server on loopback."""
     with LanguageModel() as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         yield server

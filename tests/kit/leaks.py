@@ -1,4 +1,4 @@
-"""Looks for secrets in what was kept or said, also where it is packed or they are encoded."""
+"""Searches files and responses for secrets, even if compressed or base64-encoded."""
 
 from __future__ import annotations
 
@@ -15,48 +15,48 @@ from pypdf import PdfReader
 
 GZIP = b"\x1f\x8b\x08"
 DATABASE = b"DUCK"
-"""At the ninth byte of a file of DuckDB's."""
+"""Magic bytes at offset 8 of a DuckDB file."""
 
 
 class Secrets:
-    """Texts that must stand nowhere."""
+    """Strings that must not appear anywhere."""
 
     def __init__(self, *texts: str):
         self._spellings = [spelling for text in texts for spelling in _spellings(text.encode())]
 
-    def within(self, said: bytes) -> list[str]:
-        """What surrounds each that stands there, as it is or packed; at most three."""
+    def within(self, content: bytes) -> list[str]:
+        """Return the text around up to three secrets found in the raw or unpacked bytes."""
         around = [
             data[max(0, start - 100) : start + len(spelling) + 60].decode(errors="replace")
-            for data in _unpacked(said)
+            for data in _unpacked(content)
             for spelling in self._spellings
             if (start := data.find(spelling)) >= 0
         ]
         return around[:3]
 
     def below(self, folder: Path, without: Iterable[str] = ()) -> dict[str, list[str]]:
-        """By the file's name, what has some; databases are read as they are, and as tables."""
-        found = {}
+        """Return the leaks in a folder by file name. Databases are also searched as tables."""
+        leaks = {}
         for path in folder.rglob("*"):
             if path.is_file() and path.name not in without:
                 data = path.read_bytes()
                 tables = _tables(path) if data[8:12] == DATABASE else b""
                 if around := self.within(data) + self.within(tables):
-                    found[str(path.relative_to(folder))] = around
-        return found
+                    leaks[str(path.relative_to(folder))] = around
+        return leaks
 
 
 def _spellings(secret: bytes) -> Iterator[bytes]:
-    """As it is, and in base64 of a longer text: by where it begins there."""
+    """Yield a secret as it is, and in base64 at each of the three possible alignments."""
     yield secret
     for before in range(3):
-        whole = b64encode(bytes(before) + secret)
-        # The first and the last characters hold bits of what is beside it.
-        yield whole[-(-before * 4 // 3) : (before + len(secret)) * 4 // 3]
+        encoded = b64encode(bytes(before) + secret)
+        # The first and last characters contain bits of the neighbouring bytes.
+        yield encoded[-(-before * 4 // 3) : (before + len(secret)) * 4 // 3]
 
 
 def _unpacked(data: bytes) -> Iterator[bytes]:
-    """The bytes, and those that are packed in them, however deep."""
+    """Yield the bytes and, recursively, any content that is packed in them."""
     yield data
     if data.startswith(b"PAR1"):
         yield str(pq.read_table(io.BytesIO(data)).to_pylist()).encode()
@@ -71,7 +71,7 @@ def _unpacked(data: bytes) -> Iterator[bytes]:
 
 
 def _tables(path: Path) -> bytes:
-    """All rows of a database that nobody has open."""
+    """Return all rows of a database that is not open elsewhere."""
     with duckdb.connect(path, read_only=True) as database:
         names = [
             row[0] for row in database.sql("SELECT table_name FROM duckdb_tables()").fetchall()

@@ -49,12 +49,12 @@ def no_leftovers(pytestconfig: pytest.Config) -> Iterator[None]:
 
 
 def _running() -> dict[psutil.Process, str]:
-    """The live descendants of this process that belong to a test, with their command lines."""
-    found = {}
+    """Return the live descendant processes that belong to a test, with their commands."""
+    commands = {}
     for process in psutil.Process().children(recursive=True):
         with contextlib.suppress(psutil.NoSuchProcess):
             command = " ".join(process.cmdline())
             is_shared = process.ppid() == os.getpid() and any(name in command for name in SHARED)
             if not is_shared and process.status() != psutil.STATUS_ZOMBIE:
-                found[process] = f"{process.pid} {command}"
-    return found
+                commands[process] = f"{process.pid} {command}"
+    return commands

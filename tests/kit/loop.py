@@ -1,4 +1,4 @@
-"""An event loop in a thread of its own, for tests that are no coroutines."""
+"""An event loop in its own thread, for synchronous tests."""
 
 from __future__ import annotations
 
@@ -10,13 +10,13 @@ from typing import Any, TypeVar
 T = TypeVar("T")
 
 
-async def each(things: Iterable[T], do: Callable[[T], Awaitable[Any]], at_once: int) -> None:
-    """Do something with each of these, with so many of them at once."""
-    left = iter(things)
+async def each(items: Iterable[T], do: Callable[[T], Awaitable[Any]], at_once: int) -> None:
+    """Await `do` for each item, with at most `at_once` calls running concurrently."""
+    remaining = iter(items)
 
     async def lane() -> None:
-        for thing in left:
-            await do(thing)
+        for item in remaining:
+            await do(item)
 
     await asyncio.gather(*(lane() for _ in range(at_once)))
 
@@ -24,16 +24,16 @@ async def each(things: Iterable[T], do: Callable[[T], Awaitable[Any]], at_once: 
 class Loop:
     def __init__(self) -> None:
         self._loop = asyncio.new_event_loop()
-        self._started: set[asyncio.Task[Any]] = set()  # the loop itself holds none
+        self._started: set[asyncio.Task[Any]] = set()  # the loop keeps only weak references
         self._thread = threading.Thread(target=self._loop.run_forever, name="loop", daemon=True)
         self._thread.start()
 
     def run(self, work: Coroutine[Any, Any, T]) -> T:
-        """What a coroutine returns, which runs there."""
+        """Run a coroutine on the loop and return its result."""
         return asyncio.run_coroutine_threadsafe(work, self._loop).result(60)
 
     def start(self, work: Coroutine[Any, Any, Any]) -> None:
-        """Have a coroutine run there until it ends, or the loop does."""
+        """Start a coroutine in the background. It runs until it ends or the loop closes."""
         self._loop.call_soon_threadsafe(lambda: self._started.add(self._loop.create_task(work)))
 
     def close(self) -> None:
@@ -45,10 +45,10 @@ class Loop:
         self._loop.close()
 
     async def _cancel_tasks(self) -> None:
-        while others := asyncio.all_tasks() - {asyncio.current_task()}:
-            for one in others:
-                one.cancel()  # again, if a library took it for an error of its own
-            await asyncio.wait(others, timeout=1)
+        while tasks := asyncio.all_tasks() - {asyncio.current_task()}:
+            for task in tasks:
+                task.cancel()  # repeated, in case a library swallowed the cancellation
+            await asyncio.wait(tasks, timeout=1)
 
     async def _abort_connections(self) -> None:
         """Close sockets that still wait for their peer, as in the closing handshake of TLS.

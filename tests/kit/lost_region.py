@@ -1,4 +1,4 @@
-"""A cluster that takes part in regions, of which one is away."""
+"""A multi-region membership in which one region is unreachable."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ MEMBERS = (
 
 
 def lose_region(door: Door, members: tuple[Member, ...] = MEMBERS) -> None:
-    """Have the log know what the regions agreed on."""
+    """Record the agreed region membership in the node's log."""
     ballot, store = Ballot(1, "eu"), door.store
     register = Register(promised=ballot, accepted=ballot, value=Membership(members=members))
     store.apply(NoteRegister(epoch=store.view.epoch, register=register))

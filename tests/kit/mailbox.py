@@ -1,4 +1,4 @@
-"""A real mail server that keeps what it is handed."""
+"""A real SMTP server that records the mail it receives."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from tests.kit.cluster import free_ports
 
 
 class Mailbox:
-    """What came, each with its receivers."""
+    """Records received mails with their recipients."""
 
     def __init__(self) -> None:
         (self.port,) = free_ports(1)
@@ -26,7 +26,7 @@ class Mailbox:
 
     @contextmanager
     def open(self) -> Iterator[None]:
-        """The server runs inside; it can be opened again."""
+        """Run the server for the duration of the block. It can be opened again."""
         server = Controller(self, hostname="127.0.0.1", port=self.port)
         server.start()
         try:
@@ -37,7 +37,7 @@ class Mailbox:
 
 @contextmanager
 def mailbox() -> Iterator[Mailbox]:
-    """One that takes mail."""
-    made = Mailbox()
-    with made.open():
-        yield made
+    """Yield a running mailbox."""
+    server = Mailbox()
+    with server.open():
+        yield server

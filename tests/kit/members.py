@@ -1,4 +1,4 @@
-"""Light clusters: they answer as a recorded one did, each below a path of its own."""
+"""Mock fleet members that replay one node's responses, each under its own path."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ READ = ("/api/v1/cluster/status", "/api/v1/overview")
 
 
 class Members:
-    """A server for many of them; `slow` are paths that answer after a minute."""
+    """One server for many mock members. Those listed in `slow` respond after a minute."""
 
     def __init__(self, recorded: Node, slow: Sequence[str] = ()) -> None:
-        answers = {path: HTTP.get(recorded.url + path).content for path in READ}
+        responses = {path: HTTP.get(recorded.url + path).content for path in READ}
         self.asked: set[str] = set()
-        asked, ended = self.asked, threading.Event()
+        requested, ended = self.asked, threading.Event()
         self.ended = ended
 
         class Handler(BaseHTTPRequestHandler):
@@ -26,14 +26,14 @@ class Members:
 
             def do_GET(self) -> None:
                 member, _, path = self.path.partition("?")[0].removeprefix("/").partition("/")
-                asked.add(member)
+                requested.add(member)
                 if member in slow:
                     ended.wait(60)
-                answer = answers[f"/{path}"]
+                response = responses[f"/{path}"]
                 self.send_response(200)
-                self.send_header("Content-Length", str(len(answer)))
+                self.send_header("Content-Length", str(len(response)))
                 self.end_headers()
-                self.wfile.write(answer)
+                self.wfile.write(response)
 
             def log_message(self, *_: object) -> None:
                 pass
@@ -43,7 +43,7 @@ class Members:
             request_queue_size = 1024
 
             def handle_error(self, request: object, client_address: object) -> None:
-                """Who waited for a slow one has left."""
+                """Ignore errors, because clients of slow members disconnect."""
 
         self.server = Server(("127.0.0.1", 0), Handler)
         self.url = f"http://127.0.0.1:{self.server.server_address[1]}"
@@ -57,7 +57,7 @@ class Members:
 
 @contextmanager
 def members(recorded: Node, slow: Sequence[str] = ()) -> Iterator[Members]:
-    """They are closed at the end."""
+    """Start the mock members, and close them on exit."""
     served = Members(recorded, slow)
     try:
         yield served

@@ -15,24 +15,26 @@ _PART: Final = re.compile(r"\\{\w+\\}")
 
 
 class Older:
-    """Answers only the operations, and only with the fields, that the released document has."""
+    """Middleware that exposes only the operations and fields of the released API."""
 
     def __init__(self, app: ASGIApp):
         self.app = app
         document = recorded("2aa6b26", "openapi")
         self.schemas = document["components"]["schemas"]
-        paths = sorted(document["paths"].items(), key=lambda one: -len(one[0]))
-        self.paths = [(re.compile(_PART.sub(".+", re.escape(path))), how) for path, how in paths]
+        paths = sorted(document["paths"].items(), key=lambda item: -len(item[0]))
+        self.paths = [
+            (re.compile(_PART.sub(".+", re.escape(path))), methods) for path, methods in paths
+        ]
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Refuse what is not known, or pass it on and leave out of the answer what is not."""
-        found = [how for path, how in self.paths if path.fullmatch(scope["path"])]
+        """Reject unknown operations, and remove unknown fields from other responses."""
+        matches = [methods for path, methods in self.paths if path.fullmatch(scope["path"])]
         method = scope["method"].lower()
-        operation = next((how[method] for how in found if method in how), None)
+        operation = next((methods[method] for methods in matches if method in methods), None)
         if operation is None:
-            error = {"code": "METHOD_NOT_ALLOWED" if found else "NOT_FOUND", "message": "no"}
+            error = {"code": "METHOD_NOT_ALLOWED" if matches else "NOT_FOUND", "message": "no"}
             body = {"success": False, "data": None, "error": error}
-            await JSONResponse(body, 405 if found else 404)(scope, receive, send)
+            await JSONResponse(body, 405 if matches else 404)(scope, receive, send)
             return
         start: Message = {}
         body = bytearray()
@@ -44,10 +46,10 @@ class Older:
                 body.extend(message.get("body", b""))
 
         await self.app(scope, receive, keep)
-        answer = operation["responses"].get(str(start["status"]), {})
-        schema = answer.get("content", {}).get("application/json", {}).get("schema", {})
-        told = self._known(json.loads(body), schema)
-        await JSONResponse(told, start["status"])(scope, receive, send)
+        response = operation["responses"].get(str(start["status"]), {})
+        schema = response.get("content", {}).get("application/json", {}).get("schema", {})
+        filtered = self._known(json.loads(body), schema)
+        await JSONResponse(filtered, start["status"])(scope, receive, send)
 
     def _known(self, value: Any, schema: dict[str, Any]) -> Any:
         if "$ref" in schema:
@@ -61,5 +63,5 @@ class Older:
                 name: self._known(value[name], fields[name]) for name in value if name in fields
             }
         if isinstance(value, list):
-            return [self._known(one, schema.get("items", {})) for one in value]
+            return [self._known(item, schema.get("items", {})) for item in value]
         return value

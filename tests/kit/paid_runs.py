@@ -1,4 +1,4 @@
-"""A history in memory that has only what costs are made of, under the real tables."""
+"""An in-memory history with the real tables, filled only with what costs depend on."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from engine.history.storage.sqlfiles import migrations
 
 
 class Run(NamedTuple):
-    """A run that is over; each attempt lasted as many ms as `tries` says, with `gap_ms` between."""
+    """A finished run. `tries` has each attempt's duration in ms, with `gap_ms` between."""
 
     job: str
     over_us: Instant
@@ -34,14 +34,14 @@ class Run(NamedTuple):
 
 
 def run(**fields: Any) -> Run:
-    """A run, for Hypothesis, which would make up all fields of the class."""
+    """Build a run. Given the class itself, Hypothesis would generate all of its fields."""
     return Run(**fields)
 
 
 class PaidRuns:
-    """Answers as a history does; `attempts_gone` leaves out what a depot has.
+    """A stand-in for a history. `attempts_gone` omits attempts, as if in cold storage.
 
-    There is one database, which has the runs of the latest one alone.
+    All instances share one database, which holds only the runs of the latest instance.
     """
 
     db: duckdb.DuckDBPyConnection | None = None
@@ -57,12 +57,12 @@ class PaidRuns:
             {
                 "execution_id": f"ex_{number}",
                 "job_id": f"job_{run.job}",
-                "attempt": place + 1,
+                "attempt": index + 1,
                 "completed_at": run.over_us,
                 "duration_ms": took,
             }
             for number, run in enumerate(runs)
-            for place, took in enumerate(run.tries)
+            for index, took in enumerate(run.tries)
         ]
         if not attempts_gone:
             self._add("attempts", tries)

@@ -1,4 +1,4 @@
-"""Pasts of jobs: the demo's, noise, and what a test plants."""
+"""Run histories of jobs for tests: the demo's, random noise and custom ones."""
 
 from __future__ import annotations
 
@@ -15,18 +15,18 @@ START = 20_600 * DAY_US
 
 
 def past_of_demo(name: str, end_us: Instant = START) -> Runs:
-    """The demo's runs of one job."""
-    found = [run for run in synthetic_history(end_us) if run.name == name]
+    """Return the demo's runs of one job."""
+    runs = [run for run in synthetic_history(end_us) if run.name == name]
     return make_runs(
-        np.array([run.scheduled_us for run in found]),
-        np.array([(run.completed_us - (run.started_us or 0)) / 1e3 for run in found]),
-        np.array([run.status == "failed" for run in found]),
-        lateness_ms=np.array([((run.started_us or 0) - run.scheduled_us) / 1e3 for run in found]),
+        np.array([run.scheduled_us for run in runs]),
+        np.array([(run.completed_us - (run.started_us or 0)) / 1e3 for run in runs]),
+        np.array([run.status == "failed" for run in runs]),
+        lateness_ms=np.array([((run.started_us or 0) - run.scheduled_us) / 1e3 for run in runs]),
     )
 
 
 def noise(seed: int, days: int = 40) -> Runs:
-    """An hourly job in which nothing is planted: attempts help seldom, and each as often."""
+    """Return runs of an hourly job with no pattern. Each retry helps equally rarely."""
     random = np.random.default_rng(seed)
     size = 24 * days
     first, second, third = random.random((3, size)) < np.array([[0.12], [0.88], [0.88]])
@@ -46,7 +46,7 @@ def make_runs(
     attempts: NDArray[np.int64] | None = None,
     lateness_ms: NDArray[np.float64] | None = None,
 ) -> Runs:
-    """Runs of one job in UTC, one attempt each and never late where nothing else is said."""
+    """Return runs of one job in UTC, by default with one attempt each and no lateness."""
     size = len(at_us)
     return Runs(
         ids=np.arange(size).astype(str),

@@ -1,7 +1,7 @@
-"""What each way to share jobs among regions does, as a table of the docs.
+"""Generates the documentation table of where each placement mode runs a job.
 
-Each cell is what the regions decide about one job: usually, and after its region is full, is lost,
-is back, and has been back for a while.
+Each cell shows the regions chosen for one job: normally, and when its region is full, is lost, has
+just returned, and has been back for a while.
 """
 
 from __future__ import annotations
@@ -44,22 +44,26 @@ HEAD: Final = (
 
 
 def rows() -> Iterator[tuple[str, ...]]:
-    """One for each mode and each way to run."""
+    """Yield one row for each combination of `mode` and `runs`."""
     for mode in _choices("mode"):
         for runs in _choices("runs"):
             placing = replace(IN_PARIS, mode=mode, runs=runs)
             usual = choose_regions(placing, JOB, REGIONS)
             first = usual.owner if runs == "all_clusters" else usual.regions[0]
-            found = [
-                choose_regions(placing, JOB, [_after(one, first, fault) for one in REGIONS]).regions
-                for fault in FAULTS
+            chosen = [
+                choose_regions(
+                    placing, JOB, [_after(member, first, change) for member in REGIONS]
+                ).regions
+                for change in FAULTS
             ]
-            edits = (EDITS[one].format(owner=usual.owner) for one in _choices("conflicts"))
-            yield (f"`{mode}`", f"`{runs}`", *map(", ".join, found), *edits)
+            edits = (
+                EDITS[strategy].format(owner=usual.owner) for strategy in _choices("conflicts")
+            )
+            yield (f"`{mode}`", f"`{runs}`", *map(", ".join, chosen), *edits)
 
 
-def _after(one: Member, first: str, fault: dict[str, object]) -> Member:
-    return replace(one, **fault) if one.name == first else one
+def _after(member: Member, first: str, change: dict[str, object]) -> Member:
+    return replace(member, **change) if member.name == first else member
 
 
 def _choices(field: str) -> tuple[str, ...]:

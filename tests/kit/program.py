@@ -1,4 +1,4 @@
-"""A program that takes events over HTTP, and answers as a test says."""
+"""An HTTP event receiver, with response statuses chosen by the test."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from typing import Any
 
 
 class Program:
-    """See the module; `came` has by path what it took."""
+    """An event receiver. `came` holds the accepted events by path."""
 
     def __init__(self) -> None:
         self.came: defaultdict[str, list[dict[str, Any]]] = defaultdict(list)
@@ -41,6 +41,6 @@ class Program:
         threading.Thread(target=self.server.serve_forever, daemon=True).start()
 
     def close(self) -> None:
-        """Take nothing more."""
+        """Stop the server."""
         self.server.shutdown()
         self.server.server_close()

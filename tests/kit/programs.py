@@ -20,12 +20,12 @@ external_allowed = True
 """False while a test without the marker `external` or `browser` runs."""
 
 
-def require(is_available: bool, what: str) -> None:
+def require(is_available: bool, requirement: str) -> None:
     """Skip the running test unless this machine has what it needs."""
     if not external_allowed:
-        pytest.fail(f"this test needs {what}; mark it with @pytest.mark.external")
+        pytest.fail(f"this test needs {requirement}; mark it with @pytest.mark.external")
     if not is_available:
-        pytest.skip(f"needs {what}")
+        pytest.skip(f"needs {requirement}")
 
 
 def require_root() -> None:

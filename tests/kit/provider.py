@@ -1,4 +1,4 @@
-"""Identity providers on loopback: one where people log in, and one that only signs."""
+"""Identity providers on loopback: one with a login form, and one that signs tokens."""
 
 from __future__ import annotations
 
@@ -31,18 +31,18 @@ PEOPLE = {
 
 @contextmanager
 def provider() -> Iterator[str]:
-    """The issuer's URL of a provider that lets in whoever says who they are."""
+    """Yield the issuer URL of a provider that accepts any user without a password."""
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")
         import oidc_provider_mock
-    people = [oidc_provider_mock.User(sub=name, claims=said) for name, said in PEOPLE.items()]
+    people = [oidc_provider_mock.User(sub=name, claims=claims) for name, claims in PEOPLE.items()]
     with oidc_provider_mock.run_server_in_thread(user_claims=people) as server:
         yield f"http://localhost:{server.server_port}"
 
 
 @contextmanager
 def node_with_provider(data_dir: Path) -> Iterator[Served]:
-    """A node where people log in at a provider; its group `ops` are operators."""
+    """Yield a node with single sign-on, where the group `ops` has the operator role."""
     with provider() as issuer:
         oidc = {"issuer": issuer, "client_id": "chronos", "client_secret": "known to both"}
         oidc["roles"] = {"operator": ["ops"]}
@@ -53,15 +53,15 @@ def node_with_provider(data_dir: Path) -> Iterator[Served]:
         served.stop()
 
 
-def agree(address: str, who: str) -> str:
-    """Fill in the provider's form; the address to which it sends the browser back."""
-    answer = httpx.post(address, data={"sub": who}, trust_env=False)
-    assert answer.status_code == 302, answer.text
-    return answer.headers["location"]
+def agree(address: str, user: str) -> str:
+    """Submit the provider's login form and return the redirect URL."""
+    response = httpx.post(address, data={"sub": user}, trust_env=False)
+    assert response.status_code == 302, response.text
+    return response.headers["location"]
 
 
 class Signer:
-    """An issuer with keys that it changes; its tokens say what one wants."""
+    """A token issuer with key rotation, which signs any claims."""
 
     def __init__(self) -> None:
         self.asked = 0
@@ -104,7 +104,7 @@ class Signer:
         }
 
     def token(self, *, key: object = None, header: dict[str, str] | None = None, **said: object):
-        """A token of a program that is good for a minute; `said` goes before."""
+        """Return a token that is valid for one minute. `said` overrides the default claims."""
         now = int(time.time())
         claims = {"iss": self.url, "aud": "chronos", "sub": "ann", "iat": now, "exp": now + 60}
         claims |= said
@@ -118,5 +118,5 @@ class Signer:
 
 
 def asked(challenge: str, return_to: str = "") -> str:
-    """The query of a login."""
+    """Return the query string of a login request."""
     return urlencode({"challenge": challenge, "return_to": return_to})

@@ -1,4 +1,4 @@
-"""A browser's half of web push: a subscription, and what it reads and checks of a message."""
+"""The browser side of web push: subscribing, and decrypting and verifying messages."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 
 class Subscription:
-    """What a browser keeps when it subscribes."""
+    """The keys that a browser stores for a push subscription."""
 
     def __init__(self) -> None:
         self._key = ec.generate_private_key(ec.SECP256R1())
@@ -27,36 +27,39 @@ class Subscription:
         self.keys = {"p256dh": text(point), "auth": text(self._secret)}
 
     def address(self, endpoint: str) -> str:
-        """The address of a channel, as the page writes it."""
-        own = ec.generate_private_key(ec.SECP256R1()).private_numbers().private_value
-        given = {"key": text(own.to_bytes(32, "big")), "from": "https://chronos.example.org"}
-        return f"webpush+{endpoint}#{urlencode(self.keys | given)}"
+        """Return the channel address that the console page would create."""
+        sender_key = ec.generate_private_key(ec.SECP256R1()).private_numbers().private_value
+        sender = {
+            "key": text(sender_key.to_bytes(32, "big")),
+            "from": "https://chronos.example.org",
+        }
+        return f"webpush+{endpoint}#{urlencode(self.keys | sender)}"
 
     def read(self, body: bytes) -> Any:
-        """What a message says, by another implementation than the one that wrote it."""
-        said = http_ece.decrypt(body, private_key=self._key, auth_secret=self._secret)
-        return json.loads(said)
+        """Decrypt a message, using an implementation independent of the sender's."""
+        plaintext = http_ece.decrypt(body, private_key=self._key, auth_secret=self._secret)
+        return json.loads(plaintext)
 
 
 def claims(headers: Mapping[str, str]) -> Any:
-    """What a sender says of itself; InvalidSignature where it is not who it says."""
+    """Return a sender's VAPID claims, or raise InvalidSignature if they do not verify."""
     scheme, _, rest = headers["Authorization"].partition(" ")
     assert scheme == "vapid"
-    given = dict(part.strip().split("=", 1) for part in rest.split(","))
-    said, _, signature = given["t"].rpartition(".")
-    numbers = [int.from_bytes(data(signature)[at : at + 32], "big") for at in (0, 32)]
-    key = ec.EllipticCurvePublicKey.from_encoded_point(ec.SECP256R1(), data(given["k"]))
-    key.verify(encode_dss_signature(*numbers), said.encode(), ec.ECDSA(SHA256()))
-    head, _, body = said.partition(".")
+    parameters = dict(part.strip().split("=", 1) for part in rest.split(","))
+    signed, _, signature = parameters["t"].rpartition(".")
+    numbers = [int.from_bytes(data(signature)[offset : offset + 32], "big") for offset in (0, 32)]
+    key = ec.EllipticCurvePublicKey.from_encoded_point(ec.SECP256R1(), data(parameters["k"]))
+    key.verify(encode_dss_signature(*numbers), signed.encode(), ec.ECDSA(SHA256()))
+    head, _, body = signed.partition(".")
     assert json.loads(data(head))["alg"] == "ES256"
     return json.loads(data(body))
 
 
 def text(given: bytes) -> str:
-    """As base64 stands in addresses and tokens."""
+    """Encode bytes as unpadded URL-safe base64."""
     return urlsafe_b64encode(given).rstrip(b"=").decode()
 
 
 def data(given: str) -> bytes:
-    """The opposite of `text`."""
+    """Decode unpadded URL-safe base64."""
     return urlsafe_b64decode(given + "=" * (-len(given) % 4))

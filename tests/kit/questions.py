@@ -1,4 +1,4 @@
-"""The questions of `tests/data/search`, and a cluster with the jobs that they are about."""
+"""The search queries in `tests/data/search`, and a cluster state with their jobs."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from engine.state.view import View
 
 FOLDER = Path(__file__).parents[1] / "data/search"
 STAGING = 7
-"""Of every seventh job there is a copy in the namespace `staging`."""
+"""Every seventh job has a copy in the namespace `staging`."""
 
 
 def lines(name: str) -> list[list[str]]:
@@ -31,7 +31,7 @@ def questions() -> list[tuple[str, set[str]]]:
 
 
 def state() -> State:
-    found = State()
+    built = State()
     rows = lines("jobs.tsv")
     copies = [["staging", *row[1:5], "ok", *row[6:]] for row in rows[::STAGING]]
     for number, row in enumerate([*rows, *copies]):
@@ -54,16 +54,16 @@ def state() -> State:
             updated_at=0,
             updated_by="",
         )
-        found.jobs[job.id] = job
+        built.jobs[job.id] = job
         failures = int(condition == "failing")
-        found.last_runs[job.id] = LastRun(
+        built.last_runs[job.id] = LastRun(
             0, Status.FAILED if failures else Status.SUCCESS, failures
         )
-    return found
+    return built
 
 
 class Asked:
-    """A finder over those jobs, or others; nothing is in the history."""
+    """A search over the sample jobs or a given state, with an empty history."""
 
     def __init__(self, meanings: EmbeddingStore | None = None, known: State | None = None):
         view = View(known or state(), RLock())
@@ -75,9 +75,9 @@ class Asked:
         return self.finder.find(question, self.seen, limit).results
 
     def names(self, question: str) -> Iterator[str]:
-        """The first five results as the questions name them."""
-        for one in self.results(question):
-            if one.kind == "template":
-                yield f"template:{one.params['ref'].partition('/')[2]}"
+        """Yield the top five results, named as in the file of expected results."""
+        for result in self.results(question):
+            if result.kind == "template":
+                yield f"template:{result.params['ref'].partition('/')[2]}"
             else:
-                yield f"doc:{one.params['topic']}" if one.kind == "manual" else one.title
+                yield f"doc:{result.params['topic']}" if result.kind == "manual" else result.title

@@ -1,4 +1,4 @@
-"""Executions with recorded steps, in their public shape."""
+"""Sample executions with recorded steps, as the API returns them."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def attempt(number: int, *steps: dict[str, Any], **fields: Any) -> dict[str, Any
 
 
 def failed(number: int, *more: dict[str, Any], trigger: str = "schedule") -> dict[str, Any]:
-    """An attempt that was answered 503."""
+    """Return an attempt that got a 503 response."""
     return attempt(
         number,
         step("schedule", -5.0, trigger=trigger, attempt=number),
@@ -53,7 +53,7 @@ def failed(number: int, *more: dict[str, Any], trigger: str = "schedule") -> dic
 
 
 def succeeded(number: int, *, trigger: str = "schedule", **detail: Any) -> dict[str, Any]:
-    """An attempt that was answered 200."""
+    """Return an attempt that got a 200 response."""
     return attempt(
         number,
         step("schedule", -2.0, trigger=trigger, attempt=number),
@@ -86,6 +86,6 @@ def execution(*attempts: dict[str, Any], **fields: Any) -> dict[str, Any]:
 
 
 def retried(**fields: Any) -> dict[str, Any]:
-    """An execution that failed, waited and succeeded: eleven steps in two attempts."""
+    """Return an execution that failed, waited and succeeded: 11 steps in two attempts."""
     retry = step("retry", 31.0, next_attempt=2, wait_ms=969.0)
     return execution(failed(1, retry), succeeded(2), **fields)

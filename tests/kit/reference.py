@@ -1,7 +1,7 @@
-"""Tables of the reference that are made from the code.
+"""Generates reference tables from the code.
 
-`python -m tests.kit.reference` writes them into their pages, between the comments that name them,
-and the typed calls of the SDK.
+`python -m tests.kit.reference` writes each table into its page, between the comments that name it,
+and regenerates the SDK's typed calls.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ DOCS: Final = Path(__file__).parents[2] / "docs" / "reference"
 
 
 def commands() -> str:
-    """The commands of the log."""
+    """Return the table of log commands."""
     rows = (
         (
             f"`{name}`",
@@ -33,15 +33,19 @@ def commands() -> str:
 
 
 def regions() -> str:
-    """Where a job runs that regions share."""
+    """Return the table of where a job that is shared between regions runs."""
     return _table(placings.HEAD, placings.rows())
 
 
 def tools() -> str:
-    """What assistants can call."""
+    """Return the table of tools that assistants can call."""
     rows = (
-        (f"`{name}`", one.words.split("\n\n")[0].replace("\n", " "), "yes" if one.is_change else "")
-        for name, one in sorted(TOOLS.items(), key=lambda item: item[1].is_change)
+        (
+            f"`{name}`",
+            tool.words.split("\n\n")[0].replace("\n", " "),
+            "yes" if tool.is_change else "",
+        )
+        for name, tool in sorted(TOOLS.items(), key=lambda item: item[1].is_change)
     )
     return _table(("tool", "what it does", "asks first"), rows)
 
@@ -51,23 +55,23 @@ TABLES: Final[dict[str, tuple[str, Callable[[], str]]]] = {
     "tools": ("../how-to/use-from-assistants.md", tools),
     "placings": ("../how-to/run-in-several-regions.md", regions),
 }
-"""Each by its name: the page it stands in, and what makes it."""
+"""The page and generator of each table, by table name."""
 
 
 def written(name: str) -> str:
-    """A table as it stands in its page."""
+    """Return a table as it currently appears in its page."""
     return _parts(name)[1]
 
 
 def write(name: str) -> None:
-    """Put a table into its page."""
+    """Write a table into its page."""
     before, _, after = _parts(name)
     page, make = TABLES[name]
     (DOCS / page).write_text(before + make() + after, encoding="utf-8")
 
 
 def _parts(name: str) -> tuple[str, str, str]:
-    """What stands in its page before the table, the table, and what follows it."""
+    """Split a page into the text before a table, the table, and the text after it."""
     text = (DOCS / TABLES[name][0]).read_text(encoding="utf-8")
     begin = f"<!-- table: {name} -->\n"
     start = text.index(begin) + len(begin)
@@ -76,7 +80,7 @@ def _parts(name: str) -> tuple[str, str, str]:
 
 
 def _first(kind: type[Any]) -> str:
-    """The first paragraph of what it says of itself, on one line."""
+    """Return the first paragraph of a class's docstring, on one line."""
     return " ".join(inspect.cleandoc(kind.__doc__).split("\n\n")[0].split())
 
 

@@ -1,4 +1,4 @@
-"""A way to a server on loopback, which can be cut, or swallow the server's answers."""
+"""A loopback TCP relay that can be cut or can drop the server's responses."""
 
 from __future__ import annotations
 
@@ -10,17 +10,17 @@ from tests.kit.cluster import free_ports
 from tests.kit.loop import Loop
 
 MARK = b"Idempotency-Key"
-"""It stands in every message, and in nothing that is said before one."""
+"""Bytes that appear in every message, but not in the handshake before it."""
 
 
 class Relay:
-    """A port that leads to another.
+    """A TCP relay from one port to another.
 
     Args:
-        loop: where it runs.
+        loop: the event loop that runs the relay.
         to: the port of the server.
-        mute: whether the client hears nothing any more once it has sent a message.
-        context: of the TLS that clients speak; the server hears none of it.
+        mute: whether to drop all responses once the client has sent a message.
+        context: TLS context for clients. The connection to the server is plain.
     """
 
     def __init__(
@@ -39,7 +39,7 @@ class Relay:
         self._server = self._loop.run(listening)
 
     def cut(self) -> None:
-        """End what is connected, and refuse who comes."""
+        """Abort open connections and refuse new ones."""
         self._loop.run(self._cut())
 
     async def _cut(self) -> None:
@@ -55,10 +55,10 @@ class Relay:
             far, forth = await asyncio.open_connection("127.0.0.1", self._to)
             self._writers.append(forth)
             is_mute = asyncio.Event()
-            answers = asyncio.create_task(self._copy(far, back, is_mute))
+            responses = asyncio.create_task(self._copy(far, back, is_mute))
             await self._copy(near, forth, None, is_mute if self._mute else None)
             forth.close()
-            await answers
+            await responses
 
     async def _copy(
         self,

@@ -1,4 +1,4 @@
-"""A node that keeps to a Git repository, as a leader does."""
+"""A node that syncs from a Git repository, as a leader does."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ from tests.kit.door import Door
 
 
 def job(name: str, schedule: str = "@daily", **more: Any) -> str:
-    said = "".join(f"{key}: {value}\n" for key, value in more.items())
-    return f"kind: job\nname: {name}\nschedule: '{schedule}'\nwebhook: {{url: http://127.0.0.1:9/}}\n{said}"
+    extra_lines = "".join(f"{key}: {value}\n" for key, value in more.items())
+    return f"kind: job\nname: {name}\nschedule: '{schedule}'\nwebhook: {{url: http://127.0.0.1:9/}}\n{extra_lines}"
 
 
 class Keeper:
-    """A node that leads, and a repository that it keeps to."""
+    """A leader node with a GitOps controller for one repository."""
 
     def __init__(self, door: Door, client: httpx.AsyncClient, folder: Path):
         self.door, self.client = door, client
@@ -34,28 +34,28 @@ class Keeper:
 
     @property
     def resource(self) -> Resource:
-        (found,) = self.door.store.view.resources("repository")
-        return found
+        (repository,) = self.door.store.view.resources("repository")
+        return repository
 
     async def look(self) -> dict[str, Any]:
-        """Look, as the leader does when it is time; what is known then."""
-        if why := await self.syncing.is_due(self.resource):
-            await self.syncing.look(self.resource, is_forced=why != "time")
+        """Sync if a sync is due, as the leader does, and return the status."""
+        if reason := await self.syncing.is_due(self.resource):
+            await self.syncing.look(self.resource, is_forced=reason != "time")
         return await self.status()
 
     async def now(self) -> dict[str, Any]:
-        """Have it looked at now."""
+        """Request an immediate sync, run it, and return the status."""
         await self.post("repositories/ops/-/sync", {})
         return await self.look()
 
     async def status(self) -> dict[str, Any]:
-        answer = await self.client.get("/api/v1/repositories/ops/-/status")
-        found: dict[str, Any] = answer.json()["data"]
-        return found
+        response = await self.client.get("/api/v1/repositories/ops/-/status")
+        data: dict[str, Any] = response.json()["data"]
+        return data
 
     async def post(self, path: str, body: Any) -> None:
-        answer = await self.client.post(f"/api/v1/{path}", json=body)
-        assert answer.is_success, answer.text
+        response = await self.client.post(f"/api/v1/{path}", json=body)
+        assert response.is_success, response.text
 
     def jobs(self) -> set[str]:
-        return {one.name for one in self.door.store.view.jobs()}
+        return {stored.name for stored in self.door.store.view.jobs()}

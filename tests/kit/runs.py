@@ -1,4 +1,4 @@
-"""Synthetic runs of a job with a known truth."""
+"""Synthetic runs of a job with known statistical properties."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ MONDAY_US = 1_767_571_200_000_000  # 2026-01-05T00:00:00Z
 
 
 def noise(seed: int, size: int, *, every_us: int = 15 * MINUTE_US, fails: float = 0.02) -> Runs:
-    """A job that behaves: log-normal durations around a second, a failure now and then."""
+    """Return runs of a healthy job: log-normal durations near 1 s, and rare failures."""
     chance = np.random.default_rng(seed)
     return Runs(
         ids=np.array([f"exe_{k}" for k in range(size)], dtype=str),

@@ -1,4 +1,4 @@
-"""Batches of executions that ended elsewhere."""
+"""Factories of runs that are imported from another scheduler."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ MORNING = 1_750_000_000 * SECOND  # 2025-06-15T15:06:40Z
 
 
 def run(number: int, status: Status = Status.SUCCESS, label: str = "a") -> ImportedRun:
-    """The run of `number` minutes after `MORNING`, 2 s late, 3 s long."""
+    """Return a run due `number` minutes after `MORNING`, 2 s late and 3 s long."""
     at = MORNING + number * 60 * SECOND
     identity = imported_execution_id(label, "shop", "orders", at)
     failed = status is Status.FAILED
@@ -28,6 +28,6 @@ def run(number: int, status: Status = Status.SUCCESS, label: str = "a") -> Impor
 
 
 def batch(label: str, *runs: ImportedRun, known_upto: int = 0) -> ImportExecutions:
-    """An import of runs of the job shop/orders."""
+    """Return a command that imports runs of the job shop/orders."""
     job = ImportedJob(imported_job_id(label, "shop", "orders"), "shop", "orders", {"team": "web"})
     return ImportExecutions(label=label, known_upto=known_upto, jobs=(job,), runs=runs)

@@ -1,4 +1,4 @@
-"""The request that a target receives from a job with run-time values and secrets."""
+"""Resolves the request that a target receives for a job with inputs and secrets."""
 
 from __future__ import annotations
 
@@ -30,20 +30,20 @@ def job_with(protocol: str, options: Mapping[str, Any]) -> Job:
 
 
 def resolve(job: Job, execution: Execution) -> Request:
-    """The request that a node passes to the protocol, after the run was read from the log."""
+    """Return the request that a node passes to the protocol for a run read from the log."""
     execution = msgspec.json.decode(msgspec.json.encode(execution), type=Execution)
     request = Request(execution=execution, job=job_with_change(job, execution.change))
     resolver = Resolver(
         open_secret=lambda _: Secret(SECRET), open_connection=lambda _: Connection("https://h")
     )
     no_queue: Any = None
-    taken = QueuedAttempt(0, 0, 0, request, no_queue, no_queue)
-    resolver.resolve(taken)
-    return taken.request
+    queued = QueuedAttempt(0, 0, 0, request, no_queue, no_queue)
+    resolver.resolve(queued)
+    return queued.request
 
 
 def request_with(job: Job, **inputs: Any) -> Request:
-    """The resolved request of a run with these inputs, or of a scheduled run without any."""
+    """Return the resolved request of a run with these inputs, or with none."""
     execution = Execution(
         id="exe_1",
         job_id=job.id,
@@ -57,7 +57,7 @@ def request_with(job: Job, **inputs: Any) -> Request:
 
 
 def expanded(text: str, variables: Mapping[str, str]) -> str:
-    """A container's field as the kubelet expands it."""
+    """Expand a container's field as the kubelet does."""
     return re.sub(
         r"\$\$|\$\(([^)]*)\)",
         lambda match: "$" if match[1] is None else variables.get(match[1], match[0]),

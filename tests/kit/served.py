@@ -1,4 +1,4 @@
-"""A door behind a real server on loopback."""
+"""An in-process node API behind a real HTTP server on loopback."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from tests.kit.door import Door
 
 
 class Served:
-    """A door and its URL; `seen` may put something between its application and the callers."""
+    """A served node and its URL. `seen` can wrap the application in middleware."""
 
     def __init__(
         self,

@@ -113,19 +113,21 @@ RESOURCES: dict[str, dict[str, Any]] = {
 def _cases_of(kind: Kind) -> dict[str, Case]:
     """The routes that every kind has."""
     name, document = kind.name, RESOURCES[kind.name]
-    shared, new = (f"{kind.plural}/${which}:{name}" for which in ("resource", "new_resource"))
-    how: dict[str, Any] = {"is_global": kind.is_global, "also_needs": kind.guard}
+    shared, new = (
+        f"{kind.plural}/${placeholder}:{name}" for placeholder in ("resource", "new_resource")
+    )
+    options: dict[str, Any] = {"is_global": kind.is_global, "also_needs": kind.guard}
     # A channel in `default` can receive the alerts of all namespaces.
-    saving = how | {"is_global": kind.is_global or name == "channel"}
+    saving = options | {"is_global": kind.is_global or name == "channel"}
     return {
         f"list_{kind.plural}": Case(kind.plural),
         f"create_{name}": Case(kind.plural, {kind.identity: "$new_name"} | document, **saving),
-        f"read_{name}": Case(shared, **how),
+        f"read_{name}": Case(shared, **options),
         f"update_{name}": Case(shared, document, **saving),
         f"patch_{name}": Case(shared, {}, **saving),
-        f"delete_{name}": Case(new, **how),
-        f"list_{name}_versions": Case(f"{shared}/-/versions", **how),
-        f"read_{name}_version": Case(f"{shared}/-/versions/1", **how),
+        f"delete_{name}": Case(new, **options),
+        f"list_{name}_versions": Case(f"{shared}/-/versions", **options),
+        f"read_{name}_version": Case(f"{shared}/-/versions/1", **options),
         f"roll_back_{name}": Case(f"{shared}/-/rollback/1", **saving),
     }
 

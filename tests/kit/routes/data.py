@@ -58,14 +58,14 @@ class Data:
 
     async def fill(self, value: Any) -> Any:
         """Return a JSON value with its placeholders replaced."""
-        text, found = json.dumps(value), {}
+        text, fresh = json.dumps(value), {}
         for match in _PLACEHOLDER.finditer(text):
             placeholder, name, argument = match[0], match[1], match[2]
-            known = found if name.startswith("new_") else self._shared
-            if placeholder not in known:
+            resolved = fresh if name.startswith("new_") else self._shared
+            if placeholder not in resolved:
                 create = getattr(self, name, None) or getattr(self, f"new_{name}")
-                known[placeholder] = await (create(argument) if argument else create())
-        values = self._shared | found
+                resolved[placeholder] = await (create(argument) if argument else create())
+        values = self._shared | fresh
         return json.loads(_PLACEHOLDER.sub(lambda match: values[match[0]], text))
 
     async def _call(self, path: str, body: Any = None, method: str = "POST") -> Any:
@@ -78,7 +78,7 @@ class Data:
         return str((await self._call(path, body))["id"])
 
     async def populate(self) -> None:
-        """Give two namespaces jobs with a history, and let SQL know them."""
+        """Create jobs with a history in two namespaces, and export them for SQL."""
         hidden = await self._create("jobs", JOB | {"namespace": "hidden"})
         for job in (hidden, "$job"):
             for outcome in (AttemptOutcome.SUCCESS, AttemptOutcome.FAILED) * 2:
@@ -143,8 +143,8 @@ class Data:
         return await self._create("jobs/$new_enabled_job/backfill", period)
 
     async def new_comment(self) -> str:
-        found = await self._call("comments", {"about": "job/$job", "text": "Looks fine."})
-        return str(found["comments"][-1]["id"])
+        discussion = await self._call("comments", {"about": "job/$job", "text": "Looks fine."})
+        return str(discussion["comments"][-1]["id"])
 
     async def audit_record(self) -> str:
         return str((await self._call("audit?limit=1", method="GET"))["records"][0]["id"])
@@ -170,7 +170,7 @@ class Data:
         return await self._create("workflows", WORKFLOW)
 
     async def new_workflow_run(self) -> str:
-        """A run that waits for approval, as `WORKFLOW/runs/RUN`."""
+        """Start a run that waits for approval, and return it as `WORKFLOW/runs/RUN`."""
         workflow = await self.new_workflow()
         run = await self._create(f"workflows/{workflow}/trigger")
         self._door.begin(run)
@@ -190,7 +190,7 @@ class Data:
             store.apply(command)
 
     async def new_heartbeat(self) -> str:
-        """The UUID of a heartbeat job that was pinged once."""
+        """Create a heartbeat job, ping it once and return its UUID."""
         job = await self._call("jobs", HEARTBEAT)
         assert (await self._client.post(job["ping"], content="done")).is_success
         return str(job["ping"]).removeprefix("/ping/")
@@ -203,7 +203,7 @@ class Data:
         return str((await self._call("jobs", HEARTBEAT))["name"])
 
     async def new_batch(self) -> str:
-        """A batch of the load balancer, which is recorded in the comment of a version."""
+        """Create a load balancer batch, which is recorded in the comment of a job version."""
         batch = f"bal_{next(self._numbers):012}"
         await self._call(
             f"jobs/$new_job?comment={COMMENT_PREFIX}{batch}: moved", {"window": "5m"}, "PATCH"
@@ -253,8 +253,8 @@ class Data:
         return incident.id
 
     async def capture(self) -> str:
-        found = await self._call("bins/$resource:bin", method="GET")
-        response = await self._client.post(found["capture_path"], json={"order": 1})
+        request_bin = await self._call("bins/$resource:bin", method="GET")
+        response = await self._client.post(request_bin["capture_path"], json={"order": 1})
         return response.headers["x-chronos-capture"]
 
     async def new_worker(self) -> str:

@@ -1,4 +1,4 @@
-"""Other people's servers as child processes on loopback, to be killed and revived."""
+"""Third-party servers as child processes on loopback, which tests kill and restart."""
 
 from __future__ import annotations
 
@@ -18,15 +18,15 @@ from typing import Any, Protocol
 from tests.kit.cluster import wait_for
 
 BODY = "{}"
-"""Of each message."""
+"""The body of every message."""
 SECRET, PASSWORD = "broker", "s3cr3t-of-guests"
-"""The secret by which jobs log in where a server wants a password, and its value."""
+"""Name and value of the secret that jobs use for servers that need a password."""
 Headers = dict[str, str]
 
 
 @contextmanager
 def quick_folder() -> Iterator[Path]:
-    """A folder in memory where there is one: databases wait for the disk many times."""
+    """Yield a temporary folder, in memory if possible, since databases sync to disk often."""
     memory = Path("/dev/shm")
     folder = Path(tempfile.mkdtemp(prefix="chronos-", dir=memory if memory.is_dir() else None))
     try:
@@ -36,7 +36,7 @@ def quick_folder() -> Iterator[Path]:
 
 
 class Server:
-    """A program that listens on a port of loopback."""
+    """A server process that listens on a loopback port."""
 
     def __init__(
         self,
@@ -54,7 +54,7 @@ class Server:
         self._process: subprocess.Popen[bytes] | None = None
 
     def start(self) -> Server:
-        """Start it, and wait until it listens."""
+        """Start the server and wait until it listens."""
         self.folder.mkdir(parents=True, exist_ok=True)
         with (self.folder / "server.log").open("ab") as log:
             self._process = subprocess.Popen(
@@ -63,7 +63,7 @@ class Server:
                 stderr=log,
                 cwd=self.folder,
                 env=self._environment,
-                start_new_session=True,  # some are started by a script, and end with their group
+                start_new_session=True,  # some start via a script, so the whole group is killed
                 user=self._user,
                 group=self._user,
                 extra_groups=[] if self._user else None,
@@ -80,46 +80,46 @@ class Server:
             return False
         return True
 
-    def stop(self, how: signal.Signals = signal.SIGKILL) -> None:
-        """End it, at once unless told otherwise."""
+    def stop(self, signum: signal.Signals = signal.SIGKILL) -> None:
+        """Stop the server, with SIGKILL by default."""
         if self._process is not None:
-            os.killpg(self._process.pid, how)
+            os.killpg(self._process.pid, signum)
             self._process.wait()
             self._process = None
 
 
 class Broker(Protocol):
-    """A server that keeps messages, as its module's `broker(folder)` makes it for proofs."""
+    """A message broker for tests, as created by its module's `broker(folder)`."""
 
     protocol: str
-    """By which jobs reach it."""
+    """The dispatch protocol by which jobs reach the broker."""
 
     def start(self) -> None:
-        """Start it, again too, and wait until it takes messages."""
+        """Start or restart the broker, and wait until it accepts messages."""
 
-    def stop(self, how: signal.Signals = signal.SIGKILL) -> None:
-        """End it, at once unless told otherwise."""
+    def stop(self, signum: signal.Signals = signal.SIGKILL) -> None:
+        """Stop the broker, with SIGKILL by default."""
 
     def close(self) -> None:
-        """Leave it, and end it for good."""
+        """Disconnect from the broker and stop it permanently."""
 
     def options(self) -> dict[str, Any]:
-        """Of a job that puts a message there."""
+        """Return the dispatch options of a job that publishes to the broker."""
 
     def count(self) -> int:
-        """How many messages it keeps."""
+        """Return the number of stored messages."""
 
     def kept(self) -> list[str]:
-        """The execution id of each message that it keeps."""
+        """Return the execution ID of each stored message."""
 
     def publish(self, messages: Sequence[Headers], at_once: int) -> None:
-        """Put messages with these headers and `BODY` there, by the library alone.
+        """Publish messages with these headers and `BODY`, using the client library directly.
 
-        So many of them are under way at once, and the server confirms each.
+        At most `at_once` messages are in flight, and the server confirms each.
         """
 
 
 def brokers() -> list[Callable[[Path], Broker]]:
-    """What makes each broker that there is here."""
-    modules = [import_module(f"{__name__}.{one.name}") for one in iter_modules(__path__)]
+    """Return the factory of every broker in this package."""
+    modules = [import_module(f"{__name__}.{info.name}") for info in iter_modules(__path__)]
     return [module.broker for module in modules if hasattr(module, "broker")]

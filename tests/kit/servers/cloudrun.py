@@ -1,7 +1,7 @@
-"""Cloud Run's jobs, as the discovery document of its API (run v2) has them.
+"""A mock of Cloud Run jobs, following the discovery document of its API (run v2).
 
-Nobody can run the real one. This one is as strict: it knows no field that the document does not
-name, and nobody without a token.
+The real service cannot be run locally. The mock is as strict: it rejects fields that the document
+does not name, and requests without a valid token.
 """
 
 from __future__ import annotations
@@ -31,11 +31,11 @@ FIELDS: dict[str, Any] = {
     "validateOnly": bool,
     "etag": str,
 }
-"""Of a request to run a job."""
+"""The allowed fields of a request to run a job."""
 
 
 class Exit(NamedTuple):
-    """How a container ends."""
+    """The exit code and message of a container."""
 
     code: int = 0
     message: str = ""
@@ -45,9 +45,9 @@ GOOD, BROKEN, ENDLESS = Exit(), Exit(3, "The container exited with an error."), 
 
 
 class CloudRun:
-    """A server whose jobs are `jobs`: how the last task of each ends, or that it never does.
+    """A mock server. `jobs` gives the exit of each job's last task, or None if it hangs.
 
-    It forgets nothing while it is down. `accepts` says whose token is good.
+    Its state survives a stop. `accepts` decides which tokens are valid.
     """
 
     def __init__(self, accepts: Callable[[str], bool], files: tuple[Path, Path] | None = None):
@@ -62,7 +62,7 @@ class CloudRun:
         self.start()
 
     def start(self) -> None:
-        """Listen, where it did before."""
+        """Start listening, on the same port as before."""
         server = self._server = _Server(("127.0.0.1", self.port), self._handler())
         server.connections = self._connections
         if self._files:
@@ -73,17 +73,20 @@ class CloudRun:
         threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
 
     def stop(self) -> None:
-        """Be gone, in the middle of whatever is said."""
+        """Stop abruptly, aborting requests in progress."""
         self._server.shutdown()
         self._server.server_close()
         for connection in self._connections:
-            with contextlib.suppress(OSError):  # closed already
+            with contextlib.suppress(OSError):  # already closed
                 connection.shutdown(socket.SHUT_RDWR)
         self._connections.clear()
 
     def variables(self, execution: dict[str, Any]) -> dict[str, str]:
-        """What the container of an execution has in its environment."""
-        return {one["name"]: one["value"] for one in execution["template"]["containers"][0]["env"]}
+        """Return the environment variables of an execution's container."""
+        return {
+            variable["name"]: variable["value"]
+            for variable in execution["template"]["containers"][0]["env"]
+        }
 
     def _handler(self) -> type[BaseHTTPRequestHandler]:
         cloud = self
@@ -99,8 +102,8 @@ class CloudRun:
                 body = self.rfile.read(int(self.headers["Content-Length"]))
                 self._say(*cloud._answer(self, json.loads(body)))
 
-            def _say(self, status: int, said: dict[str, Any]) -> None:
-                data = json.dumps(said).encode()
+            def _say(self, status: int, body: dict[str, Any]) -> None:
+                data = json.dumps(body).encode()
                 self.send_response(status)
                 self.send_header("Content-Length", str(len(data)))
                 self.end_headers()
@@ -111,40 +114,44 @@ class CloudRun:
 
         return Handler
 
-    def _answer(self, asked: BaseHTTPRequestHandler, body: Any) -> tuple[int, dict[str, Any]]:
-        token = asked.headers.get("Authorization", "").removeprefix("Bearer ")
+    def _answer(self, request: BaseHTTPRequestHandler, body: Any) -> tuple[int, dict[str, Any]]:
+        token = request.headers.get("Authorization", "").removeprefix("Bearer ")
         if not self._accepts(token):
             return _no(401, "UNAUTHENTICATED", "Request had invalid authentication credentials.")
-        self.asked.append(f"{asked.command} {asked.path}")
-        url = urlsplit(asked.path)
-        found = PATH.fullmatch(url.path)
-        assert found, asked.path
-        name, job, listed, execution, rest = found.groups(default="")
+        self.asked.append(f"{request.command} {request.path}")
+        url = urlsplit(request.path)
+        matched = PATH.fullmatch(url.path)
+        assert matched, request.path
+        name, job, listed, execution, suffix = matched.groups(default="")
         if job not in self.jobs:
             return _no(404, "NOT_FOUND", f"Resource '{job}' of kind 'JOB' does not exist.")
         with self._lock:
-            if asked.command == "POST" and rest == ":run":
+            if request.command == "POST" and suffix == ":run":
                 return self._run(name, job, body)
             if listed and not execution:
-                found = [one for one in self.executions.values() if one["job"] == job]
-                return 200, self._page(found[::-1], "executions", parse_qs(url.query))
-            one = self.executions.get(f"{name}/executions{execution}")
-            if one is None:
+                matched = [
+                    candidate for candidate in self.executions.values() if candidate["job"] == job
+                ]
+                return 200, self._page(matched[::-1], "executions", parse_qs(url.query))
+            record = self.executions.get(f"{name}/executions{execution}")
+            if record is None:
                 return _no(404, "NOT_FOUND", "Resource of kind 'EXECUTION' does not exist.")
-            if rest == ":cancel":
-                self.end(one, "CONDITION_RECONCILING", "Cancelling.", executionReason="CANCELLING")
-            if rest == "/tasks":
-                return 200, self._page(self._tasks(one, job), "tasks", parse_qs(url.query))
-            return 200, one
+            if suffix == ":cancel":
+                self.end(
+                    record, "CONDITION_RECONCILING", "Cancelling.", executionReason="CANCELLING"
+                )
+            if suffix == "/tasks":
+                return 200, self._page(self._tasks(record, job), "tasks", parse_qs(url.query))
+            return 200, record
 
     def _run(self, name: str, job: str, body: Any) -> tuple[int, dict[str, Any]]:
-        if fault := _unknown(body, FIELDS, ""):
-            return _no(400, "INVALID_ARGUMENT", f"Invalid JSON payload received. {fault}")
+        if error := _unknown(body, FIELDS, ""):
+            return _no(400, "INVALID_ARGUMENT", f"Invalid JSON payload received. {error}")
         overrides = body.get("overrides", {})
         (container,) = overrides.get("containerOverrides", [{}])
-        known = f"{name}/executions/{job}-{len(self.executions)}"
-        one = self.executions[known] = {
-            "name": known,
+        full_name = f"{name}/executions/{job}-{len(self.executions)}"
+        execution = self.executions[full_name] = {
+            "name": full_name,
             "job": job,
             "taskCount": overrides.get("taskCount", 1),
             "template": {"containers": [{"image": "it", "env": [], **container}]},
@@ -154,28 +161,30 @@ class CloudRun:
         end = self.jobs[job]
         if end is not None:
             state = "CONDITION_FAILED" if end.code else "CONDITION_SUCCEEDED"
-            said = "Execution failed." if end.code else "Execution completed successfully in 9s."
-            self.end(one, state, said)
-        if job == "deaf":  # it runs, and nobody is told
+            message = "Execution failed." if end.code else "Execution completed successfully in 9s."
+            self.end(execution, state, message)
+        if job == "deaf":  # the job starts, but the caller gets an error
             return _no(503, "UNAVAILABLE", "The service is currently unavailable.")
-        return 200, {"name": f"{PLACE}/operations/1", "metadata": one}
+        return 200, {"name": f"{PLACE}/operations/1", "metadata": execution}
 
-    def end(self, one: dict[str, Any], state: str, message: str, **more: str) -> None:
-        """Have an execution be over, or about to be."""
-        one["conditions"] = [{"type": "Completed", "state": state, "message": message, **more}]
+    def end(self, execution: dict[str, Any], state: str, message: str, **fields: str) -> None:
+        """Set the `Completed` condition of an execution."""
+        execution["conditions"] = [
+            {"type": "Completed", "state": state, "message": message, **fields}
+        ]
 
-    def _tasks(self, one: dict[str, Any], job: str) -> list[dict[str, Any]]:
-        """All but the last did well; what is 0 is left out, as in all JSON of Google."""
-        tasks = [{"index": number} if number else {} for number in range(one["taskCount"])]
+    def _tasks(self, execution: dict[str, Any], job: str) -> list[dict[str, Any]]:
+        """Return tasks that all succeed but the last. Zeros are omitted, as in Google's JSON."""
+        tasks = [{"index": number} if number else {} for number in range(execution["taskCount"])]
         if end := self.jobs[job]:
             status = {"code": 2, "message": end.message}
             tasks[-1]["lastAttemptResult"] = {"exitCode": end.code, "status": status}
         return tasks
 
-    def _page(self, found: list[Any], field: str, asked: dict[str, list[str]]) -> dict[str, Any]:
-        begin, size = int(asked.get("pageToken", ["0"])[0]), int(asked["pageSize"][0])
-        more = {"nextPageToken": str(begin + size)} if begin + size < len(found) else {}
-        return {field: found[begin : begin + size], **more}
+    def _page(self, items: list[Any], field: str, query: dict[str, list[str]]) -> dict[str, Any]:
+        begin, size = int(query.get("pageToken", ["0"])[0]), int(query["pageSize"][0])
+        next_page = {"nextPageToken": str(begin + size)} if begin + size < len(items) else {}
+        return {field: items[begin : begin + size], **next_page}
 
 
 class _Server(ThreadingHTTPServer):
@@ -188,23 +197,27 @@ class _Server(ThreadingHTTPServer):
         super().process_request(request, address)
 
     def handle_error(self, *_: object) -> None:
-        """Aborted attempts leave broken pipes."""
+        """Ignore errors, because aborted attempts leave broken pipes."""
 
 
 def _no(status: int, name: str, message: str) -> tuple[int, dict[str, Any]]:
     return status, {"error": {"code": status, "message": message, "status": name}}
 
 
-def _unknown(said: Any, known: Any, path: str) -> str:
-    """What a request has that the document does not; empty where it is as it should be."""
-    if isinstance(known, dict) and isinstance(said, dict):
-        for name, value in said.items():
-            if name not in known:
+def _unknown(actual: Any, allowed: Any, path: str) -> str:
+    """Return why a request does not match the allowed fields, or an empty string."""
+    if isinstance(allowed, dict) and isinstance(actual, dict):
+        for name, value in actual.items():
+            if name not in allowed:
                 return f"Unknown name \"{name}\" at '{path}': Cannot find field."
-            if fault := _unknown(value, known[name], f"{path}.{name}".strip(".")):
-                return fault
+            if error := _unknown(value, allowed[name], f"{path}.{name}".strip(".")):
+                return error
         return ""
-    if isinstance(known, list) and isinstance(said, list):
-        faults = (_unknown(one, known[0], f"{path}[{n}]") for n, one in enumerate(said))
-        return next(filter(None, faults), "")
-    return "" if isinstance(known, type) and type(said) is known else f"Invalid value at '{path}'"
+    if isinstance(allowed, list) and isinstance(actual, list):
+        errors = (_unknown(item, allowed[0], f"{path}[{n}]") for n, item in enumerate(actual))
+        return next(filter(None, errors), "")
+    return (
+        ""
+        if isinstance(allowed, type) and type(actual) is allowed
+        else f"Invalid value at '{path}'"
+    )

@@ -1,7 +1,7 @@
-"""What Azure Key Vault, Kubernetes and Google's logins promise to their clients, over HTTP.
+"""HTTP mocks of Azure Key Vault, Kubernetes secrets and Google's token endpoints.
 
-Nobody can run the first, and the others are too large here. So this answers as their references
-say, and is as strict: who shows no token that is good learns nothing.
+The first cannot be run locally, and the others are too large. The mocks follow the API references
+and are as strict: they reveal nothing without a valid token.
 """
 
 from __future__ import annotations
@@ -23,14 +23,14 @@ ACCOUNT = "chronos@project.iam.gserviceaccount.com"
 
 
 class Clouds:
-    """Secrets are objects by their path; `expire` ends all tokens."""
+    """The mock server. `secrets` maps paths to objects, and `expire` revokes all tokens."""
 
     def __init__(self) -> None:
         self.secrets: dict[str, dict[str, str]] = {}
         self.tokens: set[str] = set()
         self.asked: list[str] = []
         self.answers = threading.Event()
-        """While it is not set, who asks waits."""
+        """Requests for secrets block while this event is not set."""
         self.answers.set()
         self._given = 0
         self._key = rsa.generate_private_key(65537, 2048)
@@ -49,10 +49,10 @@ class Clouds:
                 body = self.rfile.read(int(self.headers["Content-Length"])).decode()
                 self.say(*clouds.log_in(self.path, body))
 
-            def say(self, status: int, body: dict[str, Any], more: Any = ()) -> None:
+            def say(self, status: int, body: dict[str, Any], headers: Any = ()) -> None:
                 data = json.dumps(body).encode()
                 self.send_response(status)
-                for name, value in (dict(more) | {"Content-Length": str(len(data))}).items():
+                for name, value in (dict(headers) | {"Content-Length": str(len(data))}).items():
                     self.send_header(name, value)
                 self.end_headers()
                 self.wfile.write(data)
@@ -74,60 +74,60 @@ class Clouds:
         self.tokens.clear()
 
     def token(self) -> str:
-        """A new one."""
+        """Issue a new access token."""
         self._given += 1
         token = f"canary-token-{self._given}"
         self.tokens.add(token)
         return token
 
     def service_account(self) -> str:
-        """The token that a pod of Kubernetes has."""
-        who = {"namespace": "default", "serviceaccount": {"name": "chronos", "uid": "u1"}}
-        said = {"sub": "system:serviceaccount:default:chronos", "kubernetes.io": who}
-        token = jwt.encode(said, self._key, "RS256")
+        """Issue the service account token of a Kubernetes pod."""
+        identity = {"namespace": "default", "serviceaccount": {"name": "chronos", "uid": "u1"}}
+        claims = {"sub": "system:serviceaccount:default:chronos", "kubernetes.io": identity}
+        token = jwt.encode(claims, self._key, "RS256")
         self.tokens.add(token)
         return token
 
     def identity(self, audience: str) -> str:
-        """A token that says to a service of Google who calls."""
+        """Issue a Google identity token for an audience."""
         return jwt.encode({"aud": audience, "email": ACCOUNT}, self._key, "RS256")
 
     def calls(self, token: str, audience: str) -> bool:
-        """Whether a service of Google lets a caller in, as it knows itself by this URL."""
+        """Return whether a Google service with the URL `audience` would accept a token."""
         try:
-            said = jwt.decode(token, self._key.public_key(), ["RS256"], audience=audience)
+            claims = jwt.decode(token, self._key.public_key(), ["RS256"], audience=audience)
         except jwt.InvalidTokenError:
             return False
-        return bool(said["email"] == ACCOUNT)
+        return bool(claims["email"] == ACCOUNT)
 
     def account(self, *, is_known: bool = True) -> str:
-        """The JSON key of a service account of Google; one that is not known was made up."""
+        """Return a Google service account's JSON key, which is forged unless `is_known`."""
         form = (serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8)
-        own = self._key if is_known else rsa.generate_private_key(65537, 2048)
-        key = own.private_bytes(*form, serialization.NoEncryption()).decode()
+        private_key = self._key if is_known else rsa.generate_private_key(65537, 2048)
+        key = private_key.private_bytes(*form, serialization.NoEncryption()).decode()
         return json.dumps(
             {"client_email": ACCOUNT, "token_uri": f"{self.url}/token", "private_key": key}
         )
 
     def log_in(self, path: str, body: str) -> tuple[int, dict[str, Any]]:
-        if path.endswith("/tokenreviews"):  # Vault asks whose a token is
+        if path.endswith("/tokenreviews"):  # Vault checks who owns a token
             token = json.loads(body)["spec"]["token"]
             user = {"username": "system:serviceaccount:default:chronos", "uid": "u1"}
             status = {"authenticated": token in self.tokens, "user": user}
             return 201, {"kind": "TokenReview", "status": status}
-        said = {name: values[0] for name, values in parse_qs(body).items()}
+        form = {name: values[0] for name, values in parse_qs(body).items()}
         if path == "/token":
             try:
-                how = {"algorithms": ["RS256"], "audience": f"{self.url}/token"}
-                shown = jwt.decode(said["assertion"], self._key.public_key(), **how)
-                good = shown["iss"] == ACCOUNT
-                if good and (audience := shown.get("target_audience")):
+                options = {"algorithms": ["RS256"], "audience": f"{self.url}/token"}
+                claims = jwt.decode(form["assertion"], self._key.public_key(), **options)
+                good = claims["iss"] == ACCOUNT
+                if good and (audience := claims.get("target_audience")):
                     return 200, {"id_token": self.identity(audience)}
             except jwt.InvalidSignatureError:
                 good = False
         else:
-            wanted = CLIENT, SECRET, f"{RESOURCE}/.default"
-            good = wanted == tuple(said[name] for name in ("client_id", "client_secret", "scope"))
+            expected = CLIENT, SECRET, f"{RESOURCE}/.default"
+            good = expected == tuple(form[name] for name in ("client_id", "client_secret", "scope"))
         if not good:
             return 401, {"error": "invalid_client", "error_description": "the secret is wrong"}
         return 200, {"token_type": "Bearer", "expires_in": 3599, "access_token": self.token()}
@@ -143,21 +143,21 @@ class Clouds:
         _, _, namespace, _, name = rest
         if namespace == "closed":
             return 403, {"kind": "Status", "message": f'secrets "{name}" is forbidden'}
-        found = self.secrets.get(f"{namespace}/{name}")
-        if found is None:
+        secret = self.secrets.get(f"{namespace}/{name}")
+        if secret is None:
             return 404, {"kind": "Status", "message": f'secrets "{name}" not found', "code": 404}
-        data = {key: b64encode(value.encode()).decode() for key, value in found.items()}
+        data = {key: b64encode(value.encode()).decode() for key, value in secret.items()}
         return 200, {"kind": "Secret", "type": "Opaque", "data": data}
 
     def _azure(self, name: str, query: str, is_known: bool) -> tuple[Any, ...]:
         assert "api-version=7.4" in query
         if not is_known:
-            where = f'Bearer authorization="{self.url}/tenant", resource="{RESOURCE}"'
-            return 401, {"error": {"code": "Unauthorized"}}, {"WWW-Authenticate": where}
+            challenge = f'Bearer authorization="{self.url}/tenant", resource="{RESOURCE}"'
+            return 401, {"error": {"code": "Unauthorized"}}, {"WWW-Authenticate": challenge}
         if not name:
             return 200, {"value": [], "nextLink": None}
         if name not in self.secrets:
             message = f"A secret with (name/id) {name} was not found in this key vault."
             return 404, {"error": {"code": "SecretNotFound", "message": message}}
-        place = f"{RESOURCE}/secrets/{name}/1"
-        return 200, {"value": json.dumps(self.secrets[name]), "id": place, "attributes": {}}
+        secret_id = f"{RESOURCE}/secrets/{name}/1"
+        return 200, {"value": json.dumps(self.secrets[name]), "id": secret_id, "attributes": {}}

@@ -1,4 +1,4 @@
-"""Programs from conda-forge, in a cache of this machine."""
+"""Installs programs from conda-forge into a cache on this machine."""
 
 from __future__ import annotations
 
@@ -9,13 +9,13 @@ from tests.kit.programs import CACHE, require
 
 
 def program(name: str, *packages: str, alone: bool = True) -> str:
-    """The path of a program, once its packages are here; `alone` without what they need."""
+    """Return a program's path, installing it if needed. `alone` skips dependencies."""
     folder = CACHE / "-".join(packages).replace("=", "-")
     file = folder / "bin" / name
     conda = shutil.which("micromamba")
     require(file.exists() or conda is not None, f"micromamba to install {' and '.join(packages)}")
     if not file.exists():
-        how = ["create", "-y", "-q", "-p", str(folder), "-c", "conda-forge"]
-        how += ["--no-deps"] if alone else []
-        subprocess.run([conda, *how, *packages], check=True)
+        arguments = ["create", "-y", "-q", "-p", str(folder), "-c", "conda-forge"]
+        arguments += ["--no-deps"] if alone else []
+        subprocess.run([conda, *arguments, *packages], check=True)
     return str(file)

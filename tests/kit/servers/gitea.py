@@ -1,6 +1,6 @@
-"""Gitea, with a person who may do everything.
+"""A Gitea server with an administrator account.
 
-`python -m tests.kit.servers.gitea` gets it from conda-forge into a cache of this machine.
+`python -m tests.kit.servers.gitea` installs it from conda-forge into a cache on this machine.
 """
 
 from __future__ import annotations
@@ -42,20 +42,20 @@ ENABLED = false
 
 
 def program() -> str:
-    """Its path, once it is here."""
+    """Return the path of Gitea, installing it if needed."""
     return conda.program("gitea", f"gitea={VERSION}")
 
 
 class Gitea(Server):
-    """A server whose person logs in by `token`; it refuses to run as root, so `www-data` does."""
+    """A Gitea server with an admin `token`. It refuses root, so root runs it as `www-data`."""
 
     token: str
 
     def __init__(self, folder: Path):
         (port,) = free_ports(1)
         user = "www-data" if os.geteuid() == 0 else None
-        found = folder / "gitea"
-        os.link(program(), found)  # others may not enter the cache
+        binary = folder / "gitea"
+        os.link(program(), binary)  # other users cannot read the cache
         settings = folder / "app.ini"
         name = user or os.environ.get("USER", "")
         settings.write_text(SETTINGS.format(user=name, folder=folder, port=port))
@@ -63,17 +63,17 @@ class Gitea(Server):
             shutil.chown(folder, user, user)
             shutil.chown(settings, user, user)
         environment = {"HOME": str(folder), "USER": name}
-        command = [str(found), "--config", str(settings), "web"]
+        command = [str(binary), "--config", str(settings), "web"]
         super().__init__(command, port, folder, environment, user)
 
     def start(self) -> Gitea:
-        """Start it, and have its person there."""
+        """Start the server and create its administrator."""
         super().start()
         wait_for(self._answers)
         person = ["--username", USER, "--password", "s3cret-of-ann", "--email", "ann@example.com"]
-        how = ["--admin", "--must-change-password=false", "--access-token"]
-        said = subprocess.check_output(
-            [*self._command[:-1], "admin", "user", "create", *person, *how],
+        flags = ["--admin", "--must-change-password=false", "--access-token"]
+        output = subprocess.check_output(
+            [*self._command[:-1], "admin", "user", "create", *person, *flags],
             cwd=self.folder,
             env=self._environment,
             user=self._user,
@@ -81,7 +81,7 @@ class Gitea(Server):
             extra_groups=[] if self._user else None,
             text=True,
         )
-        self.token = said.split()[-1]
+        self.token = output.split()[-1]
         return self
 
     def _answers(self) -> bool:
@@ -92,28 +92,28 @@ class Gitea(Server):
 
     @property
     def url(self) -> str:
-        """Where it is."""
+        """The server's base URL."""
         return f"http://127.0.0.1:{self.port}"
 
     def ask(self, method: str, path: str, body: Mapping[str, Any] | None = None) -> Any:
-        """What its API answers, once it has looked at what was pushed."""
+        """Call the API and return the response, retrying while Gitea processes a push."""
         headers = {"Authorization": f"token {self.token}"}
 
         def answered() -> httpx.Response | None:
             url = f"{self.url}/api/v1{path}"
-            answer = httpx.request(method, url, json=body, headers=headers, timeout=60)
-            is_late = answer.status_code == httpx.codes.METHOD_NOT_ALLOWED
-            return None if is_late and "try again later" in answer.text else answer
+            reply = httpx.request(method, url, json=body, headers=headers, timeout=60)
+            is_late = reply.status_code == httpx.codes.METHOD_NOT_ALLOWED
+            return None if is_late and "try again later" in reply.text else reply
 
-        answer = wait_for(answered, what=f"{path} is ready")
-        assert answer.is_success, f"{method} {path}: {answer.status_code} {answer.text}"
-        is_json = "json" in answer.headers.get("Content-Type", "")
-        return answer.json() if is_json else answer.text
+        response = wait_for(answered, what=f"{path} is ready")
+        assert response.is_success, f"{method} {path}: {response.status_code} {response.text}"
+        is_json = "json" in response.headers.get("Content-Type", "")
+        return response.json() if is_json else response.text
 
 
 @contextmanager
 def gitea() -> Iterator[Gitea]:
-    """Started; in a folder that its user may enter."""
+    """Run Gitea in a temporary folder that its OS user can access."""
     with tempfile.TemporaryDirectory(prefix="chronos-gitea-") as folder:
         server = Gitea(Path(folder))
         try:

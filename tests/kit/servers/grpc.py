@@ -1,6 +1,6 @@
-"""A gRPC server with reflection and health service, in a process of its own.
+"""A gRPC server with reflection and health services, in its own process.
 
-Its service `jobs.Jobs` notes the executions that arrive in a file, one a line.
+Its service `jobs.Jobs` appends the ID of each execution that it receives to a file, one per line.
 """
 
 from __future__ import annotations
@@ -30,7 +30,10 @@ TOKEN = "token-of-the-server"
 
 
 class GrpcServer(Server):
-    """`secured` is its TLS port, `seen` the file of what arrived. `token` is required if given."""
+    """The server process. `secured` is its TLS port, and `seen` the file of received IDs.
+
+    If `token` is given, every call must present it.
+    """
 
     def __init__(
         self, folder: Path, tls: tuple[Path, Path], *, reflects: bool = True, token: str = ""
@@ -43,13 +46,13 @@ class GrpcServer(Server):
 
 
 def described() -> list[FileDescriptorProto]:
-    """The files that describe the service, as protoc has them."""
+    """Return the file descriptors of the service, as protoc would produce them."""
     file = FileDescriptorProto(name="jobs.proto", package="jobs", syntax="proto3")
     file.dependency.append("google/protobuf/timestamp.proto")
     text, message = FieldDescriptorProto.TYPE_STRING, FieldDescriptorProto.TYPE_MESSAGE
-    asked = file.message_type.add(name="Asked")
-    asked.field.add(name="name", number=1, type=text, label=1)
-    asked.field.add(
+    request_type = file.message_type.add(name="Asked")
+    request_type.field.add(name="name", number=1, type=text, label=1)
+    request_type.field.add(
         name="due_at", number=2, type=message, label=1, type_name=".google.protobuf.Timestamp"
     )
     file.message_type.add(name="Told").field.add(name="text", number=1, type=text, label=1)
@@ -65,7 +68,7 @@ def described() -> list[FileDescriptorProto]:
 
 
 def report_files() -> list[FileDescriptorProto]:
-    """The service `jobs.Reports`, and a type for its `Any` field that it does not import."""
+    """Return descriptors of `jobs.Reports` and of an unimported type for its `Any` field."""
     types = FieldDescriptorProto
     file = FileDescriptorProto(name="reports.proto", package="jobs", syntax="proto3")
     file.dependency.append("google/protobuf/any.proto")
@@ -115,12 +118,12 @@ class RequireToken(grpc.ServerInterceptor):
 
 
 class Jobs(grpc.GenericRpcHandler):
-    """Its methods; `Fail` says the code that it is asked for."""
+    """The methods of `jobs.Jobs`. `Fail` returns the status code that the request names."""
 
-    def __init__(self, pool: DescriptorPool, seen: Path):
+    def __init__(self, pool: DescriptorPool, seen_file: Path):
         messages = (pool.FindMessageTypeByName(f"jobs.{name}") for name in ("Asked", "Told"))
         self._asked, self._told = map(GetMessageClass, messages)
-        self._seen = seen
+        self._seen = seen_file
 
     def service(self, details: Any) -> Any:
         service, _, method = details.method.removeprefix("/").partition("/")
@@ -129,15 +132,15 @@ class Jobs(grpc.GenericRpcHandler):
         metadata = dict(details.invocation_metadata)
 
         def answer(asked: Any, context: grpc.ServicerContext) -> Any:
-            with self._seen.open("a") as seen:
-                seen.write(metadata["idempotency-key"] + "\n")
+            with self._seen.open("a") as file:
+                file.write(metadata["idempotency-key"] + "\n")
             if method == "Wait":
                 threading.Event().wait(60)
             if method == "Fail":
                 context.abort(grpc.StatusCode[asked.name], "as it was asked to")
             if method == "Echo":
-                said = [f"{key}: {value!r}" for key, value in sorted(metadata.items())]
-                return self._told(text="\n".join([MessageToJson(asked, indent=None), *said]))
+                lines = [f"{key}: {value!r}" for key, value in sorted(metadata.items())]
+                return self._told(text="\n".join([MessageToJson(asked, indent=None), *lines]))
             return self._told(text="x" * LARGE if method == "Tell" else "done")
 
         return grpc.unary_unary_rpc_method_handler(
@@ -146,16 +149,16 @@ class Jobs(grpc.GenericRpcHandler):
 
 
 def serve(
-    port: str, secured: str, certificate: str, key: str, seen: str, reflects: str, token: str
+    port: str, secured: str, certificate: str, key: str, seen_file: str, reflects: str, token: str
 ) -> None:
-    """Until the process is ended."""
+    """Serve until the process is killed."""
     pool = DescriptorPool()
     for file in (*described(), *report_files()):
         pool.Add(file)
     server = grpc.server(
         ThreadPoolExecutor(16), interceptors=[RequireToken(token)] if token else []
     )
-    server.add_generic_rpc_handlers((Jobs(pool, Path(seen)), reports_handler(pool)))
+    server.add_generic_rpc_handlers((Jobs(pool, Path(seen_file)), reports_handler(pool)))
     health_pb2_grpc.add_HealthServicer_to_server(health.HealthServicer(), server)
     if reflects:
         for name in (health_pb2.DESCRIPTOR, reflection_pb2.DESCRIPTOR):

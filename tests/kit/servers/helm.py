@@ -1,6 +1,6 @@
-"""Helm and Compose, which read what we deploy by as whoever installs it has them do.
+"""Runs Helm and Compose on the deployment files, as a user who installs them would.
 
-`python -m tests.kit.servers.helm` gets them from conda-forge into a cache of this machine.
+`python -m tests.kit.servers.helm` installs both from conda-forge into a cache on this machine.
 """
 
 from __future__ import annotations
@@ -32,16 +32,16 @@ ALL: Final[dict[str, Any]] = {
     "volumeMounts": [{"name": "more", "mountPath": "/more"}],
     "image": {"tag": "1", "pullSecrets": [{"name": "registry"}]},
 }
-"""Values that turn on all that the chart has."""
+"""Values that enable every feature of the chart."""
 
 
 def compose() -> str:
-    """The path of `docker compose` as a program of its own."""
+    """Return the path of the standalone `docker-compose` program."""
     return conda.program("docker-compose", "docker-compose=5.5.1")
 
 
 def helm(command: str, values: dict[str, Any]) -> subprocess.CompletedProcess[str]:
-    """What it answers about a release `chronos` with these values."""
+    """Run a Helm command on the chart with these values, as the release `chronos`."""
     program = conda.program("helm", HELM)
     name = ["chronos"] if command == "template" else ["--strict"]
     return subprocess.run(
@@ -54,16 +54,18 @@ def helm(command: str, values: dict[str, Any]) -> subprocess.CompletedProcess[st
 
 
 def rendered(values: dict[str, Any]) -> list[dict[str, Any]]:
-    """Its manifests."""
+    """Return the manifests that the chart renders for these values."""
     done = helm("template", values)
     assert done.returncode == 0, done.stderr
     return [document for document in yaml.safe_load_all(done.stdout) if document]
 
 
 def of_kind(documents: list[dict[str, Any]], kind: str, name: str = "") -> dict[str, Any]:
-    """The first of a kind whose name ends so."""
+    """Return the first manifest of a kind whose name ends with `name`."""
     return next(
-        one for one in documents if one["kind"] == kind and one["metadata"]["name"].endswith(name)
+        manifest
+        for manifest in documents
+        if manifest["kind"] == kind and manifest["metadata"]["name"].endswith(name)
     )
 
 

@@ -1,6 +1,6 @@
-"""Apache Kafka, one node of it, from its makers' own jars.
+"""A single-node Apache Kafka, run from the official jars.
 
-`python -m tests.kit.servers.kafka` gets them from Maven Central into a cache of this machine.
+`python -m tests.kit.servers.kafka` downloads them from Maven Central into a cache on this machine.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ LOGGING = "2.25.5"
 TOPIC = "jobs"
 PASSWORD = "s3cr3t-of-the-job"
 MESSAGE_MAX = 70_000
-"""Bytes of a message; the broker refuses a longer one."""
+"""The broker's message size limit, in bytes."""
 
 _HEAP = ("-Xms64m", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")
 _ID = "MkU3OEVBNTcwNTJENDM2Qk"
@@ -41,7 +41,7 @@ _POM = f"""<project><modelVersion>4.0.0</modelVersion>
 <version>{VERSION}</version></dependency><dependency><groupId>org.apache.logging.log4j</groupId>
 <artifactId>log4j-slf4j-impl</artifactId><version>{LOGGING}</version></dependency></dependencies>
 </project>"""
-# A broker that was killed is let in again once its session is over.
+# A killed broker can rejoin only after its session has expired.
 _PROPERTIES = """
 process.roles=broker,controller
 node.id=1
@@ -75,7 +75,7 @@ broker.heartbeat.interval.ms=500
 
 
 def jars() -> Path:
-    """The folder of the program, which is got if it is not there."""
+    """Return the folder with Kafka's jars, downloading them if needed."""
     folder = CACHE / f"kafka-{VERSION}"
     CACHE.mkdir(parents=True, exist_ok=True)
     with (CACHE / "lock").open("w") as lock:
@@ -102,7 +102,7 @@ def _java(*flags: str) -> list[str]:
 
 
 class KafkaServer(Server):
-    """A broker that is reached by `port`, with a password, over TLS, or by a port of a proxy."""
+    """A broker with plain (`port`), password, TLS and proxied listeners."""
 
     def __init__(self, folder: Path, certificate: tuple[Path, Path] | None = None, proxy: int = 0):
         names = ("plain", "login", "secured", "mute", "controller")
@@ -128,36 +128,36 @@ class KafkaServer(Server):
         super().__init__(command, self.ports["plain"], folder)
 
     def start(self) -> KafkaServer:
-        """Start it, on what it kept or on nothing, and wait until it answers."""
+        """Start the broker, formatting its storage the first time, and wait until it responds."""
         if not (self.folder / "data").exists():
             user = f"SCRAM-SHA-512=[name=ann,password={PASSWORD}]"
-            how = ["-t", _ID, "-c", str(self._properties), "--add-scram", user]
-            command = [*_java(), "kafka.tools.StorageTool", "format", *how]
+            flags = ["-t", _ID, "-c", str(self._properties), "--add-scram", user]
+            command = [*_java(), "kafka.tools.StorageTool", "format", *flags]
             subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
         super().start()
-        asking = Producer({"bootstrap.servers": f"127.0.0.1:{self.port}", "log_level": 0})
-        wait_for(lambda: asking.list_topics(TOPIC, 5).topics[TOPIC].partitions, what="its topic")
+        producer = Producer({"bootstrap.servers": f"127.0.0.1:{self.port}", "log_level": 0})
+        wait_for(lambda: producer.list_topics(TOPIC, 5).topics[TOPIC].partitions, what="its topic")
         return self
 
 
 def messages(port: int, topic: str = TOPIC) -> Iterator[Message]:
-    """All that a topic of one partition keeps, oldest first."""
-    place = TopicPartition(topic, 0, OFFSET_BEGINNING)
+    """Yield all messages of a single-partition topic, oldest first."""
+    partition = TopicPartition(topic, 0, OFFSET_BEGINNING)
     reading = Consumer({"bootstrap.servers": f"127.0.0.1:{port}", "group.id": "t", "log_level": 0})
     try:
-        _, end = reading.get_watermark_offsets(place, 30)
-        reading.assign([place])
-        while end and (one := reading.poll(30)) is not None:
-            assert one.error() is None, one.error()
-            yield one
-            if one.offset() >= end - 1:
+        _, end = reading.get_watermark_offsets(partition, 30)
+        reading.assign([partition])
+        while end and (message := reading.poll(30)) is not None:
+            assert message.error() is None, message.error()
+            yield message
+            if message.offset() >= end - 1:
                 break
     finally:
         reading.close()
 
 
 def run_of(message: Message) -> str:
-    """The execution id of a message."""
+    """Return the execution ID of a message."""
     headers: Mapping[str, Any] = dict(message.headers() or ())
     return bytes(headers["Idempotency-Key"]).decode()
 
@@ -170,14 +170,14 @@ class KafkaBroker:
     def __init__(self, folder: Path):
         self._server = KafkaServer(folder)
         server = {"bootstrap.servers": f"127.0.0.1:{self._server.port}", "log_level": 0}
-        how = {"enable.idempotence": True, "linger.ms": 1, "batch.size": MESSAGE_MAX // 2}
-        self._producer = Producer({**server, **how})
+        settings = {"enable.idempotence": True, "linger.ms": 1, "batch.size": MESSAGE_MAX // 2}
+        self._producer = Producer({**server, **settings})
 
     def start(self) -> None:
         self._server.start()
 
-    def stop(self, how: signal.Signals = signal.SIGKILL) -> None:
-        self._server.stop(how)
+    def stop(self, signum: signal.Signals = signal.SIGKILL) -> None:
+        self._server.stop(signum)
 
     def close(self) -> None:
         self.stop()
@@ -193,7 +193,7 @@ class KafkaBroker:
             reading.close()
 
     def kept(self) -> list[str]:
-        return [run_of(one) for one in messages(self._server.port)]
+        return [run_of(message) for message in messages(self._server.port)]
 
     def publish(self, messages: Sequence[Headers], at_once: int) -> None:
         stored: list[Message] = []
@@ -212,7 +212,7 @@ class KafkaBroker:
 
 
 def broker(folder: Path) -> KafkaBroker:
-    """As `Broker` says."""
+    """Create the Kafka `Broker`."""
     return KafkaBroker(folder)
 
 

@@ -1,7 +1,8 @@
-"""The node of a Kubernetes cluster: its containers are processes of this machine, without images.
+"""A simulated Kubernetes node, whose containers are local processes without images.
 
-It binds pods and writes what becomes of them through the API, as a scheduler and a kubelet do, and
-serves their output to the API server. The image `missing` cannot be had, and `huge` has no room.
+It binds pods and reports their status through the API, as a scheduler and a kubelet do, and serves
+their logs to the API server. The image `missing` cannot be pulled, and the image `huge` cannot be
+scheduled.
 """
 
 from __future__ import annotations
@@ -33,7 +34,7 @@ FOLLOW_S = 0.05
 
 
 class Kubelet:
-    """See the module; `began` has an entry for each container: its variables."""
+    """The simulated node. `began` has the environment of each container that started."""
 
     def __init__(self, url: str, token: str, certificate: tuple[Path, Path]):
         self.began: list[dict[str, str]] = []
@@ -49,11 +50,11 @@ class Kubelet:
 
         class Handler(BaseHTTPRequestHandler):
             def do_GET(self) -> None:
-                asked = urlsplit(self.path)
+                url = urlsplit(self.path)
                 self.send_response(200)
                 self.end_headers()
-                with suppress(OSError):  # who follows it may leave
-                    for part in kubelet.log(asked.path, parse_qs(asked.query)):
+                with suppress(OSError):  # a client that follows the log may disconnect
+                    for part in kubelet.log(url.path, parse_qs(url.query)):
                         self.wfile.write(part)
 
             def log_message(self, *_: object) -> None:
@@ -66,11 +67,11 @@ class Kubelet:
         self.port = self._logs.server_port
         threading.Thread(target=self._logs.serve_forever, args=(0.05,), daemon=True).start()
 
-    def log(self, path: str, asked: dict[str, list[str]]) -> Iterator[bytes]:
-        """What a container writes: `/containerLogs/NAMESPACE/POD/CONTAINER`."""
+    def log(self, path: str, query: dict[str, list[str]]) -> Iterator[bytes]:
+        """Yield a container's output for the path `/containerLogs/NAMESPACE/POD/CONTAINER`."""
         pod, sent, is_over = path.split("/")[3], 0, False
         while not is_over:
-            is_over = pod in self._over or "follow" not in asked
+            is_over = pod in self._over or "follow" not in query
             written = self._output.get(pod, b"")
             yield written[sent:]
             sent = len(written)
@@ -96,7 +97,7 @@ class Kubelet:
                 with suppress(httpx.HTTPError):
                     await self._register()
                     await self._watch()
-                await asyncio.sleep(AGAIN_S)  # the API server is away
+                await asyncio.sleep(AGAIN_S)  # the API server is unavailable
 
     async def _register(self) -> None:
         await self._api.post("api/v1/nodes", json={"metadata": {"name": NODE}})
@@ -108,8 +109,8 @@ class Kubelet:
         pods = (await self._api.get(PODS)).json()
         for pod in pods["items"]:
             self._take(pod)
-        asked = {"watch": "1", "resourceVersion": pods["metadata"]["resourceVersion"]}
-        async with self._api.stream("GET", PODS, params=asked, timeout=None) as events:
+        query = {"watch": "1", "resourceVersion": pods["metadata"]["resourceVersion"]}
+        async with self._api.stream("GET", PODS, params=query, timeout=None) as events:
             async for line in events.aiter_lines():
                 event = json.loads(line)
                 if event["type"] in ("ADDED", "MODIFIED"):
@@ -117,13 +118,13 @@ class Kubelet:
 
     def _take(self, pod: dict[str, Any]) -> None:
         about = pod["metadata"]
-        known = self._running.get(about["uid"])
+        task = self._running.get(about["uid"])
         if "deletionTimestamp" in about:
-            if known is not None and not known.done():
-                known.cancel()
-            elif known is None:
+            if task is not None and not task.done():
+                task.cancel()
+            elif task is None:
                 self._running[about["uid"]] = asyncio.create_task(self._remove(pod))
-        elif known is None and pod["status"]["phase"] == "Pending":
+        elif task is None and pod["status"]["phase"] == "Pending":
             self._running[about["uid"]] = asyncio.create_task(self._run(pod))
 
     async def _run(self, pod: dict[str, Any]) -> None:
@@ -134,19 +135,21 @@ class Kubelet:
                 await self._remove(pod)
 
     async def _ran(self, pod: dict[str, Any]) -> None:
-        where = _place(pod)
+        path = _place(pod)
         container = pod["spec"]["containers"][0]
         if container["image"] == "huge":
             condition = {"type": "PodScheduled", "status": "False", **ROOM}
-            await self._patch(where, phase="Pending", conditions=[condition])
+            await self._patch(path, phase="Pending", conditions=[condition])
             await asyncio.Event().wait()  # until it is deleted
         name = pod["metadata"]["name"]
         bound = {"metadata": {"name": name}, "target": {"kind": "Node", "name": NODE}}
-        await self._api.post(f"{where}/binding", json=bound)
+        await self._api.post(f"{path}/binding", json=bound)
         if container["image"] == "missing":
-            await self._state(where, "Pending", container, waiting=PULL)
+            await self._state(path, "Pending", container, waiting=PULL)
             await asyncio.Event().wait()  # until it is deleted
-        variables = {one["name"]: one.get("value", "") for one in container.get("env", ())}
+        variables = {
+            variable["name"]: variable.get("value", "") for variable in container.get("env", ())
+        }
         process = await asyncio.create_subprocess_exec(
             *container.get("command", ()),
             *container.get("args", ()),
@@ -157,7 +160,7 @@ class Kubelet:
         )
         self.began.append(variables)
         try:
-            await self._state(where, "Running", container, running={})
+            await self._state(path, "Running", container, running={})
             assert process.stdout is not None
             while part := await process.stdout.read(65_536):
                 self._output[name] = self._output.get(name, b"") + part
@@ -168,20 +171,20 @@ class Kubelet:
                 os.killpg(process.pid, signal.SIGKILL)
                 await process.communicate()
         end = {"exitCode": code, "reason": "Error" if code else "Completed"}
-        await self._state(where, "Failed" if code else "Succeeded", container, terminated=end)
+        await self._state(path, "Failed" if code else "Succeeded", container, terminated=end)
 
     async def _remove(self, pod: dict[str, Any]) -> None:
         await self._api.delete(_place(pod), params={"gracePeriodSeconds": "0"})
 
-    async def _state(self, where: str, phase: str, container: Any, **state: Any) -> None:
+    async def _state(self, path: str, phase: str, container: Any, **state: Any) -> None:
         about = {"name": container["name"], "image": container["image"], "imageID": ""}
-        one = {**about, "ready": phase == "Running", "restartCount": 0, "state": state}
-        await self._patch(where, phase=phase, containerStatuses=[one])
+        status = {**about, "ready": phase == "Running", "restartCount": 0, "state": state}
+        await self._patch(path, phase=phase, containerStatuses=[status])
 
-    async def _patch(self, where: str, **status: Any) -> None:
+    async def _patch(self, path: str, **status: Any) -> None:
         headers = {"Content-Type": "application/merge-patch+json"}
         body = json.dumps({"status": status})
-        await self._api.patch(f"{where}/status", content=body, headers=headers)
+        await self._api.patch(f"{path}/status", content=body, headers=headers)
 
 
 def _place(pod: dict[str, Any]) -> str:

@@ -1,6 +1,6 @@
-"""A Kubernetes cluster: its own API server and Job controller, and a node that the kit plays.
+"""A Kubernetes cluster with a real API server and Job controller, and a simulated node.
 
-`python -m tests.kit.servers.kubernetes` gets it from conda-forge into a cache of this machine.
+`python -m tests.kit.servers.kubernetes` installs it from conda-forge into a cache on this machine.
 """
 
 from __future__ import annotations
@@ -24,22 +24,22 @@ CONTROLLERS = (
     "ttl-after-finished-controller",
 )
 ADMIN = "canary-admin-token"
-"""Of who may do everything."""
+"""The cluster administrator's token."""
 JOBS = "apis/batch/v1/namespaces/default/jobs"
 CRONJOBS = "apis/batch/v1/namespaces/default/cronjobs"
 
 
 def program(name: str) -> str:
-    """Its path, once it is here."""
+    """Return the path of a cluster program, installing it if needed."""
     return conda.program(name, *WANTED)
 
 
 class Cluster:
-    """One that listens with TLS; `authority` has issued its certificate.
+    """A cluster whose API server uses TLS, with a certificate issued by `authority`.
 
     Args:
-        folder: of its files.
-        token: of the user `chronos`, who may do what roles give.
+        folder: where the cluster stores its files.
+        token: the token of the user `chronos`, whose permissions come from RBAC roles.
     """
 
     def __init__(self, folder: Path, token: str):
@@ -71,7 +71,7 @@ class Cluster:
                 f"--service-account-key-file={certificate}",
                 f"--service-account-signing-key-file={key}",
                 "--disable-admission-plugins=ServiceAccount",
-                "--watch-cache=false",  # it wants a newer etcd
+                "--watch-cache=false",  # the cache needs a newer etcd
                 "--kubelet-preferred-address-types=InternalIP",
             ],
             self.port,
@@ -89,7 +89,7 @@ class Cluster:
             manager,
             folder / "manager",
         )
-        unknown = Authority(folder / "node", "nobody")  # as nodes that sign for themselves
+        unknown = Authority(folder / "node", "nobody")  # like a node with a self-signed certificate
         self.kubelet = Kubelet(self.url, ADMIN, unknown.issue("kubelet"))
 
     def start(self) -> Cluster:
@@ -104,7 +104,7 @@ class Cluster:
         return self
 
     def kill(self) -> None:
-        """End the API server alone."""
+        """Kill only the API server."""
         self._api.stop()
 
     def revive(self) -> None:
@@ -114,7 +114,7 @@ class Cluster:
     def _is_ready(self) -> bool:
         try:
             return self.ask("GET", "readyz", fails=True).is_success
-        except httpx.HTTPError:  # it listens before it answers
+        except httpx.HTTPError:  # it listens before it can respond
             return False
 
     def stop(self) -> None:
@@ -125,21 +125,21 @@ class Cluster:
     def ask(
         self, method: str, path: str, body: Any = None, *, fails: bool = False, **asked: str
     ) -> httpx.Response:
-        """Its answer to who may do everything."""
+        """Send a request as the administrator and return the response."""
         headers = {"Authorization": f"Bearer {ADMIN}"}
-        answer = HTTP.request(
+        response = HTTP.request(
             method, f"{self.url}/{path}", json=body, headers=headers, params=asked, timeout=60
         )
-        assert fails or answer.is_success, f"{method} {path}: {answer.text}"
-        return answer
+        assert fails or response.is_success, f"{method} {path}: {response.text}"
+        return response
 
     def jobs(self) -> list[dict[str, Any]]:
-        """Those of the default namespace."""
-        found: list[dict[str, Any]] = self.ask("GET", JOBS).json()["items"]
-        return found
+        """Return the Jobs in the default namespace."""
+        items: list[dict[str, Any]] = self.ask("GET", JOBS).json()["items"]
+        return items
 
     def _access(self) -> str:
-        """How the controllers log in."""
+        """Return the kubeconfig of the controllers."""
         cluster = {"server": self.url, "certificate-authority": str(self.authority.file)}
         return yaml.safe_dump(
             {

@@ -1,4 +1,4 @@
-"""A MariaDB server, which also speaks TLS."""
+"""A MariaDB server with TLS support."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from tests.kit.servers import Server, quick_folder
 
 @contextmanager
 def mariadb(tls: tuple[Path, Path], setup: str) -> Iterator[Server]:
-    """Started; `setup` is run at each start, with one statement a line."""
+    """Run a server. `setup` is SQL with one statement per line, executed at each start."""
     program = require_program("mariadbd", "mariadb-server")
     (port,) = free_ports(1)
     with quick_folder() as folder:

@@ -1,6 +1,6 @@
-"""The API of AWS by `ministack`, which runs the code of Lambda functions and knows its access keys.
+"""An AWS API emulator, `ministack`, which runs Lambda code and checks access keys.
 
-`python -m tests.kit.servers.ministack` gets it from PyPI into a cache of this machine.
+`python -m tests.kit.servers.ministack` installs it from PyPI into a cache on this machine.
 """
 
 from __future__ import annotations
@@ -31,24 +31,24 @@ ARN = f"arn:aws:lambda:{REGION}:{ACCOUNT}:function:"
 
 
 def folder() -> Path:
-    """Where it is: apart from our own libraries, since it wants others of their versions."""
+    """Return its install folder, which is separate because its dependencies clash with ours."""
     require(True, "MiniStack, which is downloaded")
-    found = CACHE / f"ministack-{VERSION}"
+    target = CACHE / f"ministack-{VERSION}"
     CACHE.mkdir(parents=True, exist_ok=True)
     with (CACHE / "lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # tests run in several processes
-        if not found.exists():
+        if not target.exists():
             with tempfile.TemporaryDirectory(dir=CACHE) as spare:
-                what = ["install", "-q", "--no-deps", "--target", f"{spare}/it"]
-                subprocess.run([sys.executable, "-m", "pip", *what, *PACKAGES], check=True)
-                (Path(spare) / "it").rename(found)
-    return found
+                arguments = ["install", "-q", "--no-deps", "--target", f"{spare}/it"]
+                subprocess.run([sys.executable, "-m", "pip", *arguments, *PACKAGES], check=True)
+                (Path(spare) / "it").rename(target)
+    return target
 
 
 class Ministack(Server):
-    """A server that is reached by `port`, and over TLS by `secured`."""
+    """A MiniStack server with a plain `port` and the TLS port `secured`."""
 
-    def __init__(self, place: Path, certificate: tuple[Path, Path]):
+    def __init__(self, directory: Path, certificate: tuple[Path, Path]):
         port, self.secured = free_ports(2)
         file, key = map(str, certificate)
         ways = [f"--insecure-bind=127.0.0.1:{port}", f"--bind=127.0.0.1:{self.secured}"]
@@ -59,17 +59,17 @@ class Ministack(Server):
             "AWS_ACCESS_KEY_ID": KEY,
             "AWS_SECRET_ACCESS_KEY": SECRET,
             "GATEWAY_PORT": str(port),
-            # It would end the containers of others.
-            "DOCKER_HOST": f"unix://{place}/nobody.sock",
-            # These would listen to everybody.
+            # Otherwise it would stop unrelated containers.
+            "DOCKER_HOST": f"unix://{directory}/nobody.sock",
+            # These services would listen on all interfaces.
             "IOT_MTLS_ENABLED": "0",
             "SFTP_ENABLED": "0",
         }
         command = [sys.executable, "-m", "hypercorn", *ways, *tls, "ministack.app:app"]
-        super().__init__(command, port, place, environment)
+        super().__init__(command, port, directory, environment)
 
     def start(self) -> Ministack:
-        """Start it anew: it keeps nothing."""
+        """Start the server with empty state, since it persists nothing."""
         super().start()
         principal = {"Service": "lambda.amazonaws.com"}
         allowed = {"Effect": "Allow", "Principal": principal, "Action": "sts:AssumeRole"}
@@ -78,7 +78,7 @@ class Ministack(Server):
         return self
 
     def client(self, service: str) -> Any:
-        """AWS's own client of a service."""
+        """Return a boto3 client for a service."""
         return boto3.client(
             service,
             endpoint_url=f"http://127.0.0.1:{self.port}",
@@ -88,21 +88,21 @@ class Ministack(Server):
         )
 
     def messages(self, queue: str) -> list[dict[str, Any]]:
-        """What a queue has, with its attributes; it stays there where the queue hides nothing."""
+        """Return a queue's messages with their attributes, without deleting them."""
         client = self.client("sqs")
         url = client.get_queue_url(QueueName=queue)["QueueUrl"]
-        found: dict[str, dict[str, Any]] = {}
-        how = {"MaxNumberOfMessages": 10, "MessageAttributeNames": ["All"]}
-        while some := client.receive_message(QueueUrl=url, **how).get("Messages"):
-            if all(one["MessageId"] in found for one in some):
+        by_id: dict[str, dict[str, Any]] = {}
+        options = {"MaxNumberOfMessages": 10, "MessageAttributeNames": ["All"]}
+        while batch := client.receive_message(QueueUrl=url, **options).get("Messages"):
+            if all(message["MessageId"] in by_id for message in batch):
                 break
-            found |= {one["MessageId"]: one for one in some}
-        return list(found.values())
+            by_id |= {message["MessageId"]: message for message in batch}
+        return list(by_id.values())
 
     def add_function(
         self, name: str, code: str, handler: str, at_once: int | None, **variables: str
     ) -> None:
-        """A function of Python, of which so many may run at once."""
+        """Create a Python Lambda function with a concurrency limit of `at_once`."""
         packed = BytesIO()
         with zipfile.ZipFile(packed, "w") as file:
             file.writestr("index.py", code)

@@ -22,28 +22,29 @@ DAY_S = 86_400
 
 
 def mosquitto(folder: Path, *lines: str) -> Server:
-    """Not started yet; `lines` are of its configuration, and follow its first listener."""
+    """Return an unstarted server. `lines` are appended to its config after the listener."""
     (port,) = free_ports(1)
     program = require_program("mosquitto")
     folder.mkdir(parents=True, exist_ok=True)
     settings = folder / "mosquitto.conf"
-    said = ["user root", "persistence false", f"listener {port} 127.0.0.1", *lines]
-    settings.write_text("\n".join([*said, ""]))
+    config = ["user root", "persistence false", f"listener {port} 127.0.0.1", *lines]
+    settings.write_text("\n".join([*config, ""]))
     return Server([program, "-c", str(settings)], port, folder)
 
 
 class MqttBroker:
-    """A `Broker` with one subscriber, who has what it keeps.
+    """A `Broker` with one subscriber, whose received messages count as stored.
 
-    It knows his session after each start: what is published before he is back reaches him, too.
+    The subscriber's session persists across restarts, so it also receives messages that are
+    published before it reconnects.
     """
 
     protocol = "mqtt"
 
     def __init__(self, folder: Path):
-        bounds = ["max_inflight_messages 0", "max_queued_messages 0"]  # none
-        kept = ["persistence true", f"persistence_location {folder}/"]
-        self._server = mosquitto(folder, "allow_anonymous true", *bounds, *kept)
+        bounds = ["max_inflight_messages 0", "max_queued_messages 0"]  # 0 means unlimited
+        persistence = ["persistence true", f"persistence_location {folder}/"]
+        self._server = mosquitto(folder, "allow_anonymous true", *bounds, *persistence)
         self._taken: list[str] = []
         self._answered = threading.Event()
         self._reader = Client(CallbackAPIVersion.VERSION2, "reader", protocol=MQTTv5)
@@ -61,7 +62,7 @@ class MqttBroker:
         self._server.start()
         if not self._answered.is_set():
             self._subscribe()
-            self._server.stop(signal.SIGTERM)  # it writes down its sessions then
+            self._server.stop(signal.SIGTERM)  # a graceful stop saves the sessions
             self._server.start()
         wait_for(self._reader.mark_connected, what="the subscriber is back")
 
@@ -74,8 +75,8 @@ class MqttBroker:
         self._reader.loop_start()
         assert self._answered.wait(PATIENCE_S)
 
-    def stop(self, how: signal.Signals = signal.SIGKILL) -> None:
-        self._server.stop(how)
+    def stop(self, signum: signal.Signals = signal.SIGKILL) -> None:
+        self._server.stop(signum)
 
     def close(self) -> None:
         self._reader.disconnect()
@@ -89,32 +90,32 @@ class MqttBroker:
         return len(self._taken)
 
     def kept(self) -> list[str]:
-        """The server answers behind the last message; nobody subscribes any more."""
+        """Unsubscribe and return the received IDs. The ack follows the last message."""
         self._answered.clear()
         self._reader.unsubscribe(TOPIC)
         assert self._answered.wait(PATIENCE_S)
         return self._taken
 
     def publish(self, messages: Sequence[Headers], at_once: int) -> None:
-        places = threading.Semaphore(at_once)
+        slots = threading.Semaphore(at_once)
         client = Client(CallbackAPIVersion.VERSION2, protocol=MQTTv5)
         client.max_inflight_messages_set(at_once)
-        client.on_publish = lambda *_: places.release()
+        client.on_publish = lambda *_: slots.release()
         client.connect("127.0.0.1", self._server.port)
         client.loop_start()
         for headers in messages:
-            places.acquire()
+            slots.acquire()
             about = Properties(PacketTypes.PUBLISH)
             about.PayloadFormatIndicator = 1
             about.ContentType = "application/json"
             about.UserProperty = list(headers.items())
             client.publish(TOPIC, BODY, qos=1, properties=about)
         for _ in range(at_once):
-            places.acquire()
+            slots.acquire()
         client.disconnect()
         client.loop_stop()
 
 
 def broker(folder: Path) -> MqttBroker:
-    """As `Broker` says."""
+    """Create the MQTT `Broker`."""
     return MqttBroker(folder)

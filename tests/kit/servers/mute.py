@@ -1,4 +1,4 @@
-"""A way to a Kafka broker by which messages arrive, and no answer to them comes back."""
+"""A proxy to a Kafka broker that delivers messages but drops the responses to them."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ import contextlib
 from tests.kit.loop import Loop
 
 PRODUCE = bytes(2)
-"""How a request begins that has messages."""
+"""The first bytes (API key) of a Produce request."""
 
 
 class MuteProxy:
-    """Listens on `port` from the start; `to` is the port of the broker."""
+    """A proxy that listens on `port` from creation. `to` is the broker's port."""
 
     def __init__(self, loop: Loop):
         self.to = 0
@@ -25,7 +25,7 @@ class MuteProxy:
 
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         try:
-            answers, broker = await asyncio.open_connection("127.0.0.1", self.to)
+            responses, broker = await asyncio.open_connection("127.0.0.1", self.to)
         except OSError:
             writer.close()
             return
@@ -33,7 +33,7 @@ class MuteProxy:
 
         async def pass_answers() -> None:
             with contextlib.suppress(OSError):
-                while data := await answers.read(65_536):
+                while data := await responses.read(65_536):
                     if not is_mute:
                         writer.write(data)
             writer.close()
@@ -46,7 +46,7 @@ class MuteProxy:
                 is_mute = is_mute or request.startswith(PRODUCE)
                 broker.write(size + request)
         except (OSError, asyncio.IncompleteReadError):
-            pass  # one of them is gone
+            pass  # one side has disconnected
         finally:
             passing.cancel()
             writer.close()
