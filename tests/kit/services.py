@@ -1,7 +1,7 @@
-"""What the services behind the templates accept: one row each, after the documentation of its API.
+"""Requests that the services behind the job templates accept, based on their API docs.
 
-The rows are written from the services' side and know nothing of the templates. `Peer` is an HTTP
-server that answers a request as the service would: its own success code, or 400 and what is wrong.
+The entries are written independently of the templates. `Peer` is an HTTP server that responds as
+the service would: with its success status, or with 400 and a list of errors.
 """
 
 from __future__ import annotations
@@ -42,37 +42,37 @@ class Service:
     headers: Mapping[str, str] = field(default_factory=dict)
 
     def faults(self, method: str, target: str, headers: Any, body: bytes) -> list[str]:
-        """What the service would find wrong with a request."""
+        """Return the errors that the service would report for a request."""
         parts = urlsplit(target)
-        found = []
+        errors = []
         if method != self.method:
-            found.append(f"405 {method}, wanted {self.method}")
+            errors.append(f"405 {method}, wanted {self.method}")
         if not re.fullmatch(self.path, parts.path):
-            found.append(f"404 {parts.path}, wanted {self.path}")
+            errors.append(f"404 {parts.path}, wanted {self.path}")
         query = dict(parse_qsl(parts.query, keep_blank_values=True))
-        found += unlike(query, dict(self.query), "query")
-        found += self._auth_faults(headers)
+        errors += unlike(query, dict(self.query), "query")
+        errors += self._auth_faults(headers)
         for name, pattern in self.headers.items():
             if not re.fullmatch(pattern, headers.get(name) or ""):
-                found.append(f"header {name} is {headers.get(name)!r}, wanted {pattern}")
+                errors.append(f"header {name} is {headers.get(name)!r}, wanted {pattern}")
         kind = (headers.get("Content-Type") or "").split(";")[0].strip()
         if self.content and kind != self.content:
-            found.append(f"415 {kind!r}, wanted {self.content}")
-        return found + self._body_faults(body.decode())
+            errors.append(f"415 {kind!r}, wanted {self.content}")
+        return errors + self._body_faults(body.decode())
 
     def _auth_faults(self, headers: Any) -> list[str]:
         scheme, _, rest = self.auth.partition(":")
-        given = headers.get("Authorization") or ""
+        authorization = headers.get("Authorization") or ""
         if scheme == "basic":
-            name, _, secret = given.partition(" ")
+            name, _, secret = authorization.partition(" ")
             user, colon, password = base64.b64decode(secret or "").decode().partition(":")
             fine = name == "Basic" and user and colon and password
         elif scheme == "authorization":
-            fine = re.fullmatch(rf"{rest} \S+", given)
+            fine = re.fullmatch(rf"{rest} \S+", authorization)
         elif scheme == "header":
             fine = headers.get(rest)
         else:
-            fine = not given
+            fine = not authorization
         return [] if fine else [f"401, wanted {self.auth or 'no credentials'}"]
 
     def _body_faults(self, text: str) -> list[str]:
@@ -87,7 +87,7 @@ class Service:
 
 
 def unlike(value: Any, shape: Any, path: str) -> list[str]:
-    """Where a value is not of a shape."""
+    """Return the ways in which a value does not match a shape."""
     if isinstance(shape, type):
         fine = type(value) is shape
     elif isinstance(shape, re.Pattern):
@@ -95,25 +95,25 @@ def unlike(value: Any, shape: Any, path: str) -> list[str]:
     elif isinstance(shape, dict) and isinstance(value, dict):
         keys = sorted(set(value) ^ set(shape))
         return [f"{path}: {key} is missing or not known" for key in keys] + [
-            fault
+            mismatch
             for key in shape
             if key in value
-            for fault in unlike(value[key], shape[key], f"{path}.{key}")
+            for mismatch in unlike(value[key], shape[key], f"{path}.{key}")
         ]
     elif isinstance(shape, list) and isinstance(value, list) and len(shape) == len(value):
         return [
-            fault
-            for place, (one, wanted) in enumerate(zip(value, shape, strict=True))
-            for fault in unlike(one, wanted, f"{path}[{place}]")
+            mismatch
+            for index, (item, item_shape) in enumerate(zip(value, shape, strict=True))
+            for mismatch in unlike(item, item_shape, f"{path}[{index}]")
         ]
     else:
         fine = type(value) is type(shape) and value == shape
     return [] if fine else [f"{path}: {value!r} is not {shape!r}"]
 
 
-def one_of(*words: str) -> re.Pattern[str]:
-    """The shape of an enumeration."""
-    return re.compile("|".join(map(re.escape, words)))
+def one_of(*values: str) -> re.Pattern[str]:
+    """Return a shape that matches any of the given strings."""
+    return re.compile("|".join(map(re.escape, values)))
 
 
 SNAPSHOT = r"/_snapshot/[a-z0-9._-]+/%3C[a-z0-9-]+-%7Bnow%2Fd%7D%3E"
@@ -771,7 +771,7 @@ SERVICES: dict[str, Service] = {
 
 
 class Peer:
-    """Stands for one service at a time: `expect` says which."""
+    """A mock HTTP server that imitates one service at a time, selected with `expect`."""
 
     def __init__(self) -> None:
         self.service: Service | None = None
@@ -807,17 +807,17 @@ class Peer:
         self.service, self.faults, self.calls = service, [], 0
 
     def instead_of(self, url: str) -> tuple[str, str]:
-        """The URL at this peer that stands for another one, and the host that it replaces."""
+        """Return the URL redirected to this mock server, and the host that it replaces."""
         parts = urlsplit(url)
         return url.replace(f"{parts.scheme}://{parts.netloc}", self.url, 1), unquote(parts.netloc)
 
 
 @contextmanager
 def peer() -> Iterator[Peer]:
-    """A peer that is closed at the end."""
-    made = Peer()
+    """Run a mock server and close it on exit."""
+    mock = Peer()
     try:
-        yield made
+        yield mock
     finally:
-        made.server.shutdown()
-        made.server.server_close()
+        mock.server.shutdown()
+        mock.server.server_close()

@@ -1,4 +1,4 @@
-"""Holds the answers in a test to what the OpenAPI document says, undeclared fields included."""
+"""Validates API responses in tests against OpenAPI, and rejects undeclared fields."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ DOCUMENT = ROOT / "docs" / "reference" / "openapi.json"
 
 @cache
 def declared() -> dict[str, Any]:
-    """The operations of the committed document by path, then by method.
+    """Return the operations of the committed OpenAPI document, by path and method.
 
     Generating the document takes seconds, and another test checks that this copy is current.
     """
@@ -28,13 +28,13 @@ def declared() -> dict[str, Any]:
 
 
 class Checked:
-    """An application whose answers are what they are declared to be, or the test fails."""
+    """ASGI middleware that fails the test if a response does not match its declaration."""
 
     def __init__(self, app: ASGIApp):
         self.app = app
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Pass on, then look at what was answered."""
+        """Forward the request, then validate the response."""
         start: Message = {}
         body = bytearray()
 
@@ -53,19 +53,19 @@ class Checked:
 
 
 def check(route: APIRoute, method: str, status: int, kind: str, body: bytes) -> None:
-    """Fail for a status, or a field, that is not declared.
+    """Fail if the response has an undeclared status or field.
 
     Raises:
-        AssertionError: with the place of each.
+        AssertionError: lists the location of each mismatch.
     """
-    if route.path_format == "/echo":  # answers whatever it is asked to
+    if route.path_format == "/echo":  # returns whatever the caller requests
         return
     operation = declared().get(route.path_format, {}).get(method.lower())
     if operation is None or status in (304, 500) or not body:
         return
-    here = f"{method} {route.path_format}"
+    endpoint = f"{method} {route.path_format}"
     assert str(status) in operation["responses"], (
-        f"{here} does not declare {status}: {body[:300]!r}"
+        f"{endpoint} does not declare {status}: {body[:300]!r}"
     )
     if kind != JSON:
         return
@@ -75,5 +75,7 @@ def check(route: APIRoute, method: str, status: int, kind: str, body: bytes) -> 
     try:
         TypeAdapter(model).validate_json(body, strict=True, extra="forbid")
     except ValidationError as error:
-        faults = [f"{'.'.join(map(str, one['loc']))}: {one['msg']}" for one in error.errors()[:8]]
-        raise AssertionError(f"{here} answers otherwise than declared: {faults}") from None
+        errors = [
+            f"{'.'.join(map(str, detail['loc']))}: {detail['msg']}" for detail in error.errors()[:8]
+        ]
+        raise AssertionError(f"{endpoint} answers otherwise than declared: {errors}") from None

@@ -16,7 +16,7 @@ NODES = {
     "sub": {"type": "sub_workflow", "config": {"workflow": "inner"}},
 }
 SENDERS = ["inner.deep", "nightly.fan", "nightly.fan", "nightly.load", "plain"]
-"""The jobs of the requests that a run of `nightly` sends."""
+"""The job name of each request that a run of `nightly` sends."""
 
 
 async def create(client, path, document, **options):

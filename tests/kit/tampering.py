@@ -28,7 +28,7 @@ KINDS = ("edit", "delete", "truncate", "swap", "insert", "blank actor", "blank c
 
 
 class Tampering(NamedTuple):
-    """SQL that changes the log, and how verification must name the record."""
+    """SQL that tampers with the audit log, and the text that verification must report."""
 
     sql: str
     name: str
@@ -37,7 +37,10 @@ class Tampering(NamedTuple):
 def tampering(
     db: duckdb.DuckDBPyConnection, draw: Random, kind: str, signed: int, pseudonym: str
 ) -> Tampering:
-    """A change to one of the first `signed` records. Fake erasures claim to be `pseudonym`'s."""
+    """Return a random change to one of the first `signed` records.
+
+    Forged erasures use `pseudonym`.
+    """
     rows = db.execute(
         "SELECT raft_index, raft_pos, who_salt, what_salt FROM audit ORDER BY ALL LIMIT ?", [signed]
     ).fetchall()
@@ -55,7 +58,7 @@ def tampering(
     if kind == "insert":
         return Tampering(f"INSERT INTO audit FROM audit WHERE {row}", name)
     if kind == "swap":
-        other = draw.choice([one for one in rows if one != rows[number]])
+        other = draw.choice([candidate for candidate in rows if candidate != rows[number]])
         sql = (
             f"UPDATE audit SET raft_index = {index + other[0]} - raft_index, "
             f"raft_pos = {position + other[1]} - raft_pos "

@@ -1,4 +1,4 @@
-"""Who gives tokens: an OAuth2 server made of Authlib, and a target that takes only its tokens."""
+"""An OAuth2 server built on Authlib, and a target that accepts only its tokens."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ ID, SECRET = "chronos", "s3cr3t/+ of a client"
 
 
 class Client(ClientMixin):
-    """One that may log in in one way."""
+    """An OAuth2 client that supports one authentication method."""
 
     def __init__(self, method: str):
         self._method = method
@@ -47,7 +47,7 @@ class ClientCredentials(grants.ClientCredentialsGrant):
 
 
 class TokenServer:
-    """Counts what it gave; `revoke` has the target refuse it from there on."""
+    """Issues and records tokens. After `revoke`, the target rejects those issued so far."""
 
     def __init__(self, method: str, lasts_s: int):
         self.given: list[dict[str, Any]] = []
@@ -84,7 +84,7 @@ class TokenServer:
 def token_server(
     monkeypatch: pytest.MonkeyPatch, method: str = "client_secret_basic", lasts_s: int = 600
 ) -> Iterator[TokenServer]:
-    """A running one; its clients log in by `method`."""
+    """Run a token server whose clients authenticate with `method`."""
     monkeypatch.setenv("AUTHLIB_INSECURE_TRANSPORT", "1")
     server = TokenServer(method, lasts_s)
     try:

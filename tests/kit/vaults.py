@@ -1,7 +1,7 @@
-"""Stores of secrets, each with somebody who may read there: real servers where one can be had.
+"""Secret stores with read credentials for tests, using real servers where possible.
 
-HashiCorp Vault is real. Those of AWS and Google are emulators of others, which check signatures
-and paths; Azure and Kubernetes answer as their references say (`tests/kit/servers/clouds.py`).
+HashiCorp Vault is real. AWS and Google are third-party emulators that check signatures and paths.
+Azure and Kubernetes are mocks based on their API references (`tests/kit/servers/clouds.py`).
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from tests.kit.servers.vault import VaultServer
 
 
 class Peer(ABC):
-    """A store with secrets; `path` is one that `put` writes."""
+    """A secret store. `path` is the secret that `put` writes."""
 
     path = "db"
 
@@ -34,18 +34,18 @@ class Peer(ABC):
 
     @abstractmethod
     def access(self, url: str) -> VaultAccess:
-        """Of somebody who may read."""
+        """Return credentials with read access."""
 
     @abstractmethod
     def put(self, value: str) -> None:
         """Write `{"user": "ann", "password": value}`."""
 
-    def expire(self) -> None:  # noqa: B027  # not all can
-        """End all logins."""
+    def expire(self) -> None:  # noqa: B027  # not supported by every store
+        """Expire all login sessions."""
 
 
 class KeyValue(Peer):
-    """Version 2, by a role."""
+    """Vault KV version 2, with AppRole authentication."""
 
     path = "secret/team/db"
 
@@ -63,31 +63,31 @@ class KeyValue(Peer):
 
     def access(self, url: str) -> VaultAccess:
         role = self.server.ask("GET", "auth/approle/role/jobs/role-id").json()["data"]["role_id"]
-        made = self.server.ask("POST", "auth/approle/role/jobs/secret-id").json()["data"]
-        return VaultAccess("vault", url, "approle", role, made["secret_id"])
+        credentials = self.server.ask("POST", "auth/approle/role/jobs/secret-id").json()["data"]
+        return VaultAccess("vault", url, "approle", role, credentials["secret_id"])
 
     def put(self, value: str) -> None:
         path = self.path.replace("secret/", "secret/data/")
         self.server.ask("POST", path, data={"user": "ann", "password": value})
 
     def expire(self) -> None:
-        found = self.server.ask("LIST", "auth/token/accessors").json()["data"]["keys"]
-        for accessor in found:
-            said = self.server.ask("POST", "auth/token/lookup-accessor", accessor=accessor)
-            if "root" not in said.json()["data"]["policies"]:
+        accessors = self.server.ask("LIST", "auth/token/accessors").json()["data"]["keys"]
+        for accessor in accessors:
+            lookup = self.server.ask("POST", "auth/token/lookup-accessor", accessor=accessor)
+            if "root" not in lookup.json()["data"]["policies"]:
                 self.server.ask("POST", "auth/token/revoke-accessor", accessor=accessor)
 
 
 class FirstKeyValue(KeyValue):
-    """Version 1, by a service account of Kubernetes."""
+    """Vault KV version 1, with Kubernetes service account authentication."""
 
     path = "plain/db"
 
     def access(self, url: str) -> VaultAccess:
         ask = self.server.ask
         ask("POST", "sys/auth/kubernetes", type="kubernetes", fails=True)
-        how = {"kubernetes_host": self.clouds.url, "disable_local_ca_jwt": True}
-        ask("POST", "auth/kubernetes/config", token_reviewer_jwt="t", **how)
+        settings = {"kubernetes_host": self.clouds.url, "disable_local_ca_jwt": True}
+        ask("POST", "auth/kubernetes/config", token_reviewer_jwt="t", **settings)
         names = {"bound_service_account_names": "*", "bound_service_account_namespaces": "*"}
         ask("POST", "auth/kubernetes/role/jobs", token_policies="jobs", **names)
         return VaultAccess("vault", url, "kubernetes", "jobs", self.clouds.service_account())
@@ -97,15 +97,15 @@ class FirstKeyValue(KeyValue):
 
 
 class Token(KeyValue):
-    """By a token that somebody made."""
+    """Vault KV version 2, with token authentication."""
 
     def access(self, url: str) -> VaultAccess:
-        made = self.server.ask("POST", "auth/token/create", policies=["jobs"], ttl="1h")
-        return VaultAccess("vault", url, password=made.json()["auth"]["client_token"])
+        response = self.server.ask("POST", "auth/token/create", policies=["jobs"], ttl="1h")
+        return VaultAccess("vault", url, password=response.json()["auth"]["client_token"])
 
 
 class Aws(Peer):
-    """Checks who signed, and whether they may."""
+    """An AWS Secrets Manager emulator that checks signatures and permissions."""
 
     def __init__(self, port: int):
         super().__init__(port)
@@ -114,12 +114,12 @@ class Aws(Peer):
         name = f"jobs-{port}"  # moto has one account for all servers of a process
         iam.create_user(UserName=name)
         policy = {"Effect": "Allow", "Action": "secretsmanager:*", "Resource": "*"}
-        said = json.dumps({"Version": "2012-10-17", "Statement": [policy]})
-        iam.put_user_policy(UserName=name, PolicyName="jobs", PolicyDocument=said)
+        document = json.dumps({"Version": "2012-10-17", "Statement": [policy]})
+        iam.put_user_policy(UserName=name, PolicyName="jobs", PolicyDocument=document)
         key = iam.create_access_key(UserName=name)["AccessKey"]
         trust = json.dumps({"Version": "2012-10-17", "Statement": []})
         role = iam.create_role(RoleName=name, AssumeRolePolicyDocument=trust)["Role"]
-        iam.put_role_policy(RoleName=name, PolicyName="jobs", PolicyDocument=said)
+        iam.put_role_policy(RoleName=name, PolicyName="jobs", PolicyDocument=document)
         self.role = role["Arn"]
         self.key = key["AccessKeyId"], key["SecretAccessKey"]
         self.secrets = self._client("secretsmanager", *self.key)
@@ -134,7 +134,7 @@ class Aws(Peer):
         )
 
     def trust(self, calls: int) -> None:
-        """Let in everybody for so many calls, and then who signs."""
+        """Allow `calls` unauthenticated calls, then require signatures."""
         url = f"http://127.0.0.1:{self.port}/moto-api/reset-auth"
         httpx.post(url, content=str(calls).encode()).raise_for_status()
 
@@ -146,15 +146,15 @@ class Aws(Peer):
 
     def put(self, value: str) -> None:
         text = json.dumps({"user": "ann", "password": value})
-        known = [one["Name"] for one in self.secrets.list_secrets()["SecretList"]]
-        if self.path in known:
+        names = [secret["Name"] for secret in self.secrets.list_secrets()["SecretList"]]
+        if self.path in names:
             self.secrets.put_secret_value(SecretId=self.path, SecretString=text)
         else:
             self.secrets.create_secret(Name=self.path, SecretString=text)
 
 
 class AwsRole(Aws):
-    """As a role that a pod may take: the emulator gives it to everybody, and looks at no keys."""
+    """AWS access through a pod's role. The emulator grants it to anyone and checks no keys."""
 
     def __init__(self, aws: Aws, clouds: Clouds):
         self.port, self.role, self.secrets, self.clouds = aws.port, aws.role, aws.secrets, clouds
@@ -166,7 +166,7 @@ class AwsRole(Aws):
 
 
 class Google(Peer):
-    """The store is an emulator, which lets everybody in; the login is checked."""
+    """A Google Secret Manager emulator. Only the login is authenticated, not the store."""
 
     def __init__(self, port: int, clouds: Clouds):
         super().__init__(port)
@@ -177,8 +177,8 @@ class Google(Peer):
         return VaultAccess("google", url, password=self.clouds.account(), project="p1")
 
     def put(self, value: str) -> None:
-        made = {"replication": {"automatic": {}}}
-        httpx.post(self.url, params={"secretId": self.path}, json=made)
+        settings = {"replication": {"automatic": {}}}
+        httpx.post(self.url, params={"secretId": self.path}, json=settings)
         text = json.dumps({"user": "ann", "password": value}).encode()
         body = {"payload": {"data": b64encode(text).decode()}}
         httpx.post(f"{self.url}/{self.path}:addVersion", json=body).raise_for_status()
@@ -207,14 +207,14 @@ class Kubernetes(Azure):
         return VaultAccess("kubernetes", url, password="${file:/run/token}")
 
     def expire(self) -> None:
-        """The mounted token is another one then."""
+        """Expire all tokens and rotate the mounted one."""
         self.clouds.expire()
         self.token = self.clouds.token()
 
 
 @contextmanager
 def vaults(folder: Path) -> Iterator[dict[str, Peer]]:
-    """All of them by their names, which begin with the provider."""
+    """Start all secret stores and yield them by name. Names start with the provider."""
     from drongo.server import run
     from moto.server import ThreadedMotoServer
 

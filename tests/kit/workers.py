@@ -1,4 +1,4 @@
-"""`chronos worker` as a process, started and killed as tests need it."""
+"""Runs `chronos worker` as a process that tests can start and kill."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ from tests.kit.cluster import PATIENCE_S, ROOT, Node
 
 
 class WorkerProcess:
-    """A worker of some nodes, with the label pool=NAME; its folder outlives it.
+    """A worker for the given nodes, labelled pool=NAME. Its directory survives restarts.
 
     Args:
-        module: that is run: the program itself, or one that runs nothing.
+        module: the module to run, either the real program or a stub that executes nothing.
     """
 
     def __init__(self, folder: Path, name: str, *nodes: Node, pool: str = "test", module: str = ""):
@@ -40,12 +40,12 @@ class WorkerProcess:
         return self
 
     def kill(self) -> None:
-        """As the power cut does to a process."""
+        """Kill the worker with SIGKILL, like a power failure."""
         os.kill(self._process.pid, signal.SIGKILL)
         self._process.wait()
 
     def stop(self) -> int:
-        """As a supervisor does; the exit code."""
+        """Stop the worker with SIGTERM and return its exit code."""
         self._process.terminate()
         return int(self._process.wait(PATIENCE_S))
 

@@ -1,6 +1,6 @@
-"""The editor that `yjs.mjs` is, with the libraries of the console's own source.
+"""Runs the Yjs client in `yjs.mjs` with the same libraries as the console.
 
-`python -m tests.kit.yjs` gets them into a cache of this machine.
+`python -m tests.kit.yjs` installs the libraries into a local cache.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ SCRIPT = Path(__file__).with_suffix(".mjs")
 
 
 def libraries() -> Path:
-    """The folder that has them in `node_modules`."""
+    """Return the directory that contains `node_modules`, installing it if necessary."""
     require_program("node", "nodejs")
     require_program("npm")
     lock = SOURCE / "package-lock.json"
@@ -35,7 +35,7 @@ def libraries() -> Path:
 
 
 class YjsEditor:
-    """Somebody with another program, who joins a room."""
+    """An independent Yjs client that joins a collaboration room."""
 
     def __init__(self, url: str, room: str, edits: int, folder: Path):
         script = Path(shutil.copy(SCRIPT, folder))
@@ -50,11 +50,11 @@ class YjsEditor:
         )
 
     def wait(self) -> None:
-        """Return once its edits are made."""
+        """Wait until the client has made its edits."""
         assert self._said() == "ready"
 
     def look(self) -> tuple[str, list[str]]:
-        """Its text, and who it sees."""
+        """Return the client's text and the names of the users that it sees."""
         assert self._process.stdin is not None
         self._process.stdin.write("\n")
         self._process.stdin.flush()

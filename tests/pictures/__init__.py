@@ -1,1 +1,1 @@
-"""The manual's pictures of the console, taken anew by one command."""
+"""Regenerates the console screenshots in the manual."""

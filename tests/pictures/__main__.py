@@ -1,8 +1,8 @@
-"""`python -m tests.pictures [NAME ...]`: take the manual's pictures of the console anew.
+"""`python -m tests.pictures [NAME ...]`: regenerate the manual's console screenshots.
 
-All of them, or those that are named. A node and a console of their own hold the demo and a shop
-whose warehouse fails one day; nothing leaves the machine. It takes some minutes, most of them to
-train models.
+Without names, all screenshots are taken. A dedicated node and console hold the demo data and a
+sample shop whose warehouse has an outage. No traffic leaves the machine. It takes several minutes,
+mostly to train models.
 """
 
 from __future__ import annotations
@@ -39,12 +39,12 @@ from tests.pictures.workspace import (
 
 IMAGES: Final = ROOT / "docs" / "images"
 SETTLED_MS: Final = 1_500
-"""For charts, which are drawn after the page."""
+"""Time to wait for charts, which render after the page."""
 OUTAGE_S: Final = 25
 
 
 class Camera:
-    """A browser at the console; it keeps the pictures that are wanted, all of them if none is."""
+    """Takes the requested screenshots of the console, or all of them if none is named."""
 
     def __init__(self, page: Page, url: str, wanted: set[str]) -> None:
         self._page, self._url, self._wanted = page, url, wanted
@@ -56,7 +56,7 @@ class Camera:
         prepare: Callable[[Page], object] = lambda _page: None,
         height: int = 1000,
     ) -> None:
-        """Open a page of the console, have it prepared, and keep it in light and in dark."""
+        """Open a console page, call `prepare` on it, and save it in light and dark themes."""
         if self._wanted and name not in self._wanted:
             return
         self._page.set_viewport_size({"width": 1440, "height": height})
@@ -71,14 +71,14 @@ class Camera:
 
 
 def keep(png: bytes, file: Path) -> None:
-    """Write a picture with as many colours as a small file has."""
+    """Save a screenshot with 256 colours, to keep the file small."""
     Image.open(BytesIO(png)).convert("RGB").quantize(256, dither=Image.Dither.NONE).save(
         file, optimize=True
     )
 
 
 def usual_day(camera: Camera, node: Node) -> None:
-    """What the demo and a shop that sells show."""
+    """Take the screenshots of the demo and the shop in normal operation."""
     camera.take("jobs", "jobs")
     camera.take("resources", "resources?id=namespace/shop")
     camera.take("import-crontab", "import_crontab", paste_crontab)
@@ -94,22 +94,24 @@ def usual_day(camera: Camera, node: Node) -> None:
 
 
 def webhook(camera: Camera, node: Node) -> None:
-    """A push whose JSON something wrote anew after it was signed."""
+    """Take a screenshot of a push webhook whose JSON was reserialized after signing."""
     path = node.request("POST", "/api/v1/bins", json={"name": "pushes"})["capture_path"]
     body = {"ref": "refs/heads/main", "commits": [{"id": "6dcb09b", "message": "Fix the till"}]}
     sent, signed = json.dumps(body), json.dumps(body, separators=(",", ":"))
     digest = hmac.digest(b"s3cret", signed.encode(), "sha256").hex()
     headers = {"Content-Type": "application/json", "X-GitHub-Event": "push"}
-    for place, signature in (("/ping", "0" * 64), ("/push", digest)):
-        own = headers | {"X-Hub-Signature-256": f"sha256={signature}"}
-        httpx.post(f"{node.url}{path}{place}", content=sent, headers=own, trust_env=False)
+    for suffix, signature in (("/ping", "0" * 64), ("/push", digest)):
+        signed_headers = headers | {"X-Hub-Signature-256": f"sha256={signature}"}
+        httpx.post(
+            f"{node.url}{path}{suffix}", content=sent, headers=signed_headers, trust_env=False
+        )
     (newest, *_) = node.request("GET", "/api/v1/bins/pushes/-/captures")["captures"]
     address = f"webhooks?bin=default/pushes&capture={newest['id']}"
     camera.take("webhooks", address, check_signature, height=800)
 
 
 def learned(camera: Camera, node: Node) -> None:
-    """What the past tells, once it is judged."""
+    """Take the screenshots that need anomaly detection and trained models."""
     learn(node)
     camera.take("overview", "")
     camera.take("anomalies", "anomalies?finding=" + finding(node, "index-rebuild"))
@@ -117,7 +119,7 @@ def learned(camera: Camera, node: Node) -> None:
 
 
 def bad_day(camera: Camera, node: Node, served: Services) -> None:
-    """The warehouse answers nobody: it is called no more, and somebody is told."""
+    """Take screenshots of a warehouse outage: the circuit opens and an alert is sent."""
     with mailbox() as box:
         address = f"smtp://127.0.0.1:{box.port}?to=ops@example.com"
         node.request("POST", "/api/v1/channels", json={"name": "ops", "address": address})
@@ -128,7 +130,9 @@ def bad_day(camera: Camera, node: Node, served: Services) -> None:
         camera.take("notifications", "notifications")
     letters = node.request("GET", "/api/v1/dead-letters?limit=500")["dead_letters"]
     failed = next(
-        one["execution_id"] for one in letters if one["attempts"] and WAREHOUSE in one["target"]
+        letter["execution_id"]
+        for letter in letters
+        if letter["attempts"] and WAREHOUSE in letter["target"]
     )
     camera.take("dead-letters", "dead_letters")
     camera.take("replay", f"replay?id={failed}&step=5&breakpoint=error&watch=state.failures")
@@ -137,7 +141,7 @@ def bad_day(camera: Camera, node: Node, served: Services) -> None:
 
 
 def outage(camera: Camera, node: Node) -> None:
-    """Nobody is there to decide what is due."""
+    """Stop the node for a while, then take a screenshot of the catch-up page."""
     node.stop()
     time.sleep(OUTAGE_S)
     node.start()
@@ -146,12 +150,12 @@ def outage(camera: Camera, node: Node) -> None:
 
 
 def states(node: Node) -> set[str]:
-    return {one["state"] for one in node.request("GET", "/api/v1/targets/-/usage")["targets"]}
+    return {target["state"] for target in node.request("GET", "/api/v1/targets/-/usage")["targets"]}
 
 
 def finding(node: Node, job: str) -> str:
-    found = node.request("GET", "/api/v1/findings")["findings"]
-    return str(next(one["id"] for one in found if one["job_name"] == job))
+    anomalies = node.request("GET", "/api/v1/findings")["findings"]
+    return str(next(anomaly["id"] for anomaly in anomalies if anomaly["job_name"] == job))
 
 
 def paste_crontab(page: Page) -> None:
@@ -183,7 +187,8 @@ def change_body(page: Page) -> None:
 
 
 def search(page: Page) -> None:
-    page.get_by_role("button", name="Search Ctrl K").wait_for()  # before it no key opens it
+    # the shortcut works only after this
+    page.get_by_role("button", name="Search Ctrl K").wait_for()
     page.keyboard.press("Control+k")
     page.get_by_role("combobox", name="Search jobs, runs, pages and actions").fill("restock")
     page.get_by_role("option", name="restock").first.wait_for()

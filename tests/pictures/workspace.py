@@ -1,4 +1,4 @@
-"""What the pictures show besides the demo: a shop, its services, and the warehouse's bad day."""
+"""Sample data for the screenshots: a shop, its services and a warehouse outage."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ CALLS: Final = {
 }
 """The shop's jobs, by the host that they call."""
 LONG_S: Final = 900.0
-"""For what takes minutes on a busy machine."""
+"""Timeout for steps that take minutes on a busy machine."""
 LATELY: Final = {
     "heartbeat": (5, 0.01, "success"),
     "invoice-sync": (15, 0.8, "success"),
@@ -31,7 +31,7 @@ LATELY: Final = {
     "slow-report": (60, 2.0, "failed"),
     "long-crawl": (30, 25.0, "success"),
 }
-"""The demo's jobs as they run: every so many seconds, for so many, and how it ends."""
+"""Interval in seconds, duration in seconds and final status of each demo job."""
 ERRORS: Final = {"broken-webhook": "HTTP 503", "slow-report": "no answer within 2.0 s"}
 
 CRONTAB: Final = """\
@@ -51,7 +51,7 @@ nightly_load,2026-02-03T01:00:00Z,2026-02-03T01:00:02Z,2026-02-03T01:09:40Z,fail
 
 
 class Services(ThreadingHTTPServer):
-    """Every host that the shop's jobs call: the node reaches them through it, as its proxy."""
+    """An HTTP proxy that responds in place of every host that the shop's jobs call."""
 
     daemon_threads = True
 
@@ -67,12 +67,12 @@ class _Service(BaseHTTPRequestHandler):
     def do_POST(self) -> None:
         self.rfile.read(int(self.headers.get("Content-Length") or 0))
         is_down = urlsplit(self.path).hostname in self.server.down
-        answer = b'{"error": "no shelf answers"}' if is_down else b'{"status": "done"}'
+        body = b'{"error": "no shelf answers"}' if is_down else b'{"status": "done"}'
         self.send_response(503 if is_down else 200)
         self.send_header("Content-Type", "application/json")
-        self.send_header("Content-Length", str(len(answer)))
+        self.send_header("Content-Length", str(len(body)))
         self.end_headers()
-        self.wfile.write(answer)
+        self.wfile.write(body)
 
     def log_message(self, *_: object) -> None:
         pass
@@ -80,7 +80,7 @@ class _Service(BaseHTTPRequestHandler):
 
 @contextmanager
 def services() -> Iterator[Services]:
-    """The hosts, until the end."""
+    """Run the mock services for the duration of the context."""
     with Services() as served:
         Thread(target=served.serve_forever, daemon=True).start()
         yield served
@@ -88,7 +88,7 @@ def services() -> Iterator[Services]:
 
 
 def furnish(node: Node) -> None:
-    """Load the demo with its past, and the shop."""
+    """Load the demo with its history, and the shop."""
     node.request("POST", "/api/v1/demo?history=90d")
     node.request("POST", "/api/v1/history/import", json=_last_hour())
     node.request("POST", "/api/v1/apply", json={"documents": [*_jobs(), *_kinds()]})
@@ -106,7 +106,7 @@ def furnish(node: Node) -> None:
 
 
 def learn(node: Node) -> None:
-    """Wait until the past is judged, and models are trained on it."""
+    """Wait until the history is analysed for anomalies and the models are trained."""
     exported = {"sql": "SELECT count(*) FROM executions WHERE job_name = 'report-build'"}
     wait_for(
         lambda: node.request("POST", "/api/v1/sql", json=exported)["rows"][0][0] == 2160,
@@ -116,7 +116,7 @@ def learn(node: Node) -> None:
     node.request("POST", "/api/v1/models/train", json={})
     wait_for(
         lambda: (
-            (found := node.request("GET", "/api/v1/models"))["models"] and not found["training"]
+            (status := node.request("GET", "/api/v1/models"))["models"] and not status["training"]
         ),
         LONG_S,
         what="the models are trained",
@@ -124,7 +124,7 @@ def learn(node: Node) -> None:
 
 
 def _last_hour() -> Document:
-    """Runs of the demo's own jobs until now, so that charts are full from the first moment."""
+    """Return demo runs for the last hour, so that charts have data immediately."""
     now = SystemClock().now_us() // SECOND_US
     runs = []
     for name, (every, takes, status) in LATELY.items():

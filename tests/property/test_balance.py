@@ -1,4 +1,4 @@
-"""Of any herd, in any zone: no window is ever broken, and no peak ever rises."""
+"""Property tests for schedule balancing: windows are respected and peaks never rise."""
 
 from __future__ import annotations
 
@@ -36,13 +36,15 @@ def herds(draw: st.DrawFn) -> list[BalancedJob]:
 
 @settings(max_examples=25, deadline=None)
 @given(herds(), st.integers(0, 364))
-def test_no_window_is_broken_and_no_peak_rises(herd: list[BalancedJob], day: int) -> None:
+def test_balancing_respects_windows_and_never_raises_the_peak(
+    herd: list[BalancedJob], day: int
+) -> None:
     start = START + day * DAY_US
-    found = balance(herd, start)
-    assert found.peak_after <= found.peak_before
-    assert found.load_after.max() <= found.load_before.max()
-    assert found.after.sum() == found.before.sum()
-    for move in found.moves:
+    result = balance(herd, start)
+    assert result.peak_after <= result.peak_before
+    assert result.load_after.max() <= result.load_before.max()
+    assert result.after.sum() == result.before.sum()
+    for move in result.moves:
         job = move.job
         old, new = schedule_of(job.timing, job.id), schedule_of(move.timing, job.id)
         assert move.window_us >= 0

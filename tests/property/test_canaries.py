@@ -1,4 +1,4 @@
-"""Whatever happens around a canary, each run is sent by exactly one of its two versions."""
+"""Property tests for canaries: each run uses exactly one of the two job versions."""
 
 from __future__ import annotations
 
@@ -29,10 +29,12 @@ STEPS = ["fire", "fire", "fire", "fail", "takeover", "snapshot", "edit", "switch
 
 
 @given(percent=st.integers(1, 99), runs=st.integers(1, 300), every=st.integers(1, 7))
-def test_the_share_holds_for_few_runs_and_for_each_nth(percent: int, runs: int, every: int) -> None:
+def test_the_canary_share_holds_for_few_runs_and_for_every_nth_run(
+    percent: int, runs: int, every: int
+) -> None:
     canary = Canary(base=1, version=2, rule=CanaryRule(steps=(percent,)), begun_us=(0,))
-    taken = sum(canary.takes(run * every) for run in range(runs))
-    assert abs(taken - runs * percent / 100) < 6
+    canary_runs = sum(canary.takes(run * every) for run in range(runs))
+    assert abs(canary_runs - runs * percent / 100) < 6
 
 
 @settings(max_examples=150)
@@ -58,14 +60,14 @@ def test_each_run_keeps_one_of_the_two_versions(percent: int, steps: list[str]) 
         if type(event) is AttemptBegun
     ]
     versions: dict[str, set[bool]] = {}
-    for one in begun:
-        versions.setdefault(one.id, set()).add(one.job_version == 1)
-    assert all(len(found) == 1 for found in versions.values()), "a retry keeps its version"
-    fires = [one for one in begun if one.attempt == 1 and one.trigger == "schedule"]
+    for run in begun:
+        versions.setdefault(run.id, set()).add(run.job_version == 1)
+    assert all(len(used) == 1 for used in versions.values()), "a retry keeps its version"
+    fires = [run for run in begun if run.attempt == 1 and run.trigger == "schedule"]
     canary = log.state.canaries[JOB]
     assert canary.runs == len(fires)
-    assert [one.job_version > 1 for one in fires] == [canary.takes(n) for n in range(len(fires))]
-    assert all(one.scheduled_us < after.scheduled_us for one, after in pairwise(fires))
+    assert [run.job_version > 1 for run in fires] == [canary.takes(n) for n in range(len(fires))]
+    assert all(run.scheduled_us < after.scheduled_us for run, after in pairwise(fires))
     log.ok(EndCanary(job_id=JOB, version=2, is_promoted=False, reason="enough"))
     assert log.state.jobs[JOB].spec == old
     assert JOB not in log.state.canaries
@@ -79,15 +81,15 @@ def _carry_out(log: Log, step: str, number: int) -> None:
     elif step == "fail":
         results = tuple(
             AttemptResult(
-                execution_id=one.id,
-                attempt=one.attempt,
+                execution_id=run.id,
+                attempt=run.attempt,
                 outcome=AttemptOutcome.FAILED,
                 started_us=log.now,
                 finished_us=log.now,
                 status_code=503,
             )
-            for one in state.executions.values()
-            if one.status == "running"
+            for run in state.executions.values()
+            if run.status == "running"
         )
         log.ok(RecordExecutions(results=results))
     elif step == "takeover":

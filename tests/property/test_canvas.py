@@ -1,4 +1,4 @@
-"""Workflows of all shapes go from YAML to the canvas and back; only what was edited changes."""
+"""Property tests for the workflow canvas: YAML round-trips, and edits stay local."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ pytestmark = pytest.mark.slow
 
 SEEDS = range(15)
 STEPS = 10
-"""So small are the graphs where there are a thousand."""
+"""Maximum number of steps in the test that generates a thousand graphs."""
 
 
 def _read(seed: int, steps_max: int = 40) -> tuple[str, dict[str, Any]]:
@@ -26,19 +26,19 @@ def _read(seed: int, steps_max: int = 40) -> tuple[str, dict[str, Any]]:
 
 
 def _graph(text: str) -> tuple[list[tuple[str, str]], list[tuple[str, ...]]]:
-    shown = graph_of(read_object(text))
-    steps = [(one["id"], one["type"]) for one in shown["nodes"]]
-    return steps, [tuple(one.values()) for one in shown["edges"]]
+    canvas = graph_of(read_object(text))
+    steps = [(node["id"], node["type"]) for node in canvas["nodes"]]
+    return steps, [tuple(edge.values()) for edge in canvas["edges"]]
 
 
 @pytest.mark.parametrize("shape", SHAPES)
-def test_a_thousand_texts_come_back_from_the_canvas_to_the_letter(shape: str) -> None:
+def test_adding_and_removing_a_step_restores_a_thousand_texts_exactly(shape: str) -> None:
     for seed in range(SHAPES.index(shape), 1_000, len(SHAPES)):
         written = graph(seed, STEPS)
-        text, shown = _read(seed, STEPS)
-        assert [one["id"] for one in shown["nodes"]] == list(written.types)
-        assert [(one["source"], one["target"]) for one in shown["edges"]] == written.edges
-        last = shown["nodes"][-1]["id"]
+        text, canvas = _read(seed, STEPS)
+        assert [node["id"] for node in canvas["nodes"]] == list(written.types)
+        assert [(edge["source"], edge["target"]) for edge in canvas["edges"]] == written.edges
+        last = canvas["nodes"][-1]["id"]
         added = with_edit(
             text, {"do": "add", "id": "new", "type": "http", "after": last, "when": "true"}
         )
@@ -47,11 +47,13 @@ def test_a_thousand_texts_come_back_from_the_canvas_to_the_letter(shape: str) ->
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_steps_that_are_moved_away_and_back_leave_the_text_as_it_was(seed: int) -> None:
-    text, shown = _read(seed)
+def test_moving_steps_away_and_back_restores_the_text(seed: int) -> None:
+    text, canvas = _read(seed)
     steps = steps_of(read_object(text))
     placed = {
-        one["id"]: [one["x"], one["y"]] for one in shown["nodes"] if "position" in steps[one["id"]]
+        node["id"]: [node["x"], node["y"]]
+        for node in canvas["nodes"]
+        if "position" in steps[node["id"]]
     }
     away = with_edit(text, {"do": "move", "to": {name: [7, 8] for name in placed}})
     assert (away == text) is not bool(placed)
@@ -59,28 +61,30 @@ def test_steps_that_are_moved_away_and_back_leave_the_text_as_it_was(seed: int) 
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_what_is_drawn_anew_is_the_same_graph(seed: int) -> None:
-    text, shown = _read(seed)
+def test_redrawing_a_workflow_yields_the_same_graph(seed: int) -> None:
+    text, canvas = _read(seed)
     drawn = ""
-    for one in shown["nodes"]:
-        drawn = with_edit(drawn, {"do": "add", "id": one["id"], "type": one["type"]})
-    for edge in shown["edges"]:
+    for node in canvas["nodes"]:
+        drawn = with_edit(drawn, {"do": "add", "id": node["id"], "type": node["type"]})
+    for edge in canvas["edges"]:
         drawn = with_edit(drawn, {"do": "connect", **edge})
     assert _graph(drawn) == _graph(text)
 
 
 @pytest.mark.parametrize("seed", SEEDS)
 def test_an_edit_changes_only_the_lines_of_its_step(seed: int) -> None:
-    text, shown = _read(seed)
-    name = Random(seed).choice(shown["nodes"])["id"]
+    text, canvas = _read(seed)
+    name = Random(seed).choice(canvas["nodes"])["id"]
     moved = with_edit(text, {"do": "move", "to": {name: [7, 8]}})
     changed = [line for line in ndiff(text.split("\n"), moved.split("\n")) if line[0] in "+-"]
     assert 1 <= len(changed) <= 4, changed
-    rest = with_edit(text, {"do": "remove", "nodes": [name], "edges": []}).split("\n")
-    whole = iter(text.split("\n"))
+    remaining = with_edit(text, {"do": "remove", "nodes": [name], "edges": []}).split("\n")
+    original = iter(text.split("\n"))
     emptied = ("nodes:", "edges:")
-    assert all(line in whole for line in rest if not line.startswith(emptied)), "in their order"
-    assert name not in steps_of(read_object("\n".join(rest)))
+    assert all(line in original for line in remaining if not line.startswith(emptied)), (
+        "in their order"
+    )
+    assert name not in steps_of(read_object("\n".join(remaining)))
 
 
 @pytest.mark.parametrize(
@@ -93,7 +97,7 @@ def test_an_edit_changes_only_the_lines_of_its_step(seed: int) -> None:
         ("a -> b", "'a -> b: failure'"),
     ],
 )
-def test_a_line_gets_another_condition_and_loses_it(line: str, failed: str) -> None:
+def test_an_edge_condition_can_be_set_and_reset(line: str, failed: str) -> None:
     text = f"nodes: {{a: {{}}, b: {{}}}}\nedges:\n  - {line} # mine\n"
     edit = {"do": "when", "source": "a", "target": "b"}
     changed = with_edit(text, {**edit, "when": "failure"})
@@ -102,7 +106,7 @@ def test_a_line_gets_another_condition_and_loses_it(line: str, failed: str) -> N
     assert with_edit(changed, {**edit, "when": "success"}) == text
 
 
-def test_steps_can_be_arranged_by_the_canvas_again() -> None:
+def test_auto_arrange_removes_manual_positions() -> None:
     text = "nodes:\n  a: {type: job, position: {x: 1, y: 2}}\n  b: {type: job} # b\n"
     arranged = with_edit(text, {"do": "arrange"})
     assert arranged == "nodes:\n  a: {type: job}\n  b: {type: job} # b\n"

@@ -1,4 +1,4 @@
-"""Workers never come and go: what falls stays down for the cool-down, and limits hold."""
+"""Property tests for autoscaling: worker counts respect the cooldown and the limits."""
 
 from __future__ import annotations
 
@@ -45,9 +45,9 @@ def test_a_plan_does_not_oscillate(
 
 
 def check(workers: list[int], cooldown: int) -> None:
-    """What falls rises no earlier than that."""
+    """Assert that a scale-down is not followed by a scale-up within the cooldown."""
     steps = [after - before for before, after in pairwise(workers)]
-    changes = [(place, step) for place, step in enumerate(steps) if step]
+    changes = [(index, step) for index, step in enumerate(steps) if step]
     for (fell_at, fall), (rose_at, rise) in pairwise(changes):
         assert not fall < 0 < rise or rose_at - fell_at >= cooldown
 
@@ -56,20 +56,20 @@ lengths = st.lists(st.integers(1, 40), min_size=4, max_size=4)
 
 
 @given(fires, lengths, durations, st.integers(1, 10), st.integers(0, 5))
-def test_nor_do_the_workers_that_are_asked_for(
+def test_requested_worker_counts_do_not_oscillate(
     due: list[tuple[int, int]],
     minutes: list[int],
     took_s: list[list[float]],
     cooldown: int,
     startup: int,
 ) -> None:
-    """Where runs take no longer than they ever did, and all are of schedules."""
-    longest = [int(max(row)) // 60 + 1 for row in took_s]  # and the minute that is added below
-    minutes = [min(one, most) for one, most in zip(minutes, longest, strict=True)]
+    """Assumes that all runs are scheduled and none takes longer than it has before."""
+    longest = [int(max(row)) // 60 + 1 for row in took_s]  # plus the minute added below
+    minutes = [min(duration, most) for duration, most in zip(minutes, longest, strict=True)]
     runs = UpcomingRuns(
         due_s=np.array([60.0 * minute for minute, _ in due]),
         habit=np.array([habit for _, habit in due], dtype=np.int64),
-        took_s=np.array(took_s) + 60,  # so that each needs a whole place
+        took_s=np.array(took_s) + 60,  # so that each run needs a whole slot
     )
     bounds = Bounds(startup_min=startup, cooldown_min=cooldown)
     plan = plan_workers(demand(runs, MINUTES + cooldown, 60), bounds)
@@ -79,9 +79,9 @@ def test_nor_do_the_workers_that_are_asked_for(
         for step in range(steps)
     ]
     always = WorkerCountPolicy(Strategy.PREDICTIVE, bounds, plan)
-    asked = [always.at(step, one, 0.0) for step, one in enumerate(opened)]
-    assert all(have >= need for have, need in zip(asked, opened, strict=True))
-    check(asked, cooldown_steps(bounds))
+    requested = [always.at(step, open_runs, 0.0) for step, open_runs in enumerate(opened)]
+    assert all(have >= need for have, need in zip(requested, opened, strict=True))
+    check(requested, cooldown_steps(bounds))
     late = WorkerCountPolicy(Strategy.PREDICTIVE, bounds, plan)
     since = [late.at(step, opened[step], 0.0) for step in range(steps - count, steps)]
-    assert since[-1] == asked[-1], "a new leader says the same"
+    assert since[-1] == requested[-1], "a new leader says the same"

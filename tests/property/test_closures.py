@@ -1,4 +1,4 @@
-"""Laws of schedules that observe closures, and agreement with a walk that moves fire by fire."""
+"""Property tests for schedules with calendar closures, against a reference model."""
 
 from __future__ import annotations
 
@@ -18,11 +18,11 @@ from engine.timing.zones import find_zone
 SECOND_US = 1_000_000
 HOUR_US = 3600 * SECOND_US
 DAY_US = 24 * HOUR_US
-AROUND_US = 40 * DAY_US  # the closures drawn here move no fire so far
+AROUND_US = 40 * DAY_US  # more than any generated closure can move a fire time
 EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 ZONES = (
-    # Gaps at midnight, the first hour of a day that comes twice, the last one that is left out,
-    # a fall back over midnight, a day that never was.
+    # Zones with a gap at midnight, a repeated first hour, a skipped last hour, a fall back across
+    # midnight, and a skipped day.
     *("America/Havana", "America/Sao_Paulo", "America/Santiago", "Asia/Beirut", "Asia/Tehran"),
     *("Africa/Casablanca", "America/Nuuk", "America/St_Johns", "Pacific/Apia", "America/Asuncion"),
     *("Europe/Berlin", "Australia/Lord_Howe", "UTC"),
@@ -42,7 +42,7 @@ MOVED = st.sampled_from([ClosedRule.NEXT, ClosedRule.PREVIOUS])
 
 @st.composite
 def places(draw: st.DrawFn) -> tuple[str, int]:
-    """A zone, and an instant within two days of some change of its offset, if it has any."""
+    """Draw a zone and an instant within two days of one of its offset changes, if any."""
     zone = draw(st.sampled_from(ZONES))
     changes = [at for at in find_zone(zone).table.starts[1:-1] if at < 2_200_000_000]
     at = draw(st.sampled_from(changes or [1_800_000_000]))
@@ -81,7 +81,7 @@ def observed(
 
 
 class Walk:
-    """The rules once more: one fire and one day at a time, told by `zoneinfo`."""
+    """A reference model that uses `zoneinfo` and moves one fire time a day at a time."""
 
     def __init__(self, observing: CalendarSchedule):
         self.closures = observing.closures
@@ -106,14 +106,15 @@ class Walk:
         return self.local(self.instant(noon)).date() == day
 
     def instant(self, wall: datetime) -> int:
-        found = (wall.replace(tzinfo=self.info) - EPOCH) // timedelta(microseconds=1)
-        if self.local(found) == wall:
-            return found
-        # It does not exist: `zoneinfo` counts on from before the gap, which ended in between.
-        found -= found % (60 * SECOND_US)
-        while self.local(found - 60 * SECOND_US) > wall:
-            found -= 60 * SECOND_US
-        return found
+        instant_us = (wall.replace(tzinfo=self.info) - EPOCH) // timedelta(microseconds=1)
+        if self.local(instant_us) == wall:
+            return instant_us
+        # The time does not exist. `zoneinfo` uses the offset before the gap, so search back for the
+        # end of the gap.
+        instant_us -= instant_us % (60 * SECOND_US)
+        while self.local(instant_us - 60 * SECOND_US) > wall:
+            instant_us -= 60 * SECOND_US
+        return instant_us
 
     def moved(self, instant: int) -> int | None:
         for _ in range(1000):
@@ -136,17 +137,17 @@ class Walk:
 
 
 def walked(observing: CalendarSchedule, start: int, end: int) -> list[int]:
-    """The fires of start < t <= end, of all that the schedule has within some weeks around."""
+    """Return the reference fire times in (start, end], including those moved into it."""
     walk = Walk(observing)
     inner = observing.schedule.between(start - AROUND_US, end + AROUND_US)
-    found = {walk.moved(fire) for fire in inner}
-    return sorted(fire for fire in found if fire is not None and start < fire <= end)
+    fires = {walk.moved(fire) for fire in inner}
+    return sorted(fire for fire in fires if fire is not None and start < fire <= end)
 
 
 @pytest.mark.slow
 @given(observed(), st.integers(0, 3 * DAY_US))
 @settings(max_examples=600)
-def test_a_walk_fire_by_fire_finds_the_same(
+def test_fire_times_match_the_reference_model(
     placed: tuple[CalendarSchedule, int], length: int
 ) -> None:
     observing, start = placed
@@ -180,7 +181,7 @@ def test_previous_is_the_inverse_of_next(placed: tuple[CalendarSchedule, int]) -
 
 @given(observed(), st.integers(0, 40 * DAY_US))
 @settings(max_examples=200)
-def test_a_count_is_the_number_of_fires_and_none_is_closed(
+def test_count_matches_the_fire_times_and_none_is_in_a_closure(
     placed: tuple[CalendarSchedule, int], length: int
 ) -> None:
     observing, start = placed
@@ -193,7 +194,7 @@ def test_a_count_is_the_number_of_fires_and_none_is_closed(
 
 @given(observed(st.just(ClosedRule.SKIP)), st.integers(0, 20 * DAY_US))
 @settings(max_examples=200)
-def test_skip_leaves_exactly_the_fires_outside(
+def test_skip_keeps_exactly_the_fire_times_outside_closures(
     placed: tuple[CalendarSchedule, int], length: int
 ) -> None:
     observing, start = placed
@@ -207,7 +208,7 @@ def test_skip_leaves_exactly_the_fires_outside(
 
 @given(observed(MOVED), st.integers(0, 5 * DAY_US))
 @settings(max_examples=200)
-def test_fires_outside_stay_where_they_are(
+def test_fire_times_outside_closures_are_not_moved(
     placed: tuple[CalendarSchedule, int], length: int
 ) -> None:
     observing, start = placed
@@ -219,7 +220,9 @@ def test_fires_outside_stay_where_they_are(
 
 @given(places(), st.data())
 @settings(max_examples=300)
-def test_a_moment_is_closed_as_the_walk_says(placed: tuple[str, int], data: st.DataObject) -> None:
+def test_closed_at_matches_the_reference_model(
+    placed: tuple[str, int], data: st.DataObject
+) -> None:
     name, now = placed
     closures = data.draw(closures_near(now))
     at = now + data.draw(st.integers(-5 * DAY_US, 5 * DAY_US))
@@ -228,7 +231,7 @@ def test_a_moment_is_closed_as_the_walk_says(placed: tuple[str, int], data: st.D
 
 
 @given(st.lists(st.tuples(st.integers(-50, 50), st.integers(0, 9))), st.lists(st.integers(-60, 60)))
-def test_merged_closures_close_what_their_parts_close(
+def test_merged_closures_equal_the_union_of_their_parts(
     parts: list[tuple[int, int]], opened: list[int]
 ) -> None:
     ranges = [(first, first + more) for first, more in parts]

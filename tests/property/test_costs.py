@@ -1,4 +1,4 @@
-"""Costs sum to their whole, whatever overlaps, is tried again, or runs while the clocks change."""
+"""Property tests for costs: totals add up despite overlaps, retries and DST changes."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from tests.kit.paid_runs import PaidRuns, Run, run
 ZONE = "Europe/Berlin"
 HOUR_US = 3_600_000_000
 FIRST = day_start(ZONE, day_at(find_zone(ZONE), 1_792_800_000_000_000))  # 24 October 2026
-"""The clocks go back in the following night."""
+"""Daylight saving time ends in the following night."""
 LAST = day_start(ZONE, day_at(find_zone(ZONE), FIRST) + 3)
 
 runs = st.builds(
@@ -43,34 +43,36 @@ def paid(past: PaidRuns, since: int, until: int) -> Ledger:
 
 @settings(max_examples=25, deadline=None)
 @given(st.lists(runs, max_size=12), st.booleans())
-def test_parts_sum_to_their_whole(found: list[Run], gone: bool) -> None:
+def test_cost_breakdowns_sum_to_the_total(found: list[Run], gone: bool) -> None:
     past = PaidRuns(found, attempts_gone=gone)
-    whole = paid(past, FIRST, LAST)
-    assert whole.runs.runs == len(found)
-    assert sum(whole.days.values()) == whole.total
-    assert sum(one.total for one in whole.by(lambda ran: ran.name).values()) == whole.runs.total
-    assert all(number >= 0 for sums in whole.jobs.values() for number in sums)
-    assert all(idle >= 0 for idle in whole.idle.values())
-    # Three machines were paid for 24 + 25 + 24 hours, whoever used them.
-    machines = sum(sums.machines for sums in whole.jobs.values())
-    assert machines + whole.idle["own"] == 73 * 3 * 10**14
+    costs = paid(past, FIRST, LAST)
+    assert costs.runs.runs == len(found)
+    assert sum(costs.days.values()) == costs.total
+    assert sum(group.total for group in costs.by(lambda ran: ran.name).values()) == costs.runs.total
+    assert all(number >= 0 for sums in costs.jobs.values() for number in sums)
+    assert all(idle >= 0 for idle in costs.idle.values())
+    # Three machines were billed for 24 + 25 + 24 hours, regardless of usage.
+    machines = sum(sums.machines for sums in costs.jobs.values())
+    assert machines + costs.idle["own"] == 73 * 3 * 10**14
 
 
 @settings(max_examples=15, deadline=None)
 @given(st.lists(runs, max_size=12))
-def test_days_sum_to_what_they_cost_together(found: list[Run]) -> None:
+def test_daily_costs_sum_to_the_cost_of_the_period(found: list[Run]) -> None:
     past = PaidRuns(found)
     today = day_at(find_zone(ZONE), FIRST)
     edges = [day_start(ZONE, today + number) for number in range(4)]
-    days = [paid(past, *edges[place : place + 2]).total for place in range(3)]
+    days = [paid(past, *edges[index : index + 2]).total for index in range(3)]
     assert sum(days) == paid(past, FIRST, LAST).total
 
 
 @given(st.lists(st.integers(-(10**20), 10**20)), st.sampled_from([CENT, MICRODOLLAR]))
-def test_what_people_see_sums_to_the_cent(parts: list[int], unit: int) -> None:
+def test_rounded_amounts_sum_to_the_rounded_total(parts: list[int], unit: int) -> None:
     units = round_preserving_sum(parts, unit)
     assert sum(units) == (2 * sum(parts) + unit) // (2 * unit)
-    assert all(abs(one * unit - part) < unit for one, part in zip(units, parts, strict=True))
-    again = round_preserving_sum(parts, unit, sum(units))
-    assert again == units
+    assert all(
+        abs(rounded * unit - part) < unit for rounded, part in zip(units, parts, strict=True)
+    )
+    repeated = round_preserving_sum(parts, unit, sum(units))
+    assert repeated == units
     assert len(in_dollars(parts, unit)) == len(parts)

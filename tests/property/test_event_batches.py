@@ -1,4 +1,4 @@
-"""Events in batches, on a clock that only the tests move, whenever the leader looks."""
+"""Property tests for event batching, with a fake clock and arbitrary leader polling."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ DAY = 86_400_000_000
 
 
 class Step(NamedTuple):
-    """After `wait` an event comes, again if it came before; then the leader may look, or change."""
+    """An event, possibly a duplicate, sent after `wait`; then an optional poll or restart."""
 
     wait: int
     key: str
@@ -51,7 +51,7 @@ STEPS = st.lists(
 
 
 class Cluster:
-    """A log, and a leader that starts what is due when it is told to."""
+    """A log, and a leader that starts due batches when the test calls `look`."""
 
     def __init__(self, intake: Intake):
         self.log = Log().with_jobs(new_job("a", DAY, concurrency="allow"))
@@ -60,7 +60,7 @@ class Cluster:
         self.log.ok(ApplyResources(save=(draft,)))
         self.intake = intake
         self.sent: dict[int, tuple[int, str]] = {}
-        """When each event came first, and its key."""
+        """First arrival time and key of each event."""
 
     def send(self, step: Step) -> None:
         self.log.now += step.wait
@@ -75,28 +75,28 @@ class Cluster:
         view = View(self.log.state, threading.Lock())
         due = DueBatches(view)
         due.rebuild()
-        found = prepare_batches(view, due.take(self.log.now), self.log.now)
-        self.log.ok(StartBatches(epoch=self.log.state.epoch, batches=found))
+        batches = prepare_batches(view, due.take(self.log.now), self.log.now)
+        self.log.ok(StartBatches(epoch=self.log.state.epoch, batches=batches))
 
     def restart(self) -> None:
         self.log.state = decode_state(encode_state(self.log.state))
 
     def runs(self) -> dict[str, list[EventBatch]]:
-        """The batches that started a run, by their keys, as they were when it did."""
+        """Return the batches that started a run, by key, as they were at that moment."""
         last: dict[str, EventBatch] = {}
-        found: defaultdict[str, list[EventBatch]] = defaultdict(list)
+        by_key: defaultdict[str, list[EventBatch]] = defaultdict(list)
         for committed in self.log.committed:
             for event in committed.events:
                 if isinstance(event, EventsTaken):
                     last[event.batch.id] = event.batch
                 elif isinstance(event, ExecutionAdded):
                     batch = last.pop(event.execution.id)
-                    found[batch.place.rpartition(" ")[2]].append(batch)
-        return found
+                    by_key[batch.place.rpartition(" ")[2]].append(batch)
+        return by_key
 
 
 def played(intake: Intake, steps: list[Step]) -> tuple[Cluster, dict[str, list[list[int]]]]:
-    """What came of the steps: by key, the numbers of the events that started each run."""
+    """Play the steps and return the cluster and, by key, the event numbers of each run."""
     cluster = Cluster(intake)
     for step in steps:
         cluster.send(step)
@@ -108,7 +108,10 @@ def played(intake: Intake, steps: list[Step]) -> tuple[Cluster, dict[str, list[l
         cluster.log.now += 1_000
         cluster.look()
     runs = cluster.runs()
-    events = {key: [[*map(json.loads, one.events)] for one in own] for key, own in runs.items()}
+    events = {
+        key: [[*map(json.loads, batch.events)] for batch in batches]
+        for key, batches in runs.items()
+    }
     return cluster, events
 
 
@@ -128,11 +131,11 @@ SETTINGS = st.builds(
 
 @settings(max_examples=150, deadline=None)
 @given(intake=SETTINGS, steps=STEPS)
-def test_each_event_is_in_one_run_with_others_of_its_key(intake: Intake, steps: list[Step]) -> None:
+def test_each_event_is_in_exactly_one_run_for_its_key(intake: Intake, steps: list[Step]) -> None:
     cluster, runs = played(intake, steps)
     for key in "ab":
-        came = [number for number, (_, own) in cluster.sent.items() if own == key]
-        assert sorted(number for run in runs.get(key, []) for number in run) == sorted(came)
+        numbers = [number for number, (_, event_key) in cluster.sent.items() if event_key == key]
+        assert sorted(number for run in runs.get(key, []) for number in run) == sorted(numbers)
     for batches in cluster.runs().values():
         for batch in batches:
             assert len(batch.events) <= intake.size
@@ -147,13 +150,13 @@ def test_each_event_is_in_one_run_with_others_of_its_key(intake: Intake, steps: 
 
 @settings(max_examples=100, deadline=None)
 @given(steps=STEPS)
-def test_a_debounced_run_has_all_that_came_with_shorter_breaks(steps: list[Step]) -> None:
+def test_debouncing_groups_events_separated_by_short_gaps(steps: list[Step]) -> None:
     cluster, runs = played(Intake(TRIGGER, "job_a", debounce_us=5), steps)
     for key in "ab":
         expected: list[list[int]] = []
         before = None
-        for number, (at, own) in cluster.sent.items():
-            if own != key:
+        for number, (at, event_key) in cluster.sent.items():
+            if event_key != key:
                 continue
             if before is None or at - before >= 5:
                 expected.append([])
@@ -163,23 +166,23 @@ def test_a_debounced_run_has_all_that_came_with_shorter_breaks(steps: list[Step]
 
 
 class Came(NamedTuple):
-    """After `wait` an event comes that may be these steps, or calls the sequence off."""
+    """An event sent after `wait`. `fits` has a bit per matching step, and one to cancel."""
 
     wait: int
     fits: int
 
 
 def expected(came: list[Came], steps: int, within: int, *, waits: bool) -> list[int]:
-    """By trying all that came since the last match: the events that complete a sequence."""
-    found: list[int] = []
+    """Return the events that complete a sequence, by brute force since the last match."""
+    matches: list[int] = []
     at, since, pending = 0, 0, 0
     moments: list[int] = []
-    for number, one in enumerate(came):
-        at += one.wait
+    for number, arrival in enumerate(came):
+        at += arrival.wait
         moments.append(at)
-        if one.fits >> steps:
+        if arrival.fits >> steps:
             if at < pending:
-                found.pop()
+                matches.pop()
             since, pending = number + 1, 0
             continue
         if at < pending:
@@ -194,10 +197,10 @@ def expected(came: list[Came], steps: int, within: int, *, waits: bool) -> list[
                     for tried in combinations(range(since, number), steps - 1)
                     if all(came[p].fits >> s & 1 for s, p in enumerate((*tried, number)))
                 )
-                found.append(number)
+                matches.append(number)
                 since, pending = number + 1, first + within if waits else 0
                 break
-    return found
+    return matches
 
 
 @settings(max_examples=200, deadline=None)
@@ -206,25 +209,25 @@ def expected(came: list[Came], steps: int, within: int, *, waits: bool) -> list[
     waits=st.booleans(),
     came=st.lists(st.builds(Came, wait=st.integers(0, 4), fits=st.integers(1, 15)), max_size=12),
 )
-def test_a_sequence_starts_a_run_whenever_one_is_complete(
-    steps: int, waits: bool, came: list[Came]
-) -> None:
-    own = [
-        one._replace(fits=one.fits & ((2 << steps) - 1 if waits else (1 << steps) - 1))
-        for one in came
+def test_every_completed_sequence_starts_a_run(steps: int, waits: bool, came: list[Came]) -> None:
+    arrivals = [
+        arrival._replace(fits=arrival.fits & ((2 << steps) - 1 if waits else (1 << steps) - 1))
+        for arrival in came
     ]
-    own = [one for one in own if one.fits]
+    arrivals = [arrival for arrival in arrivals if arrival.fits]
     cluster = Cluster(Intake(TRIGGER, "job_a", within_us=8, steps=steps, waits=waits))
-    for number, one in enumerate(own):
-        cluster.log.now += one.wait
+    for number, arrival in enumerate(arrivals):
+        cluster.log.now += arrival.wait
         mark = event_mark(TRIGGER, 0, "", str(number))
         run = started_execution_id("job_a", mark)
-        event = TakenEvent(0, mark, run, "", json.dumps(number), one.fits)
+        event = TakenEvent(0, mark, run, "", json.dumps(number), arrival.fits)
         cluster.log.ok(TakeEvents(intakes=(cluster.intake,), events=(event, event)))
         cluster.restart()
         cluster.look()
     cluster.log.now += 100
     cluster.look()
     runs = [batch for batches in cluster.runs().values() for batch in batches]
-    assert [json.loads(batch.events[-1]) for batch in runs] == expected(own, steps, 8, waits=waits)
+    assert [json.loads(batch.events[-1]) for batch in runs] == expected(
+        arrivals, steps, 8, waits=waits
+    )
     assert all(len(batch.events) == steps for batch in runs)

@@ -1,4 +1,4 @@
-"""Where a URL leads is what libcurl reads in it: no spelling takes a secret elsewhere."""
+"""Tests that URLs are parsed as libcurl does, so no spelling can misdirect a secret."""
 
 from __future__ import annotations
 
@@ -23,13 +23,13 @@ from engine.model.credentials.hosts import (
 from engine.model.validation.urls import sendable_url
 
 HOST, PORT, WITH_PORT, AS_SENT = 5, 6, 1, (1 << 3) | (1 << 9)
-"""Parts and flags of libcurl's own reader of URLs; the last are those of its transfers."""
+"""Parts and flags of libcurl's URL parser. `AS_SENT` has the flags that transfers use."""
 
 
 def library() -> ctypes.CDLL:
     beside = Path(pycurl.__file__).parent.parent / "pycurl.libs"
-    found = next(map(str, beside.glob("libcurl*")), None) or ctypes.util.find_library("curl")
-    loaded = ctypes.CDLL(found)
+    path = next(map(str, beside.glob("libcurl*")), None) or ctypes.util.find_library("curl")
+    loaded = ctypes.CDLL(path)
     loaded.curl_url.restype = ctypes.c_void_p
     return loaded
 
@@ -38,24 +38,24 @@ CURL = library()
 
 
 def as_sent(url: str) -> HostPort | None:
-    """Where libcurl would connect to; None where it refuses."""
+    """Return the host and port that libcurl connects to, or None if it rejects the URL."""
     handle = ctypes.c_void_p(CURL.curl_url())
     try:
         if CURL.curl_url_set(handle, 0, url.encode(), AS_SENT):
             return None
-        found = []
+        parts = []
         for part in (HOST, PORT):
             text = ctypes.c_char_p()
             assert not CURL.curl_url_get(handle, part, ctypes.byref(text), WITH_PORT)
-            found.append((text.value or b"").decode())
+            parts.append((text.value or b"").decode())
             CURL.curl_free(text)
-        return HostPort(found[0], int(found[1]))
+        return HostPort(parts[0], int(parts[1]))
     finally:
         CURL.curl_url_cleanup(handle)
 
 
 def plain(host: str) -> str:
-    """The same for all spellings of an address, by another reader than ours."""
+    """Normalize a host without using the parser under test."""
     name = host.strip("[]").lower().removesuffix(".")
     with contextlib.suppress(ValueError):
         return str(ip_address(name))
@@ -87,10 +87,10 @@ urls = st.builds(
 @example("https://api.example.com#@other.test/")
 @example("https://other.test?@api.example.com/")
 @example("https://api.example.com%2F@other.test/")
-def test_what_has_a_place_goes_there(url: str) -> None:
-    place = host_port_of(url)
-    if place is not None and (sent := as_sent(sendable_url(url))) is not None:
-        assert (plain(sent.host), sent.port) == (plain(place.host), place.port)
+def test_the_parsed_host_and_port_match_libcurl(url: str) -> None:
+    parsed = host_port_of(url)
+    if parsed is not None and (sent := as_sent(sendable_url(url))) is not None:
+        assert (plain(sent.host), sent.port) == (plain(parsed.host), parsed.port)
 
 
 @pytest.mark.parametrize(
@@ -114,7 +114,9 @@ def test_what_has_a_place_goes_there(url: str) -> None:
         (["other.test", "10.0.0.1:8443"], "https://10.0.0.1:8443/", True),
     ],
 )
-def test_a_secret_goes_to_its_hosts_only(hosts: list[str], url: str, is_sent: bool) -> None:
+def test_a_secret_is_sent_only_to_its_allowed_hosts(
+    hosts: list[str], url: str, is_sent: bool
+) -> None:
     assert (
         host_restriction_error([SecretHostRestriction("default/a", tuple(hosts))], url) == ""
     ) is is_sent
@@ -124,12 +126,12 @@ def test_a_secret_goes_to_its_hosts_only(hosts: list[str], url: str, is_sent: bo
     "text",
     ["", "*", "*.", "https://a.example", "a.example/x", "u@a.example", "*.10.0.0.1", "a b", "a:0"],
 )
-def test_what_is_no_host_is_refused(text: str) -> None:
+def test_invalid_hosts_are_rejected(text: str) -> None:
     with pytest.raises(ValueError, match="is not a valid host"):
         read_host(text)
 
 
 @given(st.text(max_size=20))
-def test_any_text_is_a_host_or_refused(text: str) -> None:
+def test_any_text_parses_as_a_host_or_raises_value_error(text: str) -> None:
     with contextlib.suppress(ValueError):
         read_host(text)

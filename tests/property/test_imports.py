@@ -1,4 +1,4 @@
-"""Laws of the import: whoever proposes, in whatever batches, no execution comes twice."""
+"""Property tests for history imports: no proposer or batching imports a run twice."""
 
 from __future__ import annotations
 
@@ -32,30 +32,32 @@ def _brought(committed: Committed) -> list[str]:
 
 
 @given(attempts)
-def test_proposers_that_look_too_early_are_refused_and_none_comes_twice(
+def test_stale_proposals_are_rejected_and_no_run_is_imported_twice(
     proposals: list[tuple[str, list[int], int]],
 ) -> None:
-    """Each proposer sees the history as it was `lag` entries ago, as on a node that is behind."""
+    """Each proposer sees the history as it was `lag` entries ago, like a lagging node."""
     state, log = State(), list[Committed]()
     for index, (label, numbers, lag) in enumerate(proposals, 1):
         seen = log[: max(0, len(log) - lag)]
         known = {identity for committed in seen for identity in _brought(committed)}
         fresh = [
-            one for one in (run(number, label=label) for number in numbers) if one.id not in known
+            candidate
+            for candidate in (run(number, label=label) for number in numbers)
+            if candidate.id not in known
         ]
         command = batch(label, *fresh, known_upto=len(seen))
         entry = Entry(at=SECOND, actor="alice", request_id=f"r{index}", command=command)
         committed = apply(state, index, entry)
         log.append(committed)
         if lag == 0 and fresh:
-            assert isinstance(committed.result, Accepted)  # who looked at all gets through
+            assert isinstance(committed.result, Accepted)  # an up-to-date proposer succeeds
     ids = [identity for committed in log for identity in _brought(committed)]
     assert len(ids) == len(set(ids))
 
 
 @given(attempts, st.data())
 @settings(max_examples=50)
-def test_two_nodes_write_equal_rows_one_of_them_from_a_snapshot(
+def test_a_node_restored_from_a_snapshot_writes_the_same_rows(
     proposals: list[tuple[str, list[int], int]], data: st.DataObject
 ) -> None:
     raws = [
@@ -73,15 +75,15 @@ def test_two_nodes_write_equal_rows_one_of_them_from_a_snapshot(
         for index, (label, numbers, lag) in enumerate(proposals, 1)
     ]
     cut = data.draw(st.integers(0, len(raws)))
-    whole, rest = (Replica(watermark=lambda: 0, on_gap=lambda *_: None) for _ in range(2))
-    mine, theirs = rowing.empty_rows(), rowing.empty_rows()
-    whole.subscribe(lambda committed: rowing.project(committed, mine) and None)
-    rest.subscribe(lambda committed: rowing.project(committed, theirs) and None)
+    replayed, restored = (Replica(watermark=lambda: 0, on_gap=lambda *_: None) for _ in range(2))
+    replayed_rows, restored_rows = rowing.empty_rows(), rowing.empty_rows()
+    replayed.subscribe(lambda committed: rowing.project(committed, replayed_rows) and None)
+    restored.subscribe(lambda committed: rowing.project(committed, restored_rows) and None)
     for index, raw in enumerate(raws[:cut], 1):
-        whole.apply(index, raw)
-    rest.restore(whole.snapshot(), cut)
+        replayed.apply(index, raw)
+    restored.restore(replayed.snapshot(), cut)
     for index, raw in enumerate(raws[cut:], cut + 1):
-        whole.apply(index, raw)
-        rest.apply(index, raw)
-    assert mine == theirs
-    assert whole.state_bytes() == rest.state_bytes()
+        replayed.apply(index, raw)
+        restored.apply(index, raw)
+    assert replayed_rows == restored_rows
+    assert replayed.state_bytes() == restored.state_bytes()

@@ -1,4 +1,4 @@
-"""Laws of the replicated machine: total, deterministic, and the same after a snapshot."""
+"""Property tests for the state machine: total, deterministic and snapshot-safe."""
 
 from __future__ import annotations
 
@@ -86,7 +86,7 @@ def _create(name: str, policy: str) -> CreateJobs:
 
 
 def _on(host: str) -> dict[str, Any]:
-    """The fields of a job that runs a command there."""
+    """Return the fields of a job that runs a command on `host`."""
     command = {"run": "true", "labels": {"host": host}}
     return {"webhook": None, "dispatch": {"type": "command", "command": command}}
 
@@ -276,7 +276,7 @@ def _replica() -> Replica:
 
 
 @given(entries)
-def test_an_entry_survives_its_own_encoding(entry: Entry) -> None:
+def test_an_entry_round_trips_through_its_encoding(entry: Entry) -> None:
     assert decode(encode(entry)) == entry
 
 
@@ -301,30 +301,34 @@ def test_no_sequence_of_entries_breaks_the_machine_or_its_invariants(log: list[E
         for runs in jobs.values()
         for run in runs
     ]
-    assert sorted(waiting) == sorted(one.id for one in state.executions.values() if one.wants)
+    assert sorted(waiting) == sorted(
+        execution.id for execution in state.executions.values() if execution.wants
+    )
 
 
 @given(st.lists(entries, max_size=30), st.data())
 @settings(max_examples=100)
-def test_a_snapshot_and_the_rest_equal_the_whole_log(log: list[Entry], data: st.DataObject) -> None:
+def test_a_snapshot_plus_the_log_tail_equals_a_full_replay(
+    log: list[Entry], data: st.DataObject
+) -> None:
     cut = data.draw(st.integers(0, len(log)))
-    whole, rest = _replica(), _replica()
+    replayed, restored = _replica(), _replica()
     facts: list[Any] = []
-    again: list[Any] = []
-    whole.subscribe(facts.append)
-    rest.subscribe(again.append)
+    restored_facts: list[Any] = []
+    replayed.subscribe(facts.append)
+    restored.subscribe(restored_facts.append)
     for index, entry in enumerate(log[:cut], 1):
-        whole.apply(index, encode(entry))
-    rest.restore(whole.snapshot(), cut)
+        replayed.apply(index, encode(entry))
+    restored.restore(replayed.snapshot(), cut)
     for index, entry in enumerate(log[cut:], cut + 1):
-        whole.apply(index, encode(entry))
-        rest.apply(index, encode(entry))
-    assert whole.state_bytes() == rest.state_bytes()
-    assert facts == again
+        replayed.apply(index, encode(entry))
+        restored.apply(index, encode(entry))
+    assert replayed.state_bytes() == restored.state_bytes()
+    assert facts == restored_facts
 
 
 @given(st.binary(max_size=200))
-def test_bytes_that_are_no_entry_are_refused_or_stop_the_node(raw: bytes) -> None:
+def test_arbitrary_bytes_are_rejected_or_stop_the_node(raw: bytes) -> None:
     try:
         result = _replica().apply(1, raw)
     except ChronosError:

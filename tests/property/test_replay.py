@@ -1,4 +1,4 @@
-"""Laws of walking through a recording, and of the language of its conditions."""
+"""Property tests for replay sessions and their expression language."""
 
 from __future__ import annotations
 
@@ -45,8 +45,8 @@ rows = st.fixed_dictionaries(
 
 @st.composite
 def recordings(draw: Any) -> Recording:
-    found = sorted(draw(st.lists(rows, max_size=25)), key=lambda row: row["attempt"])
-    return assemble({"id": "exe_a"}, [], found)
+    sorted_rows = sorted(draw(st.lists(rows, max_size=25)), key=lambda row: row["attempt"])
+    return assemble({"id": "exe_a"}, [], sorted_rows)
 
 
 breakpoints = st.sampled_from(
@@ -65,7 +65,7 @@ def sessions(draw: Any) -> Session:
     st.text(max_size=60) | st.lists(st.sampled_from(PIECES), max_size=25).map(" ".join),
     recordings(),
 )
-def test_any_text_is_an_expression_or_a_fault_with_its_place(
+def test_any_text_is_an_expression_or_an_error_with_a_position(
     text: str, recording: Recording
 ) -> None:
     try:
@@ -90,37 +90,37 @@ def _plain(value: Any) -> Any:
 
 
 @given(st.text(max_size=40))
-def test_any_text_is_a_breakpoint_or_a_fault(text: str) -> None:
+def test_any_text_is_a_breakpoint_or_a_validation_error(text: str) -> None:
     try:
         parse_breakpoint(text)
     except InvalidDocument as refused:
-        faults = refused.problems
+        problems = refused.problems
     else:
         return
-    assert faults
+    assert problems
 
 
 @given(sessions())
-def test_back_after_forward_is_where_one_was(session: Session) -> None:
+def test_stepping_back_undoes_stepping_forward(session: Session) -> None:
     assume(session.cursor < len(session.recording))
-    again = session.forward().back()
-    assert again == session
-    assert again.document() == session.document()
+    returned = session.forward().back()
+    assert returned == session
+    assert returned.document() == session.document()
 
 
 @given(sessions(), st.data())
-def test_a_jump_sees_what_walking_there_sees(session: Session, data: st.DataObject) -> None:
-    there = data.draw(st.integers(0, len(session.recording)))
+def test_jumping_to_a_step_equals_stepping_to_it(session: Session, data: st.DataObject) -> None:
+    cursor = data.draw(st.integers(0, len(session.recording)))
     walked = session.restart()
     state = EMPTY
-    for step in session.recording.steps[:there]:
+    for step in session.recording.steps[:cursor]:
         walked, state = walked.forward(), evolve(state, step)
-    assert session.go_to(there) == walked
-    assert session.go_to(there).state == state
+    assert session.go_to(cursor) == walked
+    assert session.go_to(cursor).state == state
 
 
 @given(sessions())
-def test_continuing_is_what_playing_comes_to(session: Session) -> None:
+def test_continuing_stops_where_playing_stops(session: Session) -> None:
     playing = session.play()
     while playing.status is Status.RUNNING:
         playing = playing.forward()
@@ -128,11 +128,11 @@ def test_continuing_is_what_playing_comes_to(session: Session) -> None:
 
 
 @given(sessions())
-def test_a_session_survives_its_export(session: Session) -> None:
+def test_a_session_round_trips_through_export(session: Session) -> None:
     document = json.loads(json.dumps(session_document(session)))
-    again = read_session(document)
-    assert session_document(again) == document
-    assert again.document() == session.document()
+    imported = read_session(document)
+    assert session_document(imported) == document
+    assert imported.document() == session.document()
 
 
 @given(recordings())
@@ -142,9 +142,9 @@ def test_a_recording_does_not_differ_from_itself(recording: Recording) -> None:
 
 @given(recordings(), recordings())
 def test_a_comparison_shows_every_step_once_and_in_order(left: Recording, right: Recording) -> None:
-    found = compare(left, right)
+    comparison = compare(left, right)
     for side, recording in (("left", left), ("right", right)):
-        shown = [step for row in found.rows if (step := getattr(row, side)) is not None]
+        shown = [step for row in comparison.rows if (step := getattr(row, side)) is not None]
         assert shown == list(recording.steps)
-    assert (found.first is None) == all(row.is_same for row in found.rows)
-    json.dumps(found.document())
+    assert (comparison.first is None) == all(row.is_same for row in comparison.rows)
+    json.dumps(comparison.document())

@@ -1,4 +1,4 @@
-"""Laws of what is sent to targets and read from them: no URL and no answer can break a run."""
+"""Property tests for HTTP targets: no URL and no response can crash a run."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ headers = st.dictionaries(
 
 
 @given(letters, letters)
-def test_a_url_says_the_same_in_ascii(path: str, query: str) -> None:
+def test_ascii_encoding_preserves_a_url(path: str, query: str) -> None:
     url = f"http://bücher.example/{path}?{query}"
     sent = sendable_url(url)
     assert sent.isascii()
@@ -41,7 +41,7 @@ def test_a_url_says_the_same_in_ascii(path: str, query: str) -> None:
 
 
 @given(st.text())
-def test_a_host_can_be_sent_or_is_refused(host: str) -> None:
+def test_a_host_is_encoded_as_ascii_or_rejected(host: str) -> None:
     with contextlib.suppress(ValueError):
         assert sendable_url(f"http://{host}/").isascii()
 
@@ -49,7 +49,7 @@ def test_a_host_can_be_sent_or_is_refused(host: str) -> None:
 @given(headers, st.binary(max_size=200))
 @example({"Content-Type": "text/plain; charset=unicode_escape"}, b"\\ud800")
 @example({"Content-Encoding": "\x00"}, b"\x00")
-def test_every_answer_can_be_written_down(given_headers: dict[str, str], body: bytes) -> None:
+def test_any_response_can_be_stored(given_headers: dict[str, str], body: bytes) -> None:
     notes = parse_response_metadata(given_headers)
     text = response_text(body, notes, 100)
     assert "\x00" not in text

@@ -1,4 +1,4 @@
-"""What holds for any schedule, instant and zone, and agreement with slower, plainer answers."""
+"""Property tests for schedules in any time zone, against simple reference models."""
 
 from __future__ import annotations
 
@@ -28,14 +28,14 @@ ZONES = (
     *("America/Santiago", "Africa/Casablanca", "Asia/Kathmandu", "Pacific/Apia", "Asia/Tehran"),
 )
 GAPS_AT_MIDNIGHT = {"Africa/Casablanca", "America/Havana", "America/Santiago", "Asia/Tehran"}
-LOSES_FIRES = {"Australia/Lord_Howe", "Pacific/Apia"}  # after half an hour, over a skipped day
+LOSES_FIRES = {"Australia/Lord_Howe", "Pacific/Apia"}  # half-hour change; skipped day
 PEER_ZONES = tuple(zone for zone in ZONES if zone not in LOSES_FIRES)
 CHANGING = tuple(zone for zone in PEER_ZONES if zone not in ("UTC", "Asia/Kathmandu"))
 EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 
 
 def fixed(low: int, high: int) -> st.SearchStrategy[str]:
-    """What a field says that does not begin with a star."""
+    """Return a strategy for cron fields that do not start with `*`."""
     value = st.integers(low, high)
     span = st.tuples(value, value).map(lambda pair: f"{min(pair)}-{max(pair)}")
     stepped = st.tuples(span, st.integers(1, high)).map(lambda pair: f"{pair[0]}/{pair[1]}")
@@ -78,7 +78,7 @@ def test_the_next_fire_is_later_and_nothing_lies_between(text: str, zone: str, n
 
 @given(EXPRESSIONS | PERIODS, st.sampled_from(ZONES), INSTANTS, st.integers(0, 40 * DAY_US))
 @settings(max_examples=60)
-def test_between_is_next_over_and_over(text: str, zone: str, start: int, length: int) -> None:
+def test_between_equals_repeated_next_after(text: str, zone: str, start: int, length: int) -> None:
     schedule = schedule_or_reject(text, zone)
     expected: list[int] = []
     fire = schedule.next_after(start)
@@ -90,7 +90,9 @@ def test_between_is_next_over_and_over(text: str, zone: str, start: int, length:
 
 @given(EXPRESSIONS, st.sampled_from(CHANGING), st.integers(0, 10_000), st.integers(0, 3 * DAY_US))
 @settings(max_examples=200)
-def test_a_count_is_the_number_of_fires(text: str, zone: str, number: int, before: int) -> None:
+def test_count_equals_the_number_of_fire_times(
+    text: str, zone: str, number: int, before: int
+) -> None:
     schedule = schedule_or_reject(text, zone)
     assert isinstance(schedule, Cron)
     changes = find_zone(zone).table.starts[1:-1]
@@ -102,7 +104,7 @@ def test_a_count_is_the_number_of_fires(text: str, zone: str, number: int, befor
 
 
 def is_meant(terms: str, value: int, low: int, high: int) -> bool:
-    """The grammar once more, one value at a time."""
+    """Return whether a cron field matches a value. This is the reference implementation."""
     for term in terms.split(","):
         span, _, step = term.partition("/")
         first, _, last = span.partition("-")
@@ -129,7 +131,7 @@ def is_fire(parts: list[str], moment: datetime) -> bool:
 
 @given(FIVE, RECENT)
 @settings(max_examples=150)
-def test_a_walk_through_each_minute_in_utc_finds_the_same_fires(text: str, start: int) -> None:
+def test_fire_times_match_a_minute_by_minute_scan_in_utc(text: str, start: int) -> None:
     schedule = schedule_or_reject(text)
     parts = text.split()
     first = start // 60 * 60 + 60
@@ -138,8 +140,8 @@ def test_a_walk_through_each_minute_in_utc_finds_the_same_fires(text: str, start
         for instant in range(first, first + 2 * 86_400, 60)
         if is_fire(parts, EPOCH + timedelta(seconds=instant))
     ]
-    found = schedule.between(start * SECOND_US, (first + 2 * 86_400 - 60) * SECOND_US)
-    assert [fire // SECOND_US for fire in found] == walked
+    fires = schedule.between(start * SECOND_US, (first + 2 * 86_400 - 60) * SECOND_US)
+    assert [fire // SECOND_US for fire in fires] == walked
 
 
 @given(FIVE, st.sampled_from(PEER_ZONES), RECENT)
@@ -162,12 +164,13 @@ def test_cronsim_agrees_around_each_change_of_offset(
 
 def assert_agrees_with_cronsim(text: str, zone: str, start: int) -> None:
     schedule = schedule_or_reject(text, zone)
-    # cronsim takes a step over a range of one value for a-max/n.
+    # cronsim treats a step over a single-value range as a-max/n.
     assume(not re.search(r"(?:^| )(\d+)-\1/", text))
-    # It loses or invents fires of a wildcard job where a gap begins at midnight.
+    # cronsim drops or adds fire times of a wildcard job if a gap starts at midnight.
     is_wildcard = "*" in {part[0] for part in text.split()[:2]}
     assume(not (is_wildcard and zone in GAPS_AT_MIDNIGHT))
-    # Started in the second pass of a repeated hour it does not know what ran in the first.
+    # If it starts in the second pass of a repeated hour, cronsim does not know what ran in the
+    # first.
     assume(datetime.fromtimestamp(start, ZoneInfo(zone)).fold == 0)
     try:
         peer = CronSim(text, datetime.fromtimestamp(start, ZoneInfo(zone)))
@@ -178,7 +181,7 @@ def assert_agrees_with_cronsim(text: str, zone: str, start: int) -> None:
         try:
             expected = next(peer)
         except StopIteration:
-            return  # it gives up where the next fire is years away
+            return  # cronsim gives up if the next fire time is years away
         assert fire is not None
         fire = schedule.next_after(fire)
         assert fire is not None
@@ -198,13 +201,13 @@ def test_a_fixed_time_job_runs_each_wall_time_at_most_once(text: str, zone: str,
     FIVE | PERIODS,
     st.sampled_from(ZONES),
     INSTANTS,
-    st.integers(0, DAY_US),  # a period of a second stays below the limit of between
+    st.integers(0, DAY_US),  # keeps a 1 s period below the limit of `between`
     st.sampled_from(get_args(MisfirePolicy)),
     st.integers(1, 5),
     st.integers(0, 300 * SECOND_US),
 )
 @settings(max_examples=100)
-def test_each_fire_of_a_gap_is_run_or_skipped(
+def test_each_missed_fire_time_is_run_or_skipped(
     text: str, zone: str, start: int, length: int, policy: MisfirePolicy, limit: int, grace_us: int
 ) -> None:
     schedule = schedule_or_reject(text, zone)
@@ -234,10 +237,10 @@ PLACED = st.builds(
 NEAR = st.tuples(st.integers(0, 10_000), st.integers(-2 * DAY_US, 2 * DAY_US))
 
 
-def near_a_change(zone: str, place: tuple[int, int]) -> int:
-    """An instant within two days of some change of the zone's offset, if it has any."""
+def near_a_change(zone: str, position: tuple[int, int]) -> int:
+    """Return an instant within two days of one of the zone's offset changes, if any."""
     changes = find_zone(zone).table.starts[1:-1] or (1_800_000_000,)
-    return changes[place[0] % len(changes)] * SECOND_US + place[1]
+    return changes[position[0] % len(changes)] * SECOND_US + position[1]
 
 
 def meant_or_reject(timing: Timing, key: str = "job_1") -> Schedule:
@@ -267,7 +270,7 @@ def test_previous_is_the_inverse_of_next(timing: Timing, place: tuple[int, int])
 
 @given(PLACED, NEAR, st.integers(0, 3 * DAY_US))
 @settings(max_examples=200)
-def test_a_count_is_the_number_of_fires_under_every_policy(
+def test_count_equals_the_number_of_fire_times_under_every_dst_policy(
     timing: Timing, place: tuple[int, int], length: int
 ) -> None:
     schedule = meant_or_reject(timing)
@@ -281,7 +284,7 @@ def test_a_count_is_the_number_of_fires_under_every_policy(
 @pytest.mark.slow
 @given(FIVE | FIXED, st.sampled_from(CHANGING), NEAR, st.sampled_from(["skip", "shift", "both"]))
 @settings(max_examples=400)
-def test_a_walk_through_each_minute_of_a_zone_finds_the_same_fires(
+def test_fire_times_match_a_minute_by_minute_scan_in_any_zone(
     text: str, zone: str, place: tuple[int, int], policy: str
 ) -> None:
     assume(all(change % 60 == 0 for change in find_zone(zone).table.starts[1:-1]))
@@ -289,38 +292,38 @@ def test_a_walk_through_each_minute_of_a_zone_finds_the_same_fires(
     start = near_a_change(zone, place) // SECOND_US
     end = start + 86_400
     walked = sorted(at for at in walk(text, zone, start, policy) if start < at <= end)
-    found = schedule.between(start * SECOND_US, end * SECOND_US)
-    assert [fire // SECOND_US for fire in found] == walked
+    fires = schedule.between(start * SECOND_US, end * SECOND_US)
+    assert [fire // SECOND_US for fire in fires] == walked
 
 
 def walk(text: str, zone: str, start: int, policy: str) -> set[int]:
-    """The policies once more, told by `zoneinfo` for each minute that a wall clock could show."""
+    """Return reference fire times by applying the DST policy to every wall-clock minute."""
     parts, info, fires = text.split(), ZoneInfo(zone), set()
     first = datetime.fromtimestamp(start // 60 * 60, UTC).replace(tzinfo=None)
     for minute in range(-26 * 60, 50 * 60):
         wall = first + timedelta(minutes=minute)
         if not is_fire(parts, wall):
             continue
-        once, again = (wall.replace(tzinfo=info, fold=fold) for fold in (0, 1))
+        once, repeated = (wall.replace(tzinfo=info, fold=fold) for fold in (0, 1))
         exists = once.astimezone(UTC).astimezone(info).replace(tzinfo=None) == wall
-        # Of a time that does not exist, `zoneinfo` takes the offset before the gap.
+        # For a nonexistent time, `zoneinfo` uses the offset before the gap.
         if exists or policy == "shift":
             fires.add(int(once.timestamp()))
         if exists and policy == "both":
-            fires.add(int(again.timestamp()))
+            fires.add(int(repeated.timestamp()))
     return fires
 
 
 @given(EXPRESSIONS | PERIODS)
 def test_whatever_parses_can_be_explained(text: str) -> None:
     schedule_or_reject(text)
-    words = explain(Timing(text=text))
-    assert words[0].isupper()
-    assert "  " not in words
+    explanation = explain(Timing(text=text))
+    assert explanation[0].isupper()
+    assert "  " not in explanation
 
 
 @given(st.text(max_size=40) | st.text("0123456789*/-,LWH#?@ ", max_size=20))
-def test_any_text_is_a_schedule_or_a_named_fault(text: str) -> None:
+def test_any_text_is_a_schedule_or_an_error_for_the_schedule_field(text: str) -> None:
     try:
         parse_schedule(text)
     except InvalidDocument as error:
@@ -332,13 +335,13 @@ def test_any_text_is_a_schedule_or_a_named_fault(text: str) -> None:
 
 
 @given(st.text(min_size=1), st.sampled_from(["H H * * *", "H/15 * H * H", "H(0-9) 2 * * *"]))
-def test_a_spread_value_depends_on_the_key_alone(key: str, text: str) -> None:
-    first, again = parse_schedule(text, "UTC", key), parse_schedule(text, "UTC", key)
-    assert first.between(0, 30 * DAY_US) == again.between(0, 30 * DAY_US)
+def test_a_hashed_field_depends_only_on_the_key(key: str, text: str) -> None:
+    first, second = parse_schedule(text, "UTC", key), parse_schedule(text, "UTC", key)
+    assert first.between(0, 30 * DAY_US) == second.between(0, 30 * DAY_US)
 
 
 @given(st.integers(0, 3_000_000_000 * SECOND_US))
-def test_a_formatted_duration_reads_back(duration_us: int) -> None:
+def test_a_duration_round_trips_through_formatting(duration_us: int) -> None:
     assert parse_duration(format_duration(duration_us)) == duration_us
 
 
@@ -348,7 +351,7 @@ ALL_ZONES = sorted(available_timezones() - {"localtime", "posixrules", "Factory"
 @pytest.mark.slow
 @pytest.mark.parametrize("dst", list(DstPolicy))
 def test_previous_is_the_inverse_of_next_at_changes_of_every_zone(dst: DstPolicy) -> None:
-    """The last changes of each zone, and the largest: half an hour, at midnight, a whole day."""
+    """Covers each zone's latest and largest changes: half an hour, midnight, a whole day."""
     texts = ("30 2 * * *", "*/20 0-3 * * *", "0 0 * * *", "59 23 28-31 * *")
     for zone in ALL_ZONES:
         table = find_zone(zone).table

@@ -1,4 +1,4 @@
-"""Laws of the three-way difference, and of filling a template and reading it back."""
+"""Property tests for three-way template merges, rendering and value recovery."""
 
 from __future__ import annotations
 
@@ -24,14 +24,14 @@ documents = st.dictionaries(
 
 
 @given(documents, documents)
-def test_where_the_template_stands_still_the_job_stays_as_it_is(base: Any, mine: Any) -> None:
+def test_an_unchanged_template_leaves_the_job_unchanged(base: Any, mine: Any) -> None:
     merged, changes = merge(base, mine, base)
     assert merged == mine
     assert {change.kind for change in changes} <= {"kept"}
 
 
 @given(documents, documents)
-def test_where_nobody_edited_the_new_version_comes_whole(base: Any, theirs: Any) -> None:
+def test_an_unedited_job_takes_the_whole_new_version(base: Any, theirs: Any) -> None:
     merged, changes = merge(base, base, theirs)
     assert merged == theirs
     assert {change.kind for change in changes} <= {"updated"}
@@ -45,36 +45,32 @@ def test_the_same_change_on_both_sides_is_no_conflict(base: Any, both: Any) -> N
 
 
 @given(documents, documents, documents)
-def test_conflicts_are_the_same_whoever_looks(base: Any, mine: Any, theirs: Any) -> None:
-    def conflicts(one: Any, other: Any) -> set[str]:
-        return {change.field for change in merge(base, one, other)[1] if change.kind == "conflict"}
+def test_conflicts_are_symmetric(base: Any, mine: Any, theirs: Any) -> None:
+    def conflicts(left: Any, right: Any) -> set[str]:
+        return {change.field for change in merge(base, left, right)[1] if change.kind == "conflict"}
 
     assert conflicts(mine, theirs) == conflicts(theirs, mine)
 
 
 @given(documents, documents, documents)
-def test_an_upgrade_that_was_merged_has_nothing_left_to_merge(
-    base: Any, mine: Any, theirs: Any
-) -> None:
+def test_merging_an_upgrade_is_idempotent(base: Any, mine: Any, theirs: Any) -> None:
     merged, _ = merge(base, mine, theirs)
-    again, changes = merge(theirs, merged, theirs)
-    assert again == merged
+    remerged, changes = merge(theirs, merged, theirs)
+    assert remerged == merged
     assert not [change for change in changes if change.kind in ("updated", "conflict")]
 
 
 @given(documents, documents, documents)
-def test_no_edit_of_either_side_is_lost_unsaid(base: Any, mine: Any, theirs: Any) -> None:
+def test_every_edit_on_either_side_is_reported(base: Any, mine: Any, theirs: Any) -> None:
     merged, changes = merge(base, mine, theirs)
-    told = {change.field for change in changes}
+    reported = {change.field for change in changes}
     for key in {*base, *mine, *theirs}:
-        sides = [one.get(key, "absent") for one in (base, mine, theirs)]
+        sides = [document.get(key, "absent") for document in (base, mine, theirs)]
         if sides[0] == sides[1] == sides[2]:
             assert merged.get(key, "absent") == sides[0]
         else:
-            assert key in told or any(field.startswith(f"{key}.") for field in told)
+            assert key in reported or any(field.startswith(f"{key}.") for field in reported)
 
-
-# ---- filling ------------------------------------------------------------------------------------
 
 TEMPLATE: Template = parse_template(
     {
@@ -117,7 +113,7 @@ values = st.fixed_dictionaries(
 
 
 @given(values)
-def test_each_value_arrives_as_it_was_given(given_values: dict[str, Any]) -> None:
+def test_rendering_preserves_each_value(given_values: dict[str, Any]) -> None:
     webhook = render_template(TEMPLATE, validate_template_values(TEMPLATE, given_values))["webhook"]
     query = dict(parse_qsl(urlsplit(webhook["url"]).query))
     assert query == {"w": given_values["word"], "s": given_values["secret"]}
@@ -130,12 +126,12 @@ def test_each_value_arrives_as_it_was_given(given_values: dict[str, Any]) -> Non
 
 
 @given(values)
-def test_what_was_filled_can_be_read_back(given_values: dict[str, Any]) -> None:
+def test_values_can_be_recovered_from_a_rendered_template(given_values: dict[str, Any]) -> None:
     document = render_template(TEMPLATE, validate_template_values(TEMPLATE, given_values))
-    told = recover_values(TEMPLATE, document)
-    assert told["secret"] == given_values["secret"]
-    assert told["word"] == given_values["word"]
-    assert int(told["number"]) == given_values["number"]
+    recovered = recover_values(TEMPLATE, document)
+    assert recovered["secret"] == given_values["secret"]
+    assert recovered["word"] == given_values["word"]
+    assert int(recovered["number"]) == given_values["number"]
 
 
 @given(
@@ -147,7 +143,7 @@ def test_what_was_filled_can_be_read_back(given_values: dict[str, Any]) -> None:
         max_leaves=8,
     )
 )
-def test_nothing_that_is_written_breaks_the_parser(document: Any) -> None:
+def test_no_document_crashes_the_template_parser(document: Any) -> None:
     for sent in (document, {"variables": document, "job": document, "tags": document}):
         with contextlib.suppress(InvalidDocument):
             parse_template(sent)

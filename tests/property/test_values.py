@@ -1,4 +1,4 @@
-"""A destination receives exactly the values, and a secret only where the author put one."""
+"""Property tests for substitution: values arrive verbatim and cannot inject secrets."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ VALUES = st.lists(
     st.sampled_from(FRAGMENTS) | st.characters(categories=("L", "N", "P", "S")), max_size=5
 ).map("".join)
 PREFIXES = st.sampled_from(["", "$", "${", "${sec", "${secret:", "$(", "$(cat "])
-"""Text of the author that a value could complete."""
+"""Template text that a value could complete into a reference."""
 SEEDED = settings(max_examples=60, derandomize=True, deadline=None)
 
 

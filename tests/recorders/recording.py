@@ -1,4 +1,4 @@
-"""Writes and reads the recordings: gzip'd JSON lines that are the same bytes every time."""
+"""Reads and writes recordings as reproducible, gzip-compressed JSON Lines."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from typing import Any
 
 
 def write(path: Path, header: dict[str, str], rows: Iterable[dict[str, Any]]) -> int:
-    """Write the header and the rows; the number of rows."""
+    """Write the header and the rows, and return the number of rows."""
     count = 0
     with path.open("wb") as file, gzip.GzipFile("", "wb", 9, file, mtime=0) as packed:
         packed.write(_line(header))
@@ -21,7 +21,7 @@ def write(path: Path, header: dict[str, str], rows: Iterable[dict[str, Any]]) ->
 
 
 def expressions(path: Path) -> Iterator[str]:
-    """The distinct real expressions of a file with one object a line."""
+    """Yield the real-world expressions in a JSON Lines file."""
     with path.open(encoding="utf-8") as file:
         for line in file:
             yield json.loads(line)["expr"]

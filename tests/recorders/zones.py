@@ -1,4 +1,4 @@
-"""The offset changes of the zones in the package tzdata, and nothing of the system's own data."""
+"""Offset changes of the zones in the tzdata package. System zone data is not used."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ zoneinfo.reset_tzpath([FOLDER])
 
 
 class Change(NamedTuple):
-    """At this instant (Unix seconds) the offset goes from `before` to `after` (seconds)."""
+    """An offset change from `before` to `after` (seconds) at the Unix time `at`."""
 
     at: int
     before: int
@@ -41,13 +41,13 @@ def instant(year: int, month: int = 1, day: int = 1) -> int:
 
 
 def offset(zone: ZoneInfo, at: int) -> int:
-    there = datetime.fromtimestamp(at, zone).utcoffset()
-    assert there is not None
-    return int(there.total_seconds())
+    utc_offset = datetime.fromtimestamp(at, zone).utcoffset()
+    assert utc_offset is not None
+    return int(utc_offset.total_seconds())
 
 
 def changes(name: str, first_year: int, last_year: int) -> tuple[Change, ...]:
-    """Every change of the offset in these years; two that cancel within a day are not seen."""
+    """Return the offset changes in these years. Two that cancel within a day are missed."""
     content = (FOLDER / name).read_bytes()
     return _changes(hashlib.sha256(content).hexdigest(), name, first_year, last_year)
 
@@ -65,7 +65,7 @@ def _changes(content: str, name: str, first_year: int, last_year: int) -> tuple[
 def _search(name: str, first_year: int, last_year: int) -> tuple[Change, ...]:
     zone = ZoneInfo(name)
     at, end = instant(first_year), instant(last_year + 1)
-    found, before = [], offset(zone, at)
+    transitions, before = [], offset(zone, at)
     while at < end:
         if offset(zone, at + DAY) != before:
             low, high = at, at + DAY
@@ -73,24 +73,24 @@ def _search(name: str, first_year: int, last_year: int) -> tuple[Change, ...]:
                 middle = (low + high) // 2
                 low, high = (middle, high) if offset(zone, middle) == before else (low, middle)
             after = offset(zone, high)
-            found.append(Change(high, before, after))
+            transitions.append(Change(high, before, after))
             at, before = high, after
         else:
             at += DAY
-    return tuple(found)
+    return tuple(transitions)
 
 
 @functools.cache
 def unusual(change: Change) -> bool:
-    """Whether it is not of an hour, or midnight is skipped, repeated or its border."""
+    """Return whether a change is not one hour long, or touches or crosses midnight."""
     wall = {(change.at + change.before) % DAY, (change.at + change.after) % DAY}
     low = min(change.before, change.after) + change.at
     high = max(change.before, change.after) + change.at
     return abs(change.size) != 3600 or 0 in wall or low // DAY != high // DAY
 
 
-# Every kind of change of 2025 to 2027: an hour, half an hour, two hours; at midnight, at one, two,
-# three and in the afternoon UTC; both hemispheres; the zones that keep Ramadan.
+# Covers every kind of change from 2025 to 2027: an hour, half an hour and two hours; at midnight,
+# one, two, three and in the afternoon UTC; both hemispheres; and zones that change for Ramadan.
 PLACES = (
     *("Africa/Cairo", "Africa/Casablanca", "Africa/El_Aaiun", "America/Adak"),
     *("America/Anchorage", "America/Chicago", "America/Denver"),
@@ -107,5 +107,5 @@ AROUND = 26 * 3600
 
 
 def recent() -> list[tuple[str, Change]]:
-    """The changes of these places in 2025 to 2027."""
-    return [(place, change) for place in PLACES for change in changes(place, 2025, 2027)]
+    """Return the offset changes of the sample zones from 2025 to 2027."""
+    return [(zone, change) for zone in PLACES for change in changes(zone, 2025, 2027)]

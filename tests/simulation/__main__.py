@@ -1,6 +1,6 @@
-"""`python -m tests.simulation cluster --seeds 10000`: worlds, and what they break.
+"""`python -m tests.simulation cluster --seeds 10000`: run deterministic simulations.
 
-Each failure prints the line that repeats it. Exit code 1 where a promise was broken.
+Each failure prints the command that reproduces it. The exit code is 1 if an invariant was violated.
 """
 
 from __future__ import annotations
@@ -24,13 +24,13 @@ def main(arguments: list[str]) -> int:
     first, count = options.first, options.seeds
     if options.seed is not None:
         first, count = options.seed, 1
-    began, faults = time.monotonic(), 0
+    began, failures = time.monotonic(), 0
     seeds = range(first, first + count)
-    for seed, fault in broken_in_parallel(options.world, seeds, options.processes):
-        faults += 1
-        print(f"{fault}\nrepeat: {repeat(options.world, seed)}", flush=True)  # noqa: T201
-    print(f"{count} seeds, {faults} findings, {time.monotonic() - began:.0f} s")  # noqa: T201
-    return 1 if faults else 0
+    for seed, failure in broken_in_parallel(options.world, seeds, options.processes):
+        failures += 1
+        print(f"{failure}\nrepeat: {repeat(options.world, seed)}", flush=True)  # noqa: T201
+    print(f"{count} seeds, {failures} findings, {time.monotonic() - began:.0f} s")  # noqa: T201
+    return 1 if failures else 0
 
 
 if __name__ == "__main__":

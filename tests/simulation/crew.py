@@ -1,6 +1,6 @@
-"""Workers: the real program of one, killed at any line, on a way to the nodes that loses answers.
+"""Runs the real worker program with random kills and a lossy network.
 
-What is not real is the way itself, the disk, of which what was written is kept, and the commands.
+Only the network, the disk (which retains every write) and the commands are simulated.
 """
 
 from __future__ import annotations
@@ -26,12 +26,12 @@ if TYPE_CHECKING:
 LABELS = {"w1": {"host": "db1"}, "w2": {"host": "db1", "disk": "ssd"}, "w3": {"host": "web"}}
 WANTED = ({"host": "db1"}, {"host": "db1"}, {"disk": "ssd"}, {"host": "web"})
 LOST = 0.1
-"""So many requests, and so many answers, get lost in the storm."""
+"""Share of requests, and of responses, that are lost while faults are active."""
 ANSWER_S = 5.0
 
 
 class Disk:
-    """In the place of `Journal`: it outlives the process."""
+    """In-memory replacement for `Journal` that survives worker restarts."""
 
     def __init__(self) -> None:
         self._kept: dict[tuple[str, int], FinishedCommand] = {}
@@ -46,12 +46,12 @@ class Disk:
         self._kept[ended.execution_id, ended.attempt] = ended
 
     def delivered(self, results: list[FinishedCommand]) -> None:
-        for one in results:
-            self._kept.pop((one.execution_id, one.attempt), None)
+        for result in results:
+            self._kept.pop((result.execution_id, result.attempt), None)
 
 
 class Way:
-    """In the place of `Link`: calls the desk of some node."""
+    """Replacement for `Link` that calls the worker service of a random node."""
 
     def __init__(self, world: World, name: str):
         self._world, self._name = world, name
@@ -65,19 +65,19 @@ class Way:
             await asyncio.sleep(0.1)
             raise NoNodeAvailable("nobody answers")
         node = world.random.choice(up)
-        # Through JSON, as in life.
+        # Round-trip through JSON, as in production.
         sent = msgspec.json.encode(body)
         task = node.spawn(self._ask(node, method, path, sent), asked=True)
         done, _ = await asyncio.wait({task}, timeout=ANSWER_S + patience_s)
         if not done or task.cancelled() or self._is_lost():
             task.cancel()
             raise NoNodeAvailable("no answer came")
-        fault = task.exception()
-        if isinstance(fault, Refused):
-            field = fault.problems[0].field if fault.problems else ""
-            raise Denied(fault.code, fault.message, field)
-        if fault is not None:
-            raise NoNodeAvailable(str(fault))
+        error = task.exception()
+        if isinstance(error, Refused):
+            field = error.problems[0].field if error.problems else ""
+            raise Denied(error.code, error.message, field)
+        if error is not None:
+            raise NoNodeAvailable(str(error))
         return msgspec.json.decode(msgspec.json.encode(task.result()), type=answer)
 
     def _is_lost(self) -> bool:
@@ -86,15 +86,15 @@ class Way:
     async def _ask(self, node: SimNode, method: str, path: str, sent: bytes) -> Any:
         name = self._name
         if method == "PUT":
-            told = msgspec.json.decode(sent, type=Register)
+            registration = msgspec.json.decode(sent, type=Register)
             await node.gate.workers.register(
                 name,
-                session=told.session,
-                labels=told.labels,
-                version=told.version,
-                places=told.places,
+                session=registration.session,
+                labels=registration.labels,
+                version=registration.version,
+                places=registration.places,
                 actor=name,
-                request_id=f"{name}-{told.session}",
+                request_id=f"{name}-{registration.session}",
             )
             return {}
         if method == "DELETE":
@@ -107,19 +107,19 @@ class Way:
 
 
 class Crew:
-    """One worker, process after process."""
+    """One simulated worker across its restarts."""
 
     def __init__(self, world: World, name: str):
         self._world, self._name, self._disk = world, name, Disk()
 
     async def live(self) -> None:
-        """Be killed and begin anew in the storm; in the calm, work on."""
+        """Run the worker, killing and restarting it while faults are active."""
         world = self._world
         StrictSupervisor(world).activate()
         while True:
             program = WorkerProgram(
                 Settings(name=self._name, labels=LABELS[self._name], places=3),
-                Way(world, self._name),  # type: ignore[arg-type]  # what a worker uses of it
+                Way(world, self._name),  # type: ignore[arg-type]  # a partial fake
                 self._disk,  # type: ignore[arg-type]  # as above
                 world.group.nodes[0].clock,
                 self._run,
@@ -128,9 +128,9 @@ class Crew:
             life_s = world.random.uniform(0.2, 4.0) if world.hostile else 1e9
             await asyncio.wait({process}, timeout=life_s)
             if process.done() and not process.cancelled():
-                fault = process.exception()
-                if fault is not None and not isinstance(fault, ChronosError):
-                    world.fails(fault)
+                error = process.exception()
+                if error is not None and not isinstance(error, ChronosError):
+                    world.fails(error)
             process.cancel()
             with contextlib.suppress(BaseException):
                 await process
@@ -138,7 +138,7 @@ class Crew:
             await asyncio.sleep(world.random.uniform(0.01, 1.0))
 
     async def _run(self, order: Order, on_output: OnOutput, _lease: object) -> Ran:
-        """A command that goes as its job's mood says."""
+        """Simulate a command whose outcome depends on the job's `mood` tag."""
         world = self._world
         world.referee.runs_at(self._name, order.execution_id, order.attempt)
         job = world.some_view().job(order.job_id)

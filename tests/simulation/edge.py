@@ -1,9 +1,9 @@
-"""The log, and its edge: in one order within, as Raft promises, and hostile to whoever writes.
+"""A simulated Raft log: totally ordered, but with an unreliable proposal interface.
 
-A proposal may be lost, be late, be committed twice, or be committed after its proposer was told
-that nobody knows. Who leads is agreed on; who believes to lead is another matter: the one before
-may go on believing it for seconds, without a lease. That Raft itself keeps its promises on bad
-networks, disks and clocks is what `raft_sim` shows, with the real code.
+A proposal may be lost, delayed, committed twice, or committed after its proposer was told that the
+outcome is unknown. There is one agreed leader, but a deposed leader may believe for seconds that it
+still leads, without holding a lease. `raft_sim` tests the real Raft code against faulty networks,
+disks and clocks.
 """
 
 from __future__ import annotations
@@ -20,14 +20,14 @@ if TYPE_CHECKING:
     from tests.simulation.node import SimNode
 
 UNKNOWN_S = 2.0
-"""So long a proposer waits for an answer at the most; in life it is 5 s."""
+"""Longest time that a proposer waits for a result. In production it is 5 s."""
 DEAF_S = 3.0
-"""So long a deposed leader may believe that it leads."""
+"""Longest time for which a deposed leader may believe that it still leads."""
 
 
 @dataclass
 class Harm:
-    """How hostile the edge is: probabilities, and seconds; all zero in the calm."""
+    """Fault probabilities and delays in seconds. All are zero once faults have stopped."""
 
     lost: float = 0.0
     late: float = 0.0
@@ -38,7 +38,7 @@ class Harm:
 
 @dataclass
 class Group:
-    """The log that the nodes agree on, and who leads them."""
+    """The agreed log and its current leader."""
 
     loop: VirtualLoop
     random: random.Random
@@ -48,7 +48,7 @@ class Group:
     leader: SimNode | None = None
 
     def commit(self, raw: bytes) -> int:
-        """The index of a new entry; the nodes that are in touch will apply it."""
+        """Append an entry and return its index. Connected nodes apply it later."""
         self.log.append(raw)
         for node in self.nodes:
             node.stir()
@@ -61,18 +61,18 @@ class Group:
         return [node for node in self.nodes if node.up and node.linked]
 
     def elect(self, node: SimNode) -> None:
-        """A majority voted; whoever led before hears of it some time."""
+        """Make `node` the leader. The previous leader finds out after a delay."""
         former, self.leader = self.leader, node
         if former is not None and former is not node:
             deaf = self.random.uniform(0.0, DEAF_S) if self.harm.lost else 0.0
             former.hear("follower", deaf)
-        if node.believes:  # it has lost the role meanwhile, and hears that first, as it came
+        if node.believes:  # it lost the role in between, and must learn that first
             node.leadership.on_role("follower")
         node.hear("leader", self.random.uniform(0.005, 0.02))
 
 
 class Port:
-    """What a node's `RaftStore` takes for its Raft node. `close` it when the process dies."""
+    """Replaces the Raft node of a `RaftStore`. Call `close` when the process dies."""
 
     fault = ""
 
@@ -82,17 +82,17 @@ class Port:
         self._dead = False
 
     def close(self) -> None:
-        """Nobody is there any more who could be told."""
+        """Drop all pending callbacks, because the process is dead."""
         self._dead = True
         self._waiting.clear()
 
     def applied(self, index: int, result: object) -> None:
-        """This node applied the entry: its proposer is told, if it is this one."""
-        for answer in self._waiting.pop(index, ()):
-            answer(result)
+        """Pass an applied entry's result to its proposer, if it was proposed on this node."""
+        for callback in self._waiting.pop(index, ()):
+            callback(result)
 
     def propose(self, raw: bytes, done: Done) -> None:
-        """As `RaftNode.propose`, over the edge."""
+        """Propose an entry like `RaftNode.propose`, subject to injected faults."""
         if self._dead:
             return
         rng, harm, loop = self._group.random, self._group.harm, self._group.loop
@@ -104,8 +104,8 @@ class Port:
                 done(result, failure)
 
         if not self._node.linked or self._group.leader is None:
-            # Forwarded to nobody; but a leader that was cut off may have it in its own log, from
-            # where it comes into everybody's if this node is elected again.
+            # There is no leader to forward to. However, a partitioned leader may have the entry in
+            # its own log, and replicate it if it is elected again.
             if rng.random() < harm.late:
                 loop.call_later(rng.uniform(0.5, 6.0), self._group.commit, raw)
                 loop.call_later(UNKNOWN_S, answer, None, Failure.UNKNOWN)
@@ -122,11 +122,11 @@ class Port:
                 loop.call_later(delay + rng.uniform(0.0, 1.0), self._group.commit, raw)
         loop.call_later(UNKNOWN_S, answer, None, Failure.UNKNOWN)
 
-    def _commit(self, raw: bytes, answer: Callable[[Any], None]) -> None:
+    def _commit(self, raw: bytes, callback: Callable[[Any], None]) -> None:
         index = self._group.commit(raw)
         if not self._dead:
-            self._waiting.setdefault(index, []).append(answer)
+            self._waiting.setdefault(index, []).append(callback)
 
     def lease_valid(self) -> bool:
-        """Whether the node leads and nobody else can: as long as it is in touch."""
+        """Return whether this node is the leader and is still connected."""
         return not self._dead and self._group.leader is self._node and self._node.linked

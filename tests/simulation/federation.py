@@ -1,6 +1,7 @@
-"""Whole regions in virtual time: the product's log, gate, scheduler, syncing and handoffs.
+"""Runs regions in virtual time with the real log, scheduler, replication and handoffs.
 
-Only the network between regions is simulated. Runs are recorded when they begin, and never end.
+The write service is real too; only the network between regions is simulated. Runs are recorded when
+they begin, and never end.
 """
 
 from __future__ import annotations
@@ -60,7 +61,7 @@ class Store(LogStore):
 
 
 class Line:
-    """The API of one region as another one calls it."""
+    """Simulated client for calls from one region to another's API."""
 
     def __init__(self, caller, callee):
         self._caller, self._callee = caller, callee
@@ -79,15 +80,15 @@ class Line:
 
     async def ask(self, _method, path, document=None, params=None, **_):
         await self._travel()
-        view, what = self._callee.view, path.rpartition("/")[2]
+        view, operation = self._callee.view, path.rpartition("/")[2]
         try:
-            if what == "edits":
+            if operation == "edits":
                 now_us = self._callee.clock.now_us()
                 response = {"now_us": now_us, **edits_after(view, int(params["after"]))}
-            elif what == "documents":
+            elif operation == "documents":
                 response = documents_of(view, document["things"])
             else:
-                response = await self._callee.regions.take(what, _as_json(document["said"]))
+                response = await self._callee.regions.take(operation, _as_json(document["said"]))
         except ChronosError as error:
             raise ClusterRequestError(str(error)) from None
         await self._travel()
@@ -99,7 +100,7 @@ def _as_json(value):
 
 
 class Region:
-    """A cluster of one node. Its log outlives `stop`, as on a disk."""
+    """A single-node cluster. Its log survives `stop`, as it would on disk."""
 
     def __init__(self, federation, name):
         self.federation, self.name, self.clock = federation, name, federation.clock
@@ -154,7 +155,7 @@ class Region:
     def start(self):
         self.store.apply(ClaimLeadership(node=self.name, nonce=self.federation.request_id()))
         work = (self.scheduler.run(self.view.epoch), self.regions.run(), self.syncing.run())
-        self.tasks = [asyncio.ensure_future(one) for one in work]
+        self.tasks = [asyncio.ensure_future(coroutine) for coroutine in work]
 
     async def stop(self):
         tasks, self.tasks = self.tasks, []
@@ -184,7 +185,7 @@ class Region:
         await self.gate.jobs.delete(f"default/{name}", **self._how)
 
     def choice(self, name):
-        """Where this region shows that a job runs."""
+        """Return the regions in which a job runs, according to this region."""
         return self.view.whereabouts.choice(self.view.job(f"default/{name}"))
 
     @property
@@ -193,7 +194,7 @@ class Region:
 
 
 def job(name, **fields):
-    """The document of a job that is due every second."""
+    """Return the document of a job that is due every second."""
     document = {"name": name, "schedule": "@every 1s", "enabled": True, "concurrency": "allow"}
     return document | ({} if "dispatch" in fields else {"webhook": {"url": "http://a/"}}) | fields
 
@@ -203,12 +204,12 @@ def _second(instant_us):
 
 
 class Federation:
-    """Regions that know each other, and what became of each job's scheduled times in each.
+    """Connected regions, and the outcome of each job's fire times in each of them.
 
     Attributes:
         runs: by job and second, the regions that ran it.
         skips: by job and second, each region's reason for not running it.
-        cuts: the pairs of regions of which the first cannot call the second.
+        cuts: pairs of regions in which the first cannot call the second.
     """
 
     def __init__(self, random, names=tuple(COUNTRIES)):
@@ -230,11 +231,11 @@ class Federation:
         try:
             self.loop.run_until_complete(self._play(scenario))
         finally:
-            left = asyncio.all_tasks(self.loop)
-            for task in left:
+            pending = asyncio.all_tasks(self.loop)
+            for task in pending:
                 task.cancel()
-            if left:
-                self.loop.run_until_complete(asyncio.wait(left))
+            if pending:
+                self.loop.run_until_complete(asyncio.wait(pending))
             self.loop.close()
         return self
 
@@ -263,14 +264,14 @@ class Federation:
         self.cuts |= {pair for other in self.regions for pair in ((name, other), (other, name))}
 
     def ran_in(self, name, seconds):
-        """The distinct outcomes of a job's scheduled times, such as {"eu"} or {"eu us", ""}."""
+        """Return the distinct outcomes of a job's fire times, such as {"eu"} or {"eu us", ""}."""
         return {" ".join(sorted(self.runs[name, second])) for second in seconds}
 
     def is_missed(self, name, second):
         return any(reason.startswith("missed") for reason in self.skips[name, second].values())
 
     def false_reports(self):
-        """The records that say that a region handled a run, although it did not."""
+        """Return the records that wrongly claim that a region handled a run."""
         return [
             f"{region} says that {name} of second {second} was {reason}"
             for (name, second), reasons in sorted(self.skips.items())

@@ -1,7 +1,7 @@
-"""Placements are created, changed and deleted over running jobs, by a seed.
+"""Simulates random creation, change and deletion of placements while jobs run.
 
-Every scheduled time must run in exactly the regions that its policy names, or be reported as
-missed. Odd seeds also lose regions and cut links.
+Every fire time must run in exactly the regions that its policy names, or be reported as missed. Odd
+seeds also stop regions and cut links.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from tests.simulation.federation import COUNTRIES, Federation
 
 EVENTS = 7
 SETTLE_S = 15
-"""After so long without an event, every job runs where its policy names."""
+"""Quiet time after which every job must run where its policy specifies."""
 DOUBT_S = 15
 """Runs this close to the loss of a region or a link may be repeated."""
 
@@ -97,28 +97,32 @@ class Scenario:
     async def _happen(self):
         federation = self.federation
         events = ["place", "place", "place", "unplace", "secret", "edit", "restart"]
-        what = self.random.choice(events + ["kill", "isolate", "cut", "heal"] * 2 * self.has_faults)
-        region = self.random.choice([one for one in federation.regions.values() if one.tasks])
-        if what == "place":
+        event = self.random.choice(
+            events + ["kill", "isolate", "cut", "heal"] * 2 * self.has_faults
+        )
+        region = self.random.choice(
+            [candidate for candidate in federation.regions.values() if candidate.tasks]
+        )
+        if event == "place":
             await self._place()
-        elif what == "unplace" and self._placement and federation.regions["eu"].tasks:
+        elif event == "unplace" and self._placement and federation.regions["eu"].tasks:
             self._placement = None
             await federation.regions["eu"].delete("placement//all")
-        elif what == "secret":
+        elif event == "secret":
             await region.apply("secret", "token", value="s3cr3t")
             self.able["stored"].add(region.name)
-        elif what == "edit" and self._placement and region.view.job("default/plain"):
+        elif event == "edit" and self._placement and region.view.job("default/plain"):
             await region.edit_job("plain", description=f"edited at {federation.second}")
-        elif what == "restart":
+        elif event == "restart":
             await region.stop()
             region.start()
-        elif what == "kill" and all(one.tasks for one in federation.regions.values()):
+        elif event == "kill" and all(member.tasks for member in federation.regions.values()):
             await region.stop()
-        elif what == "isolate":
+        elif event == "isolate":
             federation.isolate(region.name)
-        elif what == "cut":
+        elif event == "cut":
             federation.cuts.add((region.name, self.random.choice([*COUNTRIES])))
-        elif what == "heal":
+        elif event == "heal":
             self._heal()
 
     async def _place(self):
@@ -168,7 +172,7 @@ class Scenario:
 
 
 def broken_by(seed):
-    """What a seed breaks. None if every promise is kept."""
+    """Return the first invariant violation that a seed finds, or None."""
     scenario = Scenario(seed)
     # Skips are written after seconds rather than a minute, so that a scenario can end sooner.
     with patch.object(planner, "PAUSED_STRETCH_US", 4 * SECOND_US):

@@ -1,6 +1,6 @@
-"""An asyncio loop whose time is virtual: it leaps to the next timer as soon as nothing is ready.
+"""An asyncio loop with virtual time, which jumps to the next timer when it is idle.
 
-What runs on it runs in one thread and in one order, so that a seed repeats a run to the byte.
+Everything runs in one thread in a fixed order, so a seed reproduces a run exactly.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from typing import Any
 
 
 class _Leap:
-    """In the place of a selector: to wait is to let the time pass."""
+    """Replacement for a selector that advances virtual time instead of waiting."""
 
     def __init__(self, loop: VirtualLoop):
         self._loop = loop
@@ -23,11 +23,11 @@ class _Leap:
         return []
 
     def close(self) -> None:
-        """Nothing is open."""
+        """There is nothing to close."""
 
 
 class VirtualLoop(asyncio.base_events.BaseEventLoop):
-    """Seconds of its clock are `passed`, from 0; what asks for a thread runs at once."""
+    """An event loop whose time is `passed`, in seconds from 0. Executor calls run inline."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -42,8 +42,8 @@ class VirtualLoop(asyncio.base_events.BaseEventLoop):
         future = self.create_future()
         try:
             future.set_result(func(*args))
-        except BaseException as fault:
-            future.set_exception(fault)
+        except BaseException as error:
+            future.set_exception(error)
         return future
 
     def call_soon_threadsafe(
@@ -52,7 +52,7 @@ class VirtualLoop(asyncio.base_events.BaseEventLoop):
         return self.call_soon(callback, *args, context=context)
 
     def _process_events(self, event_list: list[Any]) -> None:
-        """There are no files to hear of."""
+        """There are no I/O events."""
 
     def _write_to_self(self) -> None:
-        """Nobody sleeps who would have to be woken."""
+        """There is no other thread to wake."""

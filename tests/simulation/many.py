@@ -1,4 +1,4 @@
-"""Many worlds: the cluster's logic, the real Raft code on hostile networks and disks, regions."""
+"""Runs many seeds of the cluster, Raft and multi-region simulations."""
 
 from __future__ import annotations
 
@@ -17,16 +17,16 @@ CHUNK = 50
 
 
 class Broken(NamedTuple):
-    """What a seed broke."""
+    """A failing seed and the violation that it found."""
 
     seed: int
     fault: str
 
 
 def raft_broken_by(seed: int) -> str | None:
-    """What a seed breaks of the Raft layer's promises; None when all are kept."""
+    """Return the Raft invariant violation that a seed finds, or None."""
     before = logging.root.manager.disable
-    logging.disable(logging.CRITICAL)  # torn tails and forced elections are the point
+    logging.disable(logging.CRITICAL)  # torn writes and forced elections are expected
     try:
         with tempfile.TemporaryDirectory() as folder:
             return raft_world.broken_by(seed, Path(folder) / "raft")
@@ -46,18 +46,20 @@ WORLDS: dict[str, Callable[[int], str | None]] = {
 
 
 def repeat(kind: str, seed: int) -> str:
-    """The line that repeats a world."""
+    """Return the command that reproduces a simulation."""
     return f"python -m tests.simulation {kind} --seed {seed}"
 
 
 def broken_by(kind: str, seeds: range) -> list[Broken]:
-    """The seeds that break something, and what."""
-    return [Broken(seed, fault) for seed in seeds if (fault := WORLDS[kind](seed)) is not None]
+    """Return the failing seeds with their violations."""
+    return [
+        Broken(seed, violation) for seed in seeds if (violation := WORLDS[kind](seed)) is not None
+    ]
 
 
 def broken_in_parallel(kind: str, seeds: range, processes: int) -> Iterator[Broken]:
-    """The same as it is found, in the order of the seeds."""
+    """Run seeds in parallel and yield the failures in seed order."""
     chunks = [seeds[start : start + CHUNK] for start in range(0, len(seeds), CHUNK)]
     with ProcessPoolExecutor(processes) as pool:
-        for found in pool.map(broken_by, [kind] * len(chunks), chunks):
-            yield from found
+        for failures in pool.map(broken_by, [kind] * len(chunks), chunks):
+            yield from failures

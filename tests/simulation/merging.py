@@ -1,7 +1,7 @@
-"""Regions that edit the same documents while lines are cut, slow, and say things twice.
+"""Simulates regions that edit the same documents over lossy, slow, duplicating links.
 
-In the end all have told each other everything: then all must be equal, and of each edit that does
-not hold somebody must have known, or its text must be among what was lost.
+After a final full exchange, all regions must be equal. Every edit that did not survive must have
+been seen by a later editor, or be recorded as overruled.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ MINUTE_US = 60_000_000
 
 @dataclass
 class Region:
-    """One of them, with its clock and what it knows."""
+    """A region with its clock offset and its documents."""
 
     name: str
     ahead_us: int
@@ -27,32 +27,34 @@ class Region:
     lost: list[Overruled] = field(default_factory=list)
 
     def take(self, name: str, edition: Edition) -> None:
-        known = self.documents.get(name)
-        if known is None:
+        current = self.documents.get(name)
+        if current is None:
             self.documents[name] = edition
         else:
-            self.documents[name], lost = merge_editions(known, edition)
+            self.documents[name], lost = merge_editions(current, edition)
             self.lost += lost
 
     def edit(self, name: str, body: dict[str, Any] | None, now: int, **how: Any) -> Edition:
-        latest = max((max(one.stamp.known.values()) for one in self.documents.values()), default=0)
+        latest = max(
+            (max(edition.stamp.known.values()) for edition in self.documents.values()), default=0
+        )
         before, at = self.documents.get(name), now + self.ahead_us
         self.documents[name] = apply_edit(before, body, at, self.name, latest=latest, **how)
         return self.documents[name]
 
 
 def changed(dice: random.Random, before: Edition | None, number: int) -> dict[str, Any] | None:
-    """What somebody makes of a document; each edit is told by its number."""
+    """Return a randomly edited document. `number` identifies the edit in its values."""
     if before is None or before.body is None or dice.random() < 0.1:
         return {"id": number, "auth": None, "tags": {}}
     if dice.random() < 0.15:
         return None
     body = dict(before.body)
     for _ in range(dice.randint(1, 2)):
-        what = dice.choice(("url", "auth", "tags", "tags"))
-        if what == "url":
+        part = dice.choice(("url", "auth", "tags", "tags"))
+        if part == "url":
             body["url"] = number
-        elif what == "auth":
+        elif part == "auth":
             body["auth"] = dice.choice((None, {"user": number}, {"token": number}))
         else:
             tags = dict(body.get("tags", {}))
@@ -62,7 +64,7 @@ def changed(dice: random.Random, before: Edition | None, number: int) -> dict[st
 
 
 def broken_by(seed: int) -> str | None:
-    """What a seed breaks; None when all holds."""
+    """Return the invariant violation that a seed finds, or None."""
     dice = random.Random(seed)
     rule = dice.choice(RULES)
     regions = [
@@ -83,24 +85,24 @@ def broken_by(seed: int) -> str | None:
             edits.append((name, before, after))
         elif region.documents:
             for other in dice.sample(regions, dice.randint(0, len(regions))):
-                under_way += [(other, *one) for one in region.documents.items()]
+                under_way += [(other, *item) for item in region.documents.items()]
         dice.shuffle(under_way)
         for _ in range(dice.randint(0, len(under_way))):
             other, *message = dice.choice(under_way) if dice.random() < 0.2 else under_way.pop()
             other.take(*message)
     for _ in regions:
-        for one in regions:
+        for sender in regions:
             for other in regions:
-                for message in one.documents.items():
+                for message in sender.documents.items():
                     other.take(*message)
     first, *rest = regions
     for other in rest:
         if first.documents != other.documents:
             return f"{rule}: {first.name} and {other.name} differ"
-    lost = [one for region in regions for one in region.lost]
+    lost = [overruled for region in regions for overruled in region.lost]
     for name, before, after in edits:
-        if gone := _in_silence(name, before, after, edits, first.documents[name], lost):
-            return f"{rule}: of {name}, {gone} is lost in silence"
+        if lost_value := _in_silence(name, before, after, edits, first.documents[name], lost):
+            return f"{rule}: of {name}, {lost_value} is lost in silence"
     return None
 
 
@@ -112,14 +114,17 @@ def _in_silence(
     now: Edition,
     lost: list[Overruled],
 ) -> str:
-    """What an edit wrote, if it neither holds, nor is told, nor was known to who edited next."""
-    known = [now, *lost, *(one for other, one, _ in edits if one and other == name)]
+    """Return what an edit wrote if it was lost unrecorded and unseen by later editors."""
+    versions = [now, *lost, *(base for other, base, _ in edits if base and other == name)]
     if after.body is None:
-        return "" if any(one.body is None for one in known) else "a deletion"
+        return "" if any(version.body is None for version in versions) else "a deletion"
     old = dict(leaf_fields(before.body)) if before and before.body else {}
     for path, value in leaf_fields(after.body):
         if old.get(path) == value:
             continue
-        if not any(one.body and dict(leaf_fields(one.body)).get(path) == value for one in known):
+        if not any(
+            version.body and dict(leaf_fields(version.body)).get(path) == value
+            for version in versions
+        ):
             return f"{path}={value}"
     return ""

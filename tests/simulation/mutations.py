@@ -1,8 +1,8 @@
-"""`python -m tests.simulation.mutations`: take one safeguard out, and see who notices.
+"""`python -m tests.simulation.mutations`: mutation testing for the simulations.
 
-A proof that finds nothing is worth what it would find. Each mutant is the product with one of its
-safeguards taken out, patched in this process; the worlds are run until one of them breaks. The
-table says which seed did, and by which promise. Exit code 1 where a mutant lives.
+Each mutant is the product with one safeguard patched out in this process. Seeds are run until one
+detects it, and a table shows the seed and the violated invariant. The exit code is 1 if a mutant
+survives.
 """
 
 from __future__ import annotations
@@ -52,12 +52,12 @@ Patch = Callable[[contextlib.ExitStack], None]
 
 @dataclass(frozen=True, slots=True)
 class Mutant:
-    """A safeguard that is taken out by `patch`.
+    """A safeguard that `patch` removes.
 
     Attributes:
-        world: the one of `WORLDS` that must notice.
-        signs: what the broken promise may say; any, where there are none.
-        costly: whether it takes too long for each run of the tests.
+        world: the simulation in `WORLDS` that must detect it.
+        signs: texts of which the violation must contain one. If empty, any violation counts.
+        costly: whether it is too slow for the regular test run.
     """
 
     name: str
@@ -70,32 +70,32 @@ class Mutant:
 
 @dataclass(frozen=True, slots=True)
 class Found:
-    """Which seed noticed, and what it says."""
+    """The seed that detected a mutant, and the violation."""
 
     seed: int
     fault: str
 
     def repeat(self, mutant: Mutant) -> str:
-        """The line that shows it again."""
+        """Return the command that reproduces the detection."""
         return f"python -m tests.simulation.mutations {mutant.name} --seed {self.seed}"
 
 
 def notice(mutant: Mutant, seeds: range = range(SEEDS_MAX)) -> Found | None:
-    """The first of the seeds that breaks with the mutant, by one of its signs."""
+    """Return the first seed that detects the mutant with an expected violation, or None."""
     with contextlib.ExitStack() as stack:
         mutant.patch(stack)
         for seed in seeds:
-            fault = WORLDS[mutant.world](seed)
-            if fault and (not mutant.signs or any(sign in fault for sign in mutant.signs)):
-                return Found(seed, fault)
+            violation = WORLDS[mutant.world](seed)
+            if violation and (not mutant.signs or any(sign in violation for sign in mutant.signs)):
+                return Found(seed, violation)
     return None
 
 
-def _swap(stack: contextlib.ExitStack, place: Any, name: str, value: Any) -> None:
-    stack.enter_context(mock.patch.object(place, name, value))
+def _swap(stack: contextlib.ExitStack, owner: Any, name: str, value: Any) -> None:
+    stack.enter_context(mock.patch.object(owner, name, value))
 
 
-# ---- the cluster's logic ------------------------------------------------------------------------
+# ---- cluster logic ------------------------------------------------------------------------------
 
 
 def _no_fence(stack: contextlib.ExitStack) -> None:
@@ -129,10 +129,10 @@ def _disabled_waits(stack: contextlib.ExitStack) -> None:
 
 
 def _early_watermark(stack: contextlib.ExitStack) -> None:
-    def snapshot(self: Any, taken: Any = Replica.snapshot) -> list[bytes]:
+    def snapshot(self: Any, original: Any = Replica.snapshot) -> list[bytes]:
         applied = self.view.applied_index
         with mock.patch.object(self, "_watermark", return_value=applied):
-            return list(taken(self))
+            return list(original(self))
 
     _swap(stack, Replica, "snapshot", snapshot)
 
@@ -228,7 +228,7 @@ def _forgotten_vote(stack: contextlib.ExitStack) -> None:
 
 
 def _lost_disk_votes(stack: contextlib.ExitStack) -> None:
-    _swap(stack, Journal, "blank", False)  # nobody sees that the past is gone
+    _swap(stack, Journal, "blank", False)  # hides the loss of the disk
 
 
 def _believed_lease(stack: contextlib.ExitStack) -> None:
@@ -245,8 +245,8 @@ def _chasing_resets(stack: contextlib.ExitStack) -> None:
 
 
 def _cut_what_matches(stack: contextlib.ExitStack) -> None:
-    # What re-sends is the library's way of obeying resets: the cure of R13 hides R1. Without that
-    # cure alone nodes get stuck, see above, but nothing is ever cut.
+    # Entries are only re-sent by the library's handling of resets, so the fix for R13 hides R1.
+    # Removing only that fix makes nodes stall (see above), but never truncates the log.
     def take(self: Any, node: Any, message: Any) -> None:
         SyncObj._SyncObj__onMessageReceived(self, node, message)
 
@@ -336,8 +336,8 @@ def _mix(name: str, what: str, patch: Patch, sign: str) -> Mutant:
 
 
 def _anywhere(stack: contextlib.ExitStack) -> None:
-    def allowed(said: Any, members: Any, told: Any = region_choice._allowed) -> Any:
-        return told(replace(said, countries=None), members)
+    def allowed(placement: Any, members: Any, original: Any = region_choice._allowed) -> Any:
+        return original(replace(placement, countries=None), members)
 
     _swap(stack, region_choice, "_allowed", allowed)
     _swap(stack, region_choice, "_ranked", region_choice._ranked.__wrapped__)
@@ -353,7 +353,7 @@ def _early_take_over(stack: contextlib.ExitStack) -> None:
 
 
 def _forgetful(promise: Any) -> Any:
-    """A promise that says nothing of the leases that were granted."""
+    """Wrap `promise` so that it omits the leases that were granted."""
 
     async def promised(*arguments: Any) -> Any:
         return replace(await promise(*arguments), leases={})
@@ -464,10 +464,12 @@ def main(arguments: list[str]) -> int:
     for mutant in MUTANTS:
         if options.names and mutant.name not in options.names:
             continue
-        found = notice(mutant, seeds)
-        lives += found is None
-        by, says = (found.repeat(mutant), found.fault[:90]) if found else ("nobody", "")
-        print(f"| {mutant.name} | {mutant.what} | `{by}` | {says} |", flush=True)  # noqa: T201
+        detection = notice(mutant, seeds)
+        lives += detection is None
+        command, says = (
+            (detection.repeat(mutant), detection.fault[:90]) if detection else ("nobody", "")
+        )
+        print(f"| {mutant.name} | {mutant.what} | `{command}` | {says} |", flush=True)  # noqa: T201
     return 1 if lives else 0
 
 

@@ -1,7 +1,7 @@
-"""A node: the real leadership, scheduler, outbox, gate and replica on a virtual clock.
+"""A simulated node: real leadership, scheduler, outbox, write service and replica.
 
-What is not real is what would need threads, sockets or files: Raft (`edge.py`), the dispatch
-(`targets.py`) and DuckDB, of which only what it holds durably is kept.
+It runs on a virtual clock. Parts that need threads, sockets or files are faked: Raft, dispatch, and
+DuckDB, of which only durability is modelled.
 """
 
 from __future__ import annotations
@@ -47,9 +47,9 @@ SNAPSHOTS_KEPT = 3
 
 
 class SimClock:
-    """The cluster's time as a node has it: wrong by `skew_us`, which can change while it runs.
+    """A node's view of cluster time, off by `skew_us`, which can change at run time.
 
-    And by `wrong_us` of its world, as when all clocks are set alike.
+    The world's `wrong_us` is added too, to model all clocks being wrong together.
     """
 
     is_known = True
@@ -65,9 +65,9 @@ class SimClock:
 
 
 class Rows:
-    """In the place of DuckDB: which entries' rows this node holds, and up to where durably.
+    """Replacement for DuckDB that tracks which log entries are queued and which are durable.
 
-    It outlives its node's process, but for what was not flushed.
+    Flushed entries survive a crash.
     """
 
     def __init__(self) -> None:
@@ -79,13 +79,13 @@ class Rows:
         return self.durable[-1] if self.durable else 0
 
     def project(self, committed: Committed) -> None:
-        """As `History.project`: one at or below what was taken is skipped."""
-        taken = self.queue[-1] if self.queue else self.watermark
-        if committed.index > taken:
+        """Queue an entry unless it was already received, like `History.project`."""
+        last_index = self.queue[-1] if self.queue else self.watermark
+        if committed.index > last_index:
             self.queue.append(committed.index)
 
     def flush(self) -> None:
-        self.durable += [one for one in self.queue if one > self.watermark]
+        self.durable += [index for index in self.queue if index > self.watermark]
         self.queue.clear()
 
     def crash(self) -> None:
@@ -93,7 +93,7 @@ class Rows:
 
 
 class Feed(HistoryFeed):
-    """The real feed; what it would fetch from a peer over HTTP comes from the peer at once."""
+    """The real history feed, except that it copies from peers directly, not over HTTP."""
 
     def __init__(self, node: SimNode):
         super().__init__(node.rows, peers=list)  # type: ignore[arg-type]
@@ -113,13 +113,15 @@ class Feed(HistoryFeed):
         self._node.flush_soon()
 
     def _fetch(self) -> bool:
-        """From a peer that holds the whole range; one that does not refuses it."""
+        """Copy the missing rows from a peer that has them all. Return whether one did."""
         rows = self._node.rows
         peers = self._node.group.in_touch() if self._node.linked else []
         for peer in peers:
             if peer.rows.watermark >= self._through:
                 after = rows.watermark
-                rows.durable += [one for one in peer.rows.durable if after < one <= self._through]
+                rows.durable += [
+                    index for index in peer.rows.durable if after < index <= self._through
+                ]
                 return True
         return False
 
@@ -137,8 +139,6 @@ class StrictSupervisor(Supervisor):
 
 
 class SimNode:
-    """See the module."""
-
     def __init__(self, world: World, number: int, skew_us: int):
         self.id = f"n{number + 1}"
         self.group: Group = world.group
@@ -164,10 +164,10 @@ class SimNode:
         self._flushing = False
         self._stirred = False
 
-    # ---- life -----------------------------------------------------------------------------------
+    # ---- lifecycle ------------------------------------------------------------------------------
 
     def start(self, donor: SimNode | None = None) -> None:
-        """A process begins: from its own snapshot, or, where it lags too far, from a donor's."""
+        """Start the process from its own snapshot, or from a donor's if it lags too far."""
         self._life += 1
         self.up, self.applied, self.believes, self._flushing = True, 0, False, False
         clock = self.clock
@@ -249,11 +249,11 @@ class SimNode:
         )
 
     def _leader_tasks(self) -> dict[str, Work]:
-        """Further background tasks that run while this node leads, by name."""
+        """Return additional background tasks that run while this node leads, by name."""
         return {}
 
     def crash(self) -> None:
-        """As `kill -9` and a cut of the power: what was not flushed is gone."""
+        """Simulate `kill -9` with a power failure: unflushed data is lost."""
         self.up = False
         self.port.close()
         self.worker.close()
@@ -265,21 +265,24 @@ class SimNode:
             self.group.leader = None
 
     def spawn(self, work: Any, *, asked: bool = False) -> asyncio.Task[Any]:
-        """Run a coroutine that dies with the process; `asked` for a person, who hears of errors."""
+        """Run a coroutine that dies with the process.
+
+        `asked` marks a user's request, for which a `ChronosError` does not fail the simulation.
+        """
         task = self._sim.create_task(work)
         self._tasks[task] = None
 
         def ended(_task: object) -> None:
             self._tasks.pop(task, None)
-            fault = None if task.cancelled() else task.exception()
-            if fault is not None and not (asked and isinstance(fault, ChronosError)):
-                self._world.fails(fault)
+            error = None if task.cancelled() else task.exception()
+            if error is not None and not (asked and isinstance(error, ChronosError)):
+                self._world.fails(error)
 
         task.add_done_callback(ended)
         return task
 
     def hear(self, role: str, after: float) -> None:
-        """Raft's word about this node's role comes after some seconds."""
+        """Notify the node of its Raft role after a delay in seconds."""
         life = self._life
 
         def told() -> None:
@@ -293,7 +296,7 @@ class SimNode:
     # ---- the log --------------------------------------------------------------------------------
 
     def stir(self) -> None:
-        """There is something to apply: some of it will be, soon."""
+        """Schedule the application of some pending log entries."""
         if self.up and self.linked and not self._stirred:
             self._stirred = True
             wait = self.random.uniform(0.001, 0.01 + self.group.harm.lag_s)
@@ -317,12 +320,12 @@ class SimNode:
             self.stir()
 
     def snapshot(self) -> None:
-        """Keep one, as the forked child does."""
+        """Store a snapshot, as the forked child process does."""
         self.snapshots.append((list(self.replica.snapshot()), self.applied))
         del self.snapshots[:-SNAPSHOTS_KEPT]
 
     def install(self, donor: SimNode) -> None:
-        """Raft ships a snapshot: the log that this node lacks was cut."""
+        """Install a donor's snapshot, as Raft does when the missing log was compacted."""
         data, applied = list(donor.replica.snapshot()), donor.applied
         if applied > self.applied:
             self._restore(data, applied)
@@ -339,7 +342,7 @@ class SimNode:
         self.flush_soon()
 
     def flush_soon(self) -> None:
-        """The history writes what it took group by group."""
+        """Schedule a batched flush of the history."""
         if not self._flushing:
             self._flushing = True
             wait = self.random.uniform(0.01, self._world.flush_s)

@@ -1,6 +1,6 @@
-"""Regions that share jobs in virtual time: cut off, killed and brought back, by a seed.
+"""Simulates regions that share jobs while they are partitioned, killed and restarted.
 
-The code that agrees and decides is the product's; links, logs and the jobs' targets are simulated.
+The consensus and decision code is real. Links, logs and targets are simulated, in virtual time.
 """
 
 from __future__ import annotations
@@ -31,24 +31,24 @@ NAME = attrgetter("name")
 
 
 class Cut(ChronosError):
-    """Nobody answers."""
+    """The other region is unreachable."""
 
 
 @lru_cache(maxsize=10_000)
 def chosen(job, members, runs):
-    """Whose a job is, by the product's own rules."""
+    """Return the regions that run a job, according to the product's rules."""
     return choose_regions(
         EffectivePlacement(mode="partition", runs=runs), f"default/{job}", members
     )
 
 
 class Links:
-    """How one region reaches the others."""
+    """One region's simulated connections to the others."""
 
     def __init__(self, world, name):
         self.world, self.name = world, name
 
-    async def _cross(self, region, ask):
+    async def _cross(self, region, request):
         world = self.world
         await asyncio.sleep(world.random.uniform(0.001, 0.1))
         peer = world.regions[region].peer
@@ -56,11 +56,11 @@ class Links:
             await asyncio.sleep(world.random.uniform(0.1, 4))
         if world.is_cut(self.name, region) or peer is None:
             raise Cut(f"{region} is silent")
-        answer = await ask(peer)
+        response = await request(peer)
         await asyncio.sleep(world.random.uniform(0.001, 0.1))
         if world.is_cut(self.name, region) or world.regions[region].peer is not peer:
             raise Cut(f"{region} does not answer")
-        return answer
+        return response
 
     async def beat(self, region, beat):
         async def ask(peer):
@@ -76,7 +76,7 @@ class Links:
 
 
 class Region:
-    """One cluster: its log outlives it."""
+    """A cluster whose log survives restarts."""
 
     def __init__(self, world, name):
         self.world, self.name = world, name
@@ -133,7 +133,7 @@ class Region:
         )
 
     def work(self):
-        """Decide what is due, as a scheduler does."""
+        """Run or skip the due fire times, as a scheduler does."""
         if self.peer is None:
             return
         for job in range(JOBS):
@@ -149,7 +149,7 @@ class Region:
 
 
 class World:
-    """Three to five regions and what happens to them."""
+    """Three to five regions and their random faults."""
 
     def __init__(self, seed):
         self.random = random.Random(seed)
@@ -160,20 +160,20 @@ class World:
         self.joined_us = None
         self.runs_by = self.random.choice(("owner_only", "preferred", "any_cluster"))
         self.troubled = defaultdict(set)
-        """The seconds in which a region was cut off from another, dead, or led by another node."""
+        """By region, the seconds in which it was partitioned, down or changing its leader."""
 
-    def is_cut(self, one, other):
-        return (one, other) in self.cuts
+    def is_cut(self, caller, callee):
+        return (caller, callee) in self.cuts
 
     def run(self):
         asyncio.set_event_loop(self.loop)
         try:
             self.loop.run_until_complete(self._run())
         finally:
-            left = asyncio.all_tasks(self.loop)
-            for task in left:
+            pending = asyncio.all_tasks(self.loop)
+            for task in pending:
                 task.cancel()
-            self.loop.run_until_complete(asyncio.gather(*left, return_exceptions=True))
+            self.loop.run_until_complete(asyncio.gather(*pending, return_exceptions=True))
             asyncio.set_event_loop(None)
             self.loop.close()
         return self
@@ -182,8 +182,8 @@ class World:
         for region in self.regions.values():
             region.start()
         while any(
-            len(one.peer.register.value.members) < len(self.regions)
-            for one in self.regions.values()
+            len(member.peer.register.value.members) < len(self.regions)
+            for member in self.regions.values()
         ):
             await asyncio.sleep(TICK_S)
             assert self.loop.passed < 60, "the regions never agree"
@@ -209,49 +209,51 @@ class World:
         return FIRST_US + (int(self.loop.passed) + 3) * SECOND_US
 
     def _dead(self):
-        return [one for one in self.regions.values() if one.peer is None]
+        return [region for region in self.regions.values() if region.peer is None]
 
     def _work(self):
         now = int(self.loop.passed)
         for name in {name for pair in self.cuts for name in pair} | {*map(NAME, self._dead())}:
             self.troubled[name].add(now)
-        living = [one for one in self.regions.values() if one.peer is not None]
+        living = [region for region in self.regions.values() if region.peer is not None]
         for job in range(JOBS):
             ready = [
-                one.name
-                for one in living
-                if one.peer.holds
-                and chosen(job, one.peer.register.value.members, self.runs_by).regions
-                == (one.name,)
+                region.name
+                for region in living
+                if region.peer.holds
+                and chosen(job, region.peer.register.value.members, self.runs_by).regions
+                == (region.name,)
             ]
             assert len(ready) < 2, f"{ready} both run job {job} at {self.loop.passed:.1f}"
         self.random.shuffle(living)
-        for one in living:
-            one.work()
+        for region in living:
+            region.work()
 
     async def _happen(self):
         names = [*self.regions]
-        what = self.random.choice(("cut", "cut", "island", "heal", "heal", "kill", "start", "lead"))
+        event = self.random.choice(
+            ("cut", "cut", "island", "heal", "heal", "kill", "start", "lead")
+        )
         name = self.random.choice(names)
         region = self.regions[name]
         self.troubled[name].add(int(self.loop.passed))
-        if what == "cut":
+        if event == "cut":
             self.cuts.add((name, self.random.choice(names)))
-        elif what == "island":
+        elif event == "island":
             self.cuts |= {pair for other in names for pair in ((name, other), (other, name))}
-        elif what == "heal":
+        elif event == "heal":
             self.cuts.clear()
-        elif what == "kill" and region.peer is not None:
+        elif event == "kill" and region.peer is not None:
             await region.stop()
-        elif what == "start" and region.peer is None:
+        elif event == "start" and region.peer is None:
             region.start()
-        elif what == "lead" and region.peer is not None:
+        elif event == "lead" and region.peer is not None:
             await region.stop()
             region.start()
 
 
 def broken_by(seed):
-    """What a seed breaks; None where every promise is kept."""
+    """Return the invariant violation that a seed finds, or None."""
     try:
         world = World(seed).run()
     except AssertionError as error:
@@ -263,7 +265,8 @@ def broken_by(seed):
             if not runs:
                 return f"nobody ran job {job} of second {second}"
             for name, passed in sorted(runs, key=itemgetter(1))[:-1]:
-                # Only of a region that was lost nobody knows what it ran last.
+                # A repeat is allowed only if the first region was lost, so its last runs are
+                # unknown.
                 if not world.troubled[name] & {*range(int(passed) - 2, int(passed) + DOUBT_S)}:
                     return f"job {job} of second {second} ran twice: {runs}"
     return None

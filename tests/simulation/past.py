@@ -1,6 +1,7 @@
-"""What a node's history knows of a wrong time, as `engine/history/queries/ran_ahead.py` has it from DuckDB.
+"""Reference implementation of the history queries used to correct a wrong clock.
 
-Found here in the facts of the log themselves, one fire time at a time.
+The product runs them in DuckDB (`engine/history/queries/ran_ahead.py`). Here they are computed
+directly from the log's events.
 """
 
 from __future__ import annotations
@@ -21,31 +22,31 @@ if TYPE_CHECKING:
 
 
 def is_open_again(skip: FiresSkipped, at: Instant) -> bool:
-    """Whether a time that is set back to `at` takes back this skip."""
+    """Return whether setting the time back to `at` undoes this skip."""
     was_due = skip.first_us <= at and skip.reason.startswith("superseded:")
     return skip.last_us > at and not was_due
 
 
 def open_again(facts: list[Committed], at: Instant) -> dict[JobId, dict[ExecutionId, Instant]]:
-    """By job, the skips that a time set back to `at` takes back: id and first fire time."""
-    found: dict[JobId, dict[ExecutionId, FiresSkipped]] = defaultdict(dict)
+    """Return the id and first fire time of the skips undone by a reset to `at`, by job."""
+    by_job: dict[JobId, dict[ExecutionId, FiresSkipped]] = defaultdict(dict)
     for committed in facts:
         for event in committed.events:
-            if isinstance(event, TimeSetBack):  # it took back its own
-                for skips in found.values():
+            if isinstance(event, TimeSetBack):  # an earlier reset already undid these
+                for skips in by_job.values():
                     for skip in [*skips.values()]:
                         if is_open_again(skip, event.to_us):
                             del skips[skip.id]
             elif isinstance(event, FiresSkipped):
-                found[event.job.id][event.id] = event
+                by_job[event.job.id][event.id] = event
     return {
         job: {skip.id: skip.first_us for skip in skips.values() if is_open_again(skip, at)}
-        for job, skips in found.items()
+        for job, skips in by_job.items()
     }
 
 
 class SimPast:
-    """Answers of one node."""
+    """The history queries of one simulated node."""
 
     def __init__(self, node: SimNode):
         self._node = node

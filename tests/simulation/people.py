@@ -1,6 +1,6 @@
-"""People who write through the real gate of any node, repeat what was not answered, and remember.
+"""Simulated users who write through any node's real write service and retry failures.
 
-A request that is repeated keeps its key, as the reference advises; so each takes effect once.
+A retried request keeps its idempotency key, as the API reference advises, so it takes effect once.
 """
 
 from __future__ import annotations
@@ -38,9 +38,9 @@ Act = Callable[[Gate, str], Awaitable[Any]]
 
 
 def document(world: World, name: str) -> dict[str, Any]:
-    """A job of any kind."""
+    """Return a random job document."""
     rng = world.random
-    found: dict[str, Any] = {
+    fields: dict[str, Any] = {
         "name": name,
         "schedule": rng.choice(SCHEDULES),
         "webhook": {"url": "http://127.0.0.1:9/run", "status_url": "/runs/{execution_id}"},
@@ -53,28 +53,28 @@ def document(world: World, name: str) -> dict[str, Any]:
         "enabled": rng.random() < 0.9,
     }
     if world.has_crew and rng.random() < 0.5:
-        del found["webhook"]
+        del fields["webhook"]
         command = {"run": "true", "labels": rng.choice(WANTED)}
-        found["dispatch"] = {"type": "command", "command": command}
+        fields["dispatch"] = {"type": "command", "command": command}
     if rng.random() < 0.3:
-        found["window"] = f"{rng.choice([300, 900])}ms"
+        fields["window"] = f"{rng.choice([300, 900])}ms"
     if rng.random() < 0.2:
-        found["catch_up_window"] = "5s"
-    if rng.random() < 0.25 and (known := _calendars(world)):
-        found["calendar"] = rng.choice(known)
-        found["on_closed"] = rng.choice(["skip", "next", "previous"])
-    semaphores = [one.name for one in world.some_view().resources("semaphore")]
+        fields["catch_up_window"] = "5s"
+    if rng.random() < 0.25 and (calendars := _calendars(world)):
+        fields["calendar"] = rng.choice(calendars)
+        fields["on_closed"] = rng.choice(["skip", "next", "previous"])
+    semaphores = [semaphore.name for semaphore in world.some_view().resources("semaphore")]
     if semaphores and rng.random() < 0.5:
-        found["semaphores"] = rng.sample(semaphores, rng.randint(1, len(semaphores)))
-        found["on_full"] = rng.choice(["wait", "wait", "skip"])
+        fields["semaphores"] = rng.sample(semaphores, rng.randint(1, len(semaphores)))
+        fields["on_full"] = rng.choice(["wait", "wait", "skip"])
     if world.has_chains and rng.random() < 0.6:
         others = [job.name for job in world.some_view().jobs() if job.name != name]
-        found["dependencies"] = {
+        fields["dependencies"] = {
             "depends_on": rng.sample(others, min(len(others), rng.randint(1, 2))),
             "condition": rng.choice(list(Condition)).value,
             "timeout": rng.choice(["2s", "24h"]),
         }
-    return found
+    return fields
 
 
 def _calendars(world: World) -> list[str]:
@@ -82,7 +82,7 @@ def _calendars(world: World) -> list[str]:
 
 
 class Person:
-    """Does one thing after the other until the calm."""
+    """A user who performs random actions until the faults stop."""
 
     def __init__(self, world: World, name: str):
         self._world, self._name = world, name
@@ -101,7 +101,7 @@ class Person:
             await self._world.random.choice(acts)()
 
     async def ask(self, act: Act) -> tuple[str, Any, bool]:
-        """The request's key, the answer, and whether it was taken."""
+        """Send a request with retries. Return its key, its result and whether it was accepted."""
         world = self._world
         self._count += 1
         key = f"{self._name}-{self._count}"
@@ -114,13 +114,13 @@ class Person:
             task = node.spawn(act(node.gate, key), asked=True)
             done, _ = await asyncio.wait({task}, timeout=ANSWER_S)
             if not done or task.cancelled():
-                task.cancel()  # what it proposed may come yet
+                task.cancel()  # its proposal may still be committed
                 continue
-            fault = task.exception()
-            if fault is None:
+            error = task.exception()
+            if error is None:
                 return key, task.result(), True
-            if isinstance(fault, Refused | InvalidDocument):
-                return key, fault, False
+            if isinstance(error, Refused | InvalidDocument):
+                return key, error, False
             await asyncio.sleep(0.1)
         return key, None, False
 
@@ -137,44 +137,44 @@ class Person:
         view = self._view()
         if len(view.jobs()) >= JOBS_MAX:
             return
-        wanted = document(self._world, f"j{self._world.random.randrange(JOBS_MAX + 2)}")
-        _, answer, taken = await self.ask(
-            lambda gate, key: gate.jobs.create([wanted], actor=self._name, request_id=key)
+        body = document(self._world, f"j{self._world.random.randrange(JOBS_MAX + 2)}")
+        _, created, is_accepted = await self.ask(
+            lambda gate, key: gate.jobs.create([body], actor=self._name, request_id=key)
         )
-        if taken:
-            self._world.referee.was_told("created", answer[0].id)
+        if is_accepted:
+            self._world.referee.was_told("created", created[0].id)
 
     async def _edit(self, change: Callable[[dict[str, Any]], None]) -> None:
         job = self._job()
         if job is None:
             return
-        wanted = document(self._world, job.name)
-        wanted["schedule"], wanted["enabled"] = job.spec.schedule, job.enabled
-        wanted.pop("calendar", None)
-        wanted.pop("on_closed", None)
+        body = document(self._world, job.name)
+        body["schedule"], body["enabled"] = job.spec.schedule, job.enabled
+        body.pop("calendar", None)
+        body.pop("on_closed", None)
         if job.spec.calendar:
-            wanted |= {"calendar": job.spec.calendar, "on_closed": job.spec.on_closed.value}
-        change(wanted)
+            body |= {"calendar": job.spec.calendar, "on_closed": job.spec.on_closed.value}
+        change(body)
         stale = self._world.random.random() < 0.3
-        key, _, taken = await self.ask(
+        key, _, is_accepted = await self.ask(
             lambda gate, key: gate.jobs.update(
                 job.id,
-                wanted,
+                body,
                 actor=self._name,
                 request_id=key,
                 if_version=job.version if stale else None,
                 comment=key,
             )
         )
-        if taken:
+        if is_accepted:
             self._world.referee.was_told("edited", key)
 
     async def _describe(self) -> None:
-        await self._edit(lambda wanted: wanted.update(description="again"))
+        await self._edit(lambda body: body.update(description="again"))
 
     async def _retime(self) -> None:
         fresh = self._world.random.choice(SCHEDULES)
-        await self._edit(lambda wanted: wanted.update(schedule=fresh))
+        await self._edit(lambda body: body.update(schedule=fresh))
 
     async def _switch(self) -> None:
         job, on = self._job(), self._world.random.random() < 0.6
@@ -196,18 +196,18 @@ class Person:
         job = self._job()
         if job is None:
             return
-        key, _, taken = await self.ask(
+        key, _, is_accepted = await self.ask(
             lambda gate, key: gate.executions.trigger(job.id, actor=self._name, request_id=key)
         )
-        if taken:
+        if is_accepted:
             self._world.referee.was_told("triggered", requested_execution_id(job.id, key))
 
     async def _cancel(self) -> None:
-        found = self._view().open_executions()
-        if found:
-            one = self._world.random.choice(found)
+        runs = self._view().open_executions()
+        if runs:
+            run = self._world.random.choice(runs)
             await self.ask(
-                lambda gate, key: gate.executions.cancel(one.id, actor=self._name, request_id=key)
+                lambda gate, key: gate.executions.cancel(run.id, actor=self._name, request_id=key)
             )
 
     # ---- pauses, calendars, backfills -----------------------------------------------------------
@@ -215,21 +215,21 @@ class Person:
     async def _pause(self) -> None:
         rng, job = self._world.random, self._job()
         scopes = ["all", "tag:half=1", "namespace:default", *([f"job:{job.id}"] * 4 if job else [])]
-        wanted = {"scope": rng.choice(scopes)}
+        body = {"scope": rng.choice(scopes)}
         if rng.random() < 0.6:
-            wanted["for"] = f"{rng.choice([1, 2, 4])}s"
-        key, _, taken = await self.ask(
-            lambda gate, key: gate.pauses.pause(wanted, actor=self._name, request_id=key)
+            body["for"] = f"{rng.choice([1, 2, 4])}s"
+        key, _, is_accepted = await self.ask(
+            lambda gate, key: gate.pauses.pause(body, actor=self._name, request_id=key)
         )
-        if taken:
+        if is_accepted:
             self._world.referee.was_told("paused", pause_id(key))
 
     async def _resume(self) -> None:
         pauses = self._view().pauses()
         if pauses:
-            one = self._world.random.choice(pauses).id
+            identifier = self._world.random.choice(pauses).id
             await self.ask(
-                lambda gate, key: gate.pauses.resume(one, actor=self._name, request_id=key)
+                lambda gate, key: gate.pauses.resume(identifier, actor=self._name, request_id=key)
             )
 
     async def _calendar(self) -> None:
@@ -248,8 +248,8 @@ class Person:
 
     async def _semaphore(self) -> None:
         rng = self._world.random
-        wanted = {"name": rng.choice(SEMAPHORES), "permits": rng.choice([1, 1, 2, 3])}
-        await self._define("semaphore", wanted)
+        body = {"name": rng.choice(SEMAPHORES), "permits": rng.choice([1, 1, 2, 3])}
+        await self._define("semaphore", body)
 
     async def _quotas(self) -> None:
         rng = self._world.random
@@ -257,10 +257,10 @@ class Person:
         chosen = {name: most for name, most in quotas.items() if rng.random() < 0.5}
         await self._define("namespace", {"name": "default", "quotas": chosen})
 
-    async def _define(self, kind: str, wanted: dict[str, Any]) -> None:
+    async def _define(self, kind: str, body: dict[str, Any]) -> None:
         await self.ask(
             lambda gate, key: gate.resources.save(
-                KINDS[kind], wanted, if_version=None, actor=self._name, request_id=key
+                KINDS[kind], body, if_version=None, actor=self._name, request_id=key
             )
         )
 
@@ -279,31 +279,33 @@ class Person:
         fires = blank.fires(self._view().fires(job)).between(0, now)
         if not fires:
             return
-        asked = replace(blank, total=len(fires), next_us=fires[0])
+        planned = replace(blank, total=len(fires), next_us=fires[0])
 
         async def start(gate: Gate, key: str) -> None:
-            mine = replace(asked, id=backfill_id(key))
-            self._world.referee.backfills[mine.id] = fires
+            backfill = replace(planned, id=backfill_id(key))
+            self._world.referee.backfills[backfill.id] = fires
             await gate.backfills.start(
-                mine, generation=job.generation, actor=self._name, request_id=key
+                backfill, generation=job.generation, actor=self._name, request_id=key
             )
 
         await self.ask(start)
 
     async def _stop_backfill(self) -> None:
-        found = self._view().backfills()
-        if found and self._world.random.random() < 0.5:
-            one = self._world.random.choice(found).id
+        backfills = self._view().backfills()
+        if backfills and self._world.random.random() < 0.5:
+            identifier = self._world.random.choice(backfills).id
             await self.ask(
-                lambda gate, key: gate.backfills.cancel(one, actor=self._name, request_id=key)
+                lambda gate, key: gate.backfills.cancel(
+                    identifier, actor=self._name, request_id=key
+                )
             )
 
     async def resume_all(self) -> None:
-        """What a calm ends with: nothing is held back, and no minute is full."""
+        """Lift all pauses and the per-minute quota, so that remaining work can finish."""
         await self._define("namespace", {"name": "default", "quotas": {"max_concurrent_jobs": 3}})
         for pause in self._view().pauses():
             await self.ask(
-                lambda gate, key, one=pause.id: gate.pauses.resume(
-                    one, actor=self._name, request_id=key
+                lambda gate, key, identifier=pause.id: gate.pauses.resume(
+                    identifier, actor=self._name, request_id=key
                 )
             )

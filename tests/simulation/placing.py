@@ -1,4 +1,4 @@
-"""Random federations that lose regions and get them back: where their jobs may run, and do."""
+"""Checks job placement in random federations that lose and regain regions."""
 
 from __future__ import annotations
 
@@ -17,22 +17,22 @@ FAULTS = 3
 
 
 class Broken(AssertionError):
-    """A promise was not kept."""
+    """An invariant was violated."""
 
 
 def broken_by(seed: int) -> str | None:
-    """What a seed breaks; None where every promise is kept."""
+    """Return the invariant violation that a seed finds, or None."""
     dice = random.Random(seed)
     members = [_region(dice, name) for name in dice.sample(REGIONS, dice.randint(1, len(REGIONS)))]
     placing, job = _placing(dice), f"default/{seed}"
     try:
         before = _checked(dice, placing, job, members)
         for _ in range(FAULTS):
-            at = dice.randrange(len(members))
-            was = members[at]
-            members[at] = _after_a_fault(dice, was)
+            index = dice.randrange(len(members))
+            previous = members[index]
+            members[index] = _after_a_fault(dice, previous)
             after = _checked(dice, placing, job, members)
-            _check_move(was, members[at], before, after)
+            _check_move(previous, members[index], before, after)
             before = after
     except Broken as error:
         return f"{error}\nplacing: {placing}\nregions: {members}"
@@ -68,52 +68,54 @@ def _placing(dice: random.Random) -> EffectivePlacement:
     )
 
 
-def _after_a_fault(dice: random.Random, one: Member) -> Member:
-    """A region that is lost or back, or has a little more or less to do."""
+def _after_a_fault(dice: random.Random, member: Member) -> Member:
+    """Return the region with a different state or a slightly different load."""
     if dice.random() < 0.3:
-        return replace(one, load=one.load // 10 * 10 + dice.randrange(10))
-    return replace(one, state=dice.choice([s for s in (ACTIVE, RETURNED, AWAY) if s != one.state]))
+        return replace(member, load=member.load // 10 * 10 + dice.randrange(10))
+    return replace(
+        member, state=dice.choice([s for s in (ACTIVE, RETURNED, AWAY) if s != member.state])
+    )
 
 
 def _checked(
     dice: random.Random, placing: EffectivePlacement, job: str, members: list[Member]
 ) -> RegionChoice:
-    """Where a job runs, after a look at whether it may."""
+    """Choose the regions for a job, check the choice and return it."""
     choice = choose_regions(placing, job, members)
     if choose_regions(placing, job, dice.sample(members, len(members))) != choice:
         raise Broken(f"{job} runs elsewhere where regions are told in another order")
-    may = {one.name for one in members if _may(placing, one)}
-    there = {one.name for one in members if one.state != AWAY} & may
+    may = {member.name for member in members if _may(placing, member)}
+    available = {member.name for member in members if member.state != AWAY} & may
     if placing.routing == "fixed":
-        there &= {choice.owner}
+        available &= {choice.owner}
     if not {*choice.regions, choice.owner or choice.regions} <= {*may, ()}:
         raise Broken(f"{job} runs where it may not: {choice}")
-    if not there.issuperset(choice.regions):
+    if not available.issuperset(choice.regions):
         raise Broken(f"{job} runs in a region that is away: {choice}")
-    if bool(there) != bool(choice.regions) or not choice.reason:
-        raise Broken(f"{job} could run in {there}: {choice}")
+    if bool(available) != bool(choice.regions) or not choice.reason:
+        raise Broken(f"{job} could run in {available}: {choice}")
     if placing.runs != "all_clusters" and len(choice.regions) > 1:
         raise Broken(f"{job} runs twice: {choice}")
     return choice
 
 
-def _may(placing: EffectivePlacement, one: Member) -> bool:
+def _may(placing: EffectivePlacement, member: Member) -> bool:
     is_named = all(
-        not patterns or any(fnmatchcase(one.name, pattern) for pattern in patterns)
+        not patterns or any(fnmatchcase(member.name, pattern) for pattern in patterns)
         for patterns in (placing.regions, placing.within)
     )
-    is_inside = placing.countries is None or one.country in placing.countries
-    return is_named and is_inside and one.capacity > 0
+    is_inside = placing.countries is None or member.country in placing.countries
+    return is_named and is_inside and member.capacity > 0
 
 
-def _check_move(was: Member, now: Member, before: RegionChoice, after: RegionChoice) -> None:
-    """What may follow from a change of one region."""
+def _check_move(previous: Member, now: Member, before: RegionChoice, after: RegionChoice) -> None:
+    """Check that a change in one region moves a job only where it must."""
     if before.owner != after.owner:
         raise Broken(f"whose a job is changed with {now.name}: {before}, {after}")
-    if was.state == now.state and before != after:
+    if previous.state == now.state and before != after:
         raise Broken(f"a little load on {now.name} moved a job: {before}, {after}")
     moved = set(before.regions) ^ set(after.regions)
-    if now.state == AWAY and moved and was.name not in before.regions:
-        raise Broken(f"{was.name} was lost, and a job moved that did not run there")
-    if was.state == AWAY and moved and was.name not in after.regions:
-        raise Broken(f"{was.name} is back, and a job moved to another region")
+    if now.state == AWAY and moved and previous.name not in before.regions:
+        raise Broken(f"{previous.name} was lost, and a job moved that did not run there")
+    if previous.state == AWAY and moved and previous.name not in after.regions:
+        raise Broken(f"{previous.name} is back, and a job moved to another region")

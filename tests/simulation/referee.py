@@ -1,8 +1,9 @@
-"""What must hold, checked with each entry of the log and at the end.
+"""Checks the cluster's invariants after each log entry and at the end of a simulation.
 
-The referee folds the facts by rules of its own: from what a job is and when it was edited follow
-its fire times, and each must be decided once, in order, by whoever leads. It knows nothing of the
-state's maps; that all nodes have the same bytes at the same index is checked beside it.
+The referee is an independent model built from the log's events. It derives each job's fire times
+from its definition and edits, and requires that the leader decides each one exactly once, in order.
+It does not use the state's internal maps. It also checks that all nodes have identical state at the
+same index.
 """
 
 from __future__ import annotations
@@ -48,39 +49,39 @@ if TYPE_CHECKING:
 
 SECOND = 1_000_000
 GRACE_US = 10 * SECOND
-"""A fire time that is older when a leader takes over was missed."""
+"""A fire time older than this when a leader takes over counts as missed."""
 SKEW_US = SECOND
 BEHIND_US = 3 * SECOND
-"""In the calm a fire time is decided well within this."""
+"""Without faults, a fire time is decided well within this time."""
 
 
 class Broken(AssertionError):
-    """A promise was broken; the text says which."""
+    """An invariant was violated. The message says which."""
 
 
 def hold(promise: object, text: object) -> None:
-    """Raise unless the promise holds."""
+    """Raise `Broken` unless the condition is true."""
     if not promise:
         raise Broken(str(text))
 
 
 @dataclass
 class Run:
-    """An execution that is not over."""
+    """A run that has not ended."""
 
     execution: Execution
     running: bool
     doubtful: bool = False
-    """Whether nobody knows if the last attempt had its effect."""
+    """Whether the effect of the last attempt is unknown."""
     semaphores: tuple[str, ...] | None = None
-    """Those of which it has a permit, once it has begun."""
+    """The semaphores whose permits the run holds, once it has begun."""
     is_stopping: bool = False
     """Whether it was cancelled, and its command is being terminated."""
 
 
 @dataclass
 class Referee:
-    """`facts` are the entries as they were first heard; the rest is folded from them."""
+    """The model. `facts` holds the entries as first seen; the rest is derived from them."""
 
     facts: list[Committed] = field(default_factory=list)
     digests: list[int] = field(default_factory=list)
@@ -88,46 +89,48 @@ class Referee:
     leader: str = ""
     led_since: Instant = 0
     knows_when: bool = True
-    """Whether the log's time is the true one; not after all clocks were wrong."""
+    """Whether log time is the true time. False after all clocks were wrong."""
     free: dict[str, Instant] = field(default_factory=dict)
-    """When the last run of each job's schedule had been over, had it begun when it was due."""
+    """By job, when its last scheduled run would have ended had it started on time."""
     jobs: dict[str, Job] = field(default_factory=dict)
     due: dict[str, Instant] = field(default_factory=dict)
     calendars: dict[str, Calendar] = field(default_factory=dict)
     pauses: dict[str, Pause] = field(default_factory=dict)
     permits: dict[str, int] = field(default_factory=dict)
-    """Of each semaphore; under an empty name how many may run at once."""
+    """Permits by semaphore. The empty name holds the limit on concurrent runs."""
     runs: dict[str, Run] = field(default_factory=dict)
     over: set[str] = field(default_factory=set)
     backfills: dict[str, list[Instant]] = field(default_factory=dict)
-    """The fire times of each that was asked for."""
+    """The fire times of each requested backfill."""
     filled: dict[str, list[Instant]] = field(default_factory=dict)
     effects: Counter[tuple[str, str]] = field(default_factory=Counter)
     told: list[tuple[str, str]] = field(default_factory=list)
     decided: int = 0
     seen: Counter[str] = field(default_factory=Counter)
-    """What happened, by name, so that a test can ask whether all of it does."""
+    """Counts of events and outcomes by name, so that a test can check their coverage."""
     right_us: Instant = 0
-    """The time that was set right last."""
+    """The time to which the log was last corrected."""
     ran: dict[str, set[Instant]] = field(default_factory=dict)
     """The fire times of each job that were claimed."""
     ahead: dict[tuple[str, int], set[Instant]] = field(default_factory=dict)
-    """Those that had been when the job's generation was aimed by a time that was set right."""
+    """By job and generation, the fire times already claimed when the time was corrected."""
     skips: dict[str, FiresSkipped] = field(default_factory=dict)
     opened: dict[str, list[Instant]] = field(default_factory=dict)
-    """The first fire time of each skip that was taken back, until its job is aimed."""
+    """The first fire time of each undone skip, until its job is rescheduled."""
     _schedules: dict[tuple[str, int], Schedule] = field(default_factory=dict)
     _sent: set[tuple[str, int]] = field(default_factory=set)
 
-    # ---- what nodes and people say --------------------------------------------------------------
+    # ---- reports from nodes and users -----------------------------------------------------------
 
     def hears(self, node: SimNode, committed: Committed) -> None:
-        """A node publishes an entry: the first time it is folded, then it must be the same."""
-        place = committed.index - 1
-        if place < len(self.facts):
-            hold(self.facts[place] == committed, f"{node.id} has other facts at {committed.index}")
+        """Apply an entry the first time a node publishes it, and compare it after that."""
+        position = committed.index - 1
+        if position < len(self.facts):
+            hold(
+                self.facts[position] == committed, f"{node.id} has other facts at {committed.index}"
+            )
             return
-        hold(place == len(self.facts), f"entry {committed.index} was never heard by anyone")
+        hold(position == len(self.facts), f"entry {committed.index} was never heard by anyone")
         self.facts.append(committed)
         self._note(committed)
         for event in committed.events:
@@ -137,30 +140,33 @@ class Referee:
         self._project(committed)
 
     def compares(self, node: SimNode, index: int) -> None:
-        """Equal index, equal bytes."""
+        """Check that all nodes have identical state at the same index."""
         digest = crc32(node.replica.state_bytes())
         if index <= len(self.digests):
             hold(self.digests[index - 1] == digest, f"{node.id} differs at {index}")
         else:
             self.digests.append(digest)
 
-    def was_told(self, kind: str, what: str) -> None:
-        """A write was acknowledged."""
-        self.told.append((kind, what))
+    def was_told(self, kind: str, subject: str) -> None:
+        """Record that a write was acknowledged."""
+        self.told.append((kind, subject))
 
     def sends(self, node: SimNode, request: Request) -> None:
-        """An attempt leaves a node: once, while nobody else can lead, and while it is not over."""
+        """Check that an attempt is sent once, by the leader, and while it is still running."""
         execution = request.execution
         key = execution.id, execution.attempt
         hold(key not in self._sent, f"{key} is sent twice")
         self._sent.add(key)
         hold(node.group.leader is node, f"{node.id} sends {key}, and does not lead")
-        known = node.replica.view.execution(execution.id)
-        alive = known is not None and (known.status, known.attempt) == (Status.RUNNING, key[1])
-        hold(alive, f"{node.id} sends {key}, and knows that it is over: {known}")
+        current = node.replica.view.execution(execution.id)
+        alive = current is not None and (current.status, current.attempt) == (
+            Status.RUNNING,
+            key[1],
+        )
+        hold(alive, f"{node.id} sends {key}, and knows that it is over: {current}")
 
     def runs_at(self, worker: str, execution_id: str, attempt: int) -> None:
-        """A worker runs an attempt: no other does, and it does so once."""
+        """Check that an attempt runs only once, on one worker."""
         key = execution_id, attempt
         hold(key not in self._sent, f"{key} is run twice, now by {worker}")
         self._sent.add(key)
@@ -183,13 +189,13 @@ class Referee:
                 seen["asks first"] += 1
 
     def _project(self, committed: Committed) -> None:
-        """The rows that all histories get: what is over, once each."""
+        """Check that the history gets exactly one row per finished run, skip and attempt."""
         rows = empty_rows()
         project(committed, rows)
         ends = [e for e in committed.events if type(e) in (ExecutionEnded, FiresSkipped)]
         ids = [row[3] for row in rows["executions"]]
-        told = [e.execution.id if isinstance(e, ExecutionEnded) else e.id for e in ends]
-        hold(ids == told, f"the rows of {committed.index} are {ids}, its ends {told}")
+        ended_ids = [e.execution.id if isinstance(e, ExecutionEnded) else e.id for e in ends]
+        hold(ids == ended_ids, f"the rows of {committed.index} are {ids}, its ends {ended_ids}")
         attempts = sum(isinstance(e, AttemptEnded) for e in committed.events)
         hold(len(rows["attempts"]) == attempts, f"attempts without rows at {committed.index}")
 
@@ -197,25 +203,27 @@ class Referee:
 
     def _fires(self, job: Job) -> Schedule:
         key = job.id, job.generation
-        known = self._schedules.get(key)
-        if known is None:
+        schedule = self._schedules.get(key)
+        if schedule is None:
             calendar = self.calendars.get(job.spec.calendar)
-            known = job.spec.fires(job.id, calendar.closures if calendar else None)
-            self._schedules[key] = known
-        # What ran ahead of its time does not come again, unless the schedule was edited since.
+            schedule = job.spec.fires(job.id, calendar.closures if calendar else None)
+            self._schedules[key] = schedule
+        # Fire times that ran early do not run again, unless the schedule was edited since.
         ran = sorted(self.ahead.get(key, ()))
-        return excluding_spans(known, tuple((at, at + 1) for at in ran)) if ran else known
+        return excluding_spans(schedule, tuple((at, at + 1) for at in ran)) if ran else schedule
 
     def _must_be_decided(self, job: Job, at: Instant) -> None:
-        """An edit comes after all that was due: nobody will decide that any more."""
+        """Check that an edit leaves no due fire time undecided."""
         due = self.due.get(job.id)
         hold(due is None or due > at, f"{job.name}: an edit leaves {due} without a decision")
 
     def _aims(self, job: Job, next_us: Instant | None, at: Instant) -> None:
-        """A job fires by a new generation or after a rest: the first time after the edit."""
+        """Check that an edited or re-enabled job next fires at its first time after the edit."""
         self.jobs[job.id] = job
-        wanted = self._fires(job).next_after(at) if job.enabled else None
-        hold(next_us == wanted, f"{job.name} is to fire at {next_us}, its schedule says {wanted}")
+        expected = self._fires(job).next_after(at) if job.enabled else None
+        hold(
+            next_us == expected, f"{job.name} is to fire at {next_us}, its schedule says {expected}"
+        )
         self._point(job.id, next_us)
 
     def _point(self, job_id: str, next_us: Instant | None) -> None:
@@ -232,7 +240,7 @@ class Referee:
         following = self._fires(job).next_after(committed.at) if job.enabled else None
         if next_us is None or following is None:
             hold(next_us == following, f"{job.name} begins at {next_us}, not {following}")
-        else:  # it may be due already: it counts from the question, not from the answer
+        else:  # may be due already, as it is computed at request time
             hold(next_us <= following, f"{job.name} begins at {next_us}, after {following}")
         self._point(job.id, next_us)
 
@@ -251,11 +259,11 @@ class Referee:
         self._rests(job)
 
     def _rests(self, job: Job) -> None:
-        """Nothing of a disabled job's schedule waits for an attempt."""
+        """Check that a disabled job has no scheduled run waiting for an attempt."""
         if not job.enabled:
-            mine = [run for run in self.runs.values() if run.execution.job_id == job.id]
-            left = [run for run in mine if not run.running and _of_schedule(run.execution)]
-            hold(not left, f"{job.name} is disabled, and {left} waits")
+            job_runs = [run for run in self.runs.values() if run.execution.job_id == job.id]
+            waiting = [run for run in job_runs if not run.running and _of_schedule(run.execution)]
+            hold(not waiting, f"{job.name} is disabled, and {waiting} waits")
 
     def switched(self, event: JobSwitched, committed: Committed) -> None:
         old = self.jobs[event.job.id]
@@ -268,8 +276,8 @@ class Referee:
         job = self.jobs.pop(event.job.id)
         self._must_be_decided(job, committed.at)
         self.due.pop(job.id, None)
-        left = [run for run in self.runs.values() if run.execution.job_id == job.id]
-        hold(not left, f"{job.name} is deleted, and {left} is open")
+        still_open = [run for run in self.runs.values() if run.execution.job_id == job.id]
+        hold(not still_open, f"{job.name} is deleted, and {still_open} is open")
 
     def moved(self, event: CalendarSaved, committed: Committed) -> None:
         observers = [j.id for j in self.jobs.values() if j.spec.calendar == event.calendar.name]
@@ -286,25 +294,25 @@ class Referee:
         self.pauses[event.pause.id] = event.pause
 
     def defined(self, event: ResourceSaved, _: Committed) -> None:
-        one = event.resource
-        if one.kind == "semaphore":
-            self.permits[f"{one.namespace}/{one.name}"] = one.body.get("permits", 1)
-        elif one.kind == "namespace":
-            self.permits[""] = one.body.get("quotas", {}).get("max_concurrent_jobs", 1 << 30)
+        resource = event.resource
+        if resource.kind == "semaphore":
+            self.permits[f"{resource.namespace}/{resource.name}"] = resource.body.get("permits", 1)
+        elif resource.kind == "namespace":
+            self.permits[""] = resource.body.get("quotas", {}).get("max_concurrent_jobs", 1 << 30)
 
     def _takes_places(self, run: Run) -> None:
-        """A run begins: it has a permit of each semaphore of its job, and nobody has too many."""
+        """Give a starting run its permits and check that no limit is exceeded."""
         run.semaphores = self.jobs[run.execution.job_id].spec.semaphores
         for name in ("", *run.semaphores):
             having = [
-                one.execution.id
-                for one in self.runs.values()
-                if one.semaphores is not None and name in ("", *one.semaphores)
+                holder.execution.id
+                for holder in self.runs.values()
+                if holder.semaphores is not None and name in ("", *holder.semaphores)
             ]
             most = self.permits.get(name, 1 << 30)
             hold(len(having) <= most, f"{having} run at once, and {name or 'all'} has {most}")
 
-    # ---- a time that was wrong ------------------------------------------------------------------
+    # ---- clock corrections ----------------------------------------------------------------------
 
     def set_back(self, event: TimeSetBack, committed: Committed) -> None:
         self._leads(committed)
@@ -319,11 +327,13 @@ class Referee:
                     self.opened.setdefault(job.id, []).append(skip.first_us)
         for job in self.jobs.values():
             if job.updated_at > event.to_us:
-                made = min(job.created_at, event.to_us)
-                self.jobs[job.id] = replace(job, created_at=made, updated_at=event.to_us)
+                created_at = min(job.created_at, event.to_us)
+                self.jobs[job.id] = replace(job, created_at=created_at, updated_at=event.to_us)
 
         ahead_us = event.from_us - event.to_us
-        for pause in [one for one in self.pauses.values() if one.changed_us > event.to_us]:
+        for pause in [
+            candidate for candidate in self.pauses.values() if candidate.changed_us > event.to_us
+        ]:
             start, end = (
                 at - ahead_us if at and at > event.to_us else at
                 for at in (pause.from_us, pause.until_us)
@@ -337,8 +347,8 @@ class Referee:
             job, opened = self.jobs[aim.job_id], self.opened.pop(aim.job_id, [])
             following = self._fires(job).next_after(self.right_us)
             due = [*opened, *([following] if following else [])]
-            wanted = min(due, default=None) if job.enabled else None
-            hold(aim.next_us == wanted, f"{job.name} is aimed at {aim.next_us}, not {wanted}")
+            expected = min(due, default=None) if job.enabled else None
+            hold(aim.next_us == expected, f"{job.name} is aimed at {aim.next_us}, not {expected}")
             self._point(job.id, aim.next_us)
 
     # ---- decisions ------------------------------------------------------------------------------
@@ -349,7 +359,7 @@ class Referee:
     def _decides(
         self, job: Job, first: Instant, last: Instant, next_us: Instant | None, committed: Committed
     ) -> None:
-        """The fire times from first to last are decided, now and never again."""
+        """Check and record the one decision on the fire times from `first` to `last`."""
         due, schedule = self.due.get(job.id), self._fires(job)
         hold(first == due, f"{job.name}: {first} is decided, and {due} is next")
         hold(last <= committed.at, f"{job.name}: {last} is decided at {committed.at}, too early")
@@ -366,14 +376,14 @@ class Referee:
         hold(event.reason, f"{job.name}: {event.first_us} is skipped without a reason")
         overlaps = event.reason.startswith("concurrency") and self._was_missed(event.first_us)
         if overlaps and job.spec.missed_run_policy is MissedRunPolicy.EXECUTE_ALL:
-            # The run before would have been open still, had it begun on time.
+            # The previous run would still be open even if it had started on time.
             is_long = event.last_us < self.free.get(job.id, 0)
             hold(is_long, f"{job.name}: {event.first_us} is not made up for")
         self._ends(event.id)
         self.skips[event.id] = event
 
     def _was_missed(self, fire_us: Instant) -> bool:
-        """Whether it passed while nobody led."""
+        """Return whether the fire time passed while there was no leader."""
         return self.knows_when and fire_us < self.led_since - GRACE_US - SKEW_US
 
     def _claims(self, execution: Execution, next_us: Instant | None, committed: Committed) -> None:
@@ -381,10 +391,10 @@ class Referee:
         self._leads(committed)
         if self._was_missed(at) and job.spec.concurrency is not Concurrency.ALLOW:
             self.seen["made up for"] += 1
-        held = pause_of(self.pauses.values(), job, at)
-        hold(held is None, f"{job.name} runs at {at}, in {held}")
-        wanted = execution_id(job.id, job.generation, at)
-        hold(execution.id == wanted, f"{job.name} at {at} runs as {execution.id}, not {wanted}")
+        pause = pause_of(self.pauses.values(), job, at)
+        hold(pause is None, f"{job.name} runs at {at}, in {pause}")
+        expected = execution_id(job.id, job.generation, at)
+        hold(execution.id == expected, f"{job.name} at {at} runs as {execution.id}, not {expected}")
         self._decides(job, at, at, next_us, committed)
         self.ran.setdefault(job.id, set()).add(at)
 
@@ -439,33 +449,33 @@ class Referee:
         before = run.execution.attempt
         hold(execution.attempt == before, f"{execution.id}: {execution.attempt} after {before}")
         mark = execution.epoch, execution.node
-        wanted = (EXTERNAL_EPOCH, committed.actor) if worker else (self.epoch, self.leader)
-        hold(mark == wanted, f"{execution.id} begins under {mark}")
+        expected = (EXTERNAL_EPOCH, committed.actor) if worker else (self.epoch, self.leader)
+        hold(mark == expected, f"{execution.id} begins under {mark}")
         version = self.jobs[execution.job_id].version
         hold(execution.job_version == version, f"{execution.id} is not sent by version {version}")
         self._has_waited(execution)
-        # Retries and offers to workers may stem from before an edit of the policy.
+        # Retries and offers to workers may predate an edit of the policy.
         is_first_start = run.semaphores is None and not worker
         if is_first_start and self.jobs[execution.job_id].spec.concurrency is Concurrency.QUEUE:
-            own = [
+            job_runs = [
                 key
                 for key, other in self.runs.items()
                 if other.execution.job_id == execution.job_id
             ]
-            hold(own[0] == execution.id, f"{execution.id} passes {own[0]} in the queue")
+            hold(job_runs[0] == execution.id, f"{execution.id} passes {job_runs[0]} in the queue")
         run.execution, run.running = execution, True
         if run.semaphores is None:
             self._takes_places(run)
             self.seen["begins after a wait"] += bool(execution.waited)
 
     def _has_waited(self, execution: Execution) -> None:
-        """A run that is to wait for all begins once their fire times until its own are decided."""
-        given = self.jobs[execution.job_id].spec.dependencies
-        waits = given and given.condition.startswith("all") and execution.attempt == 1
+        """Check that an `all_*` run starts after its dependencies' fire times are decided."""
+        dependencies = self.jobs[execution.job_id].spec.dependencies
+        waits = dependencies and dependencies.condition.startswith("all") and execution.attempt == 1
         if waits and self.knows_when and _of_schedule(execution):
             for job in self.jobs.values():
                 due = self.due.get(job.id)
-                is_named = given and f"{job.namespace}/{job.name}" in given.depends_on
+                is_named = dependencies and f"{job.namespace}/{job.name}" in dependencies.depends_on
                 is_early = is_named and due is not None and due <= execution.scheduled_us
                 hold(not is_early, f"{execution.id} begins before {job.name} is at {due}")
 
@@ -492,7 +502,7 @@ class Referee:
 
     @staticmethod
     def _doubt(run: Run, execution: Execution, guarantee: Guarantee) -> None:
-        """What its guarantee says of an attempt in doubt."""
+        """Check that retrying an attempt in doubt respects the delivery guarantee."""
         if not run.doubtful:
             return
         hold(guarantee is not Guarantee.AT_MOST_ONCE, f"{execution.id} is sent again")
@@ -509,18 +519,18 @@ class Referee:
             took_us = committed.at - execution.started_us if execution.started_us else 0
             self.free[execution.job_id] = execution.scheduled_us + took_us + SKEW_US
         self._ends(execution.id)
-        known = event.reason or event.status is Status.SUCCESS
-        hold(known, f"{execution.id} ends as {event.status} without a reason")
+        is_explained = event.reason or event.status is Status.SUCCESS
+        hold(is_explained, f"{execution.id} ends as {event.status} without a reason")
 
     @staticmethod
     def _is_told_as_sent(execution: Execution, job: Job) -> None:
         version = execution.job_version
         hold(job.version == version, f"{execution.id} of {version} is told as of {job.version}")
 
-    # ---- the end --------------------------------------------------------------------------------
+    # ---- final checks ---------------------------------------------------------------------------
 
     def unfinished(self, now: Instant, nodes: list[SimNode]) -> str:
-        """What of a calm cluster is not done yet; empty where all is."""
+        """Describe what a healed cluster has not finished yet, or return an empty string."""
         ends = {node.id: node.applied for node in nodes}
         if len(set(ends.values())) > 1:
             return f"nodes are at {ends}"
@@ -542,7 +552,9 @@ class Referee:
         for run in view.open_executions():
             if max(run.due_us, run.scheduled_us, run.attempt_started_us) < old:
                 return f"{run} never ends"
-        running = [one.id for one in view.backfills() if one.state is BackfillState.RUNNING]
+        running = [
+            backfill.id for backfill in view.backfills() if backfill.state is BackfillState.RUNNING
+        ]
         return f"backfills never end: {running}" if running else ""
 
     def _is_silent(self, job: Job, now: Instant) -> bool:
@@ -551,20 +563,25 @@ class Referee:
         return following is not None and (due is None or due > following)
 
     def closes(self, nodes: list[SimNode]) -> None:
-        """What must hold of all that happened, once it is over."""
-        whole = list(range(1, len(self.facts) + 1))
+        """Check the invariants that apply to the whole simulation."""
+        all_indexes = list(range(1, len(self.facts) + 1))
         for node in nodes:
-            hold(node.rows.durable == whole, f"the history of {node.id} has holes or doubles")
-        for (kind, what), count in self.effects.items():
-            hold(count == 1 or not what, f"{what} was {kind} {count} times")
-        for kind, what in self.told:
-            hold(self.effects[kind, what], f"{what} was {kind}, it was said, and is not there")
+            hold(node.rows.durable == all_indexes, f"the history of {node.id} has holes or doubles")
+        for (kind, subject), count in self.effects.items():
+            hold(count == 1 or not subject, f"{subject} was {kind} {count} times")
+        for kind, subject in self.told:
+            hold(
+                self.effects[kind, subject], f"{subject} was {kind}, it was said, and is not there"
+            )
         for backfill in nodes[0].replica.view.backfills():
-            asked, done = self.backfills[backfill.id], self.filled.get(backfill.id, [])
-            whole_or_part = done == asked[: len(done)]
-            hold(whole_or_part, f"{backfill.id} ran {done} of {asked}")
+            requested, done = self.backfills[backfill.id], self.filled.get(backfill.id, [])
+            whole_or_part = done == requested[: len(done)]
+            hold(whole_or_part, f"{backfill.id} ran {done} of {requested}")
             if backfill.state is BackfillState.DONE:
-                hold(len(done) == len(asked), f"{backfill.id} is done and ran {done} of {asked}")
+                hold(
+                    len(done) == len(requested),
+                    f"{backfill.id} is done and ran {done} of {requested}",
+                )
         view = nodes[0].replica.view
         hold({run.id for run in view.open_executions()} == set(self.runs), "other runs are open")
         hold({job.id: job for job in view.jobs()} == self.jobs, "the state has other jobs")

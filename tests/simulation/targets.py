@@ -1,7 +1,7 @@
-"""Targets: good, slow, failing, silent, and lying ones; and the hands that send to them.
+"""Simulated targets (healthy, slow, failing, silent or lying) and their dispatcher.
 
-A target knows what had its effect there. A liar has the effect and says 500, or breaks off; a
-silent one has it, perhaps long after its caller gave up.
+Targets record which runs took effect. A lying target takes effect but returns 500 or drops the
+connection. A silent one may take effect long after its caller timed out.
 """
 
 from __future__ import annotations
@@ -20,14 +20,14 @@ from tests.simulation.loop import VirtualLoop
 
 MOODS = ("good", "good", "slow", "flaky", "silent", "liar", "breaks")
 FUMBLED = 0.03
-"""So many attempts are lost by a fault of the dispatch itself."""
+"""Share of attempts that the dispatcher itself loses."""
 PLACES_S = 0.02
-"""How often one that waits for the lease looks again."""
+"""Interval at which a waiting attempt checks the lease again."""
 
 
 @dataclass
 class Targets:
-    """All targets; what they saw is what the referee compares with the log."""
+    """All targets. The referee compares what they received with the log."""
 
     random: random.Random
     calm: bool = False
@@ -35,7 +35,7 @@ class Targets:
     effects: Counter[str] = field(default_factory=Counter)
 
     def met(self, mood: str) -> tuple[float, float | None, AttemptOutcome, int]:
-        """How an attempt goes: seconds, when its effect comes, how it ends, its status code."""
+        """Return an attempt's duration, time of effect, outcome and status code."""
         rng = self.random
         quick = rng.uniform(0.002, 0.05)
         if self.calm or mood == "good":
@@ -52,16 +52,16 @@ class Targets:
             return 3.0, late, AttemptOutcome.TIMEOUT, 0
         if mood == "liar":
             return quick, quick, AttemptOutcome.FAILED, 500
-        return quick, rng.choice([None, quick]), AttemptOutcome.FAILED, 0  # it breaks off
+        return quick, rng.choice([None, quick]), AttemptOutcome.FAILED, 0  # connection dropped
 
 
 class Hands:
-    """What a node's dispatch is, without sockets: bounds, the lease, and results that come back.
+    """A node's dispatcher without sockets. It respects the lease and returns results.
 
     Args:
-        may_send: as of `Worker`; asked at the moment at which an attempt leaves.
-        on_results: takes the results.
-        watch: told of each attempt that leaves.
+        may_send: as for `Worker`; called just before an attempt is sent.
+        on_results: receives the results.
+        watch: called for each attempt that is sent.
     """
 
     def __init__(
@@ -84,20 +84,20 @@ class Hands:
 
     @property
     def turns(self) -> int:
-        """Grows, since these hands never stand still."""
+        """A counter that always grows, because this dispatcher never stalls."""
         self._turns += 1
         return self._turns
 
     @property
     def queued(self) -> int:
-        """Attempts that are not sent yet."""
+        """The number of attempts that are not sent yet."""
         return len(self._waiting)
 
     def holds(self, attempt: tuple[str, int]) -> bool:
         return attempt in self._waiting or attempt in self._running
 
     def close(self) -> None:
-        """The process dies: what was sent goes on at its target, nobody hears the answer."""
+        """Simulate a crash: sent attempts continue at the target, but their results are lost."""
         self._dead = True
 
     def submit(self, requests: Sequence[Request]) -> None:
@@ -106,11 +106,11 @@ class Hands:
             if not self._targets.calm and self._targets.random.random() < FUMBLED:
                 continue
             self._waiting[key] = request
-            held = 0.0 if self._targets.calm else self._targets.random.choice([0.0, 0.0, 0.4])
-            self._loop.call_later(held, self._begin, key)
+            delay_s = 0.0 if self._targets.calm else self._targets.random.choice([0.0, 0.0, 0.4])
+            self._loop.call_later(delay_s, self._begin, key)
 
     def expect(self, jobs: Sequence[Job]) -> None:
-        """There is nothing to make ready."""
+        """There are no connections to prepare."""
 
     def cancel(self, execution_id: str) -> None:
         for key in [key for key in self._waiting if key[0] == execution_id]:
@@ -135,21 +135,21 @@ class Hands:
         self._send(request)
 
     def _asked(self, key: tuple[str, int]) -> None:
-        """The target says what it has seen; one of twenty answers is no answer."""
+        """Run a status check against the target. One in twenty is inconclusive."""
         request = self._waiting.get(key)
         if self._dead or request is None:
             return
-        seen = bool(self._targets.effects[request.execution.id])
+        took_effect = bool(self._targets.effects[request.execution.id])
         unsure = not self._targets.calm and self._targets.random.random() < 0.05
-        status = 503 if unsure else 200 if seen else 404
+        status = 503 if unsure else 200 if took_effect else 404
         ended = AttemptOutcome.SUCCESS if status == 200 else AttemptOutcome.FAILED
-        known = status_check_result(self._result(request, self._clock.now_us(), ended, status))
-        if known is None:
+        result = status_check_result(self._result(request, self._clock.now_us(), ended, status))
+        if result is None:
             self._unseen.add(key)
             self._begin(key)
         else:
             del self._waiting[key]
-            self._on_results([known])
+            self._on_results([result])
 
     def _send(self, request: Request) -> None:
         execution = request.execution

@@ -1,4 +1,4 @@
-"""A safeguard that is taken out is missed by the worlds; else they would prove nothing."""
+"""Tests that the simulations detect the removal of each safeguard."""
 
 from __future__ import annotations
 
@@ -26,16 +26,18 @@ KNOWN_SEEDS = {
 """
 
 
-@pytest.mark.parametrize("mutant", [one for one in MUTANTS if not one.costly], ids=lambda m: m.name)
-def test_the_worlds_miss_what_is_taken_out(mutant: Mutant) -> None:
+@pytest.mark.parametrize(
+    "mutant", [mutant for mutant in MUTANTS if not mutant.costly], ids=lambda m: m.name
+)
+def test_the_simulations_detect_each_mutant(mutant: Mutant) -> None:
     seed = KNOWN_SEEDS.get(mutant.name)
     is_detected = (seed is not None and notice(mutant, range(seed, seed + 1))) or notice(mutant)
     assert is_detected, f"{mutant.what}, and none of {SEEDS_MAX} worlds minds"
 
 
-def test_a_mutant_is_gone_afterwards() -> None:
-    claim = next(one for one in MUTANTS if one.name == "claim")
-    found = notice(claim)
-    assert found is not None
+def test_a_mutant_is_unpatched_afterwards() -> None:
+    claim = next(mutant for mutant in MUTANTS if mutant.name == "claim")
+    detection = notice(claim)
+    assert detection is not None
     nothing = Mutant("nothing", "nothing is taken out", lambda _stack: None)
-    assert notice(nothing, range(found.seed, found.seed + 1)) is None
+    assert notice(nothing, range(detection.seed, detection.seed + 1)) is None

@@ -1,4 +1,4 @@
-"""Random faults against real replicas: nothing acknowledged is lost, none differs or hangs."""
+"""Fuzzes real Raft replicas: no acknowledged write is lost, and none diverges or hangs."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ pytestmark = [pytest.mark.simulation, pytest.mark.slow]
 
 @pytest.fixture(autouse=True)
 def _quiet() -> Iterator[None]:
-    """Torn tails and forced elections are the point here; they need no log."""
+    """Disable logging, because torn writes and forced elections are expected."""
     logging.disable(logging.CRITICAL)
     yield
     logging.disable(logging.NOTSET)
@@ -30,19 +30,19 @@ def _quiet() -> Iterator[None]:
 
 @pytest.fixture
 def scratch(tmp_path: Path) -> Iterator[Any]:
-    """Folders for seeds, numbered."""
+    """Numbered directories, one per seed."""
     return (tmp_path / str(n) for n in range(1_000_000))
 
 
 @pytest.mark.parametrize("tenth", range(10))
-def test_no_seed_breaks_a_promise(tenth: int, scratch: Any) -> None:
+def test_no_seed_violates_an_invariant(tenth: int, scratch: Any) -> None:
     for seed in range(FIRST + tenth, FIRST + SEEDS, 10):
-        fault = broken_by(seed, next(scratch))
-        again = f"CHRONOS_SEED={seed} CHRONOS_SEEDS=1 pytest tests/simulation/test_raft_fuzz.py"
-        assert fault is None, f"{fault}\nrepeat with: {again}"
+        violation = broken_by(seed, next(scratch))
+        command = f"CHRONOS_SEED={seed} CHRONOS_SEEDS=1 pytest tests/simulation/test_raft_fuzz.py"
+        assert violation is None, f"{violation}\nrepeat with: {command}"
 
 
-def test_one_seed_gives_one_history(tmp_path: Path) -> None:
+def test_a_seed_is_deterministic(tmp_path: Path) -> None:
     histories = []
     for name in "ab":
         with simulated(7, tmp_path / name) as world:
@@ -52,7 +52,7 @@ def test_one_seed_gives_one_history(tmp_path: Path) -> None:
     assert histories[0][1], "a run without an acknowledgement proves nothing"
 
 
-def test_the_clock_the_dice_and_the_disk_are_given_back(tmp_path: Path) -> None:
+def test_the_patched_clock_randomness_and_disk_are_restored(tmp_path: Path) -> None:
     library: Any = pysyncobj.syncobj
     before = library.monotonicTime, library.random, disk.flush, disk.flush_folder
     assert broken_by(3, tmp_path) is None

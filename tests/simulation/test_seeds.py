@@ -1,4 +1,4 @@
-"""The simulator over many seeds. A failure names the seed and the line that repeats it."""
+"""Runs the simulations over many seeds. A failure prints the command to reproduce it."""
 
 from __future__ import annotations
 
@@ -32,11 +32,11 @@ REACHED = (
     *("skip dependencies", "end skipped"),
     *("CONFLICT UpdateJob", "CONFLICT TriggerJob", "CONFLICT DisableJob", "CONFLICT StartBackfill"),
 )
-"""What some hundred worlds together must meet; else they prove less than they seem to."""
+"""The events and outcomes that the seeds must cover together."""
 
 
 @pytest.mark.slow
-def test_every_promise_is_kept_whatever_fails() -> None:
+def test_the_invariants_hold_under_random_faults() -> None:
     met: Counter[str] = Counter()
     for seed in range(COUNT):
         world = World(seed)
@@ -75,27 +75,27 @@ def test_the_invariants_hold_for_random_mixes_of_features() -> None:
     assert [name for name in MIXES_REACH if not seen[name]] == []
 
 
-def test_no_job_runs_in_a_region_where_it_may_not() -> None:
-    for seed, fault in broken_by("placing", range(2_000)):
-        pytest.fail(f"{fault}\nrepeat with: {repeat('placing', seed)}")
+def test_no_job_runs_in_a_forbidden_region() -> None:
+    for seed, violation in broken_by("placing", range(2_000)):
+        pytest.fail(f"{violation}\nrepeat with: {repeat('placing', seed)}")
 
 
 @pytest.mark.slow
-def test_regions_run_each_fire_time_once_whatever_is_cut_off() -> None:
-    for seed, fault in broken_by("owning", range(20)):
-        pytest.fail(f"{fault}\nrepeat with: {repeat('owning', seed)}")
+def test_regions_run_each_fire_time_once_despite_partitions() -> None:
+    for seed, violation in broken_by("owning", range(20)):
+        pytest.fail(f"{violation}\nrepeat with: {repeat('owning', seed)}")
 
 
 @pytest.mark.slow
-def test_shared_jobs_run_where_their_placements_say_or_are_reported_as_missed() -> None:
-    for seed, fault in broken_by("handoffs", range(6)):
-        pytest.fail(f"{fault}\nrepeat with: {repeat('handoffs', seed)}")
+def test_shared_jobs_follow_their_placements_or_are_reported_as_missed() -> None:
+    for seed, violation in broken_by("handoffs", range(6)):
+        pytest.fail(f"{violation}\nrepeat with: {repeat('handoffs', seed)}")
 
 
 @pytest.mark.slow
-def test_regions_end_equal_and_lose_no_edit_in_silence() -> None:
-    for seed, fault in broken_by("merging", range(300)):
-        pytest.fail(f"{fault}\nrepeat with: {repeat('merging', seed)}")
+def test_regions_converge_and_lose_no_edit_silently() -> None:
+    for seed, violation in broken_by("merging", range(300)):
+        pytest.fail(f"{violation}\nrepeat with: {repeat('merging', seed)}")
 
 
 CLUSTER = """
@@ -121,10 +121,10 @@ with simulated(7, Path(sys.argv[1])) as world:
 
 
 @pytest.mark.parametrize("program", [CLUSTER, RAFT], ids=["cluster", "raft"])
-def test_one_seed_is_one_run_in_every_process(program: str, tmp_path: Path) -> None:
-    said = set()
+def test_a_seed_is_deterministic_across_processes(program: str, tmp_path: Path) -> None:
+    outputs = set()
     for salt in ("1", "2"):
         command = [sys.executable, "-c", program, str(tmp_path / salt)]
         environment = os.environ | {"PYTHONHASHSEED": salt}
-        said.add(subprocess.check_output(command, cwd=ROOT, env=environment))
-    assert len(said) == 1, "one seed, and two runs"
+        outputs.add(subprocess.check_output(command, cwd=ROOT, env=environment))
+    assert len(outputs) == 1, "one seed, and two runs"

@@ -1,8 +1,8 @@
-"""The cluster's logic in one thread: real parts, a virtual clock, hostile edges, one seed.
+"""Deterministic simulation of a cluster: real components, virtual time, seeded faults.
 
-`edge.py` is the log, `node.py` a node, `targets.py` what is called, `people.py` who writes, and
-`referee.py` says after every step whether all promises hold. Faults come for a while; then all is
-healed, and what is due must finish.
+Simulated users write to simulated nodes, which share a log and call simulated targets. The referee
+checks the invariants after every step. Faults are injected for a while, then everything is healed
+and all due work must finish.
 """
 
 from __future__ import annotations
@@ -38,25 +38,25 @@ from tests.simulation.targets import Targets
 
 HOSTILE_S = 9.0
 CALM_S = 240.0
-"""So long all that is due may take to finish, once nothing fails any more."""
+"""Time allowed for all due work to finish after the faults have stopped."""
 PEOPLE = 2
 LOOK_S = 1.0
 SILENCE_US = 3_000_000
-"""So soon workers are given up, that are killed every few seconds."""
+"""Worker timeout. It is short because workers are killed every few seconds."""
 NIGHTS = 0.15
-"""In so many worlds the whole cluster is down for a while."""
+"""Share of seeds in which the whole cluster is down for a while."""
 SKEW_US = 250_000
 CREWS = 0.2
-"""So many worlds have workers."""
+"""Share of seeds that have workers."""
 CHAINS = 0.25
-"""In so many worlds jobs wait for others."""
+"""Share of seeds in which jobs have dependencies."""
 WRONG = 0.2
-"""In so many worlds all clocks are wrong for a while."""
+"""Share of seeds in which all clocks are wrong for a while."""
 WRONG_S = (20, 60, 3_600, 315_360_000, -60, -3_600)
 
 
 class World:
-    """One run; `run` drives it."""
+    """One simulation, started with `run`."""
 
     SIZES = (1, 3, 3, 3, 3, 3, 5)
     FAULT_INTERVAL_S = (0.05, 0.6)
@@ -70,7 +70,7 @@ class World:
         self.has_crew = rng.random() < CREWS
         self.has_chains = random.Random(f"chains {seed}").random() < CHAINS
         self.wrong_us = 0
-        """By how much the clocks of all nodes are wrong."""
+        """The error shared by the clocks of all nodes."""
         self.flush_s = rng.choice((0.05, 0.2, 3.0))
         self.referee = self._make_referee()
         self.targets = Targets(rng)
@@ -91,19 +91,19 @@ class World:
         return START + int(self.loop.passed * 1e6)
 
     def some_view(self) -> View:
-        """What some node knows that is up; of the last that was, where none is."""
+        """Return the view of a random running node, or of any node if none is running."""
         nodes = self.group.up() or self.group.nodes
         return self.random.choice(nodes).replica.view
 
-    def fails(self, fault: BaseException | None) -> None:
-        """A task of a node failed: the run is over."""
-        self._fault = self._fault or fault
+    def fails(self, error: BaseException | None) -> None:
+        """Record that a node's task failed, which ends the simulation."""
+        self._fault = self._fault or error
 
     def run(self) -> None:
-        """Hurt it, heal it, and demand that all is well.
+        """Inject faults, heal the cluster and check that it recovers.
 
         Raises:
-            Broken: a promise was broken.
+            Broken: an invariant was violated.
         """
         self.loop.set_exception_handler(self._raised)
         with _alone(self.random):
@@ -139,13 +139,13 @@ class World:
         self.hostile = False
         self._heal()
         await self._watch(asyncio.gather(*lives[:PEOPLE]))
-        for _ in range(2):  # and again for pauses that were still on their way
+        for _ in range(2):  # twice, for pauses that were still in flight
             await self._watch(people[0].resume_all())
             await self._watch(asyncio.sleep(1.5))
         await self._finish()
 
     async def _watch(self, work: Any) -> None:
-        """Wait for it, and no longer than nothing is broken."""
+        """Wait for `work`, but raise as soon as a failure is recorded."""
         task = asyncio.ensure_future(work)
         while not task.done():
             await asyncio.wait({task}, timeout=0.5)
@@ -158,9 +158,9 @@ class World:
 
     async def _finish(self) -> None:
         end = self.loop.passed + CALM_S
-        while left := self.referee.unfinished(self.now_us, self.group.nodes):
+        while unfinished := self.referee.unfinished(self.now_us, self.group.nodes):
             if self.loop.passed > end:
-                raise Broken(left)
+                raise Broken(unfinished)
             await self._watch(asyncio.sleep(0.25))
         self.referee.closes(self.group.nodes)
 
@@ -177,7 +177,7 @@ class World:
                 self._start(node)
 
     async def _vote(self) -> None:
-        """A leader that is gone is replaced; in the storm, sometimes one that is not."""
+        """Replace a lost leader. While faults are active, sometimes replace a healthy one."""
         while True:
             await asyncio.sleep(self.random.uniform(0.3, 1.5))
             able = self.group.in_touch()
@@ -211,7 +211,7 @@ class World:
         hurting.cancel()
 
     async def _night(self) -> None:
-        """No node is up for so long that fire times are missed, and not late."""
+        """Stop all nodes for long enough that fire times are missed, not just late."""
         for node in self.group.up():
             node.crash()
         await self._watch(asyncio.sleep(self.random.uniform(5.0, 30.0)))
@@ -223,7 +223,7 @@ class World:
         return (len(self.group.in_touch()) - 1) * 2 > self.count or self.random.random() < 0.2
 
     def _some(self) -> SimNode:
-        """A node; rather the leader than another."""
+        """Return a random node, with a bias towards the leader."""
         leader = self.group.leader
         if leader is not None and self.random.random() < 0.4:
             return leader
@@ -235,7 +235,7 @@ class World:
             node.crash()
 
     def _start(self, node: SimNode) -> None:
-        donors = [one for one in self.group.in_touch() if one is not node]
+        donors = [peer for peer in self.group.in_touch() if peer is not node]
         ships = bool(donors) and self.random.random() < 0.3
         node.start(self.random.choice(donors) if ships else None)
 
@@ -256,9 +256,9 @@ class World:
             self.random.choice(up).snapshot()
 
     def _ship(self) -> None:
-        """A node that lags beyond the log gets a snapshot while it runs."""
+        """Install a snapshot on the running follower that lags the most."""
         nodes = self.group.in_touch()
-        followers = [one for one in nodes if one is not self.group.leader and not one.believes]
+        followers = [peer for peer in nodes if peer is not self.group.leader and not peer.believes]
         if followers:
             last = min(followers, key=lambda node: node.applied)
             last.install(max(nodes, key=lambda node: node.applied))
@@ -268,7 +268,7 @@ class World:
 
 
 def _harm(rng: random.Random) -> Harm:
-    """How hostile the edge of a world is."""
+    """Return random fault rates for the log."""
     much = rng.choice([0.0, 0.5, 1.0, 2.0])
     return Harm(
         lost=0.05 * much,
@@ -281,21 +281,22 @@ def _harm(rng: random.Random) -> Harm:
 
 @contextlib.contextmanager
 def _alone(rng: random.Random) -> Iterator[None]:
-    """No chance but the seed's, and nothing said of what is meant to fail."""
+    """Make all randomness depend on the seed, and silence the logs of expected failures."""
     fresh = itertools.count()
     draw = rng.randrange(1 << 30)
     modules: list[Any] = [engine.raft.leadership, app.node.registration, program]
     before = [module.new_request_id for module in modules]
-    look_s, watchdog.CHECK_INTERVAL_S = watchdog.CHECK_INTERVAL_S, LOOK_S  # so often leaders change
+    # leaders change often here
+    look_s, watchdog.CHECK_INTERVAL_S = watchdog.CHECK_INTERVAL_S, LOOK_S
     quick = {
         (workers, "SILENCE_US"): SILENCE_US,
         (worker_service, "HEARD_S"): 0.5,
         (program, "WAIT_S"): 0.5,
     }
     quick[leases, "GRACE_US"] = SILENCE_US
-    usual = {(place, name): getattr(place, name) for place, name in quick}
-    for (place, name), value in quick.items():
-        setattr(place, name, value)
+    usual = {(owner, name): getattr(owner, name) for owner, name in quick}
+    for (owner, name), value in quick.items():
+        setattr(owner, name, value)
     settings = structlog.get_config()
     disabled = logging.root.manager.disable
     structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.CRITICAL))
@@ -308,20 +309,20 @@ def _alone(rng: random.Random) -> Iterator[None]:
         yield
     finally:
         job_writes.new_ping_key = ping_key
-        for module, known in zip(modules, before, strict=True):
-            module.new_request_id = known
+        for module, original in zip(modules, before, strict=True):
+            module.new_request_id = original
         origin.new_salt = salt
         watchdog.CHECK_INTERVAL_S = look_s
-        for (place, name), value in usual.items():
-            setattr(place, name, value)
+        for (owner, name), value in usual.items():
+            setattr(owner, name, value)
         structlog.configure(**settings)
         logging.disable(disabled)
 
 
 def broken_by(seed: int) -> str | None:
-    """What a seed breaks; None when every promise is kept."""
+    """Return the invariant violation that a seed finds, or None."""
     try:
         World(seed).run()
-    except Exception as fault:
-        return f"{type(fault).__name__}: {fault}"
+    except Exception as error:
+        return f"{type(error).__name__}: {error}"
     return None

@@ -1,1 +1,1 @@
-"""Real nodes under real faults, and a checker that reads what they and their target wrote down."""
+"""Fault injection on real nodes, with a checker for their records and their target's."""

@@ -1,9 +1,9 @@
-"""`python -m tests.torture --minutes N --nodes 3 --seed S --keep DIR`: hurt a cluster and judge it.
+"""`python -m tests.torture --minutes N --nodes 3 --seed S --keep DIR`: torture test.
 
-Real nodes run some 40 jobs while faults come and go; a sink outside of all faults writes down what
-arrives. At the end everything is healed, the histories of all nodes are read, and the checker says
-which fire times were missed, claimed twice, delivered under two ids, or cannot be explained.
-Exit code 1 where there is any finding.
+Real nodes run about 40 jobs under random faults. A sink that is not affected by the faults records
+the requests that arrive. At the end everything is healed and the histories of all nodes are read.
+The checker reports fire times that were missed, claimed twice, delivered under two ids, or are
+unexplained. The exit code is 1 if there is any finding.
 """
 
 from __future__ import annotations
@@ -26,7 +26,8 @@ def main(arguments: list[str]) -> int:
     parser.add_argument("--without", default="", help="faults to leave out, with commas")
     parser.add_argument("--judge", type=Path, help="only judge the records in a folder again")
     options = parser.parse_args(arguments)
-    signal.signal(signal.SIGTERM, signal.default_int_handler)  # namespaces and nodes are taken down
+    # so namespaces and nodes are cleaned up
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
     if options.judge:
         return 1 if judge(options.judge).findings else 0
     keep = options.keep or Path(tempfile.mkdtemp(prefix="torture-"))

@@ -1,7 +1,7 @@
-"""What must hold of the records of a torture, as pure functions; each yields what does not.
+"""Pure functions that check the records of a torture test and yield the violations.
 
-A fire time is decided once: run, or skipped with a recorded reason. So from what a job was, entry
-by entry of the log, follow the fire times that there are, and each must be found once.
+Each fire time is decided once: it is run, or skipped with a recorded reason. The expected fire
+times follow from each job's versions in the log, and each must appear exactly once.
 """
 
 from __future__ import annotations
@@ -21,21 +21,21 @@ from tests.torture.records import PAUSE_S, Attempt, Change, Evidence, Finding, R
 
 SECOND_US = 1_000_000
 SWITCHED_OFF_US = 60 * SECOND_US
-"""So soon after its end a torture has switched off the last job."""
+"""Time after the end of the test by which all jobs are disabled."""
 LEFT_US = 3 * SECOND_US
-"""In a healthy cluster a fire time is decided well within this."""
+"""In a healthy cluster, a fire time is decided well within this time."""
 PAUSE_S_MAX = PAUSE_S + 1
-"""So long a pause lasts at the most that nobody ends: it ends at a whole second."""
+"""Longest duration of a pause that is not resumed. Pauses end on a whole second."""
 LATE_S = 45.0
-"""No fault holds up a cluster for so long."""
+"""No fault stalls the cluster for this long."""
 
 
 @dataclass(frozen=True, slots=True)
 class Stretch:
-    """A job that stays enabled with one timing, from one write to another.
+    """A period between two writes in which a job stays enabled with the same timing.
 
-    Its fire times within `must_us` are decided, those within `may_us` can be. `edited` says whether
-    a person ended it, and not the end of the torture.
+    Fire times within `must_us` must be decided, and those within `may_us` may be. `edited` is true
+    if an edit ended the period, rather than the end of the test.
     """
 
     generation: int
@@ -47,7 +47,7 @@ class Stretch:
 
 @dataclass
 class Fires:
-    """How the fire times were decided."""
+    """Counts of how the fire times were decided."""
 
     decided: int = 0
     run: int = 0
@@ -56,7 +56,7 @@ class Fires:
 
 
 def check(evidence: Evidence) -> tuple[Fires, list[Finding]]:
-    """All that is checked."""
+    """Run all checks and return the fire time counts and the findings."""
     fires = decided_once(evidence)
     findings = [
         *fires.findings,
@@ -77,55 +77,55 @@ def check(evidence: Evidence) -> tuple[Fires, list[Finding]]:
 
 
 def stretches(changes: list[Change], writes: list[Write], evidence: Evidence) -> list[Stretch]:
-    """When one job was enabled, and by which timing; `changes` and `writes` are its own, in order.
+    """Return the periods in which a job was enabled, given its changes and writes in order.
 
-    The log's clock is not asked: it stands still for as long as it once was ahead. A fire time must
-    be decided when it comes after the answer to what enabled the job, and before the question
-    that ended it.
+    Log time is not used, because it stands still for as long as it was once ahead. A fire time must
+    be decided if it falls after the response that enabled the job and before the request that ended
+    the period.
     """
-    found: list[Stretch] = []
+    periods: list[Stretch] = []
     generation, timing, begun = 0, None, None
-    told = _told(changes, writes)
+    write_times = _told(changes, writes)
     for change in changes:
-        gone = change.change == "deleted"
+        is_deleted = change.change == "deleted"
         spec = document_timing(change.config)
         fresh = (spec.timing, spec.calendar, spec.on_closed if spec.calendar else None)
-        moved, enabled = fresh != timing, bool(change.config["enabled"]) and not gone
-        moments = told.get(change.index, (change.recorded_us, change.recorded_us))
+        moved, enabled = fresh != timing, bool(change.config["enabled"]) and not is_deleted
+        moments = write_times.get(change.index, (change.recorded_us, change.recorded_us))
         if begun is not None and (moved or not enabled):
             edited = change.index <= evidence.end_index
-            found.append(_stretch(begun, moments if edited else None, evidence))
+            periods.append(_stretch(begun, moments if edited else None, evidence))
             begun = None
         if moved:
             generation, timing = generation + 1, fresh
         if enabled and begun is None:
             begun = (generation, spec.fires(change.job_id, None), moments)
     if begun is not None:
-        found.append(_stretch(begun, None, evidence))
-    return found
+        periods.append(_stretch(begun, None, evidence))
+    return periods
 
 
 def _stretch(
     begun: tuple[int, Schedule, tuple[int, int]], ended: tuple[int, int] | None, evidence: Evidence
 ) -> Stretch:
-    generation, schedule, (asked, acknowledged) = begun
+    generation, schedule, (requested, acknowledged) = begun
     until = ended or (evidence.end_us, evidence.end_us + SWITCHED_OFF_US)
-    may = (asked - evidence.skew_us, until[1] + evidence.skew_us)
+    may = (requested - evidence.skew_us, until[1] + evidence.skew_us)
     return Stretch(generation, schedule, (acknowledged, until[0]), may, ended is not None)
 
 
 def _told(changes: list[Change], writes: list[Write]) -> dict[int, tuple[int, int]]:
-    """When what an entry of the log applied was asked, and when it was acknowledged."""
-    found: dict[int, tuple[int, int]] = {}
-    rest = list(changes)
+    """Return when each log entry's write was requested and acknowledged, by log index."""
+    times: dict[int, tuple[int, int]] = {}
+    remaining = list(changes)
     for write in writes:
-        for place, change in enumerate(rest):
+        for position, change in enumerate(remaining):
             if _applies(change, write):
                 spans = (write.asked, write.acknowledged)
-                found[change.index] = (int(spans[0] * SECOND_US), int(spans[1] * SECOND_US))
-                del rest[: place + 1]
+                times[change.index] = (int(spans[0] * SECOND_US), int(spans[1] * SECOND_US))
+                del remaining[: position + 1]
                 break
-    return found
+    return times
 
 
 def _applies(change: Change, write: Write) -> bool:
@@ -137,7 +137,7 @@ def _applies(change: Change, write: Write) -> bool:
 
 
 def decided_once(evidence: Evidence) -> Fires:
-    """Every fire time of an enabled job is in the history once, as a run or within one skip."""
+    """Check that each fire time of an enabled job is in the history once, as a run or skip."""
     result = Fires()
     history = evidence.agreed
     runs: dict[str, list[Run]] = defaultdict(list)
@@ -196,32 +196,32 @@ def _generation(run: Run, schedules: dict[int, Schedule]) -> int | None:
 
 
 def _reason(run: Run) -> str:
-    """The kind of a skip: its first word, as in "concurrency: ..." or "paused by ..."."""
+    """Return the first word of a skip's reason, such as "concurrency" or "paused"."""
     return (run.reason.split() or ["no reason"])[0].rstrip(":")
 
 
 def _row_faults(name: str, run: Run, times: list[int]) -> Iterator[Finding]:
-    where = f"{name}: {run.id} at {rfc3339(run.scheduled_us)}"
+    label = f"{name}: {run.id} at {rfc3339(run.scheduled_us)}"
     if not times or times[0] != run.scheduled_us or len(times) != run.fires:
-        yield Finding("unexplained", f"{where} stands for {run.fires} fires, there are {times}")
+        yield Finding("unexplained", f"{label} stands for {run.fires} fires, there are {times}")
     if run.status == "skipped" and not run.reason:
-        yield Finding("unexplained", f"{where} is skipped without a reason")
+        yield Finding("unexplained", f"{label} is skipped without a reason")
     if run.status != "skipped" and run.until_us is not None:
-        yield Finding("unexplained", f"{where} ran, but stands for a stretch")
+        yield Finding("unexplained", f"{label} ran, but stands for a stretch")
 
 
 def _twice(name: str, ways: dict[int, list[tuple[int, Run]]]) -> Iterator[Finding]:
     for at, decisions in ways.items():
         if len(decisions) < 2:
             continue
-        told = ", ".join(
+        details = ", ".join(
             f"{run.status} {run.id} (generation {generation}, entry {run.index}"
             f", recorded {rfc3339(run.recorded_us)})"
             for generation, run in decisions
         )
         ids = {run.id for _, run in decisions if run.status != "skipped"}
         kind = "two ids" if len(ids) > 1 else "doubly claimed"
-        yield Finding(kind, f"{name} at {rfc3339(at)}: {told}")
+        yield Finding(kind, f"{name} at {rfc3339(at)}: {details}")
 
 
 def _outside(
@@ -242,12 +242,12 @@ def _missed(
 ) -> None:
     expected = stretch.schedule.between(*stretch.must_us, 1_000_000)
     decided = [any(g == stretch.generation for g, _ in ways.get(at, ())) for at in expected]
-    last = max((place for place, done in enumerate(decided) if done), default=-1)
-    for place, at in enumerate(expected):
-        if decided[place] or ways.get(at):
+    last = max((position for position, done in enumerate(decided) if done), default=-1)
+    for position, at in enumerate(expected):
+        if decided[position] or ways.get(at):
             continue
-        # What is due when a person edits is superseded, which is a decision, too.
-        if place < last or stretch.edited or stretch.must_us[1] - at > LEFT_US:
+        # A fire time that is due during an edit is superseded, which also counts as a decision.
+        if position < last or stretch.edited or stretch.must_us[1] - at > LEFT_US:
             text = f"{name} at {rfc3339(at)}, generation {stretch.generation}: not in the history"
             result.findings.append(Finding("missed", text))
 
@@ -256,23 +256,25 @@ def _missed(
 
 
 def histories_differ(evidence: Evidence) -> Iterator[Finding]:
-    """Once settled, all nodes say the same."""
-    (first, one), *others = evidence.histories.items()
+    """Check that all nodes have the same history once they have settled."""
+    (first, reference), *others = evidence.histories.items()
     for name, other in others:
         for table in ("runs", "attempts", "changes"):
-            mine, theirs = getattr(one, table), getattr(other, table)
-            if mine == theirs:
+            expected, actual = getattr(reference, table), getattr(other, table)
+            if expected == actual:
                 continue
-            ours = {(row.index, row.position): row for row in mine}
-            its = {(row.index, row.position): row for row in theirs}
-            apart = [at for at in sorted({*ours, *its}) if ours.get(at) != its.get(at)]
-            told = "; ".join(f"{ours.get(at)} / {its.get(at)}" for at in apart[:3])
-            extra = f"{len(mine)} / {len(theirs)} rows, {len(apart)} differ: {told}"
+            expected_rows = {(row.index, row.position): row for row in expected}
+            its = {(row.index, row.position): row for row in actual}
+            apart = [
+                at for at in sorted({*expected_rows, *its}) if expected_rows.get(at) != its.get(at)
+            ]
+            details = "; ".join(f"{expected_rows.get(at)} / {its.get(at)}" for at in apart[:3])
+            extra = f"{len(expected)} / {len(actual)} rows, {len(apart)} differ: {details}"
             yield Finding("histories differ", f"{table} of {first} / {name}: {extra}")
 
 
 def success_without_arrival(evidence: Evidence) -> Iterator[Finding]:
-    """A run that succeeded reached the target, and one that failed did so or has a reason."""
+    """Check that successful runs reached the target, and failed ones did or have a reason."""
     arrived = {arrival.key for arrival in evidence.arrivals}
     attempts: dict[str, list[Attempt]] = defaultdict(list)
     for attempt in evidence.agreed.attempts:
@@ -287,7 +289,7 @@ def success_without_arrival(evidence: Evidence) -> Iterator[Finding]:
 
 
 def strange_arrivals(evidence: Evidence) -> Iterator[Finding]:
-    """What arrived is known to the history; a fire time has one id, an attempt is sent once."""
+    """Check that arrivals are in the history, with one id per fire time and no duplicates."""
     keys: dict[tuple[str, int], set[str]] = defaultdict(set)
     sent: Counter[tuple[str, int]] = Counter()
     asked_for = {run.id for run in evidence.agreed.runs if run.trigger != "schedule"}
@@ -301,15 +303,17 @@ def strange_arrivals(evidence: Evidence) -> Iterator[Finding]:
     for (key, attempt), count in sent.items():
         if count > 1:
             yield Finding("sent twice", f"attempt {attempt} of {key} arrived {count} times")
-    known = {run.id for run in evidence.agreed.runs}
-    for key in sorted({arrival.key for arrival in evidence.arrivals} - known):
-        one = next(arrival for arrival in evidence.arrivals if arrival.key == key)
-        text = f"{one.job} at {rfc3339(one.scheduled_us)} arrived as {key}, which no history has"
+    run_ids = {run.id for run in evidence.agreed.runs}
+    for key in sorted({arrival.key for arrival in evidence.arrivals} - run_ids):
+        first = next(arrival for arrival in evidence.arrivals if arrival.key == key)
+        text = (
+            f"{first.job} at {rfc3339(first.scheduled_us)} arrived as {key}, which no history has"
+        )
         yield Finding("unexplained", text)
 
 
 def overlaps(evidence: Evidence) -> Iterator[Finding]:
-    """Of a job that forbids or replaces, one execution is open at a time, by the log's clock."""
+    """Check that a job that disallows concurrency has one open run at a time, in log time."""
     changes = evidence.agreed.changes
     alone = {
         c.job_id for c in changes if c.config.get("concurrency") in ("forbid", "replace", "queue")
@@ -325,7 +329,7 @@ def overlaps(evidence: Evidence) -> Iterator[Finding]:
 
 
 def lost_writes(evidence: Evidence) -> Iterator[Finding]:
-    """What was acknowledged is there."""
+    """Check that every acknowledged write is in the history."""
     changes: dict[str, list[Change]] = defaultdict(list)
     for change in evidence.agreed.changes:
         changes[change.job_name].append(change)
@@ -333,11 +337,11 @@ def lost_writes(evidence: Evidence) -> Iterator[Finding]:
     for write in evidence.writes:
         proof, rows = write.proof, changes[write.job]
         if write.kind in ("describe", "retime"):
-            found = sum(row.config["description"] == proof["description"] for row in rows)
+            matches = sum(row.config["description"] == proof["description"] for row in rows)
             versions = {
                 row.version for row in rows if row.config["description"] == proof["description"]
             }
-            if len(versions) != 1 or not found:
+            if len(versions) != 1 or not matches:
                 yield Finding("lost write", f"{write}: found as versions {sorted(versions)}")
         elif write.kind == "trigger" and proof["execution"] not in runs:
             yield Finding("lost write", f"{write}: no such execution")
@@ -349,21 +353,22 @@ def lost_writes(evidence: Evidence) -> Iterator[Finding]:
 
 
 def _lost_switches(evidence: Evidence, changes: dict[str, list[Change]]) -> Iterator[Finding]:
-    """Each acknowledged switch stands in the history, in its order."""
-    asked: dict[str, list[str]] = defaultdict(list)
+    """Check that acknowledged enables and disables are in the history, in order."""
+    by_job: dict[str, list[str]] = defaultdict(list)
     for write in evidence.writes:
         if write.kind in ("enable", "disable"):
-            asked[write.job].append(f"{write.kind}d")
-    for job, switches in asked.items():
+            by_job[write.job].append(f"{write.kind}d")
+    for job, switches in by_job.items():
         rows = iter(row.change for row in changes[job])
         if lost := [switch for switch in switches if switch not in rows]:
             yield Finding("lost write", f"{job}: {lost[0]}, though it was acknowledged")
 
 
 def unknown_ends(evidence: Evidence) -> Iterator[Finding]:
-    """An execution is unknown after more than ten lost attempts, which here are not so many.
+    """Check that no run ended as unknown, unless its job was disabled before a retry.
 
-    Or after one, where its job is disabled and it is not sent again.
+    Otherwise a run only ends as unknown after more than ten lost attempts, which this test does not
+    cause.
     """
     for run in evidence.agreed.runs:
         if run.status == "unknown" and "the job is disabled" not in run.reason:
@@ -371,7 +376,7 @@ def unknown_ends(evidence: Evidence) -> Iterator[Finding]:
 
 
 def _pauses(evidence: Evidence) -> Iterator[tuple[Write, Write]]:
-    """Each pause that was acknowledged, with the acknowledged write that ended it."""
+    """Yield each acknowledged pause with the acknowledged write that ended it."""
     ends = {write.proof["pause"]: write for write in evidence.writes if write.kind == "resume"}
     for write in evidence.writes:
         if write.kind == "pause" and write.proof["pause"] in ends:
@@ -379,7 +384,7 @@ def _pauses(evidence: Evidence) -> Iterator[tuple[Write, Write]]:
 
 
 def _unended(evidence: Evidence) -> list[Write]:
-    """The pauses whose end was not acknowledged: they hold as long as they were asked for."""
+    """Return the pauses without an acknowledged resume. They last for their full duration."""
     ended = {pause.proof["pause"] for pause, _ in _pauses(evidence)}
     return [
         write
@@ -389,7 +394,7 @@ def _unended(evidence: Evidence) -> list[Write]:
 
 
 def pauses_that_do_not_hold(evidence: Evidence) -> Iterator[Finding]:
-    """In a pause nothing is run, and after it nothing is skipped for it."""
+    """Check that nothing runs during a pause, and that nothing is skipped for it afterwards."""
     runs: dict[str, list[Run]] = defaultdict(list)
     for run in evidence.agreed.runs:
         if run.trigger == "schedule":
@@ -399,29 +404,30 @@ def pauses_that_do_not_hold(evidence: Evidence) -> Iterator[Finding]:
     for pause, end in _pauses(evidence):
         for run in runs[pause.job]:
             first, last = run.scheduled_us / SECOND_US, run.last_us / SECOND_US
-            where = f"{pause.job} at {rfc3339(run.scheduled_us)}: {run.id}"
+            label = f"{pause.job} at {rfc3339(run.scheduled_us)}: {run.id}"
             until = min(end.asked, pause.asked + PAUSE_S)
-            held = pause.acknowledged + skew_s < first < until - skew_s
-            if run.status != "skipped" and held:
-                yield Finding("ran in a pause", f"{where} in {pause}")
+            is_paused = pause.acknowledged + skew_s < first < until - skew_s
+            if run.status != "skipped" and is_paused:
+                yield Finding("ran in a pause", f"{label} in {pause}")
             over = last > end.acknowledged + skew_s and first < end.acknowledged
-            other = any(
-                one.job == pause.job and one.asked <= last <= one.acknowledged + PAUSE_S_MAX
-                for one in unended
+            has_other_pause = any(
+                unended_pause.job == pause.job
+                and unended_pause.asked <= last <= unended_pause.acknowledged + PAUSE_S_MAX
+                for unended_pause in unended
             )
-            if _reason(run) == "paused" and over and not other:
-                yield Finding("paused too long", f"{where} to {rfc3339(run.last_us)}, {end}")
+            if _reason(run) == "paused" and over and not has_other_pause:
+                yield Finding("paused too long", f"{label} to {rfc3339(run.last_us)}, {end}")
 
 
 def is_in_line(job: dict[str, Any]) -> bool:
-    """Whether a job makes up for all that it missed, one run after the other."""
+    """Return whether a job catches up on all missed runs sequentially."""
     return job.get("missed_run_policy") == "execute_all" and job.get("concurrency") != "allow"
 
 
 def late_arrivals(evidence: Evidence) -> Iterator[Finding]:
-    """A run arrives soon after it is due, or after it was asked for, or after its last attempt.
+    """Check that an attempt arrives soon after its fire time, request or previous attempt.
 
-    Those of a job that makes up for all it missed, one after the other, wait for one another.
+    Jobs that catch up sequentially are exempt, because their runs wait for each other.
     """
     in_line = {c.job_name for c in evidence.agreed.changes if is_in_line(c.config)}
     due = {write.proof.get("execution"): write.acknowledged for write in evidence.writes}
@@ -441,7 +447,7 @@ def _clock(seconds: float) -> str | None:
 
 
 def negative_durations(evidence: Evidence) -> Iterator[Finding]:
-    """What a history shows as duration is one: a run ends after it began."""
+    """Check that no run ends before it starts."""
     runs = [run for run in evidence.agreed.runs if run.completed_us < (run.started_us or 0)]
     if runs:
         worst = max(runs, key=lambda run: (run.started_us or 0) - run.completed_us)
@@ -450,11 +456,11 @@ def negative_durations(evidence: Evidence) -> Iterator[Finding]:
         yield Finding("ends before it began", text)
 
 
-# ---- figures ------------------------------------------------------------------------------------
+# ---- statistics ---------------------------------------------------------------------------------
 
 
 def waits_after(evidence: Evidence, moments: list[float]) -> list[float]:
-    """Seconds from each moment to the first arrival of a fire time that came after it."""
+    """Return the seconds from each moment until a later fire time first arrived."""
     waits = []
     times = [arrival.at for arrival in evidence.arrivals]
     for moment in moments:
@@ -466,5 +472,5 @@ def waits_after(evidence: Evidence, moments: list[float]) -> list[float]:
 
 
 def repeated(evidence: Evidence) -> int:
-    """How many arrivals were of a run that had arrived before: retries, and after failovers."""
+    """Return the number of repeated arrivals of a run, due to retries or failovers."""
     return len(evidence.arrivals) - len({arrival.key for arrival in evidence.arrivals})

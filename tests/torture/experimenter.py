@@ -1,9 +1,9 @@
-"""Kills whoever orders faults, at random moments: none may be there 5 s later.
+"""Kills the controller of injected faults at random, and checks they expire within 5 s.
 
-`python -m tests.torture.experimenter --rounds 1000 --clusters 2`: each node of these clusters has
-an experimenter of its own, a process that orders a fault again and again until it is killed. With
-`--leaders`, experiments are begun as people begin them, and it is the leader that is killed. With
-`--bare 100` so many nodes are no more than what obeys orders: it is how to kill thousands.
+In `python -m tests.torture.experimenter --rounds 1000 --clusters 2`, each node has its own
+controller process, which renews a fault until it is killed. With `--leaders`, experiments are
+started through the API and the leader is killed. `--bare 100` uses that many bare fault injectors
+instead of nodes, which makes thousands of kills feasible.
 """
 
 from __future__ import annotations
@@ -44,11 +44,11 @@ AGAIN_S = 1.0
 SECRET = "thirty-two random characters !!!"
 LASTING = ("partition", "latency", "clock", "disk-full", "disk-slow", "cpu", "memory")
 COSTS_NODE = ("partition", "latency", "clock")
-"""With the leader gone, too, no majority would be left: nobody goes on with these."""
+"""Faults that cost a node. If the leader dies too, there is no majority to renew them."""
 
 
 def order(url: str, token: str, fault: str, peers: list[str]) -> None:
-    """What a leader does for as long as an experiment runs."""
+    """Renew a fault forever, as a leader does while an experiment runs."""
     while True:
         document = {
             "experiment": "default/torture",
@@ -66,20 +66,20 @@ def order(url: str, token: str, fault: str, peers: list[str]) -> None:
 
 
 def is_disturbed(node: Node) -> bool:
-    """By its own word, or by what uses up its machine; whoever does not answer is."""
+    """Return whether a node reports a fault, has a stress process or does not respond."""
     try:
-        answer = HTTP.get(f"{node.url}/api/v1/cluster/status", timeout=30)
-        alarms = answer.json()["data"]["alarms"]
+        response = HTTP.get(f"{node.url}/api/v1/cluster/status", timeout=30)
+        alarms = response.json()["data"]["alarms"]
     except (httpx.HTTPError, KeyError, ValueError):
         return True
-    return any("injects a fault into this node" in one for one in alarms) or has_burden(node)
+    return any("injects a fault into this node" in alarm for alarm in alarms) or has_burden(node)
 
 
 def has_burden(node: Node) -> bool:
     for stat in Path("/proc").glob("[0-9]*/stat"):
         with contextlib.suppress(OSError):
             parent = int(stat.read_text().rpartition(")")[2].split()[1])
-            # One that has ended has no command line.
+            # A process that has exited has no command line.
             line = stat.with_name("cmdline").read_bytes() if parent == node.pid else b""
             if b"app.features.chaos.resource_load" in line:
                 return True
@@ -87,20 +87,20 @@ def has_burden(node: Node) -> bool:
 
 
 def lived_s(node: Node, killed: float) -> float:
-    """Until when a fault was surely there: when it was last asked for and found, after the kill."""
+    """Return the seconds from the kill until the fault was last observed."""
     last = 0.0
     while True:
-        asked = time.monotonic()
+        polled = time.monotonic()
         if not is_disturbed(node):
             return last
-        last = asked - killed
+        last = polled - killed
         if last > 60:
             return last
         time.sleep(0.02)
 
 
 class Tally:
-    """What came of it."""
+    """The results of all rounds."""
 
     def __init__(self, rounds: int, minutes: float) -> None:
         self.end = time.monotonic() + 60 * minutes
@@ -112,11 +112,11 @@ class Tally:
     def more(self) -> bool:
         return next(self.left) < self.rounds and time.monotonic() < self.end
 
-    def note(self, fault: str, lived: float) -> None:
-        self.acted[fault] += 1
+    def note(self, kind: str, lived: float) -> None:
+        self.acted[kind] += 1
         self.lived.append(lived)
         if lived > GONE_S:
-            say(f"{fault} was still there {lived:.2f} s later")
+            say(f"{kind} was still there {lived:.2f} s later")
         if len(self.lived) % 50 == 0:
             say(self.words())
 
@@ -130,24 +130,24 @@ class Tally:
 
 
 def hurt(node: Node, tally: Tally, dice: random.Random) -> None:
-    """Have one experimenter after the other killed, each at a random moment."""
+    """Repeatedly start a fault controller and kill it at a random moment."""
     raft = SimpleNamespace(peers=node.peers, secret=SECRET, previous_secret=None)
     (token,) = peer_tokens(SimpleNamespace(cluster=SimpleNamespace(raft=raft)))
     context: Any = multiprocessing.get_context("forkserver")
     while tally.more():
-        fault = dice.choice(LASTING)
-        process = context.Process(target=order, args=(node.url, token, fault, node.peers))
+        kind = dice.choice(LASTING)
+        process = context.Process(target=order, args=(node.url, token, kind, node.peers))
         process.start()
-        wait_for(lambda: is_disturbed(node), what=f"{fault} acts")
-        time.sleep(dice.uniform(0, 2 * AGAIN_S))  # at any moment between two orders
+        wait_for(lambda: is_disturbed(node), what=f"{kind} acts")
+        time.sleep(dice.uniform(0, 2 * AGAIN_S))  # at any moment between two renewals
         os.kill(process.pid, signal.SIGKILL)
         killed = time.monotonic()
         process.join()
-        tally.note(fault, lived_s(node, killed))
+        tally.note(kind, lived_s(node, killed))
 
 
 class Bare:
-    """What of a node obeys orders, behind a server of its own."""
+    """A node's fault injector on its own, behind a minimal HTTP server."""
 
     def __init__(self) -> None:
         clock = SkewedClock(SystemClock())
@@ -180,7 +180,7 @@ class Bare:
             daemon_threads = True
 
             def handle_error(self, request: object, client_address: object) -> None:
-                """Who is killed leaves broken pipes."""
+                """Ignore the broken pipes that killed clients leave."""
 
         server = Server(("127.0.0.1", 0), Handler)
         self.url = f"http://127.0.0.1:{server.server_address[1]}"
@@ -188,27 +188,27 @@ class Bare:
 
     def is_disturbed(self) -> bool:
         seams = self.seams
-        held = (seams.links, seams.silence, seams.ahead_us, seams.write_s)
-        return any(one.value is not None for one in held)
+        hooks = (seams.links, seams.silence, seams.ahead_us, seams.write_s)
+        return any(hook.value is not None for hook in hooks)
 
 
 def hurt_bare(bare: Bare, tally: Tally, dice: random.Random) -> None:
-    """As `hurt`, also before the first order arrives."""
+    """Like `hurt`, but sometimes kill the controller before its first request arrives."""
     context: Any = multiprocessing.get_context("forkserver")
     while tally.more():
-        fault = dice.choice(LASTING[:5])
-        process = context.Process(target=order, args=(bare.url, "", fault, ["10.0.0.2:1"]))
+        kind = dice.choice(LASTING[:5])
+        process = context.Process(target=order, args=(bare.url, "", kind, ["10.0.0.2:1"]))
         process.start()
         if dice.random() < 0.9:
-            wait_for(bare.is_disturbed, what=f"{fault} acts")
+            wait_for(bare.is_disturbed, what=f"{kind} acts")
         time.sleep(dice.uniform(0, 2 * AGAIN_S))
         os.kill(process.pid, signal.SIGKILL)
         killed, lived = time.monotonic(), 0.0
         process.join()
-        while (asked := time.monotonic()) < killed + GONE_S + 1:
-            lived = asked - killed if bare.is_disturbed() else lived
+        while (polled := time.monotonic()) < killed + GONE_S + 1:
+            lived = polled - killed if bare.is_disturbed() else lived
             time.sleep(0.05)
-        tally.note(fault, lived)
+        tally.note(kind, lived)
 
 
 def is_whole(node: Node) -> bool:
@@ -216,19 +216,19 @@ def is_whole(node: Node) -> bool:
 
 
 def kill_leaders(cluster: Cluster, tally: Tally, dice: random.Random) -> None:
-    """The leader is the experimenter: it is killed, and comes back."""
+    """Repeatedly start an experiment, then kill and restart the leader that controls it."""
     while tally.more():
         wait_for(lambda: is_whole(cluster.leader()), what="all links")
         leader, victim = cluster.leader(), dice.choice(cluster.followers())
-        fault, name = dice.choice(COSTS_NODE), f"e{time.monotonic_ns()}"
-        document = {"name": name, "fault": fault, "node": victim.name, "duration": "10m"}
+        kind, name = dice.choice(COSTS_NODE), f"e{time.monotonic_ns()}"
+        document = {"name": name, "fault": kind, "node": victim.name, "duration": "10m"}
         document |= {"failed": 100, "lateness": "1h", "delay": "200ms"}
         leader.request("POST", "/api/v1/experiments", json=document)
         leader.request("POST", f"/api/v1/experiments/{name}/-/run", json={})
-        wait_for(partial(is_disturbed, victim), what=f"{fault} acts")
+        wait_for(partial(is_disturbed, victim), what=f"{kind} acts")
         time.sleep(dice.uniform(0, 2 * AGAIN_S))
         leader.kill()
-        tally.note(fault, lived_s(victim, time.monotonic()))
+        tally.note(kind, lived_s(victim, time.monotonic()))
         leader.start()
         wait_for(leader.healthy, what="it is back")
 
@@ -246,12 +246,12 @@ def main() -> int:
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--bare", type=int, default=0)
     parser.add_argument("--leaders", action="store_true")
-    asked = parser.parse_args()
-    # Else each experimenter would import all of this anew.
+    options = parser.parse_args()
+    # Otherwise each controller process would import these again.
     multiprocessing.get_context("forkserver").set_forkserver_preload(
         ["app.features.chaos.fault_injector", "tests.kit.cluster"]
     )
-    tally, dice = Tally(asked.rounds, asked.minutes), random.Random(asked.seed)
+    tally, dice = Tally(options.rounds, options.minutes), random.Random(options.seed)
     with contextlib.ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
         sink = stack.enter_context(target())
@@ -259,17 +259,19 @@ def main() -> int:
             threading.Thread(
                 target=hurt_bare, args=(Bare(), tally, random.Random(dice.random())), daemon=True
             )
-            for _ in range(asked.bare)
+            for _ in range(options.bare)
         ]
-        for number in range(0 if asked.bare else asked.clusters):
+        for number in range(0 if options.bare else options.clusters):
             cluster = Cluster(folder / str(number), 3, secret=SECRET).start()
             stack.callback(cluster.stop)
             beat = job("beat", sink.url, concurrency="allow")
             cluster.leader().request("POST", "/api/v1/jobs", json=beat)
-            work = [(kill_leaders, cluster)] if asked.leaders else []
-            for act, thing in work or [(hurt, node) for node in cluster.nodes]:
-                own = random.Random(dice.random())
-                threads.append(threading.Thread(target=act, args=(thing, tally, own), daemon=True))
+            work = [(kill_leaders, cluster)] if options.leaders else []
+            for act, subject in work or [(hurt, node) for node in cluster.nodes]:
+                rng = random.Random(dice.random())
+                threads.append(
+                    threading.Thread(target=act, args=(subject, tally, rng), daemon=True)
+                )
         for thread in threads:
             thread.start()
         for thread in threads:

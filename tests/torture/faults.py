@@ -1,7 +1,7 @@
-"""The faults: each can begin and heal, and says in one line what it did.
+"""The injectable faults. Each can begin and heal, and returns a one-line description.
 
-A fault chooses its node when it begins, by the role that nodes have then. What is random comes from
-the field, so that a seed repeats the order of faults and their sizes.
+A fault chooses its node when it begins, by the nodes' roles at that time. All randomness comes from
+the `Field`, so a seed reproduces the order and size of the faults.
 """
 
 from __future__ import annotations
@@ -20,10 +20,10 @@ from tests.torture.nodes import PATIENCE_S, Group, Node, Refused
 
 @dataclass
 class Field:
-    """What faults work on, and what they leave behind for the verdict.
+    """The cluster that faults act on, and the facts that they record for the verdict.
 
-    `hurt` holds the nodes that are out of order now; a second fault keeps to the same one or to
-    none, so that a majority is left.
+    `hurt` lists the nodes that are currently faulty. A second fault affects the same node or none,
+    so that a majority remains.
     """
 
     group: Group
@@ -32,28 +32,29 @@ class Field:
     hurt: list[Node] = field(default_factory=list)
     leader_kills: list[float] = field(default_factory=list)
     skew_us: int = 0
-    """By how much the clocks that nodes go by may differ."""
+    """Maximum difference between the times that the nodes use."""
 
     def leader(self) -> Node:
-        """The leader, waited for; a fault that needs one begins when there is one."""
-        found: Node = wait_for(self.group.leader, PATIENCE_S, "a leader to hurt")
-        return found
+        """Wait for a leader and return it."""
+        node: Node = wait_for(self.group.leader, PATIENCE_S, "a leader to hurt")
+        return node
 
     def follower(self) -> Node:
         leader = self.leader()
         others = [node for node in self.group.nodes if node is not leader and node.running]
         return self.random.choice(others)
 
-    def spared(self, wanted: Node) -> Node:
-        """The wanted node, or the one that is hurt already."""
+    def spared(self, preferred: Node) -> Node:
+        """Return the node that is already faulty if there is one, or else the given node."""
         running = [node for node in self.hurt if node.running]
-        return running[0] if running and wanted not in self.hurt else wanted
+        return running[0] if running and preferred not in self.hurt else preferred
 
 
 class Fault:
-    """One fault, begun once and healed once.
+    """A fault that is injected once and healed once.
 
-    `holds_s` says how long it may last; `breaks` whether it takes a node out of the majority.
+    `holds_s` is the range of its duration. `breaks` says whether it removes a node from the
+    majority.
     """
 
     kind = ""
@@ -72,7 +73,7 @@ REGISTRY: dict[str, type[Fault]] = {}
 
 
 def fault(kind: str, *needs: str) -> Callable[[type[Fault]], type[Fault]]:
-    """Register a fault under its kind; `needs` are of network, clock, disk."""
+    """Register a fault by kind. `needs` can include "network", "clock" and "disk"."""
 
     def register(cls: type[Fault]) -> type[Fault]:
         cls.kind, cls.needs = kind, needs
@@ -86,7 +87,7 @@ def fault(kind: str, *needs: str) -> Callable[[type[Fault]], type[Fault]]:
 
 
 class _Kill(Fault):
-    """SIGKILL, and a start some seconds later."""
+    """Kills a node with SIGKILL and restarts it some seconds later."""
 
     def chosen(self, field: Field) -> Node:
         raise NotImplementedError
@@ -121,7 +122,7 @@ class KillFollower(_Kill):
 
 @fault("restart-all")
 class RestartAll(Fault):
-    """All at once, as a power cut; they come back one after the other."""
+    """Kills all nodes at once, like a power failure, and restarts them one by one."""
 
     holds_s = (0.5, 4.0)
 
@@ -142,7 +143,7 @@ class RestartAll(Fault):
 
 
 class _Stop(Fault):
-    """SIGSTOP, and SIGCONT some seconds later: a pause that the node does not know of."""
+    """Freezes a node with SIGSTOP and continues it some seconds later."""
 
     def chosen(self, field: Field) -> Node:
         raise NotImplementedError
@@ -175,18 +176,18 @@ class StopFollower(_Stop):
 
 @fault("transfer")
 class Transfer(Fault):
-    """What an operator does before maintenance."""
+    """Transfers leadership, as an operator does before maintenance."""
 
     holds_s = (0.5, 2.0)
     breaks = False
 
     def begin(self, field: Field) -> str:
-        to, asked = field.follower(), field.random.choice(field.group.nodes)
+        to, receiver = field.follower(), field.random.choice(field.group.nodes)
         try:
-            asked.ask("POST", "/api/v1/cluster/transfer", json={"to": to.name})
+            receiver.ask("POST", "/api/v1/cluster/transfer", json={"to": to.name})
         except Refused as refusal:
-            return f"asked {asked.name} to make {to.name} the leader: {type(refusal).__name__}"
-        return f"asked {asked.name} to make {to.name} the leader"
+            return f"asked {receiver.name} to make {to.name} the leader: {type(refusal).__name__}"
+        return f"asked {receiver.name} to make {to.name} the leader"
 
     def heal(self, field: Field) -> str:
         leader = field.group.leader()
@@ -197,14 +198,14 @@ class Transfer(Fault):
 
 
 class _Cuts(Fault):
-    """Some directions between one node and the others are cut."""
+    """Cuts some directions of the links between one node and the others."""
 
     def pairs(self, field: Field, node: Node) -> list[tuple[int, int]]:
         raise NotImplementedError
 
     def begin(self, field: Field) -> str:
-        wanted = field.leader() if field.random.random() < 0.6 else field.follower()
-        node = self._node = field.spared(wanted)
+        preferred = field.leader() if field.random.random() < 0.6 else field.follower()
+        node = self._node = field.spared(preferred)
         leads = node is field.group.leader()
         field.hurt.append(node)
         self._pairs = self.pairs(field, node)
@@ -229,26 +230,26 @@ class Partition(_Cuts):
     holds_s = (2.0, 12.0)
 
     def pairs(self, field: Field, node: Node) -> list[tuple[int, int]]:
-        others, own = _others(field, node), node.number
-        return [(own, other) for other in others] + [(other, own) for other in others]
+        others, number = _others(field, node), node.number
+        return [(number, other) for other in others] + [(other, number) for other in others]
 
 
 @fault("one-way", "network")
 class OneWay(_Cuts):
-    """The node is deaf, or mute, or hears and speaks with different nodes."""
+    """An asymmetric partition: a node cannot receive from, or send to, some or all peers."""
 
     holds_s = (2.0, 12.0)
 
     def pairs(self, field: Field, node: Node) -> list[tuple[int, int]]:
-        others, own = _others(field, node), node.number
+        others, number = _others(field, node), node.number
         deaf = field.random.random() < 0.5
-        found = [(other, own) if deaf else (own, other) for other in others]
-        return found if field.random.random() < 0.6 else [field.random.choice(found)]
+        directions = [(other, number) if deaf else (number, other) for other in others]
+        return directions if field.random.random() < 0.6 else [field.random.choice(directions)]
 
 
 @fault("flapping", "network")
 class Flapping(Fault):
-    """The links of one node go and come several times a second."""
+    """Takes a node's links down and up several times a second."""
 
     holds_s = (3.0, 10.0)
 
@@ -284,7 +285,7 @@ class Flapping(Fault):
 
 @fault("slow-links", "network")
 class SlowLinks(Fault):
-    """A node sends at the pace of an old modem: what it says waits in a queue for up to 3 s."""
+    """Limits a node's outgoing bandwidth to modem speed. Packets queue for up to 3 s."""
 
     holds_s = (3.0, 12.0)
     breaks = False
@@ -304,22 +305,22 @@ class SlowLinks(Fault):
 
 
 class _Clocks(Fault):
-    """The clocks of some nodes step, and some time later step back."""
+    """Steps the clocks of some nodes, and later steps them back."""
 
     breaks = False
 
     def steps(self, field: Field) -> dict[Node, int]:
-        """By how many seconds whose clock steps."""
+        """Return the clock step in seconds for each affected node."""
         raise NotImplementedError
 
     def begin(self, field: Field) -> str:
         field.skew_us = OFFSET_US_MAX
         leader, self._steps = field.group.leader(), self.steps(field)
-        told = []
+        descriptions = []
         for node, step in self._steps.items():
             node.step_clock(step)
-            told.append(f"{node.name}{', the leader,' * (node is leader)} by {step:+d} s")
-        return f"clocks step: {'; '.join(told)}"
+            descriptions.append(f"{node.name}{', the leader,' * (node is leader)} by {step:+d} s")
+        return f"clocks step: {'; '.join(descriptions)}"
 
     def heal(self, field: Field) -> str:
         for node in self._steps:
@@ -328,7 +329,7 @@ class _Clocks(Fault):
 
 
 class _Clock(_Clocks):
-    """One clock."""
+    """Steps the clock of one node."""
 
     seconds: tuple[int, ...] = ()
 
@@ -350,7 +351,7 @@ class ClockFar(_Clock):
 
 @fault("clock-apart", "clock")
 class ClockApart(_Clocks):
-    """No two clocks show the same: there is no majority to go by."""
+    """Gives every node a different time, so that no majority agrees."""
 
     holds_s = (4.0, 12.0)
 
@@ -361,12 +362,14 @@ class ClockApart(_Clocks):
 
 @fault("full-disk", "disk")
 class FullDisk(Fault):
-    """No byte is left; a node that ended over it is started again once there is room."""
+    """Fills a node's disk. If the node exits, it is restarted once space is freed."""
 
     holds_s = (3.0, 10.0)
 
     def begin(self, field: Field) -> str:
-        node = self._node = next(one for one in field.group.nodes if one.has_small_disk)
+        node = self._node = next(
+            candidate for candidate in field.group.nodes if candidate.has_small_disk
+        )
         field.hurt.append(node)
         return f"filled the disk of {node.name} with {node.fill_disk()} MB"
 
@@ -376,7 +379,7 @@ class FullDisk(Fault):
         ends: list[int] = []
 
         def answers() -> bool:
-            # One that cannot go on takes some seconds to end, perhaps from now on.
+            # A node that cannot continue takes some seconds to exit, possibly starting only now.
             code = node.ended_by_itself()
             if code is not None:
                 ends.append(code)
@@ -385,5 +388,5 @@ class FullDisk(Fault):
 
         wait_for(answers, PATIENCE_S, f"{node.name} answers again")
         field.hurt.remove(node)
-        how = f"it had ended with {ends[0]} and was started" if ends else "it went on"
-        return f"freed the disk of {node.name}; {how}"
+        outcome = f"it had ended with {ends[0]} and was started" if ends else "it went on"
+        return f"freed the disk of {node.name}; {outcome}"

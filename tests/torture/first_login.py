@@ -1,4 +1,4 @@
-"""The first login at a new cluster: one of its nodes has the password."""
+"""Logs in to a new cluster with the initial password, which one of its nodes stores."""
 
 from __future__ import annotations
 
@@ -11,11 +11,11 @@ from tests.kit.cluster import wait_for
 
 
 def first_login(url: str, readers: Iterable[list[str]]) -> dict[str, str]:
-    """The headers of the first administrator.
+    """Return the authorization headers of the initial administrator.
 
     Args:
-        url: of a node.
-        readers: for each node, the command that prints the file of the password, if it is there.
+        url: the URL of any node.
+        readers: for each node, a command that prints the password file if it exists.
     """
     commands = list(readers)
 
@@ -24,9 +24,9 @@ def first_login(url: str, readers: Iterable[list[str]]) -> dict[str, str]:
             done = subprocess.run(command, capture_output=True, text=True, check=False)
             body = {"user": "admin", "password": done.stdout.strip()}
             if done.returncode == 0:
-                answer = httpx.post(f"{url}/api/v1/auth/login", json=body, timeout=60)
-                if answer.is_success:
-                    return str(answer.json()["data"]["token"])
+                response = httpx.post(f"{url}/api/v1/auth/login", json=body, timeout=60)
+                if response.is_success:
+                    return str(response.json()["data"]["token"])
         return ""
 
     return {"Authorization": f"Bearer {wait_for(attempt, what='the first login')}"}

@@ -1,4 +1,4 @@
-"""From every node, what its history says: through the same door that people ask."""
+"""Reads each node's history through the public SQL API."""
 
 from __future__ import annotations
 
@@ -23,9 +23,9 @@ CHANGES = """
 
 
 def history_of(node: Node) -> History:
-    """The whole history of a node that has written down all that it applied.
+    """Return the full history of a node that has stored all entries that it applied.
 
-    Its SQL reads what was last exported, so this waits until that happened again, twice.
+    SQL queries read the latest export, so this waits for two more exports.
     """
     _wait_for_an_export(node)
     _wait_for_an_export(node)
@@ -46,18 +46,18 @@ def _as_of(node: Node) -> str:
 
 
 def read_rows(node: Node, select: str) -> Iterator[list[Any]]:
-    """All rows of a query whose first columns are `raft_index` and `raft_pos`, in log order."""
-    place = (-1, -1)
+    """Yield a query's rows in log order. It must select `raft_index`, `raft_pos` first."""
+    cursor = (-1, -1)
     while True:
-        where = f"WHERE (raft_index, raft_pos) > {place} ORDER BY raft_index, raft_pos"
-        question = {"sql": f"{select} {where}", "limit": PAGE}
+        clause = f"WHERE (raft_index, raft_pos) > {cursor} ORDER BY raft_index, raft_pos"
+        question = {"sql": f"{select} {clause}", "limit": PAGE}
         page = node.ask("POST", "/api/v1/sql", json=question, seconds=120)["rows"]
         yield from page
         if len(page) < PAGE:
             return
-        place = (page[-1][0], page[-1][1])
+        cursor = (page[-1][0], page[-1][1])
 
 
 def _config(value: Any) -> dict[str, Any]:
-    found: dict[str, Any] = json.loads(value) if isinstance(value, str) else value
-    return found
+    config: dict[str, Any] = json.loads(value) if isinstance(value, str) else value
+    return config

@@ -1,8 +1,8 @@
-"""Where the nodes stand: a network namespace each, or loopback where that is not to be had.
+"""The nodes' network: one namespace per node, or loopback if namespaces are unavailable.
 
-A node is known to its peers by the address in `--peer`, and it dials or waits by the order of these
-addresses, so that a proxy between two nodes cannot be told from a stranger. In a namespace a node
-has an address of its own, and packets are dropped as a broken cable drops them: no reset, no error.
+A proxy between nodes would not work: peers identify a node by its `--peer` address, and the order
+of the addresses decides which side connects. In a namespace each node has its own address, and
+packets are dropped silently, as by a broken cable.
 """
 
 from __future__ import annotations
@@ -21,43 +21,43 @@ HTTP_PORT, RAFT_PORT = 8080, 7000
 
 
 class Ground(Protocol):
-    """Addresses and links of nodes numbered from 0."""
+    """The addresses and links of nodes, which are numbered from 0."""
 
     networked: bool
     """Whether links can be cut."""
     sink_host: str
 
     def addresses(self, node: int) -> tuple[str, str]:
-        """Where the node listens: its API, its Raft port."""
+        """Return the node's API address and Raft address."""
         ...
 
     def prefix(self, node: int) -> list[str]:
-        """What stands before a node's command line."""
+        """Return the command prefix that runs a program in the node's network."""
         ...
 
     def cut(self, sender: int, receiver: int) -> None:
-        """Drop all packets of one direction."""
+        """Drop all packets in one direction."""
         ...
 
     def join(self, sender: int, receiver: int) -> None:
-        """Take one cut of this direction back."""
+        """Undo one cut in this direction."""
         ...
 
     def narrow(self, node: int, kilobits: int | None) -> None:
-        """Let a node send so much a second, the rest waits; None: as much as it can."""
+        """Limit a node's outgoing bandwidth in kbit/s, or remove the limit if None."""
         ...
 
     def mend(self) -> None:
-        """Join and widen all links, whatever was done to them."""
+        """Remove all cuts and bandwidth limits."""
         ...
 
     def close(self) -> None:
-        """Leave nothing behind."""
+        """Remove everything that was created."""
         ...
 
 
 class Loopback:
-    """All nodes on 127.0.0.1: processes can be hurt, links cannot."""
+    """All nodes on 127.0.0.1. Process faults are possible, but network faults are not."""
 
     networked = False
     sink_host = "127.0.0.1"
@@ -91,7 +91,7 @@ class Loopback:
 
 
 class Namespaces:
-    """A network namespace for each node, a bridge between them; the sink is on the bridge."""
+    """A network namespace per node, connected by a bridge on which the sink listens."""
 
     networked = True
 
@@ -174,22 +174,22 @@ class Namespaces:
 
 
 def why_no_network() -> str:
-    """Why links cannot be hurt on this machine; empty where they can."""
+    """Return why network faults are impossible on this machine, or an empty string."""
     if missing := [tool for tool in TOOLS if shutil.which(tool) is None]:
         return f"{', '.join(missing)} not found (apt-get install iproute2 nftables util-linux)"
     if os.geteuid() != 0:
         return "network namespaces need root"
     try:
         Namespaces(1).close()
-    except subprocess.CalledProcessError as fault:
-        return f"{' '.join(fault.cmd)}: {fault.stderr.decode().strip()}"
+    except subprocess.CalledProcessError as error:
+        return f"{' '.join(error.cmd)}: {error.stderr.decode().strip()}"
     return ""
 
 
 def find_libfaketime() -> Path | None:
-    """The library that shifts a process's clock, where it is installed."""
-    found = sorted(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"))
-    return found[0] if found else None
+    """Return the path of libfaketime, which shifts a process's clock, if it is installed."""
+    paths = sorted(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"))
+    return paths[0] if paths else None
 
 
 def _do(*command: str) -> None:

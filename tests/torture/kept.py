@@ -1,4 +1,4 @@
-"""The folder of a torture: what is judged is read back from it, so that it can be judged again."""
+"""Stores the records of a torture test in a directory, so they can be checked again."""
 
 from __future__ import annotations
 
@@ -27,39 +27,39 @@ OPERATIONS = "operations.jsonl"
 
 
 def keep_history(folder: Path, node: str, history: History) -> None:
-    """Write the three tables of a node."""
+    """Save the three history tables of a node."""
     for table in ("runs", "attempts", "changes"):
         write_lines(folder / f"{table}-{node}.jsonl", map(asdict, getattr(history, table)))
 
 
 def keep_writes(folder: Path, writes: list[Write]) -> None:
-    """Write what was acknowledged."""
+    """Save the acknowledged writes."""
     write_lines(folder / "writes.jsonl", map(asdict, writes))
 
 
 def keep_operations(folder: Path, operations: list[Operation]) -> None:
-    """Write what the clients of the registers were answered."""
+    """Save the register clients' operations."""
     write_lines(folder / OPERATIONS, map(written, operations))
 
 
 def operations_of(folder: Path) -> list[Operation]:
-    """What `keep_operations` wrote."""
+    """Load the operations saved by `keep_operations`."""
     return [read_back(row) for row in read_lines(folder / OPERATIONS)]
 
 
 def keep_facts(folder: Path, facts: dict[str, Any]) -> None:
-    """Write what else is to be known: see `torture.py`, which gathers it."""
+    """Save the test's metadata, such as its nodes, end time and findings."""
     (folder / "facts.json").write_text(json.dumps(facts, indent=1))
 
 
 def facts_of(folder: Path) -> dict[str, Any]:
-    """What `keep_facts` wrote."""
-    found: dict[str, Any] = json.loads((folder / "facts.json").read_text())
-    return found
+    """Load the metadata saved by `keep_facts`."""
+    facts: dict[str, Any] = json.loads((folder / "facts.json").read_text())
+    return facts
 
 
 def evidence_of(folder: Path) -> Evidence:
-    """All that was gathered."""
+    """Load all records that the checker needs."""
     facts = facts_of(folder)
     return Evidence(
         arrivals=arrivals_of(read_lines(folder / ARRIVALS)),
@@ -80,20 +80,20 @@ def evidence_of(folder: Path) -> Evidence:
 
 
 def faults_of(folder: Path) -> list[dict[str, Any]]:
-    """What was done to the nodes, in order."""
+    """Load the log of injected faults, in order."""
     return read_lines(folder / FAULTS)
 
 
 def findings_of(folder: Path) -> list[Finding]:
-    """What was found while it ran."""
+    """Load the findings that were recorded while the test ran."""
     return [Finding(**row) for row in facts_of(folder)["findings"]]
 
 
 def write_lines(file: Path, rows: Iterable[dict[str, Any]]) -> None:
-    with file.open("w") as kept:
-        kept.writelines(f"{json.dumps(row)}\n" for row in rows)
+    with file.open("w") as stream:
+        stream.writelines(f"{json.dumps(row)}\n" for row in rows)
 
 
 def read_lines(file: Path) -> list[dict[str, Any]]:
-    with file.open() as kept:
-        return [json.loads(line) for line in kept]
+    with file.open() as stream:
+        return [json.loads(line) for line in stream]

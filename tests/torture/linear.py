@@ -1,14 +1,14 @@
-"""Whether a history of concurrent operations could have happened one at a time.
+"""A linearizability checker for histories of concurrent operations.
 
-A history is linearizable if each operation can be given a moment between its call and its answer,
-so that all of them, done one after the other in that order by one sequential object,
-give the answers that were given. The search is Wing and Gong's, with Lowe's memory: take first what
-no other operation had ended before, as far as the answers fit; where nothing fits, go back; and
-never look twice at the same set of operations done with the same state left behind. What is
-answered is tried before what is unknown, and of unknown ones that ask the same only the earliest.
+A history is linearizable if each operation can be assigned a moment between its call and its
+response such that a sequential object, run in that order, gives the observed responses. The search
+is Wing and Gong's algorithm with Lowe's memoization: it picks an operation that no pending one
+precedes, backtracks when no response fits, and never revisits the same set of completed operations
+with the same state. Operations with a known response are tried first. Of identical requests with
+unknown responses, only the earliest is tried.
 
-An operation whose answer never came may take effect at any later moment, or never. Operations on
-different keys do not touch each other, so each key is checked by itself.
+An operation without a response may take effect at any later time, or never. Keys are independent,
+so each is checked separately.
 """
 
 from __future__ import annotations
@@ -26,14 +26,14 @@ class _Unknown:
 
 
 UNKNOWN: Any = _Unknown()
-"""The answer that never came."""
+"""Marks a response that never arrived."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Operation:
-    """What a client asked of a key, and was answered; moments by one clock, in seconds.
+    """A client's request for a key and its response. Times are seconds on one clock.
 
-    `answered_at` is infinity where `answer` is UNKNOWN.
+    `answered_at` is infinity if `answer` is UNKNOWN.
     """
 
     key: str
@@ -49,17 +49,17 @@ class Operation:
 
 
 Object = Callable[[Hashable, Hashable], tuple[Hashable, Hashable]]
-"""The sequential object: from a state and what is asked to the next state and the answer."""
+"""The sequential model. It maps a state and a request to the next state and a response."""
 
 
 def unlinearizable(
     history: Iterable[Operation], object_: Object, initial: Hashable = None
 ) -> dict[str, list[Operation]]:
-    """The keys whose operations cannot have happened one at a time.
+    """Find the keys whose operations are not linearizable.
 
     Returns:
-        For each such key the shortest beginning of its history, by answers, that already cannot:
-        its last operation is the one that nothing explains.
+        For each such key, the shortest failing prefix of its history, ordered by response time. Its
+        last operation is the one that cannot be explained.
     """
     keys: dict[str, list[Operation]] = defaultdict(list)
     for operation in history:
@@ -72,69 +72,71 @@ def unlinearizable(
 
 
 def _shortest(operations: list[Operation], object_: Object, initial: Hashable) -> list[Operation]:
-    """Cut at an answer: what had not been answered by then is unknown, and may have been done."""
-    for end in sorted(one.answered_at for one in operations):
+    """Return the shortest failing prefix. Operations still pending at its end are unknown."""
+    for end in sorted(operation.answered_at for operation in operations):
         part = [
-            one
-            if one.answered_at <= end
+            operation
+            if operation.answered_at <= end
             else Operation(
-                key=one.key,
-                asked=one.asked,
+                key=operation.key,
+                asked=operation.asked,
                 answer=UNKNOWN,
-                asked_at=one.asked_at,
+                asked_at=operation.asked_at,
                 answered_at=inf,
-                client=one.client,
+                client=operation.client,
             )
-            for one in operations
-            if one.asked_at <= end
+            for operation in operations
+            if operation.asked_at <= end
         ]
         if not is_linearizable(part, object_, initial):
-            return sorted(part, key=lambda one: one.answered_at)
+            return sorted(part, key=lambda operation: operation.answered_at)
     return operations
 
 
 def is_linearizable(
     operations: Sequence[Operation], object_: Object, initial: Hashable = None
 ) -> bool:
-    """Whether operations on one key can have happened one at a time."""
-    order = sorted(operations, key=lambda one: one.asked_at)
-    wanted = sum(1 << place for place, one in enumerate(order) if one.answer is not UNKNOWN)
+    """Return whether the operations on one key are linearizable."""
+    order = sorted(operations, key=lambda operation: operation.asked_at)
+    required = sum(
+        1 << index for index, operation in enumerate(order) if operation.answer is not UNKNOWN
+    )
     seen: set[tuple[int, Hashable]] = set()
     waiting: list[tuple[int, Hashable]] = [(0, initial)]
     while waiting:
         done, state = waiting.pop()
-        if done & wanted == wanted:
+        if done & required == required:
             return True
         if (done, state) in seen:
             continue
         seen.add((done, state))
         later: list[tuple[int, Hashable]] = []
-        for place in reversed(_next(order, done)):
-            following, answer = object_(state, order[place].asked)
-            known = order[place].answer
-            after = (done | 1 << place, following)
-            if known is UNKNOWN and following != state:  # else it makes no difference
+        for index in reversed(_next(order, done)):
+            following, response = object_(state, order[index].asked)
+            observed = order[index].answer
+            after = (done | 1 << index, following)
+            if observed is UNKNOWN and following != state:  # otherwise it has no effect
                 waiting.append(after)
-            elif answer == known:
+            elif response == observed:
                 later.append(after)
-        waiting += later  # what is known is tried first: it leaves the least to guess
+        waiting += later  # try known responses first, to guess the least
     return False
 
 
 def _next(order: Sequence[Operation], done: int) -> list[int]:
-    """The places of those that may come next: asked before any other was answered."""
-    found: list[int] = []
+    """Return the indexes of the operations called before any pending one had returned."""
+    candidates: list[int] = []
     first_answer = inf
     alike: set[Hashable] = set()
-    for place, one in enumerate(order):
-        if done >> place & 1:
+    for index, operation in enumerate(order):
+        if done >> index & 1:
             continue
-        if one.asked_at > first_answer:
+        if operation.asked_at > first_answer:
             break
-        if one.answer is UNKNOWN:
-            if one.asked in alike:  # the one asked before does as well
+        if operation.answer is UNKNOWN:
+            if operation.asked in alike:  # the earlier identical request is equivalent
                 continue
-            alike.add(one.asked)
-        found.append(place)
-        first_answer = min(first_answer, one.answered_at)
-    return found
+            alike.add(operation.asked)
+        candidates.append(index)
+        first_answer = min(first_answer, operation.answered_at)
+    return candidates

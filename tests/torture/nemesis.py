@@ -1,4 +1,4 @@
-"""Which fault when: drawn from the seed, one at a time or two overlapping, with quiet between."""
+"""Schedules faults from a seed: one, or two overlapping, with quiet periods between."""
 
 from __future__ import annotations
 
@@ -12,17 +12,18 @@ from tests.torture.faults import REGISTRY, Fault, Field
 QUIET_S = (1.5, 5.0)
 OVERLAPS = 0.3
 BROKEN_S_MAX = 10.0
-"""So long two overlapping faults may leave the cluster without a majority."""
+"""Longest time for which two overlapping faults may leave no majority."""
 
 
 class Nemesis:
-    """Hurts the field until the time is over.
+    """Injects faults until a deadline.
 
     Args:
-        field: what is hurt.
-        note: told of each event: kind, what happened (begins, heals, ends), one line.
-        abilities: of network, clock, disk; faults that need others are left out.
-        without: kinds that are left out, too.
+        field: the cluster to inject faults into.
+        note: called for each event with the kind, the phase (begins, heals, ends) and a
+            description.
+        abilities: any of "network", "clock" and "disk". Faults that need others are omitted.
+        without: further kinds of faults to omit.
         quiet_s: the shortest and the longest pause between two faults, in seconds.
     """
 
@@ -42,10 +43,10 @@ class Nemesis:
         self.kinds = [kind for kind in able if kind not in without]
         self._bag: list[str] = []
         self.ended: list[str] = []
-        """Nodes that ended by themselves, though nothing was wrong with their disk."""
+        """Reports of nodes that exited unexpectedly, without a disk fault."""
 
     def run(self, until: float) -> None:
-        """Go on until the monotonic moment; what was begun is healed when this returns."""
+        """Inject faults until the monotonic time `until`. All are healed on return."""
         while time.monotonic() < until:
             self._sleep(self._quiet_s, until)
             if time.monotonic() >= until:
@@ -63,7 +64,7 @@ class Nemesis:
             self._look_for_the_dead()
 
     def _drawn(self) -> Fault:
-        """Each kind comes once before any comes again, in an order of the seed's own."""
+        """Return the next fault. Every kind occurs once, in seeded order, before any repeats."""
         if not self._bag:
             self._bag = self._random.sample(self.kinds, len(self.kinds))
         return REGISTRY[self._bag.pop()]()

@@ -1,4 +1,4 @@
-"""Nodes that get hurt: `chronos serve` processes, their clocks and disks, and what they say."""
+"""Controls `chronos serve` processes and their clocks and disks, and queries them."""
 
 from __future__ import annotations
 
@@ -46,15 +46,15 @@ def faketime_environment(library: Path, clock_file: Path) -> dict[str, str]:
 
 
 class Node:
-    """One node: its folder holds settings, log, clock and data.
+    """A node with a directory for its settings, log, clock file and data.
 
     Args:
-        number: from 0; the node is called n1, n2, ...
-        ground: where it stands.
-        count: how many nodes the group has.
-        folder: of this node; made.
-        libfaketime: with it the node's clock can be stepped while it runs.
-        small_disk: whether its data lies on a small disk that can be filled.
+        number: counted from 0. The nodes are named n1, n2 and so on.
+        ground: the node's network.
+        count: the number of nodes in the cluster.
+        folder: the node's directory, which is created.
+        libfaketime: if given, the node's clock can be stepped while it runs.
+        small_disk: whether its data is on a small disk that can be filled.
         forks: starts the node faster, in a new session; only for nodes on loopback.
         settings: further top-level sections of its configuration.
     """
@@ -89,7 +89,7 @@ class Node:
             subprocess.run(["mount", "-t", "tmpfs", "-o", size, "tmpfs", self.data], check=True)
 
     def _write_settings(self, raft: str, peers: list[str], extra: dict[str, Any]) -> None:
-        # Small logs and many snapshots: their hand-overs are where a crash could hurt.
+        # Use short logs and frequent snapshots, because crashes around snapshots are the riskiest.
         agreed: dict[str, Any] = {"address": raft, "peers": peers, "secret": SECRET}
         agreed |= {"snapshot_interval": "10s", "snapshot_threshold": 400}
         settings = {
@@ -110,10 +110,10 @@ class Node:
 
     @property
     def running(self) -> bool:
-        """Whether its process lives and is not stopped."""
+        """Whether the process is alive and not frozen."""
         return self.process is not None and not self.stopped
 
-    # ---- life -----------------------------------------------------------------------------------
+    # ---- lifecycle ------------------------------------------------------------------------------
 
     def start(self) -> None:
         arguments = ["serve", "--config", str(self.folder / "node.yaml")]
@@ -136,7 +136,7 @@ class Node:
         self.stopped = False
 
     def kill(self) -> None:
-        """As the power cut does to a process, its children with it."""
+        """Kill the process and its children with SIGKILL, like a power failure."""
         assert self.process is not None
         with contextlib.suppress(ProcessLookupError):
             os.killpg(self.process.pid, signal.SIGKILL)
@@ -144,7 +144,7 @@ class Node:
         self.process, self.stopped = None, False
 
     def halt(self) -> None:
-        """As a machine that hangs: nothing runs, nothing is closed."""
+        """Freeze the process like a hung machine, leaving its connections open."""
         assert self.process is not None
         os.killpg(self.process.pid, signal.SIGSTOP)
         self.stopped = True
@@ -155,14 +155,14 @@ class Node:
         self.stopped = False
 
     def ended_by_itself(self) -> int | None:
-        """The exit code of a process that nobody ended; it counts as down from then on."""
+        """Return the exit code if the process exited by itself, and mark the node as down."""
         if self.process is None or (code := self.process.poll()) is None:
             return None
         self.process = None
         return code
 
     def terminate(self) -> None:
-        """As an operator does; killed if it does not end."""
+        """Stop the node with SIGTERM, and kill it if it does not exit."""
         if self.process is None:
             return
         self.process.terminate()
@@ -175,50 +175,50 @@ class Node:
     # ---- clock and disk -------------------------------------------------------------------------
 
     def step_clock(self, seconds: int) -> None:
-        """How far the node's clock is from the machine's, at once."""
+        """Set the offset of the node's clock from the machine's, with immediate effect."""
         spare = self.folder / "clock.next"
         spare.write_text(f"{seconds:+d}\n")
         spare.replace(self.folder / "clock")
 
     def fill_disk(self) -> int:
-        """Leave no byte; how many megabytes it took."""
-        block, taken = bytes(1 << 16), 0
+        """Fill the disk completely and return the number of megabytes written."""
+        block, total = bytes(1 << 16), 0
         ballast = (self.data / "ballast").open("wb", buffering=0)
         with ballast, contextlib.suppress(OSError):
             while written := ballast.write(block):
-                taken += written
-        return taken >> 20
+                total += written
+        return total >> 20
 
     def free_disk(self) -> None:
         (self.data / "ballast").unlink(missing_ok=True)
 
     def leave_disk(self) -> None:
-        """Keep what is on the small disk, and unmount it."""
+        """Copy the contents of the small disk and unmount it."""
         if self._small_disk:
             shutil.copytree(self.data, self.folder / "data-kept", ignore_dangling_symlinks=True)
             subprocess.run(["umount", "-l", self.data], check=False)
 
-    # ---- asking ---------------------------------------------------------------------------------
+    # ---- requests -------------------------------------------------------------------------------
 
     def ask(self, method: str, path: str, *, seconds: float = 5.0, **how: Any) -> Any:
-        """The `data` of an answer.
+        """Send a request and return the `data` of the response.
 
         Raises:
-            httpx.HTTPError: no answer, or one that is an error.
+            httpx.HTTPError: there was no response, or an error response.
         """
-        answer = HTTP.request(method, f"http://{self.http}{path}", timeout=seconds, **how)
-        answer.raise_for_status()
-        return answer.json()["data"]
+        response = HTTP.request(method, f"http://{self.http}{path}", timeout=seconds, **how)
+        response.raise_for_status()
+        return response.json()["data"]
 
     def status(self) -> dict[str, Any] | None:
-        """What it says of the cluster; None if it does not answer soon."""
+        """Return the node's cluster status, or None if it does not respond quickly."""
         if not self.running:
             return None
         try:
-            found: dict[str, Any] = self.ask("GET", "/api/v1/cluster/status", seconds=1.5)
+            status: dict[str, Any] = self.ask("GET", "/api/v1/cluster/status", seconds=1.5)
         except Refused:
             return None
-        return found
+        return status
 
 
 @dataclass
@@ -233,7 +233,7 @@ class Group:
         wait_for(self.leader, PATIENCE_S, "a leader")
 
     def leader(self) -> Node | None:
-        """The node that owns scheduling under the newest epoch, if one says so now."""
+        """Return the node that claims leadership with the newest epoch, if any."""
         claims = [
             (status["epoch"], node)
             for node in self.nodes
@@ -242,7 +242,7 @@ class Group:
         return max(claims, key=lambda claim: claim[0])[1] if claims else None
 
     def revive(self) -> None:
-        """Continue what is stopped and start what is down."""
+        """Continue frozen nodes and start stopped ones."""
         for node in self.nodes:
             node.ended_by_itself()
             if node.stopped:
@@ -251,10 +251,10 @@ class Group:
                 node.start()
 
     def settle(self, seconds: float = PATIENCE_S) -> None:
-        """Wait until all nodes have applied, and written down, the same entries.
+        """Wait until all nodes have applied and stored the same entries.
 
         Raises:
-            AssertionError: they did not in time.
+            AssertionError: they did not do so in time.
         """
         wait_for(self._settled, seconds, "all nodes at the same index, their histories complete")
 
@@ -262,12 +262,12 @@ class Group:
         marks = [node.status() for node in self.nodes]
         if any(mark is None for mark in marks):
             return False
-        known = [mark for mark in marks if mark is not None]
-        return len({mark["applied_index"] for mark in known}) == 1 and all(
+        statuses = [mark for mark in marks if mark is not None]
+        return len({mark["applied_index"] for mark in statuses}) == 1 and all(
             mark["history"]["lag_entries"] == 0
             and not mark["history"]["backfilling"]
             and mark["running"] == mark["pending"] == 0
-            for mark in known
+            for mark in statuses
         )
 
     def close(self) -> None:

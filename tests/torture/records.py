@@ -1,6 +1,6 @@
-"""What the checker reads: arrivals, rows of the histories, and what was asked of the cluster.
+"""The checker's input: arrivals, history rows and acknowledged writes.
 
-All instants are microseconds UTC, but for `at` of an arrival, which is in seconds.
+All times are microseconds UTC, except an arrival's `at`, which is in seconds.
 """
 
 from __future__ import annotations
@@ -12,12 +12,12 @@ from typing import Any
 
 EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 PAUSE_S = 20
-"""For so long a torture pauses jobs; most pauses are ended sooner."""
+"""Duration of the pauses that the test requests. Most are resumed sooner."""
 
 
 @dataclass(frozen=True, slots=True)
 class Arrival:
-    """One request at the sink, in the order of arrival."""
+    """A request received by the sink."""
 
     at: float
     path: str
@@ -33,7 +33,7 @@ class Arrival:
 
 @dataclass(frozen=True, slots=True)
 class Run:
-    """A row of `executions`: a run that is over, or a stretch of skipped fire times."""
+    """A row of `executions`: a finished run, or a range of skipped fire times."""
 
     index: int
     position: int
@@ -52,7 +52,7 @@ class Run:
 
     @property
     def last_us(self) -> int:
-        """The last fire time that the row stands for."""
+        """The last fire time that the row covers."""
         return self.scheduled_us if self.until_us is None else self.until_us
 
 
@@ -69,7 +69,7 @@ class Attempt:
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """A row of `job_versions`: what a job was from there on."""
+    """A row of `job_versions`: a job's definition from that log entry on."""
 
     index: int
     position: int
@@ -83,7 +83,7 @@ class Change:
 
 @dataclass(frozen=True, slots=True)
 class History:
-    """What one node says that happened, in the order of the log."""
+    """One node's history, in log order."""
 
     runs: list[Run]
     attempts: list[Attempt]
@@ -92,10 +92,10 @@ class History:
 
 @dataclass(frozen=True, slots=True)
 class Write:
-    """Something that was asked of the cluster and acknowledged.
+    """A write that the cluster acknowledged.
 
-    `asked` and `acknowledged` are seconds by the torture's own clock. `proof` is what must be
-    found: a description, an execution, a pause.
+    `asked` and `acknowledged` are seconds on the test's own clock. `proof` is what the history must
+    contain: a description, an execution or a pause.
     """
 
     asked: float
@@ -107,11 +107,10 @@ class Write:
 
 @dataclass(frozen=True, slots=True)
 class Evidence:
-    """All that was gathered of one torture.
+    """All records of one torture test.
 
-    At `end_us`, after the log entry `end_index`, the torture began to switch all jobs off.
-    `pauses` are the ids of those that are known; `skew_us` says by how much nodes' clocks may
-    have differed.
+    The test began to disable all jobs at `end_us`, after the log entry `end_index`. `pauses` has
+    the ids of the known pauses. `skew_us` is the maximum difference between the nodes' clocks.
     """
 
     arrivals: list[Arrival]
@@ -124,25 +123,25 @@ class Evidence:
 
     @property
     def agreed(self) -> History:
-        """The history of one node; that all are equal is checked apart."""
+        """The first node's history. A separate check compares the nodes."""
         return next(iter(self.histories.values()))
 
 
 @dataclass(frozen=True, slots=True, order=True)
 class Finding:
-    """Something that must not be: its kind, and the records that show it."""
+    """A violation: its kind, and a description of the records that show it."""
 
     kind: str
     text: str
 
 
 def instant(text: str) -> int:
-    """The instant of RFC 3339 text."""
+    """Convert an RFC 3339 timestamp to microseconds."""
     return (datetime.fromisoformat(text) - EPOCH) // timedelta(microseconds=1)
 
 
 def arrivals_of(lines: Iterable[dict[str, Any]]) -> list[Arrival]:
-    """The arrivals of the sink's lines."""
+    """Convert the lines of the sink's log to arrivals."""
     return [
         Arrival(line["at"], line["path"], line["key"], instant(line["scheduled"]), line["attempt"])
         for line in lines

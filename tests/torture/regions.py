@@ -1,9 +1,9 @@
-"""`python -m tests.torture.regions --minutes 5`: lose regions of three nodes, and judge what ran.
+"""`python -m tests.torture.regions --minutes 5`: torture test for three-node regions.
 
-Each node has a network of its own. A region is killed, cut off, or heard by nobody, then healed;
-meanwhile a job is edited in all that live. At the end all must have the same jobs, and every fire
-time must have run under one id. Those that arrived again with the same id are counted. Exit code 1
-where one was missed or has two.
+Each node has its own network namespace. A region is killed, partitioned or unable to send, and then
+healed; meanwhile a job is edited in every live region. At the end all regions must have the same
+jobs, and every fire time must have run under one id. Repeats with the same id are counted. The exit
+code is 1 if a fire time was missed or ran under two ids.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ PATIENCE_S = 120
 
 
 class Part:
-    """The ground of one region: its nodes are numbered from 0."""
+    """One region's part of the network, with its nodes numbered from 0."""
 
     networked = True
 
@@ -50,7 +50,7 @@ class Regions:
 
     def __init__(self, ground, folder):
         self.ground = ground
-        self.first = {name: NODES * place for place, name in enumerate(PLACES)}
+        self.first = {name: NODES * index for index, name in enumerate(PLACES)}
         self.groups = {
             name: Group(
                 [Node(k, Part(ground, first), NODES, folder / f"{name}{k}") for k in range(NODES)]
@@ -59,7 +59,7 @@ class Regions:
         }
 
     def ask(self, name, method, path, **how):
-        """The answer of a region's leader."""
+        """Send a request to a region's leader and return the response data."""
         leader = wait_for(self.groups[name].leader, PATIENCE_S, f"{name} has a leader")
         try:
             return leader.ask(method, path, seconds=30, **how)
@@ -81,43 +81,45 @@ class Regions:
         wait_for(lambda: all(self.sees(name) == 3 for name in PLACES), PATIENCE_S, "all agree")
 
     def sees(self, name):
-        found = self.ask(name, "GET", "/api/v1/regions/-/status")["regions"]
-        return sum(one["state"] in ("active", "returned") for one in found)
+        statuses = self.ask(name, "GET", "/api/v1/regions/-/status")["regions"]
+        return sum(region["state"] in ("active", "returned") for region in statuses)
 
     def are_equal(self, count):
-        """Whether all have so many jobs, and the same of each."""
-        found = []
+        """Return whether all regions have the same `count` jobs."""
+        job_sets = []
         for name in PLACES:
             jobs = self.ask(name, "GET", "/api/v1/jobs?limit=1000")["jobs"]
-            found.append({(one["id"], one["name"], one["description"]) for one in jobs})
-        return len(found[0]) == count and found[0] == found[1] == found[2]
+            job_sets.append(
+                {(document["id"], document["name"], document["description"]) for document in jobs}
+            )
+        return len(job_sets[0]) == count and job_sets[0] == job_sets[1] == job_sets[2]
 
     def edit(self, name, number, text):
-        """Describe a job otherwise, in a region that may be cut off."""
+        """Change a job's description in a region, which may be partitioned."""
         self.ask(name, "PATCH", f"/api/v1/jobs/default/job-{number}", json={"description": text})
 
     def links(self, name):
-        """Pairs of a node of a region, and one of another."""
-        own = {self.first[name] + k for k in range(NODES)}
-        return list(product(own, set(range(NODES * len(PLACES))) - own))
+        """Return all pairs of a node in this region and a node in another."""
+        members = {self.first[name] + k for k in range(NODES)}
+        return list(product(members, set(range(NODES * len(PLACES))) - members))
 
 
-def hurt(regions, name, what):
-    """Begin a fault of a region; what ends it."""
-    if what == "killed":
+def hurt(regions, name, kind):
+    """Inject a fault into a region and return a function that heals it."""
+    if kind == "killed":
         for node in regions.groups[name].nodes:
             node.kill()
         return lambda: [node.start() for node in regions.groups[name].nodes]
     pairs = regions.links(name)
-    if what == "cut off":
-        pairs += [(other, own) for own, other in pairs]
+    if kind == "cut off":
+        pairs += [(other, member) for member, other in pairs]
     for pair in pairs:
         regions.ground.cut(*pair)
     return lambda: [regions.ground.join(*pair) for pair in pairs]
 
 
 def torture(minutes, seed):
-    """Whether every fire time ran once."""
+    """Run the test and return whether every fire time ran once."""
     dice = random.Random(seed)
     with tempfile.TemporaryDirectory() as folder:
         ground = Namespaces(NODES * len(PLACES))
@@ -138,15 +140,15 @@ def torture(minutes, seed):
             time.sleep(QUIET_S)
             end = time.monotonic() + 60 * minutes
             while time.monotonic() < end:
-                name, what = dice.choice([*PLACES]), dice.choice(("killed", "cut off", "mute"))
-                heal, began = hurt(regions, name, what), time.time()
+                name, kind = dice.choice([*PLACES]), dice.choice(("killed", "cut off", "mute"))
+                heal, began = hurt(regions, name, kind), time.time()
                 number = dice.randrange(JOBS)
-                for place in PLACES.keys() - ({name} if what == "killed" else set()):
-                    regions.edit(place, number, f"edited in {place} at {began:.0f}")
+                for region in PLACES.keys() - ({name} if kind == "killed" else set()):
+                    regions.edit(region, number, f"edited in {region} at {began:.0f}")
                 time.sleep(FAULT_S)
                 heal()
                 say(
-                    f"{name} was {what}: no job paused for longer than {silence(sink, began):.1f} s"
+                    f"{name} was {kind}: no job paused for longer than {silence(sink, began):.1f} s"
                 )
                 time.sleep(QUIET_S)
             wait_for(lambda: all(regions.sees(name) == 3 for name in PLACES), PATIENCE_S)
@@ -163,28 +165,30 @@ def torture(minutes, seed):
 
 
 def silence(sink, began):
-    """For how long a job did not run at most, since a fault began."""
+    """Return the longest gap in any job's runs since a fault began, in seconds."""
     last, longest = {}, 0.0
-    for one in list(sink.arrivals):
-        if one.at > began:
-            longest = max(longest, one.at - last.get(one.path, began))
-            last[one.path] = one.at
+    for arrival in list(sink.arrivals):
+        if arrival.at > began:
+            longest = max(longest, arrival.at - last.get(arrival.path, began))
+            last[arrival.path] = arrival.at
     return longest
 
 
 def judge(sink):
-    """Say what ran twice, and what did not."""
+    """Print the numbers of missed and repeated fire times, and return whether they pass."""
     ran = defaultdict(lambda: defaultdict(list))
-    for one in sink.arrivals:
-        ran[one.path][one.scheduled].append(one.key)
-    missed = twice = again = fires = 0
-    for found in ran.values():
-        seconds = sorted(time.mktime(time.strptime(at[:19], "%Y-%m-%dT%H:%M:%S")) for at in found)
-        fires += len(found)
-        missed += round((seconds[-1] - seconds[0]) / 2) + 1 - len(found)
-        twice += sum(len({*keys}) > 1 for keys in found.values())
-        again += sum(len(keys) - len({*keys}) for keys in found.values())
-    say(f"{fires} fire times: {missed} missed, {twice} under two ids, {again} sent again")
+    for arrival in sink.arrivals:
+        ran[arrival.path][arrival.scheduled].append(arrival.key)
+    missed = twice = repeats = fires = 0
+    for keys_by_time in ran.values():
+        seconds = sorted(
+            time.mktime(time.strptime(at[:19], "%Y-%m-%dT%H:%M:%S")) for at in keys_by_time
+        )
+        fires += len(keys_by_time)
+        missed += round((seconds[-1] - seconds[0]) / 2) + 1 - len(keys_by_time)
+        twice += sum(len({*keys}) > 1 for keys in keys_by_time.values())
+        repeats += sum(len(keys) - len({*keys}) for keys in keys_by_time.values())
+    say(f"{fires} fire times: {missed} missed, {twice} under two ids, {repeats} sent again")
     return not (missed or twice or len(ran) < JOBS)
 
 

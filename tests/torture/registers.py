@@ -1,8 +1,8 @@
-"""Jobs as registers: clients on all nodes write, swap, switch, delete and read, and note it all.
+"""Clients that use jobs as registers on all nodes, and record every operation.
 
-Every call asks for `?consistency=linearizable`. What was answered with an error, or not at all, may
-have had its effect. A call that was repeated under its key and then refused may have had it before;
-so its answer is unknown, too.
+They write, compare-and-swap, enable, disable, delete and read, always with
+`?consistency=linearizable`. A call that failed or got no response may have taken effect. So may a
+call that was rejected on a retry with the same key, so its result is unknown too.
 """
 
 from __future__ import annotations
@@ -23,15 +23,18 @@ from tests.torture.nodes import HEADERS, HTTP
 
 CLIENTS, REGISTERS = 3, 4
 FRESH_S = 60.0
-"""So long clients keep to the same registers: what was never answered may have happened at any
-later moment, and a long history of one register holds too many such to try."""
+"""Time after which clients switch to new registers.
+
+A call without a response may take effect at any later time, and a long history has too many such
+calls to check.
+"""
 TRIES, ANSWER_S = 3, 6.0
 _CONFIRMED = {"consistency": "linearizable"}
 _REFUSALS = {404: "missing", 409: "conflict"}
 
 
 def register(state: Hashable, asked: Hashable) -> tuple[Hashable, Hashable]:
-    """The sequential object: None, or (version, value, enabled)."""
+    """Apply a request to the sequential model: None, or (version, value, enabled)."""
     assert isinstance(asked, tuple)
     kind, *values = asked
     if kind == "read":
@@ -52,26 +55,32 @@ def register(state: Hashable, asked: Hashable) -> tuple[Hashable, Hashable]:
 
 
 def without_unseen(history: list[Operation]) -> list[Operation]:
-    """What was never answered and whose value nobody read, with one value for all.
+    """Give one common value to all writes that got no response and were never read.
 
-    Such writes can stand for each other, so that the checker need not try each in place of each.
+    This makes them interchangeable, so the checker need not try every permutation.
     """
     seen = {
-        one.answer[1] for one in history if isinstance(one.answer, tuple) and one.asked == ("read",)
+        operation.answer[1]
+        for operation in history
+        if isinstance(operation.answer, tuple) and operation.asked == ("read",)
     }
 
-    def alike(one: Operation) -> Operation:
-        assert isinstance(one.asked, tuple)
-        kind, *values = one.asked
-        if one.answer is not UNKNOWN or kind not in ("create", "write", "swap"):
-            return one
-        return one if values[-1] in seen else replace(one, asked=(kind, *values[:-1], "unseen"))
+    def alike(operation: Operation) -> Operation:
+        assert isinstance(operation.asked, tuple)
+        kind, *values = operation.asked
+        if operation.answer is not UNKNOWN or kind not in ("create", "write", "swap"):
+            return operation
+        return (
+            operation
+            if values[-1] in seen
+            else replace(operation, asked=(kind, *values[:-1], "unseen"))
+        )
 
-    return [alike(one) for one in history]
+    return [alike(operation) for operation in history]
 
 
 class Client:
-    """One after the other, on whichever node; `history` is what came of it."""
+    """Sends one request at a time to random nodes, and records them in `history`."""
 
     def __init__(self, name: str, field: Field, rng: random.Random):
         self._name, self._field, self._random = name, field, rng
@@ -92,19 +101,19 @@ class Client:
         started = time.monotonic()
         while not self._over.wait(self._random.uniform(0.05, 0.4)):
             self._count += 1
-            asked = self._drawn(f"{self._name}-{self._count}")
+            request = self._drawn(f"{self._name}-{self._count}")
             began = time.monotonic()
             age = int((began - started) / FRESH_S)
             key = f"reg-{age}-{self._random.randrange(REGISTERS)}"
-            answer = self._answer(key, asked)
-            ended = inf if answer is UNKNOWN else time.monotonic()
-            if answer is UNKNOWN and asked[0] == "read":
+            result = self._answer(key, request)
+            ended = inf if result is UNKNOWN else time.monotonic()
+            if result is UNKNOWN and request[0] == "read":
                 continue
             self.history.append(
                 Operation(
                     key=key,
-                    asked=asked,
-                    answer=answer,
+                    asked=request,
+                    answer=result,
                     asked_at=began,
                     answered_at=ended,
                     client=self._name,
@@ -121,26 +130,26 @@ class Client:
             return kind, self._version, value
         return (kind, value) if kind in ("write", "create") else (kind,)
 
-    def _answer(self, key: str, asked: tuple[Any, ...]) -> Hashable:
+    def _answer(self, key: str, request: tuple[Any, ...]) -> Hashable:
         headers = HEADERS | {"Idempotency-Key": f"{self._name}-{self._count}"}
         for number in range(TRIES):
             node = self._random.choice(self._field.group.nodes)
-            method, path, more = _call(key, asked)
-            how: dict[str, Any] = {
+            method, path, extra = _call(key, request)
+            options: dict[str, Any] = {
                 "params": _CONFIRMED,
-                "headers": headers | more.pop("headers", {}),
+                "headers": headers | extra.pop("headers", {}),
             }
             try:
-                answer = HTTP.request(
-                    method, f"http://{node.http}{path}", timeout=ANSWER_S, **how, **more
+                response = HTTP.request(
+                    method, f"http://{node.http}{path}", timeout=ANSWER_S, **options, **extra
                 )
             except httpx.HTTPError:
                 continue
-            status = answer.status_code
+            status = response.status_code
             if status < 300:
-                return self._read(answer.json()["data"]) if asked[0] == "read" else "ok"
+                return self._read(response.json()["data"]) if request[0] == "read" else "ok"
             if status in _REFUSALS:
-                if asked[0] == "read":
+                if request[0] == "read":
                     return None
                 return UNKNOWN if number else _REFUSALS[status]
         return UNKNOWN
@@ -150,9 +159,9 @@ class Client:
         return job["version"], job["description"], job["enabled"]
 
 
-def _call(key: str, asked: tuple[Any, ...]) -> tuple[str, str, dict[str, Any]]:
-    """Method, path, and what else goes with the request."""
-    kind, *values = asked
+def _call(key: str, request: tuple[Any, ...]) -> tuple[str, str, dict[str, Any]]:
+    """Return the method, path and options of the HTTP request for an operation."""
+    kind, *values = request
     path = f"/api/v1/jobs/default/{key}"
     if kind in ("create", "write", "swap"):
         job = {
@@ -172,12 +181,12 @@ def _call(key: str, asked: tuple[Any, ...]) -> tuple[str, str, dict[str, Any]]:
 
 
 def clients(field: Field, rng: random.Random) -> list[Client]:
-    """Some clients of the same registers."""
+    """Return clients that share the same registers."""
     return [Client(f"c{k}", field, random.Random(rng.random())) for k in range(CLIENTS)]
 
 
 def written(operation: Operation) -> dict[str, Any]:
-    """As JSON; what is unknown is left out."""
+    """Convert an operation to JSON, omitting an unknown response."""
     row = asdict(operation)
     if operation.answer is UNKNOWN:
         del row["answer"], row["answered_at"]
@@ -185,7 +194,7 @@ def written(operation: Operation) -> dict[str, Any]:
 
 
 def read_back(row: dict[str, Any]) -> Operation:
-    """What `written` wrote."""
+    """Parse an operation that `written` produced."""
 
     def frozen(value: Any) -> Any:
         return tuple(value) if isinstance(value, list) else value

@@ -1,4 +1,4 @@
-"""`python -m tests.torture.restored --jobs 1000`: a backup taken under load equals its node."""
+"""`python -m tests.torture.restored --jobs 1000`: verify a backup taken under load."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ WATCHED_S = 5
 
 
 def main() -> None:
-    """Copy a node while it works, kill it, restore the copy and compare."""
+    """Back up a busy node, kill it, restore the backup and compare the histories."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--jobs", type=int, default=1_000, help="fires a second")
     jobs = parser.parse_args().jobs
@@ -36,8 +36,8 @@ def main() -> None:
         nodes.start()
         documents = [job(f"j{k}", f"{sink.url}/{k}", **EVERY) for k in range(jobs)]
         node.request("POST", "/api/v1/jobs/batch", json={"jobs": documents})
-        place = f"{name}/backups/chronos"
-        node.request("POST", "/api/v1/backups", json={"name": "night", "place": place})
+        location = f"{name}/backups/chronos"
+        node.request("POST", "/api/v1/backups", json={"name": "night", "place": location})
         for _ in range(COPIES):
             began, seen = time.monotonic(), len(sink.arrivals)
             copied(node)
@@ -45,9 +45,9 @@ def main() -> None:
             say(f"copied in {took:.1f} s, {(len(sink.arrivals) - seen) / took:.0f} fires/s")
             time.sleep(WATCHED_S)
         node.kill()
-        restored = restore(Storage(StorageLocation(path=place), folder), folder / "restored")
+        restored = restore(Storage(StorageLocation(path=location), folder), folder / "restored")
         folders = (node.data_dir, folder / "restored")
-        is_equal = len({history_hash(one, restored.entry) for one in folders}) == 1
+        is_equal = len({history_hash(directory, restored.entry) for directory in folders}) == 1
         say(f"{restored}: {'equal' if is_equal else 'DIFFERENT'}")
 
 
@@ -56,7 +56,7 @@ def say(line: str) -> None:
 
 
 def copied(node: Node) -> None:
-    """Have it copied, and wait until the copy was compared."""
+    """Start a backup and wait until it has been verified."""
 
     def status() -> Any:
         return node.request("GET", "/api/v1/backups/night/-/status")["checked_at"]

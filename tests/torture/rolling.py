@@ -1,7 +1,7 @@
-"""`python -m tests.torture.rolling --times 20`: upgrades of the nodes of Compose under load.
+"""`python -m tests.torture.rolling --times 20`: rolling upgrades of Compose under load.
 
-Needs `docker compose` and the image; it starts the cluster of `data/deploy/compose`, replaces each
-container in turn as the manual says, and tells whether a fire time got lost.
+It needs `docker compose` and the image. It starts the cluster in `data/deploy/compose`, replaces
+each container in turn as the manual describes, and reports whether a fire time was lost.
 """
 
 from __future__ import annotations
@@ -28,23 +28,26 @@ NODES: Final = {
 URL: Final = NODES["chronos-1"]
 
 
-def compose(*words: str) -> str:
-    """What it answers."""
-    return subprocess.run([*COMPOSE, *words], check=True, stdout=subprocess.PIPE, text=True).stdout
+def compose(*arguments: str) -> str:
+    """Run a Compose command and return its output."""
+    return subprocess.run(
+        [*COMPOSE, *arguments], check=True, stdout=subprocess.PIPE, text=True
+    ).stdout
 
 
 def replace(node: str) -> None:
-    """Put a new container in the place of a node's, and wait until that can serve."""
+    """Recreate a node's container and wait until it is ready."""
     compose("up", "--detach", "--no-deps", "--force-recreate", node)
     try:
         wait_for(lambda: can_serve(node), what=f"{node} is back")
     except AssertionError:
-        sys.stderr.write(compose("logs", "--tail", "1000", *NODES))  # they go with the containers
+        # logs vanish with the containers
+        sys.stderr.write(compose("logs", "--tail", "1000", *NODES))
         raise
 
 
 def can_serve(node: str) -> bool:
-    """As its health check says, which Podman runs only under systemd."""
+    """Return whether a node is ready. Podman runs health checks only under systemd."""
     try:
         return httpx.get(f"{NODES[node]}/ready", timeout=5).is_success
     except httpx.HTTPError:
@@ -52,33 +55,34 @@ def can_serve(node: str) -> bool:
 
 
 def main() -> None:
-    """See the module."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--times", type=int, default=20, help="how often each node is replaced")
     parser.add_argument("--jobs", type=int, default=50, help="each fires every second")
     parser.add_argument("--host", required=True, help="where containers reach this machine")
-    asked = parser.parse_args()
+    options = parser.parse_args()
     compose("up", "--detach", *NODES)
     wait_for(lambda: all(map(can_serve, NODES)), what="all nodes are up")
-    target = Target(host=asked.host)
+    target = Target(host=options.host)
     reads = ("cat", "/var/lib/chronos/admin-password")
     headers = first_login(URL, ([*COMPOSE, "exec", "--no-TTY", node, *reads] for node in NODES))
-    jobs = [job(f"j{k}", f"{target.url}/{k}", **EVERY) for k in range(asked.jobs)]
+    jobs = [job(f"j{k}", f"{target.url}/{k}", **EVERY) for k in range(options.jobs)]
     httpx.post(
         f"{URL}/api/v1/jobs/batch", json={"jobs": jobs}, headers=headers, timeout=60
     ).raise_for_status()
-    wait_for(lambda: len(target.arrivals) > asked.jobs, what="the first fires")
-    for turn in range(asked.times):
+    wait_for(lambda: len(target.arrivals) > options.jobs, what="the first fires")
+    for turn in range(options.times):
         for node in NODES:
             replace(node)
         sys.stderr.write(f"{turn + 1}: {len(target.arrivals)} arrivals\n")
-    time.sleep(10)  # what was tried again arrives, too
+    time.sleep(10)  # wait for retries to arrive
     arrivals = list(target.arrivals)
-    check_nothing_missed(arrivals, asked.jobs)
-    late = sorted(one.at - datetime.fromisoformat(one.scheduled).timestamp() for one in arrivals)
+    check_nothing_missed(arrivals, options.jobs)
+    late = sorted(
+        arrival.at - datetime.fromisoformat(arrival.scheduled).timestamp() for arrival in arrivals
+    )
     sent = len({(arrival.path, arrival.scheduled) for arrival in arrivals})
     sys.stdout.write(
-        f"{asked.times} rolling restarts: {sent} fire times, 0 missed, "
+        f"{options.times} rolling restarts: {sent} fire times, 0 missed, "
         f"{len(arrivals) - sent} sent again, the latest {late[-1]:.1f} s late, "
         f"99 of 100 within {late[len(late) * 99 // 100]:.2f} s\n"
     )

@@ -1,12 +1,13 @@
-"""The target: a process of its own that writes down each arrival before it answers.
+"""The target of the torture test: a process that records each request, then responds.
 
-`python -m tests.torture.sink --host H --file F` prints its port. The first part of a path says how
-it behaves, and the key with the attempt draws the rest, so that a repetition of a run repeats it:
+`python -m tests.torture.sink --host H --file F` prints its port. The first path segment selects the
+behavior. Randomness is derived from the idempotency key and the attempt number, so it is
+reproducible:
 
-    /fast/NAME   200 at once
+    /fast/NAME   200 immediately
     /slow/NAME   200 after up to 3 s
     /flaky/NAME  500 for one attempt in four
-    /hang/NAME   one attempt in six gets no answer for 5 s, which is longer than the job waits
+    /hang/NAME   no response for 5 s, longer than the job's timeout, for one attempt in six
 """
 
 from __future__ import annotations
@@ -25,13 +26,13 @@ HANG_S = 5.0
 
 
 def drawn(key: str, attempt: str) -> float:
-    """A number from 0 to 1 that is the attempt's own."""
+    """Return a number from 0 to 1 that depends only on the key and the attempt."""
     digest = blake2b(f"{key}/{attempt}".encode(), digest_size=4).digest()
     return int.from_bytes(digest, "big") / (1 << 32)
 
 
 def behaviour(path: str, draw: float) -> tuple[float, int]:
-    """How long to wait before the answer, seconds, and its status."""
+    """Return the delay in seconds and the status of the response."""
     kind = path.split("/")[1]
     if kind == "slow":
         return draw * SLOW_S, 200
@@ -43,7 +44,7 @@ def behaviour(path: str, draw: float) -> tuple[float, int]:
 
 
 class Sink:
-    """Answers, once the line is with the kernel."""
+    """An HTTP server that writes each request to a file before it responds."""
 
     def __init__(self, file: Path):
         self._descriptor = os.open(file, os.O_WRONLY | os.O_CREAT | os.O_APPEND)
@@ -53,7 +54,7 @@ class Sink:
             while await self._answer(reader, writer):
                 pass
         except (OSError, asyncio.IncompleteReadError):
-            pass  # a killed node leaves broken pipes; they are what this is about
+            pass  # killed nodes are expected to break connections
         finally:
             writer.close()
 

@@ -1,4 +1,4 @@
-"""The checker finds what must not be in records made by hand, and nothing where all is well."""
+"""Tests that the checker accepts correct records and finds violations in doctored ones."""
 
 from __future__ import annotations
 
@@ -68,14 +68,14 @@ def _evidence(
     arrivals: list[Arrival] | None = None,
     writes: list[Write] | None = None,
 ) -> Evidence:
-    made = [run for run in runs if run.status != "skipped"]
+    started = [run for run in runs if run.status != "skipped"]
     history = History(
         runs=runs,
-        attempts=[_attempt(run) for run in made],
+        attempts=[_attempt(run) for run in started],
         changes=changes if changes is not None else [_change(1, 0.5, "created")],
     )
     if arrivals is None:
-        arrivals = list({run.id: _arrival(run) for run in made}.values())
+        arrivals = list({run.id: _arrival(run) for run in started}.values())
     return Evidence(arrivals, {"n1": history, "n2": history}, writes or [], END, 1_000)
 
 
@@ -87,18 +87,18 @@ def _kinds(evidence: Evidence) -> list[str]:
     return [finding.kind for finding in check(evidence)[1]]
 
 
-def test_a_fire_time_run_or_skipped_each_second_is_well() -> None:
+def test_running_or_skipping_every_fire_time_passes() -> None:
     runs = [_run(1), _run(2), _skip(3, 6), _skip(7, 7), *(_run(second) for second in (8, 9, 10))]
     fires, findings = check(_evidence(runs))
     assert findings == []
     assert (fires.decided, fires.run, fires.skipped["paused"]) == (10, 5, 5)
 
 
-def test_a_fire_time_that_nobody_decided_is_missed() -> None:
+def test_an_undecided_fire_time_is_missed() -> None:
     assert _kinds(_evidence([run for run in _all() if run != _run(4)])) == ["missed"]
 
 
-def test_the_last_fire_times_are_missed_too_unless_they_are_only_just_due() -> None:
+def test_the_last_fire_times_count_as_missed_unless_just_due() -> None:
     assert _kinds(_evidence(_all()[:-2])) == []
     assert _kinds(_evidence(_all()[:-5])) == ["missed"]
 
@@ -113,27 +113,27 @@ def test_a_fire_time_run_and_skipped_is_claimed_twice() -> None:
 
 
 def test_a_fire_time_of_two_generations_has_two_ids() -> None:
-    again = _change(2, 4.2, "updated", timezone="Europe/Berlin")
+    edit = _change(2, 4.2, "updated", timezone="Europe/Berlin")
     late: dict[str, Any] = {"started_us": START + 4_800_000, "recorded_us": START + 4_900_000}
     late["completed_us"] = late["recorded_us"]
     runs = [*(_run(k) for k in range(1, 5)), _run(4, generation=2, index=300, **late)]
     runs += [_run(k, generation=2) for k in range(5, 11)]
-    changes = [_change(1, 0.5, "created"), again]
+    changes = [_change(1, 0.5, "created"), edit]
     begun = START / SECOND
     retime = Write(begun + 3.9, begun + 4.3, "retime", "a", {"description": ""})
-    found = _kinds(_evidence(runs, changes=changes, writes=[retime]))
-    assert found == ["two ids", "two ids"]  # in the history, and at the sink
+    kinds = _kinds(_evidence(runs, changes=changes, writes=[retime]))
+    assert kinds == ["two ids", "two ids"]  # in the history and at the sink
 
 
-def test_what_is_due_when_a_person_edits_is_superseded_or_missed() -> None:
+def test_a_fire_time_due_during_an_edit_is_superseded_or_missed() -> None:
     begun = START / SECOND
     edit = Write(begun + 4.1, begun + 4.3, "disable", "a")
     changes = [_change(1, 0.5, "created"), _change(2, 4.2, "disabled", enabled=False)]
-    for runs, found in (
+    for runs, expected in (
         ([_run(1), _run(2), _skip(3, 4)], []),
         ([_run(1), _run(2)], ["missed", "missed"]),
     ):
-        assert _kinds(_evidence(runs, changes=changes, writes=[edit])) == found
+        assert _kinds(_evidence(runs, changes=changes, writes=[edit])) == expected
 
 
 def test_a_run_while_the_job_is_disabled_is_unexplained() -> None:
@@ -152,14 +152,14 @@ def _off_beat(run: Run) -> Run:
 
 
 @pytest.mark.parametrize("spoil", [_stray, _off_beat])
-def test_a_run_of_no_fire_time_is_unexplained(spoil: Callable[[Run], Run]) -> None:
+def test_a_run_that_matches_no_fire_time_is_unexplained(spoil: Callable[[Run], Run]) -> None:
     assert "unexplained" in _kinds(_evidence([*_all(), spoil(_run(4))]))
 
 
 def test_a_skip_needs_a_reason_and_the_right_count() -> None:
-    rest = [run for run in _all() if run not in (_run(3), _run(4))]
-    assert _kinds(_evidence([_skip(3, 4, reason=""), *rest])) == ["unexplained"]
-    assert _kinds(_evidence([_skip(3, 4, fires=3), *rest])) == ["unexplained"]
+    remaining = [run for run in _all() if run not in (_run(3), _run(4))]
+    assert _kinds(_evidence([_skip(3, 4, reason=""), *remaining])) == ["unexplained"]
+    assert _kinds(_evidence([_skip(3, 4, fires=3), *remaining])) == ["unexplained"]
 
 
 def test_histories_that_differ_are_found() -> None:
@@ -175,7 +175,7 @@ def test_a_success_that_never_arrived_is_found() -> None:
     assert _kinds(_evidence(_all(), arrivals=arrivals)) == ["never arrived"]
 
 
-def test_a_failure_that_never_arrived_has_an_attempt_that_says_why() -> None:
+def test_a_failure_that_never_arrived_needs_a_failed_attempt() -> None:
     runs = [*_all()[:-1], _run(10, status="failed")]
     evidence = _evidence(runs, arrivals=[_arrival(run) for run in runs[:-1]])
     assert _kinds(evidence) == ["never arrived"]
@@ -190,13 +190,13 @@ def test_one_fire_time_under_two_ids_at_the_sink_is_found() -> None:
     assert sorted(_kinds(_evidence(_all(), arrivals=arrivals))) == ["two ids", "unexplained"]
 
 
-def test_a_repetition_under_the_same_id_is_well_but_not_of_the_same_attempt() -> None:
+def test_a_run_may_arrive_twice_but_an_attempt_may_not() -> None:
     once = [_arrival(run) for run in _all()]
     assert _kinds(_evidence(_all(), arrivals=[*once, _arrival(_run(4), 2)])) == []
     assert _kinds(_evidence(_all(), arrivals=[*once, _arrival(_run(4))])) == ["sent twice"]
 
 
-def test_two_open_executions_of_a_job_that_forbids_it_are_found() -> None:
+def test_overlapping_runs_are_found_if_the_job_forbids_them() -> None:
     long = _run(4, recorded_us=START + 5_600_000)
     runs = [long if run == _run(4) else run for run in _all()]
     assert _kinds(_evidence(runs)) == ["overlap"]
@@ -214,18 +214,18 @@ def test_two_open_executions_of_a_job_that_forbids_it_are_found() -> None:
         Write(0.0, 0.0, "disable", "a"),
     ],
 )
-def test_an_acknowledged_write_that_is_not_there_is_found(write: Write) -> None:
+def test_a_lost_acknowledged_write_is_found(write: Write) -> None:
     assert _kinds(_evidence(_all(), writes=[write])) == ["lost write"]
 
 
-def test_acknowledged_writes_that_are_there_are_well() -> None:
+def test_acknowledged_writes_in_the_history_pass() -> None:
     changes = [
         _change(1, 0.5, "created"),
         _change(2, 1.5, "updated", description="d"),
         _change(3, 2.5, "disabled", enabled=False),
         _change(4, 2.6, "enabled"),
     ]
-    asked: list[tuple[float, str, dict[str, Any]]] = [
+    requests: list[tuple[float, str, dict[str, Any]]] = [
         (0.5, "create", {}),
         (1.5, "describe", {"description": "d"}),
         (2.5, "disable", {}),
@@ -234,12 +234,12 @@ def test_acknowledged_writes_that_are_there_are_well() -> None:
     ]
     writes = [
         Write(START / SECOND + at, START / SECOND + at + 0.01, kind, "a", proof)
-        for at, kind, proof in asked
+        for at, kind, proof in requests
     ]
     assert _kinds(_evidence(_all(), changes=changes, writes=writes)) == []
 
 
-def test_the_wait_after_a_kill_ends_with_a_fire_time_that_came_after_it() -> None:
+def test_failover_time_ends_with_the_first_fire_time_after_the_kill() -> None:
     killed = START / SECOND + 4.5
     late = replace(_arrival(_run(4)), at=killed + 0.2)
     arrivals = [_arrival(run) for run in _all()]
@@ -248,7 +248,7 @@ def test_the_wait_after_a_kill_ends_with_a_fire_time_that_came_after_it() -> Non
     assert waits == [pytest.approx(0.51, abs=0.001)]
 
 
-def test_the_log_clock_may_stand_still_the_writes_say_when_a_job_was_enabled() -> None:
+def test_enabled_periods_come_from_the_writes_not_from_log_time() -> None:
     ahead = START + 90 * SECOND
     changes = [
         _change(1, 0.5, "created"),
@@ -281,7 +281,7 @@ def test_a_run_that_ends_before_it_began_is_found() -> None:
     assert _kinds(_evidence(runs)) == ["ends before it began"]
 
 
-def test_a_pause_that_does_not_hold_and_one_that_holds_on_are_found() -> None:
+def test_a_run_during_a_pause_and_an_overlong_pause_are_found() -> None:
     begun = START / SECOND
     pause = {"pause": "pau_a"}
     writes = [
@@ -296,12 +296,12 @@ def test_a_pause_that_does_not_hold_and_one_that_holds_on_are_found() -> None:
     assert kinds([*around, _skip(3, 5)]) == []
     assert kinds([*around, _run(3), _skip(4, 5)]) == ["ran in a pause"]
     assert kinds([*(run for run in around if run != _run(6)), _skip(3, 6)]) == ["paused too long"]
-    # One that nobody ended in time ends by itself.
+    # A pause that is not resumed in time expires.
     ended = Write(begun + 5.2 + 20, begun + 5.3 + 20, "resume", "a", pause)
-    asked = Write(begun + 2.2 - 20, begun + 2.3, "pause", "a", pause)
-    evidence = _evidence(_all(), writes=[asked, ended])
+    expired = Write(begun + 2.2 - 20, begun + 2.3, "pause", "a", pause)
+    evidence = _evidence(_all(), writes=[expired, ended])
     assert _kinds(replace(evidence, pauses={"pau_a"})) == []
-    # An earlier one whose end nobody acknowledged holds on as long as it was asked for.
+    # An earlier pause without an acknowledged resume lasts for its full duration.
     writes.insert(0, Write(begun + 1.2, begun + 1.3, "pause", "a", {"pause": "pau_b"}))
     evidence = _evidence([*(run for run in around if run != _run(6)), _skip(3, 6)], writes=writes)
     assert _kinds(replace(evidence, pauses={"pau_a", "pau_b"})) == []

@@ -1,4 +1,4 @@
-"""One torture from the first node to the verdict; everything that was seen stays in a folder."""
+"""Runs one torture test from startup to verdict, and saves its records in a directory."""
 
 from __future__ import annotations
 
@@ -41,12 +41,12 @@ from tests.torture.workload import documents, writers
 
 WARM_S = 3.0
 SETTLES_S = 45.0
-"""So soon nothing is open any more: the slowest target takes 5 s, the longest retry waits 1 s."""
+"""Time within which all runs end. The slowest target takes 5 s, and retries wait 1 s."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Options:
-    """What to do; `without` names faults that are left out."""
+    """The options of a torture test. `without` names the faults to omit."""
 
     seconds: float
     nodes: int
@@ -56,14 +56,14 @@ class Options:
 
     @property
     def repeat(self) -> str:
-        """The line that draws the same jobs, edits and faults again."""
+        """The command that reproduces the same jobs, edits and faults."""
         line = f"python -m tests.torture --minutes {self.seconds / 60:g} --nodes {self.nodes}"
         without = f" --without {','.join(sorted(self.without))}" if self.without else ""
         return f"{line} --seed {self.seed}{without}"
 
 
 class Diary:
-    """What happened when: on the screen as it happens, and in `faults.jsonl`."""
+    """Logs events to the screen and to `faults.jsonl`."""
 
     def __init__(self, file: Path):
         self._file = file
@@ -83,7 +83,7 @@ class Diary:
 
 
 def torture(options: Options) -> Verdict:
-    """Run it, print it, keep it."""
+    """Run the test, then print, save and return its verdict."""
     options.keep.mkdir(parents=True, exist_ok=True)
     diary = Diary(options.keep / FAULTS)
     diary.say(f"{options.repeat} --keep {options.keep}")
@@ -99,7 +99,7 @@ def torture(options: Options) -> Verdict:
 
 
 def judge(folder: Path) -> Verdict:
-    """Judge what a folder holds, and print and keep the verdict."""
+    """Check the records in a directory, then print, save and return the verdict."""
     verdict = verdict_of(folder)
     text = table(verdict)
     (folder / "verdict.md").write_text(f"{text}\n")
@@ -140,14 +140,17 @@ def _sink(options: Options, ground: Ground) -> Iterator[str]:
 
 
 def _group(options: Options, ground: Ground, diary: Diary) -> tuple[Group, set[str]]:
-    """The nodes, each with a clock of its own, one with a small disk; what can be done to them."""
+    """Return the nodes and the fault types they support.
+
+    Where possible, each node has its own clock and one has a small disk.
+    """
     abilities = {"network"} if ground.networked else set()
     library = find_libfaketime()
     if library is None:
         diary.say("no faults of clocks: libfaketime not found (apt-get install libfaketime)")
     else:
         abilities.add("clock")
-    if ground.networked:  # the same rights
+    if ground.networked:  # needs the same privileges
         abilities.add("disk")
     disk = _random(options, 2).randrange(options.nodes)
     nodes = [
@@ -165,31 +168,31 @@ def _group(options: Options, ground: Ground, diary: Diary) -> tuple[Group, set[s
 
 
 def _tortured(options: Options, diary: Diary, field: Field, url: str, abilities: set[str]) -> None:
-    """Hurt the nodes, heal them, and keep all that is to be known of it."""
+    """Inject faults under load, heal the nodes and save the records."""
     group = field.group
     group.start()
     jobs = documents(url, _random(options, 3))
-    asked = time.time()
+    requested = time.time()
     field.leader().ask("POST", "/api/v1/jobs/batch", json={"jobs": jobs}, seconds=30)
-    created = [Write(asked, time.time(), "create", job["name"]) for job in jobs]
+    created = [Write(requested, time.time(), "create", job["name"]) for job in jobs]
     time.sleep(WARM_S)
     nemesis = Nemesis(field, diary, abilities, options.seed, options.without)
     people = writers(field, jobs, _random(options, 4))
     callers = clients(field, _random(options, 5))
-    for one in (*people, *callers):
-        one.start()
+    for client in (*people, *callers):
+        client.start()
     begun = time.time()
     findings: list[Finding] = []
     try:
         nemesis.run(time.monotonic() + options.seconds)
-    except AssertionError as fault:  # what was waited for did not come
-        findings.append(Finding("no recovery", str(fault)))
-        diary("torture", "fails", str(fault))
+    except AssertionError as error:  # a wait timed out
+        findings.append(Finding("no recovery", str(error)))
+        diary("torture", "fails", str(error))
         field.ground.mend()
         group.revive()
     finally:
-        for one in (*people, *callers):
-            one.stop()
+        for client in (*people, *callers):
+            client.stop()
     seconds = time.time() - begun
     diary("torture", "ends", "everything is healed; the jobs finish what is due")
     time.sleep(WARM_S)
@@ -201,7 +204,7 @@ def _tortured(options: Options, diary: Diary, field: Field, url: str, abilities:
     for node in group.nodes:
         keep_history(options.keep, node.name, history_of(node))
     keep_writes(options.keep, created + [write for writer in people for write in writer.writes])
-    keep_operations(options.keep, [done for one in callers for done in one.history])
+    keep_operations(options.keep, [done for caller in callers for done in caller.history])
     past = group.nodes[0].ask("GET", "/api/v1/pauses?past=true", seconds=30)["pauses"]
     facts = {
         "repeat": options.repeat,
@@ -218,9 +221,9 @@ def _tortured(options: Options, diary: Diary, field: Field, url: str, abilities:
 
 
 def _caught_up(group: Group) -> bool:
-    """Whether the leader has decided all that was due: on a slow machine it takes a while.
+    """Return whether the leader has decided all due fire times, which can be slow.
 
-    Jobs that run what they missed one after the other may take longer than a test has time.
+    Jobs that catch up sequentially are ignored, because they may take longer than the test has.
     """
     leader = group.leader()
     if leader is None:
@@ -235,7 +238,7 @@ def _caught_up(group: Group) -> bool:
 
 
 def _switch_off(field: Field, jobs: list[dict[str, Any]]) -> tuple[int, int]:
-    """Disable every job; the instant and the log's index before the first was."""
+    """Disable every job, and return the time and the log index from just before."""
     leader = field.leader()
     end = int(time.time() * 1e6), leader.ask("GET", "/api/v1/cluster/status")["applied_index"]
     for job in jobs:
@@ -247,9 +250,9 @@ def _unsettled(group: Group) -> list[Finding]:
     begun = time.monotonic()
     try:
         group.settle()
-    except AssertionError as fault:
+    except AssertionError as error:
         marks = {node.name: node.status() for node in group.nodes}
-        return [Finding("not settled", f"{fault}: {marks}")]
+        return [Finding("not settled", f"{error}: {marks}")]
     waited = time.monotonic() - begun
     if waited < SETTLES_S:
         return []

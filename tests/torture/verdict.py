@@ -1,4 +1,4 @@
-"""The verdict as a table."""
+"""Computes the verdict of a torture test and formats it as a table."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ SHOWN_MAX = 40
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Verdict:
-    """What was done, what came of it, and what must not have; `repeat` is the line to repeat it."""
+    """The faults, results and findings of a test. `repeat` is the command to rerun it."""
 
     repeat: str
     seconds: float
@@ -31,7 +31,7 @@ class Verdict:
 
 
 def verdict_of(folder: Path) -> Verdict:
-    """The verdict on the records in a folder."""
+    """Return the verdict for the records in a directory."""
     facts, evidence = facts_of(folder), evidence_of(folder)
     fires, findings = check(evidence)
     operations = operations_of(folder)
@@ -53,7 +53,7 @@ def verdict_of(folder: Path) -> Verdict:
 
 
 def table(verdict: Verdict) -> str:
-    """The verdict in Markdown, each finding on a line of its own."""
+    """Format the verdict as Markdown, with one line per finding."""
     evidence, fires = verdict.evidence, verdict.fires
     kinds = Counter(finding.kind for finding in verdict.findings)
     done = ", ".join(f"{kind} {count}" for kind, count in sorted(verdict.faults.items()))
@@ -83,10 +83,14 @@ def table(verdict: Verdict) -> str:
         *((kind, str(count)) for kind, count in sorted(kinds.items())),
         ("next fire after a leader kill", _waits(waits_after(evidence, verdict.leader_kills))),
     ]
-    lines = ["| what | figure |", "| --- | --- |", *(f"| {what} | {text} |" for what, text in rows)]
-    found = [f"{finding.kind}: {finding.text}" for finding in verdict.findings[:SHOWN_MAX]]
-    more = len(verdict.findings) - SHOWN_MAX
-    lines += ["", *found, *([f"and {more} more"] if more > 0 else [])]
+    lines = [
+        "| what | figure |",
+        "| --- | --- |",
+        *(f"| {label} | {text} |" for label, text in rows),
+    ]
+    details = [f"{finding.kind}: {finding.text}" for finding in verdict.findings[:SHOWN_MAX]]
+    omitted = len(verdict.findings) - SHOWN_MAX
+    lines += ["", *details, *([f"and {omitted} more"] if omitted > 0 else [])]
     return "\n".join(lines).rstrip()
 
 
@@ -95,12 +99,12 @@ def _counts(counts: Counter[str]) -> str:
 
 
 def _unanswered(operations: list[Operation]) -> int:
-    return sum(one.answer is UNKNOWN for one in operations)
+    return sum(operation.answer is UNKNOWN for operation in operations)
 
 
 def _waits(waits: list[float]) -> str:
     if not waits:
         return "no leader was killed"
     p99 = quantiles(waits, n=100, method="inclusive")[98] if len(waits) > 1 else waits[0]
-    words = f"median {median(waits):.2f}, p99 {p99:.2f}, max {max(waits):.2f} s"
-    return f"{words} of {len(waits)}"
+    summary = f"median {median(waits):.2f}, p99 {p99:.2f}, max {max(waits):.2f} s"
+    return f"{summary} of {len(waits)}"

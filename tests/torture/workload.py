@@ -1,4 +1,4 @@
-"""The jobs that run while nodes are hurt, and a writer who edits them meanwhile."""
+"""The jobs that run during a torture test, and the writers that edit them."""
 
 from __future__ import annotations
 
@@ -16,19 +16,19 @@ from tests.torture.records import PAUSE_S, Write
 
 JOBS = 40
 WRITERS, EDITED = 2, 8
-"""Each writer changes so many jobs, which are its own; the others run as they were made."""
+"""Number of writers, and of jobs that each edits exclusively. The rest stay unchanged."""
 TRIES_S = 90.0
 _SCHEDULES = ("@every 1s", "@every 2s", "* * * * * *", "@every 5s")
 _RETRIES = {"initial_interval": "200ms", "max_interval": "1s"}
 
 
 def documents(url: str, rng: random.Random) -> list[dict[str, Any]]:
-    """The jobs: some 30 fires a second, in all mixtures of policy, target and retries."""
-    found = []
+    """Return the jobs: about 30 fires a second, with mixed policies, targets and retries."""
+    jobs = []
     for k in range(JOBS):
         behaviour = ("fast", "fast", "slow", "flaky", "hang")[k % 5]
         name = f"{behaviour}-{k}"
-        found.append(
+        jobs.append(
             {
                 "name": name,
                 "schedule": rng.choice(_SCHEDULES),
@@ -42,17 +42,18 @@ def documents(url: str, rng: random.Random) -> list[dict[str, Any]]:
                 "enabled": True,
             }
         )
-    return found
+    return jobs
 
 
 class Unanswered(Exception):
-    """Asked of every node, again and again, and never told what came of it."""
+    """No node gave a definite response to a request, despite retries."""
 
 
 class Writer:
-    """A person with a script: edits, switches, triggers and pauses, and remembers the answers.
+    """A scripted user who edits, toggles, triggers and pauses jobs, and records the results.
 
-    Every request is repeated under its key until a node answers, as the reference advises.
+    Each request is retried with the same idempotency key until a node responds, as the API
+    reference advises.
     """
 
     def __init__(self, name: str, field: Field, jobs: list[dict[str, Any]], rng: random.Random):
@@ -86,11 +87,11 @@ class Writer:
                 self._wait_for_a_fire()
             try:
                 act(name)
-            except Unanswered as fault:
-                self.unanswered.append(str(fault))
+            except Unanswered as error:
+                self.unanswered.append(str(error))
 
     def _wait_for_a_fire(self) -> None:
-        """Ask when fire times are due, which is where an edit can race with a claim."""
+        """Wait until just before a fire time, when an edit can race with a claim."""
         due = int(time.time()) + 1 - self._random.uniform(0.0, 0.012)
         self._over.wait(max(0.0, due - time.time()))
 
@@ -105,8 +106,8 @@ class Writer:
     def _put(self, name: str, kind: str) -> None:
         job = self._jobs[name]
         job["description"] = f"{kind} {self._name}-{self._count}"
-        answer = self._ask("PUT", f"/api/v1/jobs/default/{name}", json=job)
-        if answer is not None:
+        response = self._ask("PUT", f"/api/v1/jobs/default/{name}", json=job)
+        if response is not None:
             self._note(kind, name, description=job["description"], schedule=job["schedule"])
 
     def _switch(self, name: str) -> None:
@@ -118,34 +119,34 @@ class Writer:
             self._note("enable", name)
 
     def _trigger(self, name: str) -> None:
-        answer = self._ask("POST", f"/api/v1/jobs/default/{name}/trigger")
-        if answer is not None:
-            self._note("trigger", name, execution=answer["id"])
+        response = self._ask("POST", f"/api/v1/jobs/default/{name}/trigger")
+        if response is not None:
+            self._note("trigger", name, execution=response["id"])
 
     def _pause(self, name: str) -> None:
         body = {"scope": f"job:default/{name}", "for": f"{PAUSE_S}s"}
-        answer = self._ask("POST", "/api/v1/pauses", json=body)
-        if answer is None:
+        response = self._ask("POST", "/api/v1/pauses", json=body)
+        if response is None:
             return
-        self._note("pause", name, pause=answer["id"])
+        self._note("pause", name, pause=response["id"])
         self._over.wait(self._random.uniform(0.5, 4.0))
-        if self._random.random() < 0.4:  # with fire times that wait to be gathered
+        if self._random.random() < 0.4:  # while paused fire times are not yet recorded
             self._random.choice([self._describe, self._retime, self._switch])(name)
-        if self._ask("DELETE", f"/api/v1/pauses/{answer['id']}") is not None:
-            self._note("resume", name, pause=answer["id"])
+        if self._ask("DELETE", f"/api/v1/pauses/{response['id']}") is not None:
+            self._note("resume", name, pause=response["id"])
 
     def _note(self, kind: str, job: str, **proof: Any) -> None:
         self.writes.append(Write(self._asked, time.time(), kind, job, proof))
 
     def _node(self) -> Node:
-        """Any node; often one that is hurt, for what it was asked may come to the others late."""
+        """Return a random node, often a faulty one, whose writes may reach the others late."""
         hurt = list(self._field.hurt)
         return self._random.choice(
             hurt if hurt and self._random.random() < 0.5 else self._field.group.nodes
         )
 
-    def _ask(self, method: str, path: str, **how: Any) -> Any:
-        """The answer; None where it was refused, which is an answer too."""
+    def _ask(self, method: str, path: str, **options: Any) -> Any:
+        """Return the response data, or None if the request was rejected."""
         self._count += 1
         self._asked = time.time()
         headers = {"Idempotency-Key": f"{self._name}-{self._count}"}
@@ -153,7 +154,7 @@ class Writer:
         while time.monotonic() < end:
             node = self._node()
             try:
-                return node.ask(method, path, headers=headers, seconds=20.0, **how)
+                return node.ask(method, path, headers=headers, seconds=20.0, **options)
             except httpx.HTTPStatusError as refusal:
                 if refusal.response.status_code < 500:
                     return None
@@ -164,7 +165,7 @@ class Writer:
 
 
 def writers(field: Field, jobs: list[dict[str, Any]], rng: random.Random) -> list[Writer]:
-    """Some writers; one that waits for a node that is cut off does not hold up the others."""
+    """Return several writers, so that one blocked by a partition does not stall the rest."""
     edited = rng.sample(jobs, WRITERS * EDITED)
     return [
         Writer(f"w{k}", field, edited[k::WRITERS], random.Random(rng.random()))

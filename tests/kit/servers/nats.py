@@ -20,28 +20,28 @@ BATCH = 1_000
 
 
 def nats_server(folder: Path, *flags: str) -> Server:
-    """Not started yet; `flags` are the program's own."""
+    """Return a NATS server that is not started yet. `flags` are passed to the program."""
     (port,) = free_ports(1)
     program = require_program("nats-server")
-    place = ["-a", "127.0.0.1", "-p", str(port), "-js", "-sd", str(folder / "data")]
-    return Server([program, *place, *flags], port, folder)
+    options = ["-a", "127.0.0.1", "-p", str(port), "-js", "-sd", str(folder / "data")]
+    return Server([program, *options, *flags], port, folder)
 
 
 async def stored(client: Client, stream: str = "JOBS") -> list[str]:
-    """The execution id of each message of a stream."""
+    """Return the execution id of each message in a stream."""
     streams = client.jetstream()
     info = await streams.stream_info(stream)
     reading = await streams.pull_subscribe("", stream=stream)
-    found: list[str] = []
-    while len(found) < info.state.messages:
+    ids: list[str] = []
+    while len(ids) < info.state.messages:
         messages = await reading.fetch(BATCH, timeout=30)
-        found += [(one.headers or {})["Idempotency-Key"] for one in messages]
-        await asyncio.gather(*(one.ack() for one in messages))
-    return found
+        ids += [(message.headers or {})["Idempotency-Key"] for message in messages]
+        await asyncio.gather(*(message.ack() for message in messages))
+    return ids
 
 
 class NatsBroker:
-    """A `Broker` with one stream."""
+    """A `Broker` backed by one JetStream stream."""
 
     protocol = "nats"
 
@@ -78,7 +78,7 @@ class NatsBroker:
 
     async def _connected(self) -> Client:
         async def silent(_: Exception) -> None:
-            """It is killed."""
+            """Ignore connection errors, because tests kill the server on purpose."""
 
         url = f"nats://127.0.0.1:{self._server.port}"
         client = await nats.connect(url, allow_reconnect=False, error_cb=silent)
@@ -96,5 +96,5 @@ class NatsBroker:
 
 
 def broker(folder: Path) -> NatsBroker:
-    """As `Broker` says."""
+    """Return a NATS `Broker` that is not started yet."""
     return NatsBroker(folder)

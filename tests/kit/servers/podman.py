@@ -1,4 +1,4 @@
-"""Podman with an image of BusyBox; it speaks the HTTP API of Docker's engine."""
+"""A Podman service with a BusyBox image. It implements the Docker Engine HTTP API."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from tests.kit.servers import Server
 IMAGE: Final = "localhost/busybox:latest"
 PROGRAMS: Final = ("sh", "cat", "echo", "env", "head", "id", "pwd", "sleep", "tail", "tr", "yes")
 WAITS: Final = "trap on=1 USR1; echo one; until [ $on ]; do sleep 0.1; done; echo two"
-"""A line of a shell that writes `one`, and `two` once it is told to go on."""
+"""Shell command that prints `one`, waits for SIGUSR1 and then prints `two`."""
 _CONFIG: Final = """
 [containers]
 default_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]
@@ -30,16 +30,16 @@ runtime = "runc"
 cgroup_manager = "cgroupfs"
 events_logger = "file"
 """
-"""Limits that a container of ours may be run in, too: nobody there can raise them."""
+"""Podman configuration, with limits low enough to work inside another container."""
 
 
 class Podman(Server):
-    """Its service on a port of loopback, or on a socket.
+    """The Podman API service, on a loopback port or a Unix socket.
 
     Args:
-        folder: where its containers are, which outlive it until `clear` or `close`.
-        at: the socket.
-        insecure: the address of a registry without TLS.
+        folder: storage for containers. They outlive the service until `clear` or `close`.
+        at: path of the Unix socket.
+        insecure: address of a registry without TLS.
     """
 
     def __init__(self, folder: Path, at: Path | None = None, insecure: str = ""):
@@ -49,15 +49,19 @@ class Podman(Server):
         config = folder / "containers.conf"
         config.write_text(_CONFIG)
         registries = folder / "registries.conf"
-        known = f'[[registry]]\nlocation = "{insecure}"\ninsecure = true\n' if insecure else ""
-        registries.write_text(known)
-        places = {"CONTAINERS_CONF": config, "CONTAINERS_REGISTRIES_CONF": registries}
-        self._state = TemporaryDirectory(prefix="podman-")  # whose path must be short
+        registry_config = (
+            f'[[registry]]\nlocation = "{insecure}"\ninsecure = true\n' if insecure else ""
+        )
+        registries.write_text(registry_config)
+        config_paths = {"CONTAINERS_CONF": config, "CONTAINERS_REGISTRIES_CONF": registries}
+        self._state = TemporaryDirectory(prefix="podman-")  # this path must be short
         self._program = [program, "--root", str(folder / "root"), "--runroot", self._state.name]
         self._at = at
         address = f"unix://{at}" if at else f"tcp:127.0.0.1:{port}"
         serve = [*self._program, "system", "service", "--time", "0", address]
-        super().__init__(serve, port, folder, {name: str(path) for name, path in places.items()})
+        super().__init__(
+            serve, port, folder, {name: str(path) for name, path in config_paths.items()}
+        )
         if not self.ask("images", "--quiet"):
             self.ask("import", "-", IMAGE, given=_busybox())
 
@@ -68,37 +72,37 @@ class Podman(Server):
             return trial.connect_ex(str(self._at)) == 0
 
     def ask(self, *words: str, given: bytes = b"") -> str:
-        """What the program answers to a command."""
-        asked = [*self._program, *words]
+        """Run a Podman command and return its output."""
+        command = [*self._program, *words]
         done = subprocess.run(
-            asked, input=given, env=self._environment, capture_output=True, check=False
+            command, input=given, env=self._environment, capture_output=True, check=False
         )
         assert done.returncode == 0, done.stderr.decode()
         return done.stdout.decode()
 
     def containers(self) -> list[dict[str, Any]]:
-        """All that there are, whether they run or not."""
-        found: list[dict[str, Any]] = json.loads(self.ask("ps", "--all", "--format", "json"))
-        return found
+        """Return all containers, running or not."""
+        containers: list[dict[str, Any]] = json.loads(self.ask("ps", "--all", "--format", "json"))
+        return containers
 
     def go_on(self) -> None:
-        """Tell the one container that there is to do what it waits for."""
+        """Send SIGUSR1 to the only container, so that it stops waiting."""
         (container,) = self.containers()
         self.ask("kill", "--signal", "USR1", container["Id"])
 
     def clear(self) -> None:
-        """End and remove all containers."""
+        """Stop and remove all containers."""
         self.ask("rm", "--all", "--force", "--time", "0")
 
     def close(self) -> None:
-        """End it for good, and all that it runs."""
+        """Stop the service and remove its containers and state."""
         self.stop()
         self.clear()
         self._state.cleanup()
 
 
 def _busybox() -> bytes:
-    """A file system with nothing but BusyBox."""
+    """Return a tar archive of a file system that contains only BusyBox."""
     program = require_program("busybox", "busybox-static")
     packed = io.BytesIO()
     with tarfile.open(fileobj=packed, mode="w") as image:

@@ -1,4 +1,4 @@
-"""A PostgreSQL server, which also speaks TLS."""
+"""A PostgreSQL server with TLS enabled."""
 
 from __future__ import annotations
 
@@ -19,18 +19,21 @@ USER = "ann"
 
 
 class _Postgres(Server):
-    """It listens before it takes anybody."""
+    """A server that waits for `pg_isready`, since the port opens before logins work."""
 
     def _listens(self) -> bool:
-        asked = [Path(self._command[0]).with_name("pg_isready"), "-h", "127.0.0.1", "-p"]
-        return super()._listens() and not subprocess.call([*asked, str(self.port)], stdout=DEVNULL)
+        command = [Path(self._command[0]).with_name("pg_isready"), "-h", "127.0.0.1", "-p"]
+        return super()._listens() and not subprocess.call(
+            [*command, str(self.port)], stdout=DEVNULL
+        )
 
 
 @contextmanager
 def postgres(password: str, tls: tuple[Path, Path]) -> Iterator[Server]:
-    """Started; `ann` may do everything there. It is killed by SIGQUIT, with all its children.
+    """Run a server with the superuser `ann`. SIGQUIT stops it and its child processes.
 
-    It refuses to run as root, and its own user cannot enter the folders of a test.
+    It uses its own directory because PostgreSQL refuses to run as root, and the `postgres` user
+    cannot access a test's directories.
     """
     programs = Path(require_program("/usr/lib/postgresql/*/bin/initdb", "postgresql")).parent
     user = "postgres" if os.geteuid() == 0 else None

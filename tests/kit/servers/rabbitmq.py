@@ -1,4 +1,4 @@
-"""RabbitMQ, which takes some seconds to start."""
+"""A RabbitMQ server. It takes several seconds to start."""
 
 from __future__ import annotations
 
@@ -17,20 +17,24 @@ from tests.kit.programs import require_program
 from tests.kit.servers import BODY, PASSWORD, SECRET, Headers, Server
 
 PROGRAM = Path("/usr/lib/rabbitmq/bin/rabbitmq-server")
-"""Not the one in `/usr/sbin`, which changes user and folder."""
+"""The wrapper in `/usr/sbin` is avoided because it changes the user and directory."""
 QUEUE = "jobs"
 
 
 class RabbitServer(Server):
-    """With a port mapper of its own, which it would leave behind if it started one itself."""
+    """RabbitMQ with a managed port mapper (epmd). One that it started itself would leak."""
 
     def __init__(self, folder: Path, *lines: str):
         require_program(str(PROGRAM), "rabbitmq-server")
         port, distribution, mapper = free_ports(3)
         folder.mkdir(parents=True, exist_ok=True)
         settings = folder / "rabbitmq.conf"
-        said = [f"listeners.tcp.1 = 127.0.0.1:{port}", "disk_free_limit.absolute = 1MB", *lines]
-        settings.write_text("\n".join([*said, ""]))
+        config_lines = [
+            f"listeners.tcp.1 = 127.0.0.1:{port}",
+            "disk_free_limit.absolute = 1MB",
+            *lines,
+        ]
+        settings.write_text("\n".join([*config_lines, ""]))
         (folder / "enabled_plugins").write_text("[].")
         mapped = {"ERL_EPMD_ADDRESS": "127.0.0.1", "ERL_EPMD_PORT": str(mapper)}
         self._mapper = Server(["epmd"], mapper, folder / "epmd", mapped)
@@ -57,7 +61,7 @@ class RabbitServer(Server):
 
 
 class RabbitBroker:
-    """A `Broker` with one queue, which is empty once somebody has asked what is in it."""
+    """A `Broker` backed by one queue. Reading the stored messages empties the queue."""
 
     protocol = "rabbitmq"
 
@@ -99,11 +103,11 @@ class RabbitBroker:
 
     async def _taken(self) -> list[str]:
         count = await self._count()
-        taken: asyncio.Queue[DeliveredMessage] = asyncio.Queue()
-        reading = await self._channel.basic_consume(QUEUE, taken.put, no_ack=True)
-        messages = [await taken.get() for _ in range(count)]
+        received: asyncio.Queue[DeliveredMessage] = asyncio.Queue()
+        reading = await self._channel.basic_consume(QUEUE, received.put, no_ack=True)
+        messages = [await received.get() for _ in range(count)]
         await self._channel.basic_cancel(reading.consumer_tag or "")
-        return [str(one.header.properties.message_id) for one in messages]
+        return [str(message.header.properties.message_id) for message in messages]
 
     def publish(self, messages: Sequence[Headers], at_once: int) -> None:
         self._loop.run(each(messages, self._put, at_once))
@@ -129,5 +133,5 @@ class RabbitBroker:
 
 
 def broker(folder: Path) -> RabbitBroker:
-    """As `Broker` says."""
+    """Return a RabbitMQ `Broker` that is not started yet."""
     return RabbitBroker(folder)

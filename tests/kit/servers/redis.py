@@ -1,4 +1,4 @@
-"""A Redis server that keeps nothing, unless it is told to."""
+"""A Redis server, without persistence by default."""
 
 from __future__ import annotations
 
@@ -18,15 +18,15 @@ STREAM = "jobs"
 
 
 def redis_server(folder: Path, *flags: str) -> Server:
-    """Not started yet; `flags` are the program's own."""
+    """Return a Redis server that is not started yet. `flags` are passed to the program."""
     (port,) = free_ports(1)
     program = require_program("redis-server")
-    place = ["--bind", "127.0.0.1", "--port", str(port), "--save", "", "--appendonly", "no"]
-    return Server([program, *place, *flags], port, folder)
+    options = ["--bind", "127.0.0.1", "--port", str(port), "--save", "", "--appendonly", "no"]
+    return Server([program, *options, *flags], port, folder)
 
 
 class RedisBroker:
-    """A `Broker` with one stream."""
+    """A `Broker` backed by one Redis stream."""
 
     protocol = "redis"
 
@@ -38,7 +38,7 @@ class RedisBroker:
 
     def start(self) -> None:
         self._server.start()
-        self._client.ping()  # waits until it has read what it kept
+        self._client.ping()  # waits until the persisted data is loaded
 
     def stop(self, how: signal.Signals = signal.SIGKILL) -> None:
         self._server.stop(how)
@@ -67,5 +67,5 @@ class RedisBroker:
 
 
 def broker(folder: Path) -> RedisBroker:
-    """As `Broker` says."""
+    """Return a Redis `Broker` that is not started yet."""
     return RedisBroker(folder)

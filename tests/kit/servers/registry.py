@@ -1,4 +1,4 @@
-"""A registry of images that asks for a password."""
+"""A container image registry that requires a password."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ from tests.kit.servers import Server
 USER: Final = "ann"
 PASSWORD: Final = "s3cr3t-of-the-registry"
 _LOGIN: Final = "$2b$05$abcdefghijklmnopqrstuuESR8NcBixma.YNB0QOjgIcNXyVLnPmi"
-"""User and password as bcrypt has them."""
+"""The bcrypt hash of the password."""
 
 
 class Registry(Server):
-    """On a port of loopback, without TLS."""
+    """A registry on a loopback port, without TLS."""
 
     def __init__(self, folder: Path):
         (port,) = free_ports(1)
@@ -30,5 +30,5 @@ class Registry(Server):
             "http": {"addr": self.address},
             "auth": {"htpasswd": {"realm": "images", "path": str(folder / "users")}},
         }
-        (folder / "config.yml").write_text(json.dumps(config))  # which is YAML, too
+        (folder / "config.yml").write_text(json.dumps(config))  # JSON is valid YAML
         super().__init__([program, "serve", str(folder / "config.yml")], port, folder)

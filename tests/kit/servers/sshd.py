@@ -1,4 +1,4 @@
-"""OpenSSH's server with accounts of its own: those of the machine are neither used nor changed."""
+"""An OpenSSH server with its own accounts. The host's accounts are not used or changed."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ PAM = "{kind} required {library} passdb={folder}/passwords\n"
 
 
 class Sshd(Server):
-    """Stopped with all that runs there, as if its machine were gone."""
+    """An SSH server whose child processes stop with it, as if its host had gone down."""
 
     def stop(self, how: signal.Signals = signal.SIGKILL) -> None:
         if self._process is not None:
@@ -42,15 +42,17 @@ class Sshd(Server):
         super().stop(how)
 
     def fingerprint(self, kind: str = "ed25519") -> str:
-        """Of one of its keys."""
-        asked = ["ssh-keygen", "-lf", self.folder / f"host_{kind}.pub"]
-        return subprocess.check_output(asked, text=True).split()[1]
+        """Return the fingerprint of the host key of the given type."""
+        command = ["ssh-keygen", "-lf", self.folder / f"host_{kind}.pub"]
+        return subprocess.check_output(command, text=True).split()[1]
 
 
 def sshd(folder: Path, password: str, *lines: str) -> Sshd:
-    """Not started yet. `ann` logs in by a password, and `bob` by answering the same to a question.
+    """Return an SSH server that is not started yet.
 
-    Both are whoever runs the test, at home in the folder; `lines` are of the server's settings.
+    `ann` uses password authentication, and `bob` uses keyboard-interactive authentication with the
+    same password. Both map to the user who runs the test, with `folder` as their home directory.
+    `lines` are added to `sshd_config`.
     """
     (port,) = free_ports(1)
     program = require_program("sshd", "openssh-server")
@@ -58,25 +60,28 @@ def sshd(folder: Path, password: str, *lines: str) -> Sshd:
     require_program("/usr/lib/*/libnss_wrapper.so", "libnss-wrapper")
     folder.mkdir(parents=True, exist_ok=True)
     if os.geteuid() == 0:
-        Path("/run/sshd").mkdir(exist_ok=True)  # as its own service does
+        Path("/run/sshd").mkdir(exist_ok=True)  # normally created by the system service
     for kind in KINDS:
         key = ["ssh-keygen", "-q", "-t", kind, "-N", "", "-f", folder / f"host_{kind}"]
         subprocess.run(key, check=True)
     settings = SETTINGS.format(port=port, folder=folder, lines="\n".join(lines))
     (folder / "sshd_config").write_text(settings)
     users = ("ann", "bob")
-    who = f"x:{os.getuid()}:{os.getgid()}::{folder}:/bin/sh"
-    accounts = [*(f"{user}:{who}" for user in users), "sshd:x:65534:65534::/run/sshd:/bin/false"]
+    account = f"x:{os.getuid()}:{os.getgid()}::{folder}:/bin/sh"
+    accounts = [
+        *(f"{user}:{account}" for user in users),
+        "sshd:x:65534:65534::/run/sshd:/bin/false",
+    ]
     (folder / "passwd").write_text("\n".join([*accounts, ""]))
     (folder / "passwords").write_text("".join(f"{user}:{password}:sshd\n" for user in users))
     services = folder / "pam"
     services.mkdir()
     for service in ("sshd", "other"):
-        said = (
+        pam_lines = (
             PAM.format(kind=kind, library=module, folder=folder)
             for kind in ("auth", "account", "session")
         )
-        (services / service).write_text("".join(said))
+        (services / service).write_text("".join(pam_lines))
     libraries = Path(module).parent.parent
     environment = {
         "LD_PRELOAD": f"{libraries}/libnss_wrapper.so {libraries}/libpam_wrapper.so",

@@ -1,6 +1,6 @@
-"""HashiCorp Vault, in memory and unsealed.
+"""An unsealed, in-memory HashiCorp Vault server.
 
-`python -m tests.kit.servers.vault` gets it from conda-forge into a cache of this machine.
+`python -m tests.kit.servers.vault` installs it from conda-forge into a local cache.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ ROOT = "canary-root-token"
 
 
 def program() -> str:
-    """Its path, once it is here."""
+    """Return the path of the Vault binary, installing it if necessary."""
     return conda.program("vault", f"vault={VERSION}")
 
 
@@ -27,8 +27,8 @@ class VaultServer(Server):
 
     def __init__(self, folder: Path):
         (port,) = free_ports(1)
-        place = [f"-dev-listen-address=127.0.0.1:{port}", f"-dev-root-token-id={ROOT}"]
-        command = [program(), "server", "-dev", "-dev-no-store-token", *place]
+        options = [f"-dev-listen-address=127.0.0.1:{port}", f"-dev-root-token-id={ROOT}"]
+        command = [program(), "server", "-dev", "-dev-no-store-token", *options]
         super().__init__(command, port, folder)
 
     def start(self) -> VaultServer:
@@ -37,11 +37,11 @@ class VaultServer(Server):
         return self
 
     def ask(self, method: str, path: str, *, fails: bool = False, **body: Any) -> httpx.Response:
-        """Its answer to whoever may do everything."""
+        """Send a request with the root token and return the response."""
         url = f"http://127.0.0.1:{self.port}/v1/{path}"
-        answer = httpx.request(method, url, json=body or None, headers={"X-Vault-Token": ROOT})
-        assert fails or answer.is_success, f"{method} {path}: {answer.text}"
-        return answer
+        response = httpx.request(method, url, json=body or None, headers={"X-Vault-Token": ROOT})
+        assert fails or response.is_success, f"{method} {path}: {response.text}"
+        return response
 
 
 if __name__ == "__main__":

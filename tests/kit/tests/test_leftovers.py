@@ -1,4 +1,4 @@
-"""The plugin that blames a leak on the module that caused it, run by a real pytest."""
+"""Tests the plugin that attributes a leak to its test module, using a real pytest run."""
 
 import os
 import re

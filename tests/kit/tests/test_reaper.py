@@ -1,4 +1,4 @@
-"""The reaper finds and ends the processes that a test run leaves behind."""
+"""Tests that the reaper finds and kills processes that a test run leaves behind."""
 
 import subprocess
 import sys

@@ -1,4 +1,4 @@
-"""The plugin that divides the tests into suites, run by a real pytest."""
+"""Tests the plugin that divides tests into suites, using a real pytest run."""
 
 import os
 import re

@@ -1,13 +1,13 @@
-"""Repeat with: `python -m tests.recorders.debian.record tests/data/cron/debian.jsonl.gz`.
+"""Records what Debian's cron daemon does at offset changes in every IANA zone.
 
-What the daemon of Debian's cron does at offset changes of every IANA zone. Fetches the source
-package (network), builds it with the harness beside this file (gcc), and runs it on a clock of
-ours with the zone files of the Python package tzdata. Nothing of the source is kept.
+Run `python -m tests.recorders.debian.record tests/data/cron/debian.jsonl.gz`. It downloads the
+source package, builds it with the harness next to this file (gcc), and runs it with a fake clock
+and the zone files of the Python package tzdata. None of the source is retained.
 
-A group of cases shares its zone and its window: `cases` holds each expression and the minutes after
-`at`, up to and with `until`, at which the daemon started the job; more starts in one minute, as
-when it catches up, count once. A job ends as soon as it starts: behind a long one the daemon would
-wait ten seconds before it catches up on the next.
+The cases in a group share a zone and a time window. `cases` lists each expression with the minutes
+after `at`, up to and including `until`, at which the daemon started the job. Several starts in one
+minute, as during catch-up, count once. Jobs finish immediately, because after a long job the daemon
+would wait ten seconds before catching up on the next.
 """
 
 from __future__ import annotations
@@ -68,7 +68,7 @@ class Window(NamedTuple):
 
     @property
     def kind(self) -> tuple[int, int, int]:
-        """Windows of one kind lie together in the file: they pack well."""
+        """Sort key that groups similar windows, so that the file compresses well."""
         return ((self.change.at + self.change.before) % DAY, self.change.size, self.change.at)
 
 
@@ -97,8 +97,8 @@ def main() -> None:
 def build(folder: Path, harness: Path) -> None:
     """Fetch Debian's source, apply its patches, compile it, and link the harness with it."""
     for name, digest in FILES.items():
-        with urllib.request.urlopen(POOL + name, timeout=60) as answer:
-            content = answer.read()
+        with urllib.request.urlopen(POOL + name, timeout=60) as response:
+            content = response.read()
         assert hashlib.sha256(content).hexdigest() == digest, name
         (folder / name).write_bytes(content)
         with tarfile.open(folder / name) as packed:
@@ -125,21 +125,23 @@ def _run(*command: str) -> None:
 
 
 def record(harness: Path) -> list[dict[str, Any]]:
-    asked = [(window, list(expressions(window))) for window in sorted(windows(), key=_order)]
+    cases_by_window = [
+        (window, list(expressions(window))) for window in sorted(windows(), key=_order)
+    ]
     orders = []
-    for window, lines in asked:
+    for window, lines in cases_by_window:
         orders += [f"Z {window.zone}", f"W {window.start} {window.end}"]
         orders += [f"E {line}" for line in lines]
-    answers = iter(answer(harness, orders))
+    outputs = iter(answer(harness, orders))
     groups = []
-    for window, lines in asked:
-        cases = [[line, [int(minute) for minute in next(answers).split()]] for line in lines]
+    for window, lines in cases_by_window:
+        cases = [[line, [int(minute) for minute in next(outputs).split()]] for line in lines]
         groups.append({"z": window.zone, "at": window.start, "until": window.end, "cases": cases})
     return groups
 
 
 def answer(harness: Path, orders: list[str]) -> list[str]:
-    """One line for each expression among the orders."""
+    """Run the harness and return one output line per expression."""
     done = subprocess.run(
         [harness],
         input="\n".join([*orders, ""]),
@@ -173,32 +175,34 @@ def windows() -> Iterator[Window]:
 
 
 def _choice(name: str, usable: list[Change]) -> list[Change]:
-    """Those of unusual size or at midnight first, then some more each way, as far as there are."""
+    """Choose unusual changes (odd size or at midnight), then a few more in each direction."""
     rng = random.Random(name)
     odd = [change for change in usable if zones.unusual(change)]
     rare = [change for change in odd if abs(change.size) != HOUR]
     chosen = set(rng.sample(rare, min(1, len(rare))) + rng.sample(odd, min(2, len(odd))))
     for forward in (True, False):
-        rest = [one for one in usable if (one.size > 0) == forward and one not in chosen]
-        chosen.update(rng.sample(rest, min(1 + (len(chosen) < 3), len(rest))))
+        remaining = [
+            change for change in usable if (change.size > 0) == forward and change not in chosen
+        ]
+        chosen.update(rng.sample(remaining, min(1 + (len(chosen) < 3), len(remaining))))
     return sorted(chosen)
 
 
 def expressions(window: Window) -> Iterator[str]:
-    """Lines that have something to do in the window, in a few variations a kind of change."""
+    """Return expressions that fire in the window, with a few variants per kind of change."""
     zone, change = window
     day = str(datetime.fromtimestamp(change.at, UTC).date())
     variety = random.Random(zone + day).randrange(VARIETY)
     rng = random.Random(f"{window.kind[:2]} {variety}")
-    made = dict.fromkeys(_always(change))
-    wanted = CASES if change.size else CASES_WITHOUT_CHANGE
-    while len(made) < wanted:
-        made[_line(rng, change)] = None
-    return iter(list(made)[:wanted])
+    lines = dict.fromkeys(_always(change))
+    count = CASES if change.size else CASES_WITHOUT_CHANGE
+    while len(lines) < count:
+        lines[_line(rng, change)] = None
+    return iter(list(lines)[:count])
 
 
 def _always(change: Change) -> Iterator[str]:
-    """The times that the change skips or repeats, at its borders and inside, every day."""
+    """Yield daily expressions at the edges and middle of the skipped or repeated interval."""
     if not change.size:
         return
     low = change.at + min(change.before, change.after)
@@ -260,7 +264,7 @@ def _hour(rng: random.Random, near: datetime) -> str:
 
 
 def _days(rng: random.Random, near: datetime) -> str:
-    """Day of month, month and day of week; mostly such that the day of the change is among them."""
+    """Return the three date fields, which usually include the day of the change."""
     if rng.random() < 0.45:
         return "* * *"
     day = near + timedelta(days=rng.choices((-1, 0, 1), (1, 6, 1))[0])

@@ -1,12 +1,14 @@
-"""Repeat with the command below; it needs Maven, javac and Java with the tzdata of our package.
+"""Records which expressions org.quartz.CronExpression accepts and when they fire.
+
+It needs Maven, javac, and a Java with the same tzdata version as the Python package:
 
     python -m tests.recorders.quartz.record EXPRESSIONS tests/data/cron/quartz.jsonl.gz
 
-EXPRESSIONS is a file of JSON lines, each with a real expression as `expr`; `--java` names another
-java than that of the PATH.
+EXPRESSIONS is a JSON Lines file with a real-world expression in each `expr`. `--java` selects a
+Java other than the one on the PATH.
 
-What org.quartz.CronExpression accepts and when it fires. A row with `until` lists every fire up to
-it, at most 60; a row with `throws` was accepted, and asking it when it fires throws that.
+A row with `until` lists every fire time up to then, at most 60. A row with `throws` was accepted,
+but computing its fire times throws that exception.
 """
 
 from __future__ import annotations
@@ -28,7 +30,7 @@ HERE = Path(__file__).parent
 VERSION = "2.5.2"
 GENERATED = 3_000
 NIGHTLY = 220
-SHARE = 0.5  # of the nightly expressions at one change; each is asked at some hundred changes
+SHARE = 0.5  # share of nightly expressions per offset change; each gets about 100 changes
 FEW, MANY = 5, 60
 MONTHS = ("JAN", "FEB", "MAR", "APR", "MAY", "JUN", "JUL", "AUG", "SEP", "OCT", "NOV", "DEC")
 DAYS = ("SUN", "MON", "TUE", "WED", "THU", "FRI", "SAT")
@@ -156,14 +158,14 @@ class Question(NamedTuple):
         coded = base64.b64encode(self.expression.encode()).decode()
         return f"{coded} {self.zone} {self.at} {self.until} {self.count}"
 
-    def row(self, answer: str) -> dict[str, Any]:
+    def row(self, result: str) -> dict[str, Any]:
         row: dict[str, Any] = {"e": self.expression}
-        if answer.startswith("!"):
-            return row | {"error": answer[1:]}
+        if result.startswith("!"):
+            return row | {"error": result[1:]}
         row |= {"z": self.zone, "at": self.at}
         if self.until:
             row["until"] = self.until
-        kind, _, rest = answer.partition(" ")
+        kind, _, rest = result.partition(" ")
         if kind == "next":
             return row | {"next": [int(second) for second in rest.split()]}
         return row | ({"throws": rest} if kind == "throws" else {"hangs": True})
@@ -193,7 +195,7 @@ def main() -> None:
 
 
 def build(folder: Path, java: str) -> list[str]:
-    """Fetch the library, compile the program against it; the command that runs it."""
+    """Download Quartz, compile the recorder and return the command that runs it."""
     copy = ("dependency:copy-dependencies", f"-DoutputDirectory={folder}")
     subprocess.run(["mvn", "-q", "-f", HERE / "pom.xml", *copy], check=True)
     path = f"{folder}/*:{folder}"
@@ -203,28 +205,30 @@ def build(folder: Path, java: str) -> list[str]:
 
 
 def record(command: list[str], real: Iterable[str]) -> tuple[str, list[dict[str, Any]]]:
-    offered = [Question(one) for one in dict.fromkeys([*_real(real), *ODD, *_generated()])]
+    offered = [
+        Question(expression) for expression in dict.fromkeys([*_real(real), *ODD, *_generated()])
+    ]
     _, verdicts = ask(command, offered)
     rows = [
-        question.row(answer)
-        for question, answer in zip(offered, verdicts, strict=True)
-        if answer.startswith("!")
+        question.row(verdict)
+        for question, verdict in zip(offered, verdicts, strict=True)
+        if verdict.startswith("!")
     ]
-    asked = [
+    questions = [
         Question(question.expression, "UTC", at, 0, FEW)
-        for question, answer in zip(offered, verdicts, strict=True)
-        if not answer.startswith("!")
+        for question, verdict in zip(offered, verdicts, strict=True)
+        if not verdict.startswith("!")
         for at in zones.INSTANTS
     ]
-    asked = list(dict.fromkeys([*asked, *_around()]))
-    runtime, answers = ask(command, asked)
+    questions = list(dict.fromkeys([*questions, *_around()]))
+    runtime, results = ask(command, questions)
     return runtime, rows + [
-        question.row(answer) for question, answer in zip(asked, answers, strict=True)
+        question.row(result) for question, result in zip(questions, results, strict=True)
     ]
 
 
 def ask(command: list[str], questions: list[Question]) -> tuple[str, list[str]]:
-    """The version of Java, which must have the zones of our package, and the answers."""
+    """Return the Java version and the results. Java's tzdata must match the package's."""
     done = subprocess.run(
         command,
         input="".join(question.line() + "\n" for question in questions),
@@ -232,26 +236,26 @@ def ask(command: list[str], questions: list[Question]) -> tuple[str, list[str]]:
         text=True,
         check=True,
     )
-    versions, *answers = done.stdout.split("\n")[:-1]
+    versions, *results = done.stdout.split("\n")[:-1]
     runtime, tzdata = versions.split(" ")
     assert tzdata == zones.VERSION, f"this java has the time zones of {tzdata}: use another --java"
-    return runtime, answers
+    return runtime, results
 
 
 def _real(expressions: Iterable[str]) -> Iterator[str]:
-    return (one for one in expressions if len(one.split()) in (6, 7))
+    return (expression for expression in expressions if len(expression.split()) in (6, 7))
 
 
 def _generated() -> Iterator[str]:
     rng = random.Random("quartz")
-    made: dict[str, None] = {}
-    while len(made) < GENERATED:
-        made[_expression(rng)] = None
-    return iter(made)
+    unique: dict[str, None] = {}
+    while len(unique) < GENERATED:
+        unique[_expression(rng)] = None
+    return iter(unique)
 
 
 def _expression(rng: random.Random) -> str:
-    """Mostly one strange field among plain ones, so that its own verdict is seen."""
+    """Return an expression, usually with only one unusual field, to test it in isolation."""
     kinds = ["second", "minute", "hour", "dom", "month", "dow"] + ["year"] * (rng.random() < 0.25)
     by_week = rng.random() < 0.4
     fields = {kind: _plain(rng, kind) for kind in kinds}
@@ -285,7 +289,7 @@ def _plain(rng: random.Random, kind: str) -> str:
 
 
 def _word(rng: random.Random, kind: str) -> str:
-    """A number or, where the field has names, a name; sometimes neither."""
+    """Return a number or, if the field has names, a name. Some results are invalid."""
     low, high = BOUNDS[kind]
     names = {"month": MONTHS, "dow": DAYS}.get(kind)
     if names and rng.random() < 0.5:
@@ -304,34 +308,34 @@ def _strange(rng: random.Random, kind: str) -> str:
     if kind == "dow" and rng.random() < 0.6:
         return _day_of_week(rng)
     low, high = BOUNDS[kind]
-    one, two = _word(rng, kind), _word(rng, kind)
+    left, right = _word(rng, kind), _word(rng, kind)
     first, last = sorted((rng.randint(low, high), rng.randint(low, high)))
     step = rng.choice((*"1234567", "10", "12", "15", "20", "23", "24", "31", "59", "60", "0", "X"))
     return rng.choices(
         (
-            one,
-            f"{one},{two}",
-            f"{one}-{two}",
+            left,
+            f"{left},{right}",
+            f"{left}-{right}",
             f"{first}-{last}",
             f"{last}-{first}",
             f"{first}/{step}",
-            f"{one}/{step}",
+            f"{left}/{step}",
             f"*/{step}",
             f"/{step}",
             f"{first}-{last}/{step}",
             f"{last}-{first}/{step}",
             f"{first},{last}-{high}",
-            f"{one}-{two}/{step}",
-            f"{one},*",
-            f"*,{one}",
-            f"{one},,{two}",
-            f"{one}-",
-            f"-{one}",
+            f"{left}-{right}/{step}",
+            f"{left},*",
+            f"*,{left}",
+            f"{left},,{right}",
+            f"{left}-",
+            f"-{left}",
             "?",
             "**",
             "L",
-            f"{one}W",
-            f"{one}#2",
+            f"{left}W",
+            f"{left}#2",
         ),
         (6, 8, 8, 6, 8, 8, 4, 8, 4, 8, 6, 3, 3, 1, 1, 1, 1, 1, 1, 0.5, 0.5, 0.5, 0.5),
     )[0]
@@ -391,22 +395,22 @@ def _day_of_week(rng: random.Random) -> str:
 
 
 def _around() -> Iterator[Question]:
-    """Some of the nightly expressions at each change, of every minute and hour of the night."""
+    """Yield a sample of night-time expressions for each offset change."""
     rng = random.Random("nights")
-    made: dict[str, None] = {}
-    while len(made) < NIGHTLY:
-        made[_nightly(rng)] = None
+    unique: dict[str, None] = {}
+    while len(unique) < NIGHTLY:
+        unique[_nightly(rng)] = None
     for zone, change in zones.recent():
         start, end = change.at - zones.AROUND, change.at + zones.AROUND
         middle = change.at + (change.before + change.after) // 2
-        there = datetime.fromtimestamp(middle, zones.UTC)
-        inside = f"0 {there.minute} {there.hour}"
+        local_time = datetime.fromtimestamp(middle, zones.UTC)
+        inside = f"0 {local_time.minute} {local_time.hour}"
         for expression in (
-            *rng.sample(list(made), int(NIGHTLY * SHARE)),
+            *rng.sample(list(unique), int(NIGHTLY * SHARE)),
             f"{inside} * * ?",
-            f"{inside} {there.day} * ?",
-            f"{inside} ? * {there.isoweekday() % 7 + 1}",
-            f"0 0 0 {there.day} {there.month} ?",
+            f"{inside} {local_time.day} * ?",
+            f"{inside} ? * {local_time.isoweekday() % 7 + 1}",
+            f"0 0 0 {local_time.day} {local_time.month} ?",
         ):
             yield Question(expression, zone, start, end, MANY)
 

@@ -82,7 +82,7 @@ class Recording:
         return path
 
     def wait_for_backup(self, since=""):
-        """Wait until the backup reaches beyond `since`. New entries are added once a minute."""
+        """Wait until the backup extends beyond `since`. New entries are added once a minute."""
         path = "backups/nightly/-/status"
         wait_for(lambda: (self.call("GET", path)["through"] or "") > since, what="the backup")
 

@@ -1,12 +1,14 @@
-"""Repeat with the command below; it needs Go and the Go module proxy.
+"""Records which expressions github.com/robfig/cron/v3 accepts and when they fire.
+
+It needs Go and the Go module proxy:
 
     python -m tests.recorders.robfig.record EXPRESSIONS tests/data/cron/robfig.jsonl.gz
 
-EXPRESSIONS is a file of JSON lines, each with a real expression as `expr`.
+EXPRESSIONS is a JSON Lines file with a real-world expression in each `expr`.
 
-What github.com/robfig/cron/v3 accepts and when it fires, by its standard parser (that of
-Kubernetes) and, in rows with `"s": true`, by the parser with seconds. A row with `until` lists
-every fire up to it, at most 60; a row with `every` is an `@every` with its delay in seconds.
+Rows use the standard parser (as Kubernetes does), or the parser with seconds if they have
+`"s": true`. A row with `until` lists every fire time up to then, at most 60. A row with `every` is
+an `@every` expression with its interval in seconds.
 """
 
 from __future__ import annotations
@@ -29,7 +31,7 @@ HERE = Path(__file__).parent
 VERSION = "v3.0.1"
 GENERATED = 2_000
 NIGHTLY = 400
-SHARE = 0.3  # of the nightly expressions at one change; each is asked at some sixty changes
+SHARE = 0.3  # share of nightly expressions per offset change; each gets about 60 changes
 FEW, MANY = 5, 60
 MONTHS = ("jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec")
 DAYS = ("sun", "mon", "tue", "wed", "thu", "fri", "sat")
@@ -63,16 +65,16 @@ class Question(NamedTuple):
         keys = ("e", "s", "z", "at", "until", "n")
         return json.dumps(dict(zip(keys, self, strict=True)))
 
-    def row(self, answer: dict[str, Any]) -> dict[str, Any]:
+    def row(self, result: dict[str, Any]) -> dict[str, Any]:
         row: dict[str, Any] = {"e": self.expression}
         if self.seconds:
             row["s"] = True
         if not self.zone:
-            return row | {key: answer[key] for key in ("error", "every") if key in answer}
+            return row | {key: result[key] for key in ("error", "every") if key in result}
         row |= {"z": self.zone, "at": self.at}
         if self.until:
             row["until"] = self.until
-        return row | ({"hangs": True} if answer.get("hangs") else {"next": answer["next"]})
+        return row | ({"hangs": True} if result.get("hangs") else {"next": result["next"]})
 
 
 def main() -> None:
@@ -99,25 +101,26 @@ def main() -> None:
 
 
 def _runtime() -> str:
-    asked = subprocess.run(["go", "env", "GOVERSION"], capture_output=True, text=True, check=True)
-    return asked.stdout.strip()
+    process = subprocess.run(["go", "env", "GOVERSION"], capture_output=True, text=True, check=True)
+    return process.stdout.strip()
 
 
 def record(program: Path, real: Iterable[str]) -> list[dict[str, Any]]:
     offered = list(dict.fromkeys([*_real(real), *_odd(), *_generated()]))
     verdicts = [
-        (question, answer) for question, answer in zip(offered, ask(program, offered), strict=True)
+        (question, verdict)
+        for question, verdict in zip(offered, ask(program, offered), strict=True)
     ]
     rows = [q.row(a) for q, a in verdicts if "error" in a or "every" in a]
     spec = [q for q, a in verdicts if "error" not in a and "every" not in a]
-    asked = [
+    questions = [
         Question(q.expression, q.seconds, "UTC", at, 0, FEW) for q in spec for at in zones.INSTANTS
     ]
-    asked = list(dict.fromkeys([*asked, *_around()]))
+    questions = list(dict.fromkeys([*questions, *_around()]))
     return rows + [
-        question.row(answer)
-        for question, answer in zip(asked, ask(program, asked), strict=True)
-        if "error" not in answer
+        question.row(result)
+        for question, result in zip(questions, ask(program, questions), strict=True)
+        if "error" not in result
     ]
 
 
@@ -149,21 +152,21 @@ def _odd() -> Iterator[Question]:
 
 def _generated() -> Iterator[Question]:
     rng = random.Random("robfig")
-    made: dict[Question, None] = {}
-    while len(made) < GENERATED:
-        made[_question(rng)] = None
-    return iter(made)
+    unique: dict[Question, None] = {}
+    while len(unique) < GENERATED:
+        unique[_question(rng)] = None
+    return iter(unique)
 
 
 def _question(rng: random.Random) -> Question:
-    """Mostly one strange field among plain ones, so that its own verdict is seen."""
+    """Return a query, usually with only one unusual field, to test it in isolation."""
     seconds = rng.random() < 0.35
     kinds = ["second"] * seconds + ["minute", "hour", "dom", "month", "dow"]
     strange = {rng.randrange(len(kinds))} | {
-        place for place in range(len(kinds)) if rng.random() < 0.15
+        index for index in range(len(kinds)) if rng.random() < 0.15
     }
     fields = [
-        (_strange if place in strange else _plain)(rng, kind) for place, kind in enumerate(kinds)
+        (_strange if index in strange else _plain)(rng, kind) for index, kind in enumerate(kinds)
     ]
     zone = rng.choice(("", "", "", "", "", "", "", "", "TZ=UTC ", "CRON_TZ=Asia/Kolkata "))
     return Question(zone + " ".join(fields), seconds)
@@ -184,7 +187,7 @@ def _plain(rng: random.Random, kind: str) -> str:
 
 
 def _word(rng: random.Random, kind: str) -> str:
-    """A number or, where the field has names, a name in some case, short or long or wrong."""
+    """Return a number or, if the field has names, a name in varying case and length."""
     low, high = BOUNDS[kind]
     names = {"month": MONTHS, "dow": DAYS}.get(kind)
     if names and rng.random() < 0.5:
@@ -206,7 +209,7 @@ def _word(rng: random.Random, kind: str) -> str:
             "99999999999999999999",
             "0x5",
             "",
-            "١",  # an Arabic-Indic one
+            "١",  # Arabic-Indic digit one
         ),
         (30, 6, 4, 1, 3, 2, 2, 3, 1, 1, 1, 1, 1, 0.5),
     )[0]
@@ -214,36 +217,36 @@ def _word(rng: random.Random, kind: str) -> str:
 
 def _strange(rng: random.Random, kind: str) -> str:
     low, high = BOUNDS[kind]
-    one, two = _word(rng, kind), _word(rng, kind)
+    left, right = _word(rng, kind), _word(rng, kind)
     first, last = sorted((rng.randint(low, high), rng.randint(low, high)))
     step = rng.choice(("1", "2", "3", "5", "7", "15", "0", "59", "61", "100", "-1", "x", "", "02"))
     return rng.choices(
         (
-            one,
+            left,
             "?",
-            f"{one}/{step}",
+            f"{left}/{step}",
             f"*/{step}",
             f"?/{step}",
-            f"{one}-{two}",
+            f"{left}-{right}",
             f"{first}-{last}",
             f"{last}-{first}",
             f"{first}-{last}/{step}",
-            f"{one},{two}",
-            f"{one},*",
-            f"*,{one}",
-            f"{first}-{last},{two}",
-            f"{one},{two}/{step}",
-            f"{one}-",
-            f"-{one}",
-            f"*-{one}",
-            f"?-{one}",
-            f"{first}-{last}-{one}",
+            f"{left},{right}",
+            f"{left},*",
+            f"*,{left}",
+            f"{first}-{last},{right}",
+            f"{left},{right}/{step}",
+            f"{left}-",
+            f"-{left}",
+            f"*-{left}",
+            f"?-{left}",
+            f"{first}-{last}-{left}",
             f"{first}-{last}/{step}/2",
             f"{first}-{last}/",
             f"/{step}",
-            f"{one},,{two}",
-            f",{one}",
-            f"{one},",
+            f"{left},,{right}",
+            f",{left}",
+            f"{left},",
             ",",
             "L",
             f"{first}L",
@@ -265,29 +268,29 @@ def _strange(rng: random.Random, kind: str) -> str:
 
 
 def _around() -> list[Question]:
-    """Some of the nightly expressions at each change, of every minute and hour of the night."""
+    """Return a sample of night-time expressions for each offset change."""
     rng = random.Random("nights")
-    made: dict[tuple[str, bool], None] = {}
-    while len(made) < NIGHTLY:
+    unique: dict[tuple[str, bool], None] = {}
+    while len(unique) < NIGHTLY:
         seconds = rng.random() < 0.2
-        made[_nightly(rng, seconds), seconds] = None
-    asked = []
+        unique[_nightly(rng, seconds), seconds] = None
+    questions = []
     for zone, change in zones.recent():
         start, end = change.at - zones.AROUND, change.at + zones.AROUND
-        for expression, seconds in rng.sample(list(made), int(NIGHTLY * SHARE)):
-            asked.append(Question(expression, seconds, zone, start, end, MANY))
-        asked.append(Question(_local(change, "{m} {h} * * *"), False, zone, start, end, MANY))
-        asked.append(Question(_local(change, "0 {m} {h} * * *"), True, zone, start, end, MANY))
-        asked.append(Question(_local(change, "{m} {h} {d} * *"), False, zone, start, end, MANY))
-        asked.append(Question(_local(change, "0 0 {d} {o} *"), False, zone, start, end, MANY))
-    return asked
+        for expression, seconds in rng.sample(list(unique), int(NIGHTLY * SHARE)):
+            questions.append(Question(expression, seconds, zone, start, end, MANY))
+        questions.append(Question(_local(change, "{m} {h} * * *"), False, zone, start, end, MANY))
+        questions.append(Question(_local(change, "0 {m} {h} * * *"), True, zone, start, end, MANY))
+        questions.append(Question(_local(change, "{m} {h} {d} * *"), False, zone, start, end, MANY))
+        questions.append(Question(_local(change, "0 0 {d} {o} *"), False, zone, start, end, MANY))
+    return questions
 
 
 def _local(change: zones.Change, form: str) -> str:
-    """The middle of the skipped or the repeated time, in the form asked for."""
+    """Format the midpoint of the skipped or repeated interval with `form`."""
     middle = change.at + (change.before + change.after) // 2
-    there = datetime.fromtimestamp(middle, zones.UTC)
-    return form.format(m=there.minute, h=there.hour, d=there.day, o=there.month)
+    local_time = datetime.fromtimestamp(middle, zones.UTC)
+    return form.format(m=local_time.minute, h=local_time.hour, d=local_time.day, o=local_time.month)
 
 
 def _nightly(rng: random.Random, seconds: bool) -> str:

@@ -43,9 +43,9 @@ from tests.simulation.referee import hold
 
 ON_TIME_US = SECOND_US // 4
 LONG_WAIT_US = SECOND_US
-"""The wait after which the simulated nodes raise an alarm."""
+"""Wait time after which the simulated nodes raise an alarm."""
 ALARM_DUE_US = 10 * SECOND_US
-"""The wait by which that alarm must be sent. The notifier looks for alarms every 5 s."""
+"""Wait time by which that alarm must be sent. The notifier checks for alarms every 5 s."""
 DIGEST_INTERVAL = 32
 """The states of the nodes are compared after this many log entries."""
 _FAILURES = (AlertKind.FAILED, AlertKind.MISSED)
@@ -97,9 +97,9 @@ class Isolation(Check):
 
 
 class Waits(Check):
-    """A run that waits long for a permit, a slot or its job's queue raises an alarm.
+    """A run that waits a long time for a permit, a slot or its job's queue raises an alarm.
 
-    That every run ends is checked by `MixWorld`.
+    `MixWorld` checks that every run ends.
     """
 
     def __init__(self) -> None:
@@ -123,7 +123,7 @@ class Waits(Check):
 
 
 class Limits(Check):
-    """Progress is never bought by exceeding a quota or a semaphore."""
+    """No quota or semaphore is ever exceeded."""
 
     def __init__(self, scenario: Scenario):
         self._limits = {f"{TEAM}/{name}": count for name, count in scenario.permits.items()}
@@ -296,9 +296,9 @@ class Alerting(Check):
                 self._announced[job, namespace].add((incident.id, incident.openings))
             # A message also names its own jobs, even if the incident has reopened without them.
             origin = next(
-                found
-                for found in self._incidents.values()
-                if any(known.id == message.id for known in found.messages)
+                candidate
+                for candidate in self._incidents.values()
+                if any(sent.id == message.id for sent in candidate.messages)
             )
             for job in message.jobs:
                 self._announced[job, namespace].add((origin.id, origin.openings))
@@ -308,7 +308,7 @@ class Alerting(Check):
         return list(self._failures.values())
 
     def is_reported(self, job: Job, at: Instant) -> bool:
-        """Whether each channel knows of an incident that names the job and lasted until `at`."""
+        """Return whether each channel was notified of an incident for the job open until `at`."""
         return all(
             any(
                 self._incidents[key].is_open or self._incidents[key].resolved_us >= at
@@ -319,7 +319,7 @@ class Alerting(Check):
 
 
 class Observer:
-    """Passes each log entry and request to the checks. It takes the place of `Referee`.
+    """Replacement for `Referee` that passes each log entry and request to the checks.
 
     Attributes:
         facts: the log.

@@ -132,16 +132,18 @@ class VirtualWorker(worker.Worker):
     def __init__(self, loop: VirtualLoop, send: Callable[[Request], Response], **options: Any):
         self._loop, self._is_closed = loop, False
         self._timer: asyncio.TimerHandle | None = None
-        own = {"http": lambda reactor, _limits, clock, _may_send: VirtualHttp(reactor, clock, send)}
+        dispatchers = {
+            "http": lambda reactor, _limits, clock, _may_send: VirtualHttp(reactor, clock, send)
+        }
         with mock.patch.object(worker, "Reactor", lambda clock: VirtualReactor(clock, self._wake)):
-            super().__init__(limits=WorkerLimits(), own=own, **options)
+            super().__init__(limits=WorkerLimits(), own=dispatchers, **options)
         self._wake()
 
     def expect(self, jobs: Any) -> None:
         """There are no connections to prepare."""
 
     def close(self) -> None:
-        """The process dies."""
+        """Simulate the death of the process."""
         self._is_closed = True
 
     def _wake(self, delay_s: float = 0.0) -> None:

@@ -38,7 +38,7 @@ class Scenario:
 
 
 def generate(rng: random.Random) -> Scenario:
-    """A mix that is small enough to run fast. Each feature occurs in a share of the mixes."""
+    """Return a mix that is small enough to run fast. Each feature occurs in some mixes."""
     return _Generator(rng).generate()
 
 
@@ -107,7 +107,7 @@ class _Generator:
         self._scenario.has_trigger = True
 
     def _add_crossed_workflows(self) -> None:
-        """Two workflows that start together, and each need the semaphore that the other holds."""
+        """Add two workflows that start together and each need the other's semaphore."""
         for held, needed in permutations(self._scenario.permits):
             step = self._request(f"flow-{held}.a") | {"semaphores": [needed], "on_full": "wait"}
             document = {"kind": "workflow", "name": f"flow-{held}", "namespace": TEAM}
@@ -115,7 +115,7 @@ class _Generator:
             self._add(as_job(document))
 
     def _add_alerting(self) -> None:
-        """A channel for the operators, one for the team, and sometimes a further alert rule."""
+        """Add channels for the operators and the team, and sometimes an extra alert rule."""
         for namespace in ("default", TEAM):
             self._add_resource("channel", "chat", namespace=namespace, address=f"{HOST}/chat")
         if self._chance(0.3):

@@ -83,7 +83,7 @@ class MixWorld(World):
         for node in self.group.nodes:
             node.start()
         self.group.elect(self.group.nodes[0])
-        await asyncio.sleep(0.1)  # the nodes register their log level
+        await asyncio.sleep(0.1)  # the nodes register their log format level
         user = User(self, "alice")
         await user.set_up()
         start_us = self.now_us
@@ -134,7 +134,7 @@ class MixWorld(World):
 
 
 def broken_by(seed: int) -> str | None:
-    """The violation that a seed finds, or None."""
+    """Return the invariant violation that a seed finds, or None."""
     try:
         MixWorld(seed).run()
     except Exception as error:

@@ -1,7 +1,7 @@
-"""A group of real replicas in one thread: virtual clock, in-memory links, disks that lose power.
+"""Real Raft replicas in one thread, with a virtual clock and faulty links and disks.
 
-Everything random comes from one seed. The replicas, their journals and their snapshots are the
-real ones; only the transport, the clock and the flush are the simulation's.
+All randomness comes from one seed. The replicas, journals and snapshots are real; only the
+transport, the clock and the flush are simulated.
 """
 
 from __future__ import annotations
@@ -32,11 +32,11 @@ EPOCH_US = 1_800_000_000_000_000
 
 
 class Broken(AssertionError):
-    """A promise was broken; the text says which."""
+    """An invariant was violated. The message says which."""
 
 
 class Disk:
-    """Remembers, per file, up to where it was flushed."""
+    """Tracks how much of each file has been flushed."""
 
     def __init__(self) -> None:
         self.flushed: dict[int, int] = {}
@@ -46,7 +46,7 @@ class Disk:
         self.flushed[stat.st_ino] = stat.st_size
 
     def lose_power(self, path: Path, rng: random.Random) -> None:
-        """What was not flushed is gone, or half there, or garbage."""
+        """Drop, truncate or corrupt the unflushed part of a file."""
         if not path.exists():
             return
         stat = path.stat()
@@ -63,7 +63,7 @@ class Disk:
 
 
 class WallClock:
-    """The clocks of one machine; `ahead_us` is by how much the wall clock is wrong."""
+    """The clocks of one machine. `ahead_us` is the error of the wall clock."""
 
     def __init__(self, clock: list[float]) -> None:
         self._clock = clock
@@ -129,7 +129,7 @@ class SimTransport(Transport):
 
 
 class Machine:
-    """Keeps what was applied and tells the world, which compares."""
+    """A state machine that records applied entries and checks that all replicas agree."""
 
     def __init__(self, world: World, name: str) -> None:
         self.world, self.name = world, name
@@ -173,17 +173,17 @@ class World:
         self.links = Links()
         self.transport = type("Links", (SimTransport,), {"links": self.links})
         self.wall_clocks = {name: WallClock(clock) for name in self.names}
-        # In half of the worlds clocks are wrong at times: mostly one, so that the others are right.
+        # Half of the seeds have wrong clocks at times, usually on only one node.
         self.clock_rng = random.Random(seed + 2)
-        some = 1 if self.clock_rng.random() < 0.7 else len(self.names)
-        wrong = self.clock_rng.sample(self.names, some)
+        count = 1 if self.clock_rng.random() < 0.7 else len(self.names)
+        wrong = self.clock_rng.sample(self.names, count)
         self.wrong_clocks = wrong if self.clock_rng.random() < 0.5 else []
         self.replicas: dict[str, Replica] = {}
         self.machines: dict[str, Machine] = {}
         self.agreed: dict[int, bytes] = {}
         self.acked: dict[int, bytes] = {}
         self.blocked: set[frozenset[str]] = set()
-        self.stalled: dict[str, float] = {}  # until when a replica's thread does not run
+        self.stalled: dict[str, float] = {}  # time until which each replica is paused
         self.sent = self.crashes = self.leases = self.lost_disks = 0
         for name in self.names:
             self.start(name)
@@ -212,10 +212,10 @@ class World:
             appendEntriesBatchSizeBytes=self.batch,
             commandsQueueSize=0,
         )
-        self.replicas[name].doTick(0.0)  # as in life: its snapshot is read before any message
+        self.replicas[name].doTick(0.0)  # as in production, load the snapshot before any message
 
     def crash(self, name: str, *, power: bool) -> None:
-        """Ends a replica as `kill -9` does, or as a cut of the power does."""
+        """Stop a replica as `kill -9` would, or as a power failure would."""
         self.crashes += 1
         for other in self.names:
             if other != name:
@@ -230,20 +230,20 @@ class World:
         path = self.folder / name / "raft.journal"
         if power:
             self.disks.lose_power(path, self.rng)
-            if waiting and self.rng.random() < 0.5:  # the power went in the middle of a flush
+            if waiting and self.rng.random() < 0.5:  # power failed during a flush
                 with path.open("ab") as file:
                     file.write(waiting[: self.rng.randrange(len(waiting))])
 
     def lose_disk(self, name: str) -> None:
-        """Ends a replica and empties its folder, where the others can bring all of it back.
+        """Stop a replica and erase its disk, if the others can restore all of its data.
 
-        One disk at a time, and only while every other replica holds what is committed: more is
-        more than a majority can stand for.
+        Only one disk is lost at a time, and only while every other replica has all committed
+        entries. A majority cannot tolerate more.
         """
         others = [replica for other, replica in self.replicas.items() if other != name]
         commit = max(replica.raftCommitIndex for replica in self.replicas.values())
-        whole = [r for r in others if not r.rejoining and r.journal[-1][1] >= commit > 1]
-        if len(whole) == len(self.names) - 1:
+        up_to_date = [r for r in others if not r.rejoining and r.journal[-1][1] >= commit > 1]
+        if len(up_to_date) == len(self.names) - 1:
             self.crash(name, power=False)
             shutil.rmtree(self.folder / name)
             self.lost_disks += 1
@@ -294,18 +294,18 @@ class World:
                 raise Broken(f"acknowledged entry {index} was never agreed")
 
     def true_us(self) -> Instant:
-        """The time by a clock that nobody set."""
+        """Return the true time."""
         return WallClock(self.clock).now_us()
 
     def check_majority(self) -> None:
-        """What is committed is in most logs, at every moment; a dead replica is given the doubt.
+        """Check that a majority has each committed entry. Stopped replicas count as having it.
 
-        So is one that lost its disk: what it had acknowledged before counts, and it votes for
-        nobody until it has it again.
+        So does a replica that lost its disk: its earlier acknowledgements count, and it does not
+        vote until it has caught up.
         """
         # Before its first tick a replica has not read its snapshot and knows an old commit index.
-        known = [r for r in self.replicas.values() if r.raftCommitIndex >= r.journal[0][1]]
-        replicas = [r for r in known if not r.rejoining and not r.journal.blank]
+        loaded = [r for r in self.replicas.values() if r.raftCommitIndex >= r.journal[0][1]]
+        replicas = [r for r in loaded if not r.rejoining and not r.journal.blank]
         if not replicas:
             return
         ahead = max(replicas, key=lambda r: r.raftCommitIndex)
@@ -320,7 +320,7 @@ class World:
             raise Broken(f"entry {index} is committed, but {without} replicas do not have it")
 
     def hurt(self) -> None:
-        """Perhaps one fault, perhaps an end of one."""
+        """Randomly inject or heal a fault."""
         dice = self.rng.random() / self.harshness
         a, b = self.rng.choice(self.pairs())
         if dice < 0.02:
@@ -339,7 +339,7 @@ class World:
         elif dice < 0.055 and self.replicas and self.crashing:
             self.crash(self.rng.choice(list(self.replicas)), power=self.rng.random() < 0.7)
         elif dice < 0.0575 and self.crashing:
-            for name in list(self.replicas):  # the power of the whole house
+            for name in list(self.replicas):  # power failure on all machines
                 self.crash(name, power=True)
         elif dice < 0.065 and self.replicas:
             self.rng.choice(list(self.replicas.values())).transferLeadership()
@@ -355,7 +355,7 @@ class World:
             self.start(self.rng.choice(missing))
 
     def run(self, seconds: float = 12.0, calm: float = 40.0) -> None:
-        """Hurts the group for a while, heals it, and demands that all is well."""
+        """Inject faults for a while, heal the group and check that it recovers."""
         end = self.clock[0] + seconds
         while self.clock[0] < end:
             self.hurt()
@@ -371,14 +371,14 @@ class World:
             if name not in self.replicas:
                 self.start(name)
         end = self.clock[0] + calm
-        asked = 0
+        proposals = 0
         while self.clock[0] < end:
             self.step(0.05, smooth=True)
             leaders = [n for n, r in self.replicas.items() if r.lease_ok()]
-            if leaders and asked < 3:
-                asked += 1
+            if leaders and proposals < 3:
+                proposals += 1
                 self.propose(leaders[0])
-            if asked == 3 and self.well():
+            if proposals == 3 and self.well():
                 break
         if not self.well():
             state = {n: (m.index, self.replicas[n].getStatus()) for n, m in self.machines.items()}
@@ -390,7 +390,7 @@ class World:
                 raise Broken(f"{name} lost acknowledged entries {lost}")
 
     def well(self) -> bool:
-        """True when all applied all, something of the calm was acknowledged, and one leads well."""
+        """Return whether all replicas agree, the last write succeeded and the leader is valid."""
         ends = {m.index for m in self.machines.values()}
         return (
             len(ends) == 1
@@ -399,7 +399,7 @@ class World:
         )
 
     def led_well(self) -> bool:
-        """True where one of those leads whose clocks agree, if most clocks do."""
+        """Return whether the leader's clock agrees with the majority, if there is a majority."""
         aheads = sorted(clock.ahead_us for clock in self.wall_clocks.values())
         middle = aheads[len(aheads) // 2]
         if aheads.count(middle) * 2 <= len(aheads):
@@ -414,15 +414,15 @@ class World:
 
 @contextmanager
 def simulated(seed: int, folder: Path, names: str = "") -> Iterator[World]:
-    """A world whose clock, dice and disk stand in the library's place until the end.
+    """Yield a world, with the library's clock, randomness and disk flush patched.
 
-    The seed says how many replicas there are, where `names` (a letter each) does not.
+    `names` has one letter per replica. If it is empty, the seed determines their number.
     """
     clock, disks = [1000.0], Disk()
     library: Any = pysyncobj.syncobj
     saved = library.monotonicTime, library.random, disk.flush, disk.flush_folder
     text_hash = Node.__hash__
-    # Text has another hash in each process, by which the library's sets would be in another order.
+    # String hashes differ between processes, which would change the order of the library's sets.
     Node.__hash__ = lambda node: crc32(node.id.encode())
     library.monotonicTime = lambda: clock[0]
     library.random = random.Random(seed + 1)
@@ -439,10 +439,10 @@ def simulated(seed: int, folder: Path, names: str = "") -> Iterator[World]:
 
 
 def broken_by(seed: int, folder: Path) -> str | None:
-    """What a seed breaks; None when every promise is kept."""
+    """Return the invariant violation that a seed finds, or None."""
     try:
         with simulated(seed, folder) as world:
             world.run()
-    except Exception as fault:
-        return f"{type(fault).__name__}: {fault}"
+    except Exception as error:
+        return f"{type(error).__name__}: {error}"
     return None

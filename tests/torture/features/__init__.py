@@ -1,1 +1,1 @@
-"""The torture run with workflows, limits, alerts and a worker in use together."""
+"""A torture test that uses workflows, limits, alerts and a worker together."""

@@ -43,27 +43,27 @@ def check_alerts(records: Records) -> list[Finding]:
 
 
 def _alert_kind(run: Run) -> str:
-    """The kind of alert that a row of the history must raise; empty if none."""
+    """Return the kind of alert that a history row must raise, or an empty string."""
     if run.status in ("failed", "unknown"):
         return "failed"
     return "missed" if run.status == "skipped" and run.reason.startswith("missed") else ""
 
 
 def failures(records: Records) -> list[tuple[Run, str]]:
-    """The runs that must be reported, each with its kind of alert, until the jobs were disabled."""
-    found, streaks = [], Counter[str]()
+    """Return the runs that must be reported, with their alert kind, until jobs are disabled."""
+    reportable, streaks = [], Counter[str]()
     for run in records.runs:
         if run.index > records.evidence.end_index:
             break
         if kind := _alert_kind(run):
-            found.append((run, kind))
+            reportable.append((run, kind))
         elif run.status == "success":
             streaks[run.job_name] = 0
         elif run.reason.startswith(("dependencies:", "replaced by")):
             streaks[run.job_name] += 1
             if streaks[run.job_name] >= LOST_RUNS_MAX:
-                found.append((run, "missed"))
-    return found
+                reportable.append((run, "missed"))
+    return reportable
 
 
 def _openings(records: Records) -> list[Opening]:
@@ -88,7 +88,7 @@ def _openings(records: Records) -> list[Opening]:
 
 
 def _failed_steps(records: Records) -> dict[str, set[str]]:
-    """The names of the failed steps of each workflow run, including those in sub-workflows.
+    """Return the failed steps of each workflow run by name, including sub-workflows.
 
     A workflow joins the incident of its failed step, so the message may name only that step.
     """
@@ -102,7 +102,7 @@ def _failed_steps(records: Records) -> dict[str, set[str]]:
 
 
 def _unreported_failures(records: Records, openings: list[Opening]) -> Iterator[Finding]:
-    """The operators and the job's team learn of an incident that lasts until the failure."""
+    """Check that operators and the job's team were notified of an incident for each failure."""
     namespaces = {row["id"]: row["namespace"] for row in records.rows("executions")}
     reports = defaultdict[tuple[str, str, str], list[tuple[float, float]]](list)
     for opening in openings:
@@ -140,7 +140,7 @@ def _early_resolutions(records: Records, openings: list[Opening]) -> Iterator[Fi
 
 
 def _unrecovered_failure(records: Records, job: str, opening: Opening) -> Run | None:
-    """A failure that no success has followed. A step recovers when its workflow succeeds."""
+    """Return a failure with no later success. A step recovers when its workflow succeeds."""
     failure, succeeded_us = None, 0
     for run in records.runs:
         if run.index > opening.end_index:

@@ -15,7 +15,7 @@ from tests.torture.features.workload import WORKER_LABELS
 from tests.torture.nodes import KEY, PATIENCE_S, Node
 
 ABILITY = "commands"
-"""The ability that these faults need, so that a torture without commands leaves them out."""
+"""The capability that these faults need. Torture tests without commands omit them."""
 
 
 class Worker:
@@ -84,7 +84,7 @@ class RestartWorker(KillWorker):
 
 @fault("restart-leader", ABILITY)
 class RestartLeader(Fault):
-    """SIGTERM, after which the node hands over and drains its commands."""
+    """Sends SIGTERM to the leader, which hands over and drains its commands."""
 
     holds_s = (0.5, 3.0)
 

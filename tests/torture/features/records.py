@@ -26,7 +26,7 @@ BYSTANDER = "bystander"
 """The healthy job on the host whose circuit breaker opens."""
 COMMAND_MUTEX = "disk"
 TRIGGERS = ("invoice", "digest")
-"""Both take every event. Only the requests of the first one name their event."""
+"""Both triggers match every event. Only the first one's requests include the event id."""
 
 Row = dict[str, Any]
 
@@ -57,7 +57,7 @@ class Delivery(NamedTuple):
 class Message(NamedTuple):
     """A notification as a channel received it. `news` is `opened`, `reminder` and so on.
 
-    It names only the first of its jobs; `is_abridged` says that it counts further ones.
+    It lists only its first few jobs. `is_abridged` is true if there are more.
     """
 
     at: float
@@ -160,7 +160,7 @@ def _message(line: Row) -> Message:
 
 
 def parse_command_log(text: str) -> list[Delivery]:
-    """A delivery for each `start` line of `command.sh`, which lasts until its last other line."""
+    """Return a delivery per `start` line of `command.sh`, lasting until its last line."""
     deliveries: list[Delivery] = []
     latest: dict[tuple[str, str], int] = {}
     for line in text.splitlines():

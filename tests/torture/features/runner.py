@@ -26,7 +26,7 @@ QUIET_S = (3.0, 12.0)
 DRAIN_S = 180.0
 """Once the faults are healed, every open run must end within this time."""
 BATCH_S = 12.0
-"""Longer than a trigger collects events, and than the notifier needs to send what is due."""
+"""Longer than a trigger's batching window and than the notifier's sending delay."""
 _NODE_SETTINGS = {"dispatcher": {"commands": {"modes": ["host"]}}}
 
 

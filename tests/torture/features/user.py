@@ -99,7 +99,7 @@ class User:
             self.writes.append(Write(sent, time.time(), "event", "", {"event": event_id}))
 
     def _send_pings(self) -> None:
-        """Ping the heartbeats that have become due. Their outages overlap, but end apart."""
+        """Ping the heartbeats that are due. Their outages overlap but end at different times."""
         since, self._pinged_until = self._pinged_until, int(time.time())
         probes, due = self._workload.probe_pings(), set()
         for second in range(since + 1, self._pinged_until + 1):

@@ -14,7 +14,7 @@ from tests.torture.features.records import BYSTANDER, CLEANUP, COMMAND_LOG, COMM
 Document = dict[str, Any]
 
 NAMESPACES = ("default", "team", "shell", "probes")
-"""Each has a channel of its own name. That of `default` receives all alerts."""
+"""Each namespace has a channel of the same name. The `default` one gets all alerts."""
 WORKER_LABELS = {"pool": "torture"}
 HEARTBEATS, HEARTBEAT_PERIOD_S = ("beat-0", "beat-1"), 10
 RESUMED = ("order", "nested", "payment", "broadcast")
