@@ -13,7 +13,7 @@ from typing import Final
 import numpy as np
 from numpy.typing import NDArray
 
-from analytics.models.detector import Detector, Judgement, Signal, SustainedAnomaly
+from analytics.models.detector import Detector, DetectorResult, Signal, SustainedAnomaly
 from analytics.models.formatting import format_with_unit
 from analytics.models.runs import Runs
 from engine.core.ids import JobId, finding_id
@@ -44,7 +44,7 @@ DAY_US: Final = 86_400_000_000
 
 
 def findings(
-    job_id: JobId, name: str, detector: type[Detector], runs: Runs, judged: Judgement
+    job_id: JobId, name: str, detector: type[Detector], runs: Runs, judged: DetectorResult
 ) -> Iterator[Finding]:
     """Yield the anomaly episodes of one job that are worth reporting, oldest first.
 
@@ -90,7 +90,7 @@ def _finding_for_sustained(
     name: str,
     detector: type[Detector],
     runs: Runs,
-    judged: Judgement,
+    judged: DetectorResult,
     lasting: SustainedAnomaly,
 ) -> Finding:
     last = lasting.last
@@ -128,7 +128,7 @@ def episodes(flagged: NDArray[np.bool_]) -> list[NDArray[np.int64]]:
 
 
 def _is_worth_reporting(
-    detector: type[Detector], runs: Runs, judged: Judgement, indexes: NDArray[np.int64]
+    detector: type[Detector], runs: Runs, judged: DetectorResult, indexes: NDArray[np.int64]
 ) -> bool:
     """Return whether an episode of flagged runs is more than an occasional outlier."""
     farthest = float(judged.score[indexes].max())
@@ -154,7 +154,7 @@ def _required_confirmations(runs: Runs) -> int:
     return 1 + round(math.log10(max(1.0, DAY_US / gap_us)))
 
 
-def evidence(judged: Judgement, index: int, runs: int) -> str:
+def evidence(judged: DetectorResult, index: int, runs: int) -> str:
     """Describe an anomaly: its worst value, the expected range and its number of runs."""
     value, low, high = (
         format_with_unit(float(side[index]), judged.unit)
@@ -164,7 +164,7 @@ def evidence(judged: Judgement, index: int, runs: int) -> str:
     return f"{value}, usual is {low} to {high}{suffix}"
 
 
-def _score(judged: Judgement, index: int) -> float:
+def _score(judged: DetectorResult, index: int) -> float:
     return round(min(float(judged.score[index]), 1e6), 3)
 
 

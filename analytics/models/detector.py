@@ -51,7 +51,7 @@ class SustainedAnomaly:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
-class Judgement:
+class DetectorResult:
     """A detector's expected value and anomaly score for each run.
 
     The arrays have one element per run, which is NaN if there was too little history. `value` and
@@ -75,11 +75,11 @@ class Judgement:
         """Mask of the runs that are outside the expected range."""
         return np.nan_to_num(self.score) >= 1.0
 
-    def only(self, stretch: slice) -> Judgement:
+    def only(self, stretch: slice) -> DetectorResult:
         """Return the detector's result for a slice of the runs, without the episodes."""
         return self._with(lambda column: column[stretch], None)
 
-    def spread(self, places: NDArray[np.intp], size: int) -> Judgement:
+    def spread(self, places: NDArray[np.intp], size: int) -> DetectorResult:
         """Expand a result for the runs at indexes `places` to `size` runs, filling in NaN."""
 
         def among(column: NDArray[np.float64]) -> NDArray[np.float64]:
@@ -97,8 +97,8 @@ class Judgement:
         self,
         change: Callable[[NDArray[np.float64]], NDArray[np.float64]],
         lasting: tuple[SustainedAnomaly, ...] | None,
-    ) -> Judgement:
-        return Judgement(
+    ) -> DetectorResult:
+        return DetectorResult(
             unit=self.unit,
             value=change(self.value),
             expected=change(self.expected),
@@ -122,7 +122,7 @@ class Detector(Protocol):
     runs: ClassVar[int]
     """Number of recent runs that the detector examines. Older runs have little effect."""
 
-    def judge(self, runs: Runs) -> Judgement:
+    def judge(self, runs: Runs) -> DetectorResult:
         """Score each run against the runs before it."""
 
 
@@ -135,7 +135,7 @@ detectors: Registry[type[Detector]] = Registry(
 """Registry of all anomaly detectors, by name."""
 
 
-def judge(name: str, runs: Runs) -> Judgement:
+def judge(name: str, runs: Runs) -> DetectorResult:
     """Run the named detector. Duration detectors only see the runs that succeeded."""
     detector = detectors.get(name)
     if detector.signal is not Signal.DURATION:
@@ -153,18 +153,18 @@ def lookback_runs(name: str) -> int:
     )  # third-party detectors may not set it
 
 
-def banded(
+def result_with_band(
     value: NDArray[np.float64],
     expected: NDArray[np.float64],
     half: NDArray[np.float64],
     unit: str,
-) -> Judgement:
+) -> DetectorResult:
     """Score values against an expected range of `expected` plus or minus `half`."""
     with np.errstate(invalid="ignore", divide="ignore"):
         distance = np.abs(value - expected)
         score = np.where(distance == 0, 0.0, distance / half)
     score = np.where(np.isnan(half) | np.isnan(value), np.nan, score)
-    return Judgement(
+    return DetectorResult(
         unit=unit,
         value=value,
         expected=expected,
@@ -174,9 +174,9 @@ def banded(
     )
 
 
-def from_log_scale(judgement: Judgement, value: NDArray[np.float64]) -> Judgement:
+def from_log_scale(judgement: DetectorResult, value: NDArray[np.float64]) -> DetectorResult:
     """Convert a detector result computed on log(1 + value) back to the value's own unit."""
-    return Judgement(
+    return DetectorResult(
         unit=judgement.unit,
         value=value,
         expected=np.expm1(judgement.expected),
@@ -184,3 +184,8 @@ def from_log_scale(judgement: Judgement, value: NDArray[np.float64]) -> Judgemen
         high=np.expm1(judgement.high),
         score=judgement.score,
     )
+
+
+# Names that extensions written for release 0.1.0 import.
+Judgement = DetectorResult
+banded = result_with_band

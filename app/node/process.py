@@ -12,11 +12,11 @@ from typing import Any, Final
 import structlog
 
 from app.config.load import Config
+from app.feature import features
 from app.node.datadir import check_restore_finished, lock_data_dir, set_private_umask
 from app.node.health import wait_for_writable_disk
 from app.node.logs import reopen_logs
 from app.node.memory import configure_allocator
-from app.feature import features
 from app.node.node import Node
 from app.node.ports import check_ports
 from app.node.restart import restart_process

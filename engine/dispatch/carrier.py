@@ -24,7 +24,7 @@ from engine.dispatch.egress import Route
 from engine.dispatch.http.cloudevents import message_event
 from engine.dispatch.http.headers import identity_headers
 from engine.dispatch.http.outbound import HostRefused, HttpSettings
-from engine.dispatch.looped import Looped
+from engine.dispatch.looped import AsyncDispatcher
 from engine.dispatch.reactor import Reactor
 from engine.dispatch.replies import (
     EMPTY_REPLY,
@@ -94,7 +94,7 @@ class _PoolEntry(Generic[K]):
         self.idle_since_us = 0
 
 
-class PooledDispatcher(Looped, Generic[K]):
+class PooledDispatcher(AsyncDispatcher, Generic[K]):
     """A `Dispatcher` that pools one client per server. Subclasses define how to send."""
 
     SHARES: ClassVar[bool] = True

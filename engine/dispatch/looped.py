@@ -19,7 +19,7 @@ SHUTDOWN_TIMEOUT_S: Final = 4.0
 """How long cancelled tasks have to finish when the node stops."""
 
 
-class Looped(ABC):
+class AsyncDispatcher(ABC):
     """A `Dispatcher` that runs attempts as coroutines on an event loop in its own thread."""
 
     def __init__(self, reactor: Reactor):
@@ -133,3 +133,7 @@ class Looped(ABC):
             self._ended.append(result)
             if len(self._ended) == 1:
                 self._reactor.wake()
+
+
+# Names that extensions written for release 0.1.0 import.
+Looped = AsyncDispatcher

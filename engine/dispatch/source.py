@@ -46,7 +46,7 @@ T = TypeVar("T")
 _REQUIRED_ATTRIBUTES: Final = frozenset({"specversion", "id", "source", "type"})
 
 
-class Came(NamedTuple):
+class SourceMessage(NamedTuple):
     """A message as received from a source's server.
 
     `place` is its position on the server, which identifies it if it is redelivered. `kind` is its
@@ -68,7 +68,7 @@ def truncate_body(body: bytes) -> bytes:
     return body[: EVENT_BYTES_MAX + 1]
 
 
-class Portion:
+class BatchSizer:
     """Chooses how many messages to fetch so that a batch stays within `READ_BATCH_BYTES_MAX`."""
 
     def __init__(self) -> None:
@@ -93,7 +93,7 @@ async def receive_batch(queue: asyncio.Queue[T]) -> list[T]:
     return messages
 
 
-class Wanted(NamedTuple):
+class SourceConfig(NamedTuple):
     """The server and topic that a message source reads, and the consumer name that it uses.
 
     `reader` is the name under which the server stores the read position. The first read starts at
@@ -114,7 +114,7 @@ class Source(Protocol):
     Any exception ends the reader, and a new one continues from where it stopped.
     """
 
-    async def read(self) -> Sequence[Came]:
+    async def read(self) -> Sequence[SourceMessage]:
         """Return the next messages, or an empty sequence if none arrives within `WAIT_S`."""
 
     async def settle(self) -> None:
@@ -127,7 +127,7 @@ class Source(Protocol):
         """Close the connection to the source's server."""
 
 
-SourceOpener = Callable[[Wanted], Awaitable[Source]]
+SourceOpener = Callable[[SourceConfig], Awaitable[Source]]
 """Function that connects to a message source.
 
 Raises:
@@ -139,12 +139,12 @@ sources: Final[Registry[SourceOpener]] = Registry(
 )
 
 
-def event_from_message(message: Came, protocol: str, topic: str, now: str) -> Event:
+def event_from_message(message: SourceMessage, protocol: str, topic: str, now: str) -> Event:
     """Convert a message to a CloudEvent that can always be stored.
 
     A message that is not itself a CloudEvent becomes the data of a new event.
 
-    >>> event_from_message(Came("orders/0/7", b'{"n": 1}'), "kafka", "orders", "")["data"]
+    >>> event_from_message(SourceMessage("orders/0/7", b'{"n": 1}'), "kafka", "orders", "")["data"]
     {'n': 1}
     """
     position, source = message.place or new_request_id(), f"/{protocol}/{topic}"
@@ -157,7 +157,7 @@ def event_from_message(message: Came, protocol: str, topic: str, now: str) -> Ev
     raise AssertionError("parsing a message as text cannot fail")
 
 
-def _parse_cloud_event(message: Came, binding: Binding) -> dict[str, Any]:
+def _parse_cloud_event(message: SourceMessage, binding: Binding) -> dict[str, Any]:
     """Parse a CloudEvent from a message's headers (binary mode) or body (structured mode).
 
     Raises:
@@ -182,13 +182,19 @@ def _parse_cloud_event(message: Came, binding: Binding) -> dict[str, Any]:
     return attributes
 
 
-def _parse_data(message: Came, _: Binding) -> dict[str, Any]:
+def _parse_data(message: SourceMessage, _: Binding) -> dict[str, Any]:
     kind = message.kind.partition(";")[0].strip().lower()
     parsed = data_of(kind, message.body)
     # A body without a media type may be plain text.
     return parsed if kind or "data" in parsed else _parse_text(message, _)
 
 
-def _parse_text(message: Came, _: Binding) -> dict[str, Any]:
+def _parse_text(message: SourceMessage, _: Binding) -> dict[str, Any]:
     """Treat a message as plain text, for when it wrongly claims to be JSON or an event."""
     return data_of("text/plain", message.body)
+
+
+# Names that extensions written for release 0.1.0 import.
+Came = SourceMessage
+Portion = BatchSizer
+Wanted = SourceConfig

@@ -16,7 +16,7 @@ from engine.model.finding import Finding, FindingState
 from tests.kit.runs import noise
 
 
-def found(runs: Runs, name: str = "duration_outlier") -> list[Finding]:
+def detect_anomalies(runs: Runs, name: str = "duration_outlier") -> list[Finding]:
     detector = detectors.get(name)
     return list(findings("job_1", name, detector, runs, detector().judge(runs)))
 
@@ -24,7 +24,7 @@ def found(runs: Runs, name: str = "duration_outlier") -> list[Finding]:
 def test_nearby_flags_form_one_episode_that_names_its_worst_run() -> None:
     runs = noise(1, 400)
     runs.duration_ms[[300, 303, 306]] *= [6, 20, 6]
-    (anomaly,) = found(runs)
+    (anomaly,) = detect_anomalies(runs)
     assert anomaly.runs == 3
     assert anomaly.execution_id == "exe_303"
     assert anomaly.first_us == runs.at_us[300]
@@ -35,15 +35,15 @@ def test_nearby_flags_form_one_episode_that_names_its_worst_run() -> None:
 def test_distant_flags_form_separate_episodes() -> None:
     runs = noise(1, 400)
     runs.duration_ms[[300, 302 + EPISODE_GAP_RUNS]] *= 20
-    assert len({anomaly.id for anomaly in found(runs)}) == 2
+    assert len({anomaly.id for anomaly in detect_anomalies(runs)}) == 2
 
 
 def test_the_same_episode_seen_later_has_the_same_id() -> None:
     runs = noise(1, 400)
     runs.duration_ms[[390, 395]] *= 20
-    (later,) = found(runs)
+    (later,) = detect_anomalies(runs)
     runs.duration_ms[395] /= 20
-    (earlier,) = found(runs)
+    (earlier,) = detect_anomalies(runs)
     assert earlier.id == later.id
     assert earlier.runs < later.runs
 
@@ -51,10 +51,10 @@ def test_the_same_episode_seen_later_has_the_same_id() -> None:
 def test_episode_resolves_after_enough_normal_runs() -> None:
     runs = noise(1, 400)
     runs.duration_ms[400 - RUNS_TO_RESOLVE] *= 20
-    assert found(runs)[0].state is FindingState.OPEN
+    assert detect_anomalies(runs)[0].state is FindingState.OPEN
     runs = noise(1, 400)
     runs.duration_ms[399 - RUNS_TO_RESOLVE] *= 20
-    (anomaly,) = found(runs)
+    (anomaly,) = detect_anomalies(runs)
     assert (anomaly.state, anomaly.by) == (FindingState.RESOLVED, "analyst")
 
 
@@ -99,7 +99,7 @@ def test_anomaly_values_are_finite() -> None:
     runs = noise(1, 60)
     runs.duration_ms[:] = 0.0
     runs.duration_ms[50] = 1e12
-    for anomaly in found(runs, "duration_spike"):
+    for anomaly in detect_anomalies(runs, "duration_spike"):
         assert np.isfinite([anomaly.score, anomaly.value, anomaly.low, anomaly.high]).all()
 
 

@@ -23,7 +23,7 @@ def paused(number: int, minutes: int) -> Runs:
     return runs.only((runs.at_us < BEGIN) | (runs.at_us >= END))
 
 
-def told(numbers: range, known: list[Finding]) -> list[Finding]:
+def detect_shared_gaps(numbers: range, known: list[Finding]) -> list[Finding]:
     alone = [
         anomaly
         for number in numbers
@@ -35,7 +35,7 @@ def told(numbers: range, known: list[Finding]) -> list[Finding]:
 
 
 def test_gap_shared_by_eleven_jobs_is_one_anomaly() -> None:
-    (anomaly,) = told(range(11), [])
+    (anomaly,) = detect_shared_gaps(range(11), [])
     assert anomaly.detector == "shared_gap"
     assert anomaly.value == 11.0
     assert anomaly.evidence.startswith("11 jobs missed their runs for 8.")
@@ -44,13 +44,13 @@ def test_gap_shared_by_eleven_jobs_is_one_anomaly() -> None:
 
 
 def test_jobs_analyzed_later_join_the_shared_gap() -> None:
-    (alone,) = told(range(1), [])
+    (alone,) = detect_shared_gaps(range(1), [])
     assert alone.detector == "cadence"
     alone = replace(alone, state=FindingState.OPEN)
-    shared, ended = told(range(1, 4), [alone])
+    shared, ended = detect_shared_gaps(range(1, 4), [alone])
     assert (shared.detector, shared.value) == ("shared_gap", 4.0)
     assert (ended.id, ended.state) == (alone.id, FindingState.RESOLVED)
-    grown, *_ = told(range(4, 8), [shared, ended])
+    grown, *_ = detect_shared_gaps(range(4, 8), [shared, ended])
     assert (grown.id, grown.job_id) == (shared.id, shared.job_id)
 
 

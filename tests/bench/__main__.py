@@ -12,28 +12,28 @@ import sys
 from collections.abc import Callable, Iterator
 from itertools import chain
 
-from tests.bench.add import adding
-from tests.bench.airflow import beside_airflow, program
+from tests.bench.add import batch_creation
+from tests.bench.airflow import airflow_executable, compare_with_airflow
 from tests.bench.anomalies import anomalies
 from tests.bench.brokers import messages
-from tests.bench.burst import burst, judged
+from tests.bench.burst import burst, policy_overhead
 from tests.bench.canaries import canaries
 from tests.bench.capacity import capacity
 from tests.bench.claims import claims
+from tests.bench.cold_storage import cold_storage_queries
 from tests.bench.cron import next_fires
 from tests.bench.demo import demo
-from tests.bench.depots import depots
 from tests.bench.dispatch import dispatch
 from tests.bench.events import events
-from tests.bench.exporting import exporting
 from tests.bench.failover import failover
 from tests.bench.forecasts import forecasts
-from tests.bench.gitops import synced
+from tests.bench.gitops import gitops_sync
 from tests.bench.growth import growth
 from tests.bench.guards import guards
 from tests.bench.history import history
 from tests.bench.memory import memory, peer
-from tests.bench.peers import beside_peers, harness
+from tests.bench.notifications import notification_latency
+from tests.bench.peers import compare_with_peers, harness
 from tests.bench.plugin_examples import plugin_examples
 from tests.bench.plugins import plugins
 from tests.bench.reads import reads
@@ -44,7 +44,7 @@ from tests.bench.shares import shares
 from tests.bench.sources import sources
 from tests.bench.start import start
 from tests.bench.table import Row
-from tests.bench.told import told
+from tests.bench.trace_export import trace_export_overhead
 from tests.bench.traces import traces
 from tests.bench.webhooks import webhooks
 from tests.bench.workers import workers
@@ -58,28 +58,30 @@ BENCHES: dict[str, Callable[[bool], Iterator[Row]]] = {
     "brokers": lambda quick: messages(2_000, is_quick=True) if quick else messages(10_000),
     "burst-1000": lambda _quick: burst(1_000),
     "burst-10000": lambda _quick: burst(10_000),
-    "policies": lambda quick: judged(10_000, 1 if quick else 5),
+    "policies": lambda quick: policy_overhead(10_000, 1 if quick else 5),
     "shares": lambda quick: shares(2_000, 1) if quick else shares(10_000, 5),
     "workflows": lambda quick: workflows(50, 500) if quick else workflows(1_000, 10_000),
     "airflow": lambda quick: (
-        beside_airflow(50, 500, 5, 10) if quick else beside_airflow(1_000, 10_000, 50, 100)
+        compare_with_airflow(50, 500, 5, 10)
+        if quick
+        else compare_with_airflow(1_000, 10_000, 50, 100)
     ),
     "guards": lambda quick: guards(300, 5, 1) if quick else guards(1_000, 4, 5),
     "anomalies": lambda _quick: anomalies(),
     "capacity": lambda _quick: capacity(),
     "canaries": lambda quick: canaries(20 if quick else 300),
     "demo": lambda _quick: demo(),
-    "depots": lambda quick: depots(1_000_000 if quick else 100_000_000),
+    "depots": lambda quick: cold_storage_queries(1_000_000 if quick else 100_000_000),
     "forecasts": lambda _quick: forecasts(),
     "traces": lambda _quick: traces(),
-    "exporting": lambda quick: exporting(1 if quick else 3),
+    "exporting": lambda quick: trace_export_overhead(1 if quick else 3),
     "replay": lambda quick: replay(200, 10) if quick else replay(),
     "start": lambda _quick: start(),
     "events": lambda quick: events(1_000, 5, 500) if quick else events(10_000, 60, 10_000),
     "sources": lambda quick: sources(2_000 if quick else 30_000),
     "failover": lambda _quick: failover(),
-    "gitops": lambda quick: synced(1_000 if quick else 10_000),
-    "add": lambda quick: adding(1) if quick else adding(1, 3),
+    "gitops": lambda quick: gitops_sync(1_000 if quick else 10_000),
+    "add": lambda quick: batch_creation(1) if quick else batch_creation(1, 3),
     "plugin-examples": lambda _quick: plugin_examples(),
     "plugins": lambda quick: plugins(100, 2_000) if quick else plugins(1_000, 20_000),
     "reads": lambda _quick: reads(),
@@ -88,10 +90,12 @@ BENCHES: dict[str, Callable[[bool], Iterator[Row]]] = {
     "growth": lambda _quick: growth((100, 1_000, 10_000, 100_000, 1_000_000)),
     "scale": lambda _quick: scale(),
     "search": lambda quick: search(10_000 if quick else 100_000),
-    "told": lambda quick: told(1_000, 100) if quick else told(100_000, 1_000),
+    "told": lambda quick: (
+        notification_latency(1_000, 100) if quick else notification_latency(100_000, 1_000)
+    ),
     "webhooks": lambda quick: webhooks(1_000 if quick else 10_000),
     "workers": lambda quick: workers(300, 300, 10) if quick else workers(1_000, 1_000, 60),
-    "peers": lambda quick: beside_peers(1 if quick else 3),
+    "peers": lambda quick: compare_with_peers(1 if quick else 3),
 }
 SLOW = {
     "airflow",
@@ -133,7 +137,7 @@ def main(arguments: list[str]) -> int:
     options = parser.parse_args(arguments)
     if unknown := [name for name in options.names if name not in BENCHES]:
         parser.error(f"unknown: {', '.join(unknown)}; known: {', '.join(BENCHES)}")
-    unavailable = {"peers": harness() is None, "airflow": program() is None}
+    unavailable = {"peers": harness() is None, "airflow": airflow_executable() is None}
     able = [name for name in BENCHES if not unavailable.get(name)]
     names = options.names or [n for n in able if not (options.quick and n in SLOW)]
     sys.stdout.write("| what | figure | command |\n| --- | ---: | --- |\n")

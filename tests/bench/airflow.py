@@ -23,7 +23,7 @@ from tests.bench.table import Row
 from tests.bench.workflows import run_workflow
 from tests.kit.cluster import cluster, free_ports, wait_for
 
-PATIENCE_S: Final = 900
+TIMEOUT_S: Final = 900
 _SETTINGS: Final = {
     "AIRFLOW__CORE__LOAD_EXAMPLES": "False",
     "AIRFLOW__CORE__PARALLELISM": "8",  # more processes would only compete for two cores
@@ -55,19 +55,19 @@ with DAG("bench", **how):
 """
 
 
-def program() -> str | None:
+def airflow_executable() -> str | None:
     """Return the path of the Airflow executable, or None if it is not configured."""
     return os.environ.get("CHRONOS_AIRFLOW")
 
 
-def beside_airflow(steps: int, items: int, peer_steps: int, peer_items: int) -> Iterator[Row]:
+def compare_with_airflow(steps: int, items: int, peer_steps: int, peer_items: int) -> Iterator[Row]:
     """Measure Chronos and then Airflow, which gets fewer steps because it is slower."""
     with Sink() as sink:
         chronos_s = _chronos(sink, steps, items)
         with _airflow(sink, peer_steps, peer_items) as run:
             since = sink.count()
             run("bench", peer_steps + peer_items)
-            airflow_s = _seen(sink, since, peer_steps, peer_items)
+            airflow_s = _step_times(sink, since, peer_steps, peer_items)
     name = f"from one step to the next, in chains of {steps:,} and {peer_steps:,}"
     yield Row(f"{name}: Chronos; Airflow", _figure(chronos_s[0], airflow_s[0]))
     name = f"an entry of a list, of {items:,} and {peer_items:,}"
@@ -89,10 +89,10 @@ def _chronos(sink: Sink, steps: int, items: int) -> tuple[float, float]:
         chain = dict.fromkeys(names, http), [f"{a} -> {b}" for a, b in pairwise(names)]
         run_workflow(node, "chain", *chain)
         run_workflow(node, "wide", {"many": many, "spread": spread}, ["many -> spread"])
-    return _seen(sink, 0, steps, items)
+    return _step_times(sink, 0, steps, items)
 
 
-def _seen(sink: Sink, since: int, steps: int, items: int) -> tuple[float, float]:
+def _step_times(sink: Sink, since: int, steps: int, items: int) -> tuple[float, float]:
     """Return the seconds per chain step and per list item, from arrivals at the sink."""
     moments = [arrived for arrived, _ in sink.arrivals()][since:]
     assert len(moments) == steps + items
@@ -103,7 +103,7 @@ def _seen(sink: Sink, since: int, steps: int, items: int) -> tuple[float, float]
 @contextmanager
 def _airflow(sink: Sink, steps: int, items: int) -> Iterator[Callable[[str, int], None]]:
     """Start and warm up Airflow; yield a function that runs a DAG and awaits its POSTs."""
-    command = program()
+    command = airflow_executable()
     assert command is not None, "set CHRONOS_AIRFLOW to the program airflow"
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
         ports = dict(zip(("api", "logs", "triggerer"), free_ports(3), strict=True))
@@ -133,7 +133,7 @@ def _airflow(sink: Sink, steps: int, items: int) -> Iterator[Callable[[str, int]
             since = sink.count()
             done = call("dags", "trigger", name)
             assert not done.returncode, done.stderr
-            wait_for(lambda: sink.count() - since >= posts, PATIENCE_S, f"the end of {name}")
+            wait_for(lambda: sink.count() - since >= posts, TIMEOUT_S, f"the end of {name}")
 
         with Path(folder, "log").open("wb") as log:
             process = subprocess.Popen(

@@ -26,7 +26,7 @@ from tests.bench.table import Row
 from tests.kit.cluster import Node, cluster, wait_for
 from tests.kit.servers import BODY, PASSWORD, SECRET, Broker, brokers
 
-AT_ONCE: Final = 256
+IN_FLIGHT: Final = 256
 ROUNDS: Final = 5
 DOWN_S: Final = 1.0
 RETRIES: Final = {"max_attempts": 100, "initial_interval": "500ms", "max_interval": "2s"}
@@ -40,8 +40,8 @@ def messages(count: int, *, is_quick: bool = False) -> Iterator[Row]:
             broker.start()
             try:
                 if not is_quick:
-                    yield from _by_a_node(broker, Path(folder), count)
-                yield from _alone(broker, count)
+                    yield from _through_node(broker, Path(folder), count)
+                yield from _dispatch_only(broker, count)
             finally:
                 broker.stop()
 
@@ -55,12 +55,12 @@ def _job(broker: Broker, name: str, **more: Any) -> dict[str, Any]:
 # ---- Through a node, including the scheduler, log and history ----
 
 
-def _by_a_node(broker: Broker, folder: Path, count: int) -> Iterator[Row]:
+def _through_node(broker: Broker, folder: Path, count: int) -> Iterator[Row]:
     with cluster(folder, 1) as nodes:
         (node,) = nodes.nodes
         node.request("POST", "/api/v1/secrets", json={"name": SECRET, "value": PASSWORD})
         yield _burst(node, broker, count)
-        yield _proof(node, broker, count)
+        yield _crash_test(node, broker, count)
 
 
 def _burst(node: Node, broker: Broker, count: int) -> Row:
@@ -77,11 +77,11 @@ def _burst(node: Node, broker: Broker, count: int) -> Row:
     )
 
 
-def _proof(node: Node, broker: Broker, count: int) -> Row:
+def _crash_test(node: Node, broker: Broker, count: int) -> Row:
     """Send `count` more messages, killing the broker at one and two thirds of them."""
     before = broker.count()
     _add(node, broker, "proof", count)
-    killed = [_killed(broker, before + count * part // 3) - before for part in (1, 2)]
+    killed = [_kill_and_restart(broker, before + count * part // 3) - before for part in (1, 2)]
     wait_for(lambda: _succeeded(node) == 2 * count, what="all runs succeed")
     runs, stored_ids = {run["id"] for run in node.executions()}, broker.kept()
     lost, doubled = len(runs - set(stored_ids)), len(set(stored_ids) - runs)
@@ -104,7 +104,7 @@ def _add(node: Node, broker: Broker, name: str, count: int) -> int:
     return due
 
 
-def _killed(broker: Broker, stored: int) -> int:
+def _kill_and_restart(broker: Broker, stored: int) -> int:
     """Kill the broker once it has `stored` messages, restart it, and return its count."""
     while (count := broker.count()) < stored:
         time.sleep(0.005)
@@ -129,11 +129,11 @@ class _Cost(NamedTuple):
     cpu: float
 
 
-def _alone(broker: Broker, count: int) -> Iterator[Row]:
+def _dispatch_only(broker: Broker, count: int) -> Iterator[Row]:
     """Compare medians of alternating rounds. Both send the same headers and bodies."""
     results: list[AttemptResult] = []
     worker = Worker(
-        limits=WorkerLimits(in_flight_max=AT_ONCE),
+        limits=WorkerLimits(in_flight_max=IN_FLIGHT),
         clock=SystemClock(),
         may_send=lambda: True,
         on_results=results.extend,
@@ -151,19 +151,19 @@ def _alone(broker: Broker, count: int) -> Iterator[Row]:
     worker.start()
     try:
         for fire in range(ROUNDS + 1):
-            worker_cost = _cost(send, _of_another_fire(attempts, 2 * fire))
+            worker_cost = _cost(send, _with_new_run_ids(attempts, 2 * fire))
             assert all(r.outcome is AttemptOutcome.SUCCESS for r in results), results[0].error
             headers = [
-                identity_headers(attempt) for attempt in _of_another_fire(attempts, 2 * fire + 1)
+                identity_headers(attempt) for attempt in _with_new_run_ids(attempts, 2 * fire + 1)
             ]
-            rounds.append((worker_cost, _cost(broker.publish, headers, AT_ONCE)))
+            rounds.append((worker_cost, _cost(broker.publish, headers, IN_FLIGHT)))
     finally:
         worker.stop(0)
     # Skip the first round, which includes connecting.
     worker_cost, bare = (
         _Cost(*map(median, zip(*costs, strict=True))) for costs in zip(*rounds[1:], strict=True)
     )
-    to = f"dispatch alone to {broker.protocol}, {AT_ONCE} under way"
+    to = f"dispatch alone to {broker.protocol}, {IN_FLIGHT} under way"
     rate = f"{count / worker_cost.took:,.0f}; {bare.took / worker_cost.took:.2f}x"
     yield Row(f"{to}: messages a second; against its bare library", rate)
     cpu = f"{worker_cost.cpu / count * 1e6:,.0f} us; {worker_cost.cpu / bare.cpu:.1f}x"
@@ -176,7 +176,7 @@ def _cost(do: Callable[..., object], *args: object) -> _Cost:
     return _Cost(time.monotonic() - begun, time.process_time() - cpu)
 
 
-def _of_another_fire(attempts: list[Request], fire: int) -> list[Request]:
+def _with_new_run_ids(attempts: list[Request], fire: int) -> list[Request]:
     """Return the same attempts with run IDs that no broker has seen."""
     runs = [
         structs.replace(attempt.execution, id=execution_id(attempt.job.id, fire, 1))

@@ -16,7 +16,7 @@ from tests.bench.table import Row
 from tests.kit.cluster import Cluster, Node
 
 ARRIVALS_S = 45.0
-AGAIN_S = 0.5  # how long to wait for duplicate deliveries
+DUPLICATE_WAIT_S = 0.5  # how long to wait for duplicate deliveries
 RULES = 100
 
 
@@ -57,7 +57,7 @@ def _add(node: Node, url: str, count: int, due: int) -> float:
     return time.monotonic() - begun
 
 
-def _rule(node: Node, count: int) -> None:
+def _add_policy(node: Node, count: int) -> None:
     """Add a policy of `count` rules that are checked before each run and always pass."""
     rules = [
         {"condition": {"field": "webhook.url", "operator": "not_contains", "value": f"/old/{k}"}}
@@ -74,7 +74,7 @@ def _burst(count: int, rules: int = 0) -> Burst:
         try:
             cluster.start()
             if rules:
-                _rule(node, rules)
+                _add_policy(node, rules)
             due = int(time.time()) + 5 + count // 1500
             added = _add(node, sink.url, count, due)
             time.sleep(max(0.0, due - 0.5 - time.time()))
@@ -82,7 +82,7 @@ def _burst(count: int, rules: int = 0) -> Burst:
             end = due + ARRIVALS_S
             while sink.count() < count and time.time() < end:
                 time.sleep(0.05)
-            time.sleep(AGAIN_S)
+            time.sleep(DUPLICATE_WAIT_S)
             cpu = cpu_s(node) - cpu
             arrivals = sink.arrivals()
         finally:
@@ -105,7 +105,7 @@ def burst(count: int) -> Iterator[Row]:
     yield Row(f"{name}: added by one batch", f"{result.added_s:.2f} s")
 
 
-def judged(count: int, rounds: int) -> Iterator[Row]:
+def policy_overhead(count: int, rounds: int) -> Iterator[Row]:
     """Compare medians of alternating rounds without and with execution policy rules."""
     pairs = [(_burst(count), _burst(count, RULES)) for _ in range(rounds)]
     for metric, numbers in (

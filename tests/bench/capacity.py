@@ -34,7 +34,7 @@ def capacity() -> Iterator[Row]:
     """Report worker-hours and late runs of both strategies for each trace."""
     for name, past in traces():
         before = process_time()
-        results = compared(past)
+        results = compare_strategies(past)
         took = process_time() - before
         figure = " / ".join(
             f"{result.worker_hours:,.0f} h, {result.late:.1%} late, {result.wait_mean_s:.0f} s"
@@ -46,7 +46,7 @@ def capacity() -> Iterator[Row]:
         yield Row(f"capacity, {name}: CPU time of the back-test", f"{took:.1f} s")
 
 
-def compared(past: PastRuns) -> dict[Strategy, SimulationResult]:
+def compare_strategies(past: PastRuns) -> dict[Strategy, SimulationResult]:
     """Return each strategy's result, combined over all days."""
     days = [*backtest(past, DAYS, dict.fromkeys(COMPARED, Bounds()), WAIT_S)]
     return {
@@ -77,7 +77,7 @@ def azure_jobs() -> PastRuns:
     return PastRuns(job=nobody, due_s=due, took_s=took, is_known=nobody == 0)
 
 
-def hourly_jobs(series: nab.Labelled) -> PastRuns:
+def hourly_jobs(series: nab.LabelledSeries) -> PastRuns:
     """Return hourly runs whose duration follows the series' load in the previous hour."""
     hour = series.at_us // (HOUR_S * 1_000_000)
     first = int(hour.min())

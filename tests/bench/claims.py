@@ -25,14 +25,14 @@ from tests.kit.jobs import SECOND, new_job
 
 FIRES = 500
 IN_FLIGHT = 2
-ANSWER_S = 10.0
+TIMEOUT_S = 10.0
 
 
-def _say(reason: str) -> None:
+def _report_fatal(reason: str) -> None:
     sys.stderr.write(f"a node stopped by itself: {reason}\n")
 
 
-class Answer:
+class ProposalResult:
     """Pending result of one proposal."""
 
     def __init__(self) -> None:
@@ -45,7 +45,7 @@ class Answer:
 
     def accepted(self) -> Accepted:
         """Wait for acceptance. Raise AssertionError on rejection, failure or timeout."""
-        assert self._arrived.wait(ANSWER_S), f"no answer within {ANSWER_S} s"
+        assert self._arrived.wait(TIMEOUT_S), f"no answer within {TIMEOUT_S} s"
         assert isinstance(self._result, Accepted), self._result
         return self._result
 
@@ -60,12 +60,12 @@ class Member:
         )
         cluster_time = ClusterTime(SystemClock(), address, peers)
         self.raft = RaftNode(
-            config, self.replica, cluster_time, on_role=lambda _role: None, on_fatal=_say
+            config, self.replica, cluster_time, on_role=lambda _role: None, on_fatal=_report_fatal
         )
         self.raft.start()
 
-    def propose(self, command: Command) -> Answer:
-        pending = Answer()
+    def propose(self, command: Command) -> ProposalResult:
+        pending = ProposalResult()
         entry = Entry(at=1, actor="bench", request_id="", command=command)
         self.raft.propose(encode(entry), pending.settle)
         return pending
@@ -77,7 +77,7 @@ def _commit(leader: Member, seconds: float) -> float:
     leader.propose(CreateJobs(jobs=tuple(jobs))).accepted()
     leader.propose(ClaimLeadership(node="bench", nonce="1")).accepted()
     epoch, fire_us, total = leader.replica.view.epoch, SECOND, 0
-    flight: deque[Answer] = deque()
+    flight: deque[ProposalResult] = deque()
     begun = time.monotonic()
     while flight or time.monotonic() - begun < seconds:
         if time.monotonic() - begun < seconds:

@@ -22,7 +22,7 @@ STEPS = 200
 Next = Callable[[], object]
 
 
-def _ours(text: str, start: datetime) -> Next:
+def _chronos(text: str, start: datetime) -> Next:
     schedule, fire_us = parse_schedule(text, ZONE), int(start.timestamp()) * SECOND
 
     def step() -> int:
@@ -62,7 +62,7 @@ def _rate(engine: Callable[[str, datetime], Next], start: datetime) -> float:
     return median(rates[1:])
 
 
-def _agree(start: datetime) -> None:
+def _check_agreement(start: datetime) -> None:
     """Check that Chronos and cronsim compute the same fire times."""
     for text in EXPRESSIONS:
         schedule, fire_us = parse_schedule(text, ZONE), int(start.timestamp()) * SECOND
@@ -77,8 +77,8 @@ def _agree(start: datetime) -> None:
 def next_fires() -> Iterator[Row]:
     """Check the results, then time all three on the same expressions, zone and steps."""
     start = datetime(2026, 3, 1, tzinfo=ZoneInfo(ZONE))  # both DST changes lie ahead
-    _agree(start)
-    chronos_rate = _rate(_ours, start)
+    _check_agreement(start)
+    chronos_rate = _rate(_chronos, start)
     name = f"next fire times in {ZONE}"
     yield Row(f"{name}: ratio to croniter", f"{chronos_rate / _rate(_croniter, start):.0f}x")
     yield Row(f"{name}: ratio to cronsim", f"{chronos_rate / _rate(_cronsim, start):.0f}x")

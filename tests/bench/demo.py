@@ -15,7 +15,7 @@ from engine.model.jobs.job import RetryPolicy
 from engine.timing.parse import Timing
 from tests.bench.table import Row
 from tests.kit.demo import demo_failures, demo_runs, planned
-from tests.kit.past import past_of_demo
+from tests.kit.past import demo_job_runs
 from tests.kit.runs import noise
 
 END: Final = 20_783 * DAY_US
@@ -36,7 +36,7 @@ def demo() -> Iterator[Row]:
 
 def _best_hour() -> Row:
     job = facts.BEST_HOUR
-    advice = advise(past_of_demo(job.name, END), Timing(text=job.schedule), RetryPolicy())
+    advice = advise(demo_job_runs(job.name, END), Timing(text=job.schedule), RetryPolicy())
     best, worst = advice.slots[0].hour, advice.slots[-1].hour
     dropped = ", ".join(f"{hour:02}:00" for hour in advice.schedule.dropped)
     return Row(
@@ -60,9 +60,9 @@ def _drift() -> Row:
     first = next(
         day
         for day in range(facts.DRIFT_FROM_DAY, facts.DAYS)
-        if "lasting_change" in _told(name, END - (facts.DAYS - day) * DAY_US)
+        if "lasting_change" in _triggered_detectors(name, END - (facts.DAYS - day) * DAY_US)
     )
-    detectors = ", ".join(sorted(_told(name, END)))
+    detectors = ", ".join(sorted(_triggered_detectors(name, END)))
     return Row(
         f"`{name}`: found at the end; first told on day, of a drift from day "
         f"{facts.DRIFT_FROM_DAY}",
@@ -70,7 +70,7 @@ def _drift() -> Row:
     )
 
 
-def _told(name: str, now_us: int) -> set[str]:
+def _triggered_detectors(name: str, now_us: int) -> set[str]:
     runs = demo_runs(name, END, now_us)
     return {anomaly.detector for anomaly in watch(name, runs, now_us)}
 
@@ -88,7 +88,7 @@ def _dependency() -> Row:
 def _weekend() -> Row:
     job = facts.WEEKEND
     insights = advise(
-        past_of_demo(job.name, END), Timing(text=job.schedule), RetryPolicy()
+        demo_job_runs(job.name, END), Timing(text=job.schedule), RetryPolicy()
     ).insights
     insight = next((text for text in insights if "Saturdays" in text), "not told")
     return Row(f"`{job.name}`: told of its weekends", insight)
@@ -99,7 +99,7 @@ def _noise_of_the_demo() -> Row:
     runs = sum(len(demo_runs(job.name, END)) for job in facts.NOISE)
     claims = sum(
         advise(
-            past_of_demo(job.name, END), Timing(text=job.schedule), RetryPolicy()
+            demo_job_runs(job.name, END), Timing(text=job.schedule), RetryPolicy()
         ).schedule.schedule
         is not None
         for job in facts.NOISE

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from tests.bench.table import Row
-from tests.cluster.events_at_work import Counting, counting, listen, send
+from tests.cluster.event_load import CountingTarget, counting_target, create_triggers, send
 from tests.kit.cluster import Cluster, Node, cluster, wait_for
 
 
@@ -17,21 +17,21 @@ def events(rate: int, seconds: float, runs: int) -> Iterator[Row]:
     """Send `rate` mostly batched events per second, then `runs` that each start a run."""
     with (
         tempfile.TemporaryDirectory() as folder,
-        counting() as sink,
+        counting_target() as sink,
         cluster(Path(folder), 3) as nodes,
     ):
-        listen(nodes, sink.url)
+        create_triggers(nodes, sink.url)
         yield from _mixed(nodes, sink, rate, seconds)
     with (
         tempfile.TemporaryDirectory() as folder,
-        counting() as sink,
+        counting_target() as sink,
         cluster(Path(folder), 3) as nodes,
     ):
-        listen(nodes, sink.url)
-        yield _alone(nodes, sink, runs)
+        create_triggers(nodes, sink.url)
+        yield _one_run_per_event(nodes, sink, runs)
 
 
-def _mixed(nodes: Cluster, sink: Counting, rate: int, seconds: float) -> Iterator[Row]:
+def _mixed(nodes: Cluster, sink: CountingTarget, rate: int, seconds: float) -> Iterator[Row]:
     killing = threading.Timer(seconds / 2, lambda: nodes.leader().kill())
     killing.start()
     sent = send(nodes, rate, seconds)
@@ -49,10 +49,10 @@ def _mixed(nodes: Cluster, sink: Counting, rate: int, seconds: float) -> Iterato
         f"{name}: taken after, p50 / p99 / longest",
         f"{half * 1e3:.0f} / {most * 1e3:.0f} / {sent.waits[-1] * 1e3:.0f} ms",
     )
-    yield Row(f"{name}: memory of a node at most", f"{max(map(_most, nodes.up()))} MiB")
+    yield Row(f"{name}: memory of a node at most", f"{max(map(_peak_memory_mib, nodes.up()))} MiB")
 
 
-def _alone(nodes: Cluster, sink: Counting, runs: int) -> Row:
+def _one_run_per_event(nodes: Cluster, sink: CountingTarget, runs: int) -> Row:
     begun = time.monotonic()
     sent = send(nodes, runs, 1, ("paid",))
     wait_for(lambda: len(sink.runs) >= runs, 120, "all runs")
@@ -63,7 +63,7 @@ def _alone(nodes: Cluster, sink: Counting, runs: int) -> Row:
     )
 
 
-def _most(node: Node) -> int:
+def _peak_memory_mib(node: Node) -> int:
     """Return the peak resident memory of a node's process, in MiB."""
     status = Path(f"/proc/{node.pid}/status").read_text()
     return int(status.partition("VmHWM:")[2].split()[0]) >> 10

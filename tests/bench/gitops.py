@@ -12,20 +12,20 @@ from statistics import median
 from typing import Final
 
 from tests.bench.table import Row
-from tests.integration.test_repositories import keeping
+from tests.integration.test_repositories import synced_repository
 from tests.kit.cluster import cluster, wait_for
 from tests.kit.git_server import TOKEN, USER, git_server
 from tests.kit.repositories import job
 
-A_FILE: Final = 100
-LOOKS: Final = 5
+JOBS_PER_FILE: Final = 100
+IDLE_SYNCS: Final = 5
 
 
-def synced(jobs: int) -> Iterator[Row]:
+def gitops_sync(jobs: int) -> Iterator[Row]:
     """Sync from a real Git repository served over HTTP on loopback."""
     files = {
-        f"{first}.yaml": "---\n".join(job(f"j{n}") for n in range(first, first + A_FILE))
-        for first in range(0, jobs, A_FILE)
+        f"{first}.yaml": "---\n".join(job(f"j{n}") for n in range(first, first + JOBS_PER_FILE))
+        for first in range(0, jobs, JOBS_PER_FILE)
     }
     with ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
@@ -46,11 +46,11 @@ def synced(jobs: int) -> Iterator[Row]:
 
 async def _idle(files: dict[str, str]) -> float:
     with tempfile.TemporaryDirectory() as folder:
-        async with keeping(Path(folder)) as (forge, keeper):
+        async with synced_repository(Path(folder)) as (forge, keeper):
             forge.commit(files)
             await keeper.look()
             times = []
-            for _ in range(LOOKS):
+            for _ in range(IDLE_SYNCS):
                 began = time.monotonic()
                 await keeper.syncing.look(keeper.resource, is_forced=False)
                 times.append(time.monotonic() - began)

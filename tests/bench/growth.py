@@ -13,8 +13,8 @@ from pathlib import Path
 from statistics import quantiles
 from typing import Final
 
-from tests.bench.load import add, cpu_s, dormant, each_second, quiet, rss
-from tests.bench.plot import Panel, plotted
+from tests.bench.load import add, cpu_s, dormant, each_second, rss, wait_until_idle
+from tests.bench.plot import Panel, render_svg
 from tests.bench.sink import Sink
 from tests.bench.table import Row
 from tests.kit.cluster import ROOT, cluster
@@ -37,7 +37,7 @@ def growth(sizes: Sequence[int]) -> Iterator[Row]:
         for size in sizes:
             add(node, job_count, size - job_count, job)
             job_count = size
-            quiet(node, under=0.25)
+            wait_until_idle(node, under=0.25)
             begun, used = time.time(), cpu_s(node)
             time.sleep(SPAN_S)
             used = cpu_s(node) - used
@@ -59,4 +59,4 @@ def growth(sizes: Sequence[int]) -> Iterator[Row]:
                     Panel("Resident memory", "MiB", [memory]),
                     Panel("Processor time per 1,000 fires", "s", [cpu]),
                 ]
-                PLOT.write_text(plotted("jobs held", sizes[: len(cpu)], panels))
+                PLOT.write_text(render_svg("jobs held", sizes[: len(cpu)], panels))

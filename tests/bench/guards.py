@@ -10,14 +10,14 @@ from statistics import median, quantiles
 
 import httpx
 
-from tests.bench.sink import DOWN, WELL, Sink
+from tests.bench.sink import DOWN, HEALTHY, Sink
 from tests.bench.table import Row
 from tests.kit.cluster import Cluster
 
 SLOW_S = 10.0
 SHARE = 10
 """One in this many jobs calls the faulty target."""
-TROUBLES = {"well": WELL, "down": DOWN, f"{SLOW_S:.0f} s slow": SLOW_S, "well again": WELL}
+TROUBLES = {"well": HEALTHY, "down": DOWN, f"{SLOW_S:.0f} s slow": SLOW_S, "well again": HEALTHY}
 """Target states, in order. The last one drains the queue that the slow state leaves."""
 SETTLE_S = 3
 

@@ -12,7 +12,7 @@ import psutil
 from tests.kit.cluster import Node
 
 BATCH: Final = 10_000
-FAR: Final = "{} {} 1 1 *"
+NEW_YEAR_SCHEDULE: Final = "{} {} 1 1 *"
 """Schedule template for any minute of 1 January, so only some jobs share a schedule."""
 
 Document = dict[str, Any]
@@ -22,7 +22,7 @@ def dormant(number: int) -> Document:
     """Return a job that is not due during a benchmark."""
     return {
         "name": f"m{number}",
-        "schedule": FAR.format(number % 60, number // 60 % 24),
+        "schedule": NEW_YEAR_SCHEDULE.format(number % 60, number // 60 % 24),
         "webhook": {"url": f"http://127.0.0.1:9/j/{number}"},
         "enabled": True,
     }
@@ -67,7 +67,9 @@ def cpu_s(node: Node) -> float:
     return float(times.user + times.system)
 
 
-def quiet(node: Node, *, under: float = 0.05, span_s: float = 5.0, most_s: float = 240.0) -> None:
+def wait_until_idle(
+    node: Node, *, under: float = 0.05, span_s: float = 5.0, most_s: float = 240.0
+) -> None:
     """Wait until a node has finished background work such as exports and snapshots."""
     end = time.monotonic() + most_s
     while time.monotonic() < end:

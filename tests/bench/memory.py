@@ -13,7 +13,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
-from tests.bench.load import add, cpu_s, each_second, quiet, rss
+from tests.bench.load import add, cpu_s, each_second, rss, wait_until_idle
 from tests.bench.sink import Sink
 from tests.bench.table import Row
 from tests.kit.cluster import Node, cluster, wait_for
@@ -44,14 +44,14 @@ def memory(*counts: int) -> Iterator[Row]:
     """Grow one node to each of `counts` (ascending batch multiples), then restart it."""
     with tempfile.TemporaryDirectory() as folder, cluster(Path(folder), 1) as nodes:
         (node,) = nodes.nodes
-        quiet(node)
+        wait_until_idle(node)
         empty = rss(node)
         yield Row("node without jobs: resident memory", f"{empty >> 20} MiB")
         job_count, highest = 0, empty
         for count in counts:
             took = add(node, job_count, count - job_count)
             highest = max(highest, rss(node))
-            quiet(node)
+            wait_until_idle(node)
             now = rss(node)
             name = f"node with {count:,} jobs"
             yield Row(f"{name}: {count - job_count:,} of them added, in batches", f"{took:.1f} s")
@@ -68,7 +68,7 @@ def memory(*counts: int) -> Iterator[Row]:
         wait_for(node.healthy, START_S_MAX)
         wait_for(lambda: node.status()["jobs_total"] == job_count, START_S_MAX)
         yield Row(f"{name}: start until all are there", f"{time.monotonic() - begun:.1f} s")
-        quiet(node)
+        wait_until_idle(node)
         yield Row(f"{name}: memory after that start", _figure(rss(node), empty, job_count))
         yield Row(f"{name}: largest while {FIRING} more fire", f"{_firing(node) >> 20} MiB")
 

@@ -37,7 +37,7 @@ PROFILES = {
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Labelled:
+class LabelledSeries:
     """A series with its anomaly windows, each given by its first and last index."""
 
     name: str
@@ -51,7 +51,7 @@ class Labelled:
         return int(min(PROBATION * len(self.value), PROBATION * 5000))
 
 
-def load() -> list[Labelled]:
+def load() -> list[LabelledSeries]:
     """Load the 28 labelled series."""
     series = []
     with gzip.open(DATA / "anomaly" / "series.jsonl.gz", "rt") as lines:
@@ -69,13 +69,15 @@ def load() -> list[Labelled]:
                 for low, high in windows
             ]
             series.append(
-                Labelled(line["name"], times_us, np.array(line["value"], dtype=float), index_ranges)
+                LabelledSeries(
+                    line["name"], times_us, np.array(line["value"], dtype=float), index_ranges
+                )
             )
     return series
 
 
 def score(
-    series: Sequence[Labelled], scores: Sequence[NDArray[np.float64]], profile: Profile
+    series: Sequence[LabelledSeries], scores: Sequence[NDArray[np.float64]], profile: Profile
 ) -> tuple[float, float]:
     """Return the best normalized score (100 is perfect) and the threshold that gives it."""
     windows = sum(len(labelled.windows) for labelled in series)
@@ -98,7 +100,7 @@ def score(
     return max(0.0, 100 * (best[0] - null) / (perfect - null)), float(best[1])
 
 
-def _raw(series: Labelled, detected: NDArray[np.bool_], profile: Profile) -> float:
+def _raw(series: LabelledSeries, detected: NDArray[np.bool_], profile: Profile) -> float:
     detected = detected.copy()
     detected[: series.probation] = False
     total = 0.0

@@ -32,16 +32,17 @@ def harness() -> Path | None:
     return Path(named) if named else None
 
 
-def beside_peers(rounds: int) -> Iterator[Row]:
+def compare_with_peers(rounds: int) -> Iterator[Row]:
     """Run a burst on a three-node cluster and on each other scheduler in turn."""
     folder = harness()
     assert folder is not None, "set CHRONOS_PEERS to the folder of the harness"
     results = _run(folder, rounds)
     chronos = results.pop("chronos")
     name = f"{JOBS:,} at once, 3 nodes"
-    yield Row(f"{name}: POSTs a second", f"{_of(chronos, 'posts_s'):,.0f}")
+    yield Row(f"{name}: POSTs a second", f"{_median_of(chronos, 'posts_s'):,.0f}")
     yield Row(
-        f"{name}: CPU of all nodes a POST", f"{_of(chronos, 'cpu_ms_per_post') * 1000:,.0f} us"
+        f"{name}: CPU of all nodes a POST",
+        f"{_median_of(chronos, 'cpu_ms_per_post') * 1000:,.0f} us",
     )
     lost = sum(run["missed"] + run["double"] for run in chronos)
     yield Row(f"{name}: missed and double", f"{lost}")
@@ -52,7 +53,8 @@ def beside_peers(rounds: int) -> Iterator[Row]:
             ("CPU a POST", "cpu_ms_per_post"),
         ):
             yield Row(
-                f"{name}: {metric}, ratio to {peer}", f"{_of(chronos, key) / _of(runs, key):.2f}x"
+                f"{name}: {metric}, ratio to {peer}",
+                f"{_median_of(chronos, key) / _median_of(runs, key):.2f}x",
             )
 
 
@@ -72,5 +74,5 @@ def _run(folder: Path, rounds: int) -> Results:
     return results
 
 
-def _of(runs: list[dict[str, Any]], key: str) -> float:
+def _median_of(runs: list[dict[str, Any]], key: str) -> float:
     return float(median(run[key] for run in runs))

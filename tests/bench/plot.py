@@ -22,7 +22,7 @@ class Panel:
     lines: list[list[float]]
 
 
-def plotted(axis: str, x_values: Sequence[int], panels: Sequence[Panel]) -> str:
+def render_svg(axis: str, x_values: Sequence[int], panels: Sequence[Panel]) -> str:
     """Return an SVG of the panels, which share the same x axis."""
     parts = [
         part for k, panel in enumerate(panels) for part in _panel(k * WIDTH, axis, x_values, panel)

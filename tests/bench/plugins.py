@@ -31,7 +31,7 @@ ECHO: Final = (
     "(i64.or (i64.shl (i64.extend_i32_u (local.get $at)) (i64.const 32))"
     "(i64.extend_i32_u (local.get $size)))"
 )
-GIVEN: Final = b'{"hook":"request","body":"' + b"x" * 470 + b'"}'
+PAYLOAD: Final = b'{"hook":"request","body":"' + b"x" * 470 + b'"}'
 FUNCTIONS: Final = 300
 """Functions per module. This gives about 100 KB of machine code, like a small Rust plugin."""
 _EXTISM: Final = """
@@ -58,14 +58,14 @@ def plugins(modules: int, calls: int) -> Iterator[Row]:
     """Time calls of a plugin that echoes a 500-byte input."""
     with tempfile.TemporaryDirectory() as folder:
         files = ModuleFiles(Path(folder))
-        digest = _kept(files, plugin(ECHO, hook="request"))
-        call = PluginCall(digest=digest, hook="request", given=GIVEN)
+        digest = _store_and_compile(files, plugin(ECHO, hook="request"))
+        call = PluginCall(digest=digest, hook="request", given=PAYLOAD)
         sandbox = Sandbox(load_from(files))
         yield Row("a call in its process, p50 / p99", _figure(lambda: sandbox.call(call), calls))
         if python := os.environ.get("CHRONOS_EXTISM"):
             yield Row("the same by Extism's Python SDK", _extism(python, calls))
         lane = PluginProcess(files.folder, "bench")
-        round_trip = _figure(lambda: _answer(lane, call), calls // 4)
+        round_trip = _figure(lambda: _call_and_wait(lane, call), calls // 4)
         yield Row("a call from the node and back, p50 / p99", round_trip)
         lane.stop()
         yield from _thousand(files, sandbox, modules)
@@ -77,22 +77,24 @@ def _thousand(files: ModuleFiles, sandbox: Sandbox, modules: int) -> Iterator[Ro
         for index in range(FUNCTIONS)
     )
     digests = [
-        _kept(files, plugin(ECHO, hook="request", more=f'{padding} (data (i32.const 9) "{index}")'))
+        _store_and_compile(
+            files, plugin(ECHO, hook="request", more=f'{padding} (data (i32.const 9) "{index}")')
+        )
         for index in range(modules)
     ]
     before, begun = _memory(), time.perf_counter()
     for digest in digests:
-        assert not sandbox.call(PluginCall(digest=digest, hook="request", given=GIVEN)).fault
+        assert not sandbox.call(PluginCall(digest=digest, hook="request", given=PAYLOAD)).fault
     took, used = time.perf_counter() - begun, _memory() - before
     yield Row(f"{modules:,} modules called once: memory / time", f"{used:.0f} MiB / {took:.1f} s")
 
 
-def _kept(files: ModuleFiles, data: bytes) -> str:
+def _store_and_compile(files: ModuleFiles, data: bytes) -> str:
     files.keep(data)
     return compile_into(files, data).digest
 
 
-def _answer(lane: PluginProcess, call: PluginCall) -> PluginCallResult:
+def _call_and_wait(lane: PluginProcess, call: PluginCall) -> PluginCallResult:
     results: list[PluginCallResult] = []
     done = threading.Event()
     # both calls are for their side effects
@@ -102,16 +104,16 @@ def _answer(lane: PluginProcess, call: PluginCall) -> PluginCallResult:
 
 
 def _figure(call: Callable[[], PluginCallResult], calls: int) -> str:
-    assert call().answer == GIVEN
+    assert call().answer == PAYLOAD
     times = []
     for _ in range(calls):
         begun = time.perf_counter_ns()
         call()
         times.append(time.perf_counter_ns() - begun)
-    return _shown(times)
+    return _format_percentiles(times)
 
 
-def _shown(times: list[int]) -> str:
+def _format_percentiles(times: list[int]) -> str:
     """Format the median p50 and p99 of 1,000-call batches, to discount machine noise."""
     thousands = [sorted(times[start : start + 1_000]) for start in range(0, len(times), 1_000)]
     half, most = (
@@ -121,10 +123,10 @@ def _shown(times: list[int]) -> str:
 
 
 def _extism(python: str, calls: int) -> str:
-    program = _EXTISM.format(given=GIVEN, calls=calls)
+    program = _EXTISM.format(given=PAYLOAD, calls=calls)
     module = bytes(wasmtime.wat2wasm(_GUEST))
     done = subprocess.run([python, "-c", program], input=module, capture_output=True, check=True)
-    return _shown([*map(int, done.stdout.split())])
+    return _format_percentiles([*map(int, done.stdout.split())])
 
 
 def _memory() -> float:

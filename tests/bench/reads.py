@@ -15,16 +15,16 @@ from pathlib import Path
 from statistics import quantiles
 from typing import Final
 
-from tests.bench.load import Document, add, quiet
+from tests.bench.load import Document, add, wait_until_idle
 from tests.bench.sink import Sink
 from tests.bench.table import Row
 from tests.kit.cluster import Node, cluster
 
 JOBS: Final = 10_000
 READERS: Final = 5
-BEAT_S: Final = 0.1
+INTERVAL_S: Final = 0.1
 CALM_S: Final = 5.0
-LOOKED_S: Final = 6.0
+MEASURE_S: Final = 6.0
 PATHS: Final = (
     "/api/v1/jobs/{}",
     "/api/v1/jobs?limit=50",
@@ -33,7 +33,7 @@ PATHS: Final = (
     "/health",
 )
 
-Answer = tuple[float, float]
+ReadTiming = tuple[float, float]
 """Unix time at which a request was due, and the seconds until its response was complete."""
 
 
@@ -54,9 +54,9 @@ def reads() -> Iterator[Row]:
 
         add(node, 0, JOBS, job)
         job_id = str(node.request("GET", "/api/v1/jobs?limit=1")["jobs"][0]["id"])
-        quiet(node, most_s=max(1.0, due - time.time() - 2 * CALM_S))
+        wait_until_idle(node, most_s=max(1.0, due - time.time() - 2 * CALM_S))
         time.sleep(max(0.0, due - CALM_S - time.time()))
-        timings = _ask(node, job_id, due + LOOKED_S)
+        timings = _poll(node, job_id, due + MEASURE_S)
         arrivals = [moment for moment, _path in sink.arrivals()]
     assert len(arrivals) == JOBS, f"{len(arrivals)} arrived"
     calm = [took for sent_at, took in timings if sent_at < due - 0.5]
@@ -67,13 +67,13 @@ def reads() -> Iterator[Row]:
     yield Row(f"{name}: last arrival", f"{max(arrivals) - due:.2f} s after the due second")
 
 
-def _ask(node: Node, job: str, end: float) -> list[Answer]:
+def _poll(node: Node, job: str, end: float) -> list[ReadTiming]:
     """Poll the API with several staggered readers, each on its own connection."""
-    timings: list[Answer] = []
+    timings: list[ReadTiming] = []
 
     def read(number: int) -> None:
         connection = HTTPConnection(node.http, timeout=60)
-        send_at = time.time() + number * BEAT_S / READERS
+        send_at = time.time() + number * INTERVAL_S / READERS
         turn = number
         while send_at < end:
             time.sleep(max(0.0, send_at - time.time()))
@@ -82,7 +82,7 @@ def _ask(node: Node, job: str, end: float) -> list[Answer]:
             reply.read()
             assert reply.status == 200
             timings.append((send_at, time.time() - send_at))
-            send_at, turn = send_at + BEAT_S, turn + 1
+            send_at, turn = send_at + INTERVAL_S, turn + 1
         connection.close()
 
     readers = [threading.Thread(target=read, args=(number,)) for number in range(READERS)]

@@ -31,22 +31,22 @@ from tests.kit.cluster import Node, cluster, job
 from tests.kit.console import RAN, console_of, launch_chromium
 from tests.kit.recordings import execution, failed, step
 
-WALKED: Final = 1000
-CLICKED: Final = 40
+JUMPS: Final = 1000
+BROWSER_JUMPS: Final = 40
 """Number of jumps in a browser, where each takes a fraction of a second to render."""
 SCANS: Final = 5
 NEVER: Final = ("detail.status == 999", "state.failures > 1000000")
 """Conditions that are never true. The first needs one step, the second the accumulated state."""
-WHAT: Final = f"{STEPS_MAX:,} steps"
+LABEL: Final = f"{STEPS_MAX:,} steps"
 
 
-def replay(walked: int = WALKED, clicked: int = CLICKED) -> Iterator[Row]:
+def replay(walked: int = JUMPS, clicked: int = BROWSER_JUMPS) -> Iterator[Row]:
     """Measure the session, the terminal, REST, the HTML export and the console page."""
     document = _document()
     text = json.dumps(document)
-    yield Row(f"{WHAT}: the file", f"{len(text) / 1e6:.1f} MB")
+    yield Row(f"{LABEL}: the file", f"{len(text) / 1e6:.1f} MB")
     session, opened_ms = _timed(lambda: _ready(json.loads(text)))
-    yield Row(f"{WHAT}, session: opened", f"{opened_ms:,.0f} ms")
+    yield Row(f"{LABEL}, session: opened", f"{opened_ms:,.0f} ms")
     yield from _walk(session, walked)
     yield from _terminal(session, walked)
     with tempfile.TemporaryDirectory() as folder, cluster(Path(folder), 1) as nodes:
@@ -81,7 +81,7 @@ def _walk(session: Session, times: int) -> Iterator[Row]:
     def jump(cursor: int, move: str, to: int) -> None:
         session.go_to(cursor).moved(Move(move), to).document()
 
-    yield _figures(f"{WHAT}, session: a jump", _jumps(times, STEPS_MAX, jump))
+    yield _figures(f"{LABEL}, session: a jump", _jumps(times, STEPS_MAX, jump))
     for condition in NEVER:
         watched = replace(session, breakpoints=(parse_breakpoint(condition),))
         yield _scan("session", condition, lambda current=watched: current.proceed().document())
@@ -93,7 +93,7 @@ def _terminal(session: Session, times: int) -> Iterator[Row]:
     def jump(cursor: int, move: str, to: int) -> None:
         stepper.do({"forward": "n", "back": "b", "goto": f"g {to}"}[move])
 
-    yield _figures(f"{WHAT}, terminal: a jump", _jumps(times, STEPS_MAX, jump))
+    yield _figures(f"{LABEL}, terminal: a jump", _jumps(times, STEPS_MAX, jump))
 
 
 def _rest(node: Node, document: dict[str, Any], times: int) -> Iterator[Row]:
@@ -103,14 +103,14 @@ def _rest(node: Node, document: dict[str, Any], times: int) -> Iterator[Row]:
     # Freeze this process's objects, or its garbage collections would count as the node's latency.
     gc.collect()
     gc.freeze()
-    yield Row(f"{WHAT}, REST: sent, read and hidden, once", f"{sent_ms:,.0f} ms")
+    yield Row(f"{LABEL}, REST: sent, read and hidden, once", f"{sent_ms:,.0f} ms")
     source = {"recording": position["recording"], "around": 60}
-    figures = _jumps(times, STEPS_MAX, _asking(client, source))
-    yield _figures(f"{WHAT}, REST: a jump", figures)
+    figures = _jumps(times, STEPS_MAX, _rest_jump(client, source))
+    yield _figures(f"{LABEL}, REST: a jump", figures)
     for condition in NEVER:
         question = {**source, "breakpoints": [condition], "move": "continue"}
         yield _scan("REST", condition, lambda request=question: client.evaluate_replay(**request))
-    yield Row(f"{WHAT}, REST: the node keeps", f"{_rss_mib(node) - before:,} MiB more")
+    yield Row(f"{LABEL}, REST: the node keeps", f"{_rss_mib(node) - before:,} MiB more")
     client.close()
 
 
@@ -125,7 +125,7 @@ def _longest_recorded(node: Node, times: int) -> Iterator[Row]:
     position, first_ms = _timed(lambda: client.evaluate_replay(execution_id=identity))
     label = f"an execution of 100 attempts, {position['total']} steps, REST"
     yield Row(f"{label}: the first look", f"{first_ms:.0f} ms")
-    jump = _asking(client, {"execution_id": identity, "around": 60})
+    jump = _rest_jump(client, {"execution_id": identity, "around": 60})
     yield _figures(f"{label}: a jump", _jumps(times, position["total"], jump))
     client.close()
 
@@ -134,19 +134,19 @@ def _html(browser: Browser, session: Session, folder: Path, times: int) -> Itera
     file = folder / "replay.html"
     text, written_ms = _timed(lambda: session_html(session))
     file.write_text(text, encoding="utf-8")
-    yield Row(f"{WHAT}, HTML: written", f"{written_ms:,.0f} ms, {len(text) / 1e6:.1f} MB")
+    yield Row(f"{LABEL}, HTML: written", f"{written_ms:,.0f} ms, {len(text) / 1e6:.1f} MB")
     page = browser.new_page(viewport={"width": 1440, "height": 1000})
     page.context.set_offline(True)
     _, opened_ms = _timed(lambda: _open(page, file))
-    yield Row(f"{WHAT}, HTML: opened offline in Chromium", f"{opened_ms:,.0f} ms")
+    yield Row(f"{LABEL}, HTML: opened offline in Chromium", f"{opened_ms:,.0f} ms")
 
     def jump(cursor: int, move: str, to: int) -> float:
         took: float = page.evaluate(_JUMP, {"move": move, "to": to})
         return took
 
-    took = [jump(*step_move) for step_move in _places(times, STEPS_MAX)]
-    yield _figures(f"{WHAT}, HTML: a jump, laid out", took)
-    yield Row(f"{WHAT}, HTML: Continue to the end", f"{page.evaluate(_CONTINUE):.0f} ms")
+    took = [jump(*step_move) for step_move in _random_moves(times, STEPS_MAX)]
+    yield _figures(f"{LABEL}, HTML: a jump, laid out", took)
+    yield Row(f"{LABEL}, HTML: Continue to the end", f"{page.evaluate(_CONTINUE):.0f} ms")
     page.close()
 
 
@@ -162,8 +162,8 @@ def _page(browser: Browser, node: Node, text: str, folder: Path, times: int) -> 
         page.locator("input[type=file]").set_input_files(file)
         page.get_by_text("Before the first step").wait_for()
         opened_ms = (time.perf_counter() - begun) * 1000
-        yield Row(f"{WHAT}, page: a file opened, whole", f"{opened_ms:,.0f} ms")
-        yield _figures(f"{WHAT}, page: a jump, click to drawn", list(_clicks(page, times)))
+        yield Row(f"{LABEL}, page: a file opened, whole", f"{opened_ms:,.0f} ms")
+        yield _figures(f"{LABEL}, page: a jump, click to drawn", list(_clicks(page, times)))
         page.close()
 
 
@@ -207,14 +207,14 @@ def _clicks(page: Page, times: int) -> Iterator[float]:
 Jump = Callable[[int, str, int], Any]
 
 
-def _asking(client: Client, source: dict[str, Any]) -> Jump:
+def _rest_jump(client: Client, source: dict[str, Any]) -> Jump:
     def jump(cursor: int, move: str, to: int) -> None:
         client.evaluate_replay(**source, cursor=cursor, move=move, to=to)
 
     return jump
 
 
-def _places(times: int, total: int) -> Iterator[tuple[int, str, int]]:
+def _random_moves(times: int, total: int) -> Iterator[tuple[int, str, int]]:
     """Yield (current step, move, target step) tuples."""
     for number in range(times):
         current, target = random.randrange(1, total), random.randrange(1, total)
@@ -232,12 +232,12 @@ def _places(times: int, total: int) -> Iterator[tuple[int, str, int]]:
 def _jumps(times: int, total: int, jump: Jump) -> list[float]:
     """Return the duration of each jump in milliseconds."""
     # bound by the default
-    return [_timed(lambda args=args: jump(*args))[1] for args in _places(times, total)]  # type: ignore[misc]
+    return [_timed(lambda args=args: jump(*args))[1] for args in _random_moves(times, total)]  # type: ignore[misc]
 
 
 def _scan(interface: str, condition: str, go: Callable[[], Any]) -> Row:
     took = [_timed(go)[1] for _ in range(SCANS)]
-    return _figures(f"{WHAT}, {interface}: scan, `{condition}`", took)
+    return _figures(f"{LABEL}, {interface}: scan, `{condition}`", took)
 
 
 def _timed(action: Callable[[], Any]) -> tuple[Any, float]:

@@ -28,7 +28,7 @@ BATCH = 10_000
 PAD = "x" * 150
 
 
-def _say(*fields: object) -> None:
+def _print_line(*fields: object) -> None:
     sys.stdout.write(" ".join(map(str, fields)) + "\n")
     sys.stdout.flush()
 
@@ -86,11 +86,11 @@ def main(arguments: list[str]) -> int:
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
     with cluster(Path(environment["BENCH_DIR"]), options.nodes) as nodes:
         took = 0.0 if environment.get("BENCH_REUSE") else _add(nodes, environment)
-        _say("ADDED", f"{took:.3f}")
+        _print_line("ADDED", f"{took:.3f}")
         leader = nodes.leader()
         follower_pids = [node.pid for node in nodes.nodes if node is not leader]
-        _say("SCHED", leader.pid, *follower_pids)
-        _say("READY")
+        _print_line("SCHED", leader.pid, *follower_pids)
+        _print_line("READY")
         signal.pause()
     return 0
 

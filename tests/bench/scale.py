@@ -20,8 +20,8 @@ from typing import Any, Final
 import psutil
 from playwright.sync_api import Page, sync_playwright
 
-from tests.bench.planted import plant
 from tests.bench.sink import Sink
+from tests.bench.synthetic_history import write_history
 from tests.bench.table import Row
 from tests.kit.cluster import Node, cluster, job, wait_for
 from tests.kit.console import RAN, Console, console_of, launch_chromium
@@ -29,7 +29,7 @@ from tests.kit.console import RAN, Console, console_of, launch_chromium
 JOBS: Final = 2_000
 EVERY_S: Final = 10
 ROWS: Final = int(os.environ.get("CHRONOS_ROWS", "10000000"))
-CALM_S: Final = 15
+WARM_UP_S: Final = 15
 """Seconds after a start during which runs are not measured."""
 WINDOW_S: Final = 60
 DAY_US: Final = 86_400_000_000
@@ -46,7 +46,7 @@ _LISTEN: Final = """() => {
 }"""
 """Waits for the next script run. The idle state before a click must not count as finished."""
 
-ANSWERS: Final = {
+API_PATHS: Final = {
     "overview of an hour": "/api/v1/overview?window=1h",
     "overview of a day": "/api/v1/overview?window=24h",
     "overview of 31 days": "/api/v1/overview?window=31d",
@@ -118,7 +118,7 @@ def scale() -> Iterator[Row]:
         jobs = _create_jobs(node, sink.url)
         empty = _lateness(node)
         node.stop()
-        plant(node.data_dir, jobs, ROWS, time.time_ns() // 1000)
+        write_history(node.data_dir, jobs, ROWS, time.time_ns() // 1000)
         node.start()
         wait_for(node.healthy, 600)
         names = _names(node, str(jobs[0]["id"]))
@@ -134,7 +134,7 @@ def scale() -> Iterator[Row]:
             f"{full['p50']:.1f} / {full['p99']:.1f} ms; {full['p99'] / empty['p99']:.2f}",
         )
         yield Row(f"{label}: resident memory of the node, at first", f"{_rss_mib(node):,} MiB")
-        for name, path in ANSWERS.items():
+        for name, path in API_PATHS.items():
             took = _median(partial(node.request, "GET", path.format(**names)))
             yield Row(f"{label}: {name}", f"{took * 1000:,.0f} ms")
         for name, query in QUERIES.items():
@@ -168,7 +168,7 @@ def _create_jobs(node: Node, url: str) -> list[dict[str, Any]]:
     return [{**document, "id": job_id} for document, job_id in zip(documents, ids, strict=True)]
 
 
-def _lateness(node: Node, calm_s: int = CALM_S) -> dict[str, float]:
+def _lateness(node: Node, calm_s: int = WARM_UP_S) -> dict[str, float]:
     """Wait a minute, and return its lateness quantiles in milliseconds."""
     time.sleep(calm_s + WINDOW_S)
     overview = node.request("GET", f"/api/v1/overview?window={WINDOW_S}s")

@@ -19,30 +19,30 @@ from app.features.search.embeddings import EmbeddingStore
 from app.features.search.words import query_words, score
 from engine.state.state import State
 from tests.bench.table import Row
-from tests.kit.questions import Asked, questions, state
+from tests.kit.questions import SearchBench, questions, state
 
 MODEL = "Xenova/all-MiniLM-L6-v2"
-PATIENCE_S = 300
+TIMEOUT_S = 300
 TRIES = 5
 """The fastest try counts, because other processes share the machine."""
 
 
 def search(jobs: int) -> Iterator[Row]:
     """Run prewritten queries on a few jobs for accuracy, then on many jobs for time."""
-    all_words, weighted = Asked(), Asked()
+    all_words, weighted = SearchBench(), SearchBench()
     count = len(questions())
     yield Row(
         f"{count} questions, right within five: all words must be there",
-        _found(_all_words(all_words)),
+        _hit_rate(_all_words(all_words)),
     )
-    yield Row("by words, weighed", _found(lambda question: {*weighted.names(question)}))
+    yield Row("by words, weighed", _hit_rate(lambda question: {*weighted.names(question)}))
     with tempfile.TemporaryDirectory() as folder:
         embedder = Embedder(MODEL, Path(folder))
-        few = Asked(embedder.meanings)
+        few = SearchBench(embedder.meanings)
         embedder.refresh = few.finder.refresh
         Thread(target=asyncio.run, args=(embedder.run(),), daemon=True).start()
         _wait(embedder.ready.is_set)
-        yield Row(f"and by meaning, {MODEL}", _found(lambda question: {*few.names(question)}))
+        yield Row(f"and by meaning, {MODEL}", _hit_rate(lambda question: {*few.names(question)}))
         unremembered = EmbeddingStore(embedder.ask)
         for name, meanings in (("words", EmbeddingStore()), ("words and meaning", unremembered)):
             yield Row(
@@ -51,37 +51,37 @@ def search(jobs: int) -> Iterator[Row]:
             )
 
 
-def _all_words(cluster: Asked) -> Callable[[str], set[str]]:
+def _all_words(cluster: SearchBench) -> Callable[[str], set[str]]:
     """Return a baseline search for the top five jobs that match every query word."""
     jobs = cluster.seen.view.jobs()
 
     def names(question: str) -> set[str]:
         terms = query_words(question)
-        values = [(score(terms, job.name, _more(job.spec)), job.name) for job in jobs]
+        values = [(score(terms, job.name, _searchable_text(job.spec)), job.name) for job in jobs]
         return {name for value, name in sorted(values, reverse=True)[:5] if value}
 
     return names
 
 
-def _more(spec: object) -> str:
+def _searchable_text(spec: object) -> str:
     tags = " ".join(f"{key}:{value}" for key, value in spec.tags.items())
     return f"{spec.namespace} {tags} {spec.description}"
 
 
-def _found(names: Callable[[str], set[str]]) -> str:
+def _hit_rate(names: Callable[[str], set[str]]) -> str:
     hits = [bool(right & names(question)) for question, right in questions()]
     return f"{sum(hits) / len(hits):.0%}"
 
 
 def _wait(is_so: Callable[[], bool]) -> None:
-    end = time.monotonic() + PATIENCE_S
+    end = time.monotonic() + TIMEOUT_S
     while not is_so():
         assert time.monotonic() < end
         time.sleep(0.1)
 
 
 def _times(jobs: int, meanings: EmbeddingStore) -> str:
-    cluster = Asked(meanings, _many(jobs))
+    cluster = SearchBench(meanings, _state_with_jobs(jobs))
     cluster.finder.refresh()
     drawn = np.random.default_rng(1)
     while waiting := meanings.waiting(10_000):  # vector content does not affect timing
@@ -92,7 +92,7 @@ def _times(jobs: int, meanings: EmbeddingStore) -> str:
     return f"{half:.0f} / {most:.0f} ms"
 
 
-def _time(cluster: Asked, question: str) -> float:
+def _time(cluster: SearchBench, question: str) -> float:
     """Return a query's CPU seconds, or infinity if it fell back to keyword search."""
     began = time.process_time()
     result = cluster.finder.find(question, cluster.seen, 20)
@@ -100,7 +100,7 @@ def _time(cluster: Asked, question: str) -> float:
     return math.inf if "busy" in result.note else used
 
 
-def _many(jobs: int) -> State:
+def _state_with_jobs(jobs: int) -> State:
     """Return `jobs` copies of the sample jobs, with varied names, namespaces and minutes."""
     few, many, drawn = state(), State(), random.Random(1)
     originals = list(few.jobs.values())

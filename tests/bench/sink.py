@@ -11,13 +11,13 @@ from types import TracebackType
 Arrival = tuple[float, str]
 """Unix time in seconds, and the request path."""
 
-WELL, DOWN = 0.0, -1.0
+HEALTHY, DOWN = 0.0, -1.0
 """Values for `Sink.answer_after`: respond at once, or close the connection without responding."""
-ANSWER = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"
+RESPONSE = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"
 
 
 class _Connection(asyncio.Protocol):
-    answer_after_s = WELL
+    answer_after_s = HEALTHY
 
     def __init__(self, arrivals: list[Arrival]):
         self._arrivals = arrivals
@@ -38,13 +38,13 @@ class _Connection(asyncio.Protocol):
             self._rest = self._rest[end + 4 + length :]
             self._arrivals.append((time.time(), path))
             assert isinstance(self._transport, asyncio.WriteTransport)
-            if self.answer_after_s == WELL:
-                self._transport.write(ANSWER)
+            if self.answer_after_s == HEALTHY:
+                self._transport.write(RESPONSE)
             elif self.answer_after_s == DOWN:
                 self._transport.abort()
             else:
                 later = asyncio.get_running_loop().call_later
-                later(self.answer_after_s, self._transport.write, ANSWER)
+                later(self.answer_after_s, self._transport.write, RESPONSE)
 
 
 def _serve(pipe: Connection) -> None:

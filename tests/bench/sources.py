@@ -8,11 +8,16 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from tests.bench.table import Row
-from tests.cluster.events_at_work import Counting, counting, listen, read
+from tests.cluster.event_load import (
+    CountingTarget,
+    counting_target,
+    create_broker_trigger,
+    create_triggers,
+)
 from tests.kit.cluster import Cluster, cluster, wait_for
 from tests.kit.servers import Broker, brokers
 
-AT_ONCE = 50
+IN_FLIGHT = 50
 KEY = "Idempotency-Key"
 
 
@@ -21,13 +26,13 @@ def sources(count: int) -> Iterator[Row]:
     for make in brokers():
         with (
             tempfile.TemporaryDirectory() as folder,
-            counting() as sink,
+            counting_target() as sink,
             cluster(Path(folder) / "nodes", 1) as nodes,
         ):
             broker = make(Path(folder) / "broker")
             broker.start()
             try:
-                took = _took(nodes, broker, sink, count)
+                took = _drain_seconds(nodes, broker, sink, count)
             finally:
                 broker.close()
         yield Row(
@@ -36,17 +41,17 @@ def sources(count: int) -> Iterator[Row]:
         )
 
 
-def _took(nodes: Cluster, broker: Broker, sink: Counting, count: int) -> float:
+def _drain_seconds(nodes: Cluster, broker: Broker, sink: CountingTarget, count: int) -> float:
     """Return the seconds until every message has reached the target."""
-    listen(nodes, sink.url)
-    trigger = read(nodes, broker.options(), within="1s", batch=1_000)
+    create_triggers(nodes, sink.url)
+    trigger = create_broker_trigger(nodes, broker.options(), within="1s", batch=1_000)
     sources = "/api/v1/triggers/-/sources"
     node = nodes.leader()
     wait_for(lambda: any(source["up"] for source in node.request("GET", sources)["sources"]))
     path = f"/api/v1/triggers/default/{trigger['name']}"
     node.request("PUT", path, json=trigger | {"enabled": False})
     wait_for(lambda: not node.request("GET", sources)["sources"])
-    broker.publish([{KEY: str(number)} for number in range(count)], AT_ONCE)
+    broker.publish([{KEY: str(number)} for number in range(count)], IN_FLIGHT)
     node.request("PUT", path, json=trigger)
     begun = time.monotonic()
     wait_for(lambda: len(sink.counts()) >= count, what="all messages")

@@ -40,7 +40,7 @@ def traces() -> Iterator[Row]:
         label = f"{name}{' (plain z-score)' if name == 'duration_spike' else ''}"
         judge = detectors.get(name)().judge
         clean = np.concatenate([judge(runs).flagged[LEARN:] for runs in machines])
-        rates = [_found(name, machines, factor) for factor in FACTORS]
+        rates = [_detection_rate(name, machines, factor) for factor in FACTORS]
         shares = " / ".join(f"{share:.0%}" for share in rates)
         factors = " / ".join(f"{factor:g}" for factor in FACTORS)
         yield Row(
@@ -49,7 +49,7 @@ def traces() -> Iterator[Row]:
         )
 
 
-def _found(name: str, machines: list[Runs], factor: float) -> float:
+def _detection_rate(name: str, machines: list[Runs], factor: float) -> float:
     chance, hits = np.random.default_rng(SEED), []
     for runs in machines:
         indexes = np.arange(LEARN, len(runs), EVERY) + chance.integers(0, EVERY // 2)

@@ -36,7 +36,7 @@ def webhooks(number: int) -> Iterator[Row]:
         finally:
             node.stop()
         store = CaptureStore(node.data_dir / FOLDER, node.name, SystemClock(), lambda: None)
-        intact = sum(_is_whole(_read(store, identity), index) for identity, index in sent.items())
+        intact = sum(_is_intact(_read(store, identity), index) for identity, index in sent.items())
     p50, p99 = (quantiles(waits, n=100)[index] * 1e3 for index in (49, 98))
     label = f"{number:,} webhooks over {CONNECTIONS} connections"
     yield Row(
@@ -77,5 +77,5 @@ def _read(store: CaptureStore, identity: str) -> Capture | None:
     return store.one("default/burst", parsed[0]) if parsed else None
 
 
-def _is_whole(capture: Capture | None, index: int) -> bool:
+def _is_intact(capture: Capture | None, index: int) -> bool:
     return capture is not None and (capture.path, capture.body) == (f"/{index}", _body(index))

@@ -18,7 +18,7 @@ from tests.kit.workers import WorkerProcess
 
 WORKERS = 3
 HISTORY_S = 30.0
-ALLOWED = "CHRONOS_DISPATCHER__COMMANDS__MODES"
+COMMAND_MODES_VARIABLE = "CHRONOS_DISPATCHER__COMMANDS__MODES"
 
 
 def workers(commands: int, each_second: int, long_s: float) -> Iterator[Row]:
@@ -31,33 +31,36 @@ def workers(commands: int, each_second: int, long_s: float) -> Iterator[Row]:
     """
     with _node() as (node, folder):
         on_node = _burst(node, commands, {})
-        with _crew(folder, node, "") as crew:
+        with _worker_processes(folder, node, "") as crew:
             wait_for(lambda: len(_workers(node)) == WORKERS, what="the workers are there")
             on_workers = _burst(node, commands, {"pool": "test"})
         assert crew
     name = f"{commands:,} commands at once"
     yield Row(f"{name}: {WORKERS} workers against the node itself", f"{on_workers / on_node:.2f}x")
     yield Row(f"{name}: a second, by the node / by workers", f"{on_node:,.0f} / {on_workers:,.0f}")
-    with _node() as (node, folder), _crew(folder, node, "tests.bench.idle_worker") as crew:
-        yield from _killed(node, crew, each_second, long_s)
+    with (
+        _node() as (node, folder),
+        _worker_processes(folder, node, "tests.bench.idle_worker") as crew,
+    ):
+        yield from _with_kills(node, crew, each_second, long_s)
 
 
 @contextmanager
 def _node() -> Iterator[tuple[Node, Path]]:
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
-        os.environ[ALLOWED] = "host"
+        os.environ[COMMAND_MODES_VARIABLE] = "host"
         nodes = Cluster(folder, 1)
         try:
             nodes.start()
             yield nodes.nodes[0], folder
         finally:
-            del os.environ[ALLOWED]
+            del os.environ[COMMAND_MODES_VARIABLE]
             nodes.nodes[0].stop()
 
 
 @contextmanager
-def _crew(folder: Path, node: Node, module: str) -> Iterator[list[WorkerProcess]]:
+def _worker_processes(folder: Path, node: Node, module: str) -> Iterator[list[WorkerProcess]]:
     crew = [WorkerProcess(folder, f"w{k + 1}", node, module=module) for k in range(WORKERS)]
     for worker in crew:
         worker.start()
@@ -110,7 +113,7 @@ def _ended(node: Node, kind: str) -> tuple[int, float, int]:
     return int(count), int(last) / 1e6, int(bad)
 
 
-def _killed(
+def _with_kills(
     node: Node, crew: list[WorkerProcess], each_second: int, long_s: float
 ) -> Iterator[Row]:
     jobs = [_job(f"each-{k}", "* * * * * *", {"pool": "test"}) for k in range(each_second)]

@@ -12,12 +12,12 @@ import httpx
 import pytest
 from playwright.sync_api import Page, expect
 
-from tests.browser.test_console import barriers, idle
+from tests.browser.test_console import accessibility_violations, idle
 from tests.kit.cluster import wait_for
 from tests.kit.console import console_of
 from tests.kit.door import Door
 from tests.kit.federated import federated
-from tests.kit.served import Served
+from tests.kit.served import ServedNode
 
 pytestmark = pytest.mark.browser
 JOB = {"name": "orders", "schedule": "@daily", "webhook": {"url": "http://127.0.0.1:1/"}}
@@ -25,13 +25,13 @@ PATH = "jobs/default/orders"
 
 
 @pytest.fixture
-def served(tmp_path: Path) -> Iterator[list[Served]]:
+def served(tmp_path: Path) -> Iterator[list[ServedNode]]:
     """Two regions that edited the same job while they were disconnected."""
-    regions: list[Served] = []
+    regions: list[ServedNode] = []
 
     @asynccontextmanager
     async def opened(folder: Path) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
-        regions.append(Served(folder))
+        regions.append(ServedNode(folder))
         async with httpx.AsyncClient(base_url=regions[-1].url, timeout=60) as client:
             yield regions[-1].door, client
 
@@ -55,7 +55,7 @@ def served(tmp_path: Path) -> Iterator[list[Served]]:
 
 
 def test_user_resolves_a_conflict_with_the_overruled_edit(
-    served: list[Served], tmp_path: Path, page: Page
+    served: list[ServedNode], tmp_path: Path, page: Page
 ) -> None:
     eu = served[0]
 
@@ -68,6 +68,6 @@ def test_user_resolves_a_conflict_with_the_overruled_edit(
         page.goto(f"{console.url}/conflicts")
         idle(page)
         expect(page.get_by_text("job default/orders")).to_be_visible()
-        assert not barriers(page)
+        assert not accessibility_violations(page)
         page.get_by_role("button", name="Take the edit in eu").click()
         wait_for(lambda: description() == "by eu", what="the edit holds")

@@ -23,10 +23,10 @@ AXE = {
 COLORS = {"runOnly": {"type": "rule", "values": ["color-contrast"]}, "resultTypes": ["violations"]}
 """Checks color contrast only, since nothing else differs between themes."""
 SCOPE = {"exclude": [["[data-testid=stSidebarNav]"]]}  # its sections are Streamlit's own markup
-OF_STREAMLIT = ("stMetricChart", "stDataFrame", "stToolbar", "stHeader")
+STREAMLIT_ELEMENTS = ("stMetricChart", "stDataFrame", "stToolbar", "stHeader")
 
 
-def barriers(page: Page) -> list[tuple[str, str, object]]:
+def accessibility_violations(page: Page) -> list[tuple[str, str, object]]:
     """Return serious and critical axe violations in both themes as (theme, rule, element).
 
     Streamlit's own elements are excluded. A page is dimmed while it refreshes, so any violations
@@ -40,12 +40,15 @@ def barriers(page: Page) -> list[tuple[str, str, object]]:
         idle(page)
         violations += [
             (theme, *violation)
-            for violation in barriers_now(page, rules) and barriers_now(page, rules)
+            for violation in current_accessibility_violations(page, rules)
+            and current_accessibility_violations(page, rules)
         ]
     return violations
 
 
-def barriers_now(page: Page, rules: dict[str, Any] = AXE) -> list[tuple[str, object]]:
+def current_accessibility_violations(
+    page: Page, rules: dict[str, Any] = AXE
+) -> list[tuple[str, object]]:
     """Return the serious and critical axe violations in the current theme."""
     page.wait_for_function("!document.querySelector('[data-stale=true]')")
     if not page.evaluate("'axe' in window"):
@@ -57,7 +60,7 @@ def barriers_now(page: Page, rules: dict[str, Any] = AXE) -> list[tuple[str, obj
         for violation in page.evaluate(run, [SCOPE, rules])
         if violation["impact"] in ("serious", "critical")
         for node in violation["nodes"]
-        if not any(part in str(node["target"]) + node["html"] for part in OF_STREAMLIT)
+        if not any(part in str(node["target"]) + node["html"] for part in STREAMLIT_ELEMENTS)
     ]
 
 

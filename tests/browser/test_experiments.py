@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from playwright.sync_api import Page, expect
 
-from tests.browser.test_console import barriers, idle
+from tests.browser.test_console import accessibility_violations, idle
 from tests.kit.cluster import Node, job, wait_for
 
 pytestmark = pytest.mark.browser
@@ -32,4 +32,4 @@ def test_experiment_is_started_observed_and_stopped(node: Node, console: str, pa
     page.get_by_role("button", name="Stop", exact=True).click()
     expect(page.get_by_text("stopped a user stopped it")).to_be_visible()
     expect(page.get_by_role("button", name="Begin")).to_be_visible()
-    assert not barriers(page)
+    assert not accessibility_violations(page)

@@ -12,7 +12,7 @@ from urllib.parse import parse_qs, urlsplit
 import pytest
 from playwright.sync_api import Page, expect
 
-from tests.browser.test_console import barriers, fill, idle
+from tests.browser.test_console import accessibility_violations, fill, idle
 from tests.kit.cluster import ROOT, Node, Target, target, wait_for
 
 pytestmark = pytest.mark.browser
@@ -45,7 +45,7 @@ def test_history_file_is_dry_run_and_then_imported_only_once(
     page.get_by_role("button", name="Import", exact=True).click()
     expect(page.get_by_role("link", name="Executions").last).to_be_visible()
     idle(page)
-    assert not barriers(page)
+    assert not accessibility_violations(page)
 
     def arrived() -> bool:
         rows = node.request("GET", "/api/v1/executions?limit=1000")["executions"]
@@ -93,7 +93,7 @@ def test_crontab_is_reimported_after_both_sides_changed(
     for value in ("*/10 * * * *", "*/7 * * * *"):
         expect(cells.filter(has_text=value).first).to_have_count(1)
     idle(page)
-    assert not barriers(page)
+    assert not accessibility_violations(page)
     page.get_by_role("button", name="Update 2 jobs").click()
     page.wait_for_url("**/jobs?*")
     assert [job("backup.sh-1"), job("poll.sh-2")] == ["0 3 * * *", "*/10 * * * *"]
@@ -109,7 +109,9 @@ def chronosctl(node: Node, *arguments: str) -> tuple[int, list[dict[str, Any]], 
     return done.returncode, json.loads(done.stdout), done.stderr
 
 
-def imported(node: Node, sink: Target, file: Path, namespace: str, *extra_args: str) -> list[str]:
+def import_crontab(
+    node: Node, sink: Target, file: Path, namespace: str, *extra_args: str
+) -> list[str]:
     """Import a crontab, check that every entry is reported, and return the new jobs."""
     template = f"{sink.url}/run?cmd={{command}}"
     code, report, stderr = chronosctl(
@@ -136,10 +138,12 @@ def test_imported_crontab_runs_appear_in_the_api_sql_and_console(
     system = tmp_path / "crontab"
     system.write_text((DATA / "crontab-debian").read_text() + DUE_SOON, encoding="utf-8")
     with target() as sink:
-        jobs = imported(node, sink, system, "debian", "--system", "--timezone", "Europe/Berlin")
+        jobs = import_crontab(
+            node, sink, system, "debian", "--system", "--timezone", "Europe/Berlin"
+        )
         assert len(jobs) == 20
-        assert len(imported(node, sink, DATA / "crontab-user", "user")) > 5
-        assert len(imported(node, sink, DATA / "crontab-systemd-less", "plain")) > 3
+        assert len(import_crontab(node, sink, DATA / "crontab-user", "user")) > 5
+        assert len(import_crontab(node, sink, DATA / "crontab-systemd-less", "plain")) > 3
         total = node.request("GET", "/api/v1/jobs?limit=1&namespace=debian")["total"]
         assert total == len(jobs)
 

@@ -11,7 +11,12 @@ import httpx
 import pytest
 from playwright.sync_api import Page, expect
 
-from tests.browser.test_console import barriers, barriers_now, fill, idle
+from tests.browser.test_console import (
+    accessibility_violations,
+    current_accessibility_violations,
+    fill,
+    idle,
+)
 from tests.kit.cluster import Node, wait_for
 from tests.kit.console import choose_row
 
@@ -86,7 +91,7 @@ def test_user_finds_why_a_run_failed(console: str, page: Page, broken: str) -> N
     expect(step).to_contain_text("Prepare")
     expect(step).to_contain_text('"job_version": 2')
     idle(page)
-    assert not barriers(page)
+    assert not accessibility_violations(page)
 
 
 def test_imported_log_shows_its_anomalies(
@@ -110,7 +115,7 @@ def test_imported_log_shows_its_anomalies(
     expect(page.get_by_text("latest run unusual")).to_be_visible()
     expect(page.get_by_text("Imported: this cluster has no such job.")).to_be_visible()
     idle(page)
-    assert not barriers(page)
+    assert not accessibility_violations(page)
 
 
 def test_a_new_colleague_gets_access_to_one_namespace(node: Node, console: str, page: Page) -> None:
@@ -164,7 +169,7 @@ def test_a_workflow_is_drawn_undone_saved_and_run(node: Node, console: str, page
     step.press("Control+Shift+Z")
     expect(text).to_contain_text("target_node: join-2")
     expect(text).to_contain_text("# schedule:")
-    assert not barriers(page)
+    assert not accessibility_violations(page)
 
     page.get_by_role("button", name="Save").click()
     expect(page.get_by_role("heading", name="default/my-workflow")).to_be_visible()
@@ -248,7 +253,7 @@ def test_job_is_created_from_a_natural_language_description(
     expect(schedule).to_have_value("30 6 * * TUE#2")
     expect(page.get_by_text("All policies allow this")).to_be_visible()
     expect(page.get_by_text(re.compile("second Tuesday.*06:30.*Berlin")).first).to_be_visible()
-    assert barriers_now(page) == []
+    assert current_accessibility_violations(page) == []
     assert node.request("GET", "/api/v1/jobs?q=TUE")["total"] == 0, "nobody said yes yet"
 
     page.get_by_role("button", name="Save").click()

@@ -9,14 +9,14 @@ from playwright.sync_api import Page, expect
 
 from tests.browser.test_console import idle
 from tests.kit.provider import node_with_provider
-from tests.kit.served import Served
+from tests.kit.served import ServedNode
 
 # The provider's libraries emit warnings from its background threads.
 pytestmark = [pytest.mark.browser, pytest.mark.filterwarnings("ignore")]
 
 
 @pytest.fixture(scope="module")
-def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Served]:
+def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ServedNode]:
     """A node with an identity provider, replacing the default node without authentication."""
     with node_with_provider(tmp_path_factory.mktemp("sso")) as served:
         yield served

@@ -10,17 +10,17 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from engine.federation.members import Member
-from tests.browser.test_console import barriers, idle
+from tests.browser.test_console import accessibility_violations, idle
 from tests.kit.console import console_of
 from tests.kit.lost_region import MEMBERS, lose_region
-from tests.kit.served import Served
+from tests.kit.served import ServedNode
 
 pytestmark = pytest.mark.browser
 
 
 @pytest.fixture
-def served(tmp_path: Path) -> Iterator[Served]:
-    served = Served(tmp_path / "node")
+def served(tmp_path: Path) -> Iterator[ServedNode]:
+    served = ServedNode(tmp_path / "node")
     webhook = {"url": f"{served.url}/echo"}
     documents = [
         {"kind": "region", "name": "eu", "country": "DE"},
@@ -34,7 +34,9 @@ def served(tmp_path: Path) -> Iterator[Served]:
     served.stop()
 
 
-def test_lost_region_is_shown_without_a_reload(served: Served, tmp_path: Path, page: Page) -> None:
+def test_lost_region_is_shown_without_a_reload(
+    served: ServedNode, tmp_path: Path, page: Page
+) -> None:
     lose_region(
         served.door, tuple(Member(name=member.name, country=member.country) for member in MEMBERS)
     )
@@ -46,6 +48,6 @@ def test_lost_region_is_shown_without_a_reload(served: Served, tmp_path: Path, p
         expect(taken_over).to_have_count(0)
         lose_region(served.door)
         expect(taken_over).to_be_visible()  # without any interaction
-        assert not barriers(page)
+        assert not accessibility_violations(page)
         page.get_by_role("button", name="Its jobs").click()
         page.wait_for_url("**/regions?regions_of=us")

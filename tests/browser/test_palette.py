@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from playwright.sync_api import Page, expect
 
-from tests.browser.test_console import barriers, fill, idle
+from tests.browser.test_console import accessibility_violations, fill, idle
 from tests.kit.cluster import Node
 
 pytestmark = pytest.mark.browser
@@ -35,7 +35,7 @@ def test_palette_finds_a_failed_run_and_a_modified_replay_succeeds(
     page.keyboard.press("Control+k")
     box = page.get_by_role("combobox", name="Search jobs, runs, pages and actions")
     expect(page.get_by_role("option", name="New job")).to_be_visible()
-    assert not barriers(page)
+    assert not accessibility_violations(page)
     box.fill("export failed")
     expect(page.get_by_role("option", name="nightly-export").first).to_contain_text("execution")
     page.keyboard.press("Enter")
@@ -46,7 +46,7 @@ def test_palette_finds_a_failed_run_and_a_modified_replay_succeeds(
     fill(page, "URL", f"{node.url}/echo?token=***")
     run = page.get_by_role("button", name="Run with this change")
     expect(run).to_be_visible()
-    assert not barriers(page)
+    assert not accessibility_violations(page)
     run.click()
     expect(page.get_by_role("link", name="The original")).to_be_visible()
     facts = page.get_by_test_id("stTableStyledTable").first
@@ -73,7 +73,7 @@ def test_inferred_filter_can_be_removed(console: str, page: Page, failed: str) -
     box.fill("paused hourly export")
     expect(page.get_by_role("button", name="Without paused")).to_be_visible()
     expect(page.get_by_role("option", name="nightly-export")).to_have_count(0)
-    assert not barriers(page)
+    assert not accessibility_violations(page)
     page.get_by_role("button", name="Without hourly").click()
     expect(box).to_have_value("paused export")
     expect(page.get_by_role("option", name="nightly-export").first).to_be_visible()

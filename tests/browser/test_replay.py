@@ -9,7 +9,7 @@ import httpx
 import pytest
 from playwright.sync_api import Page, expect
 
-from tests.browser.test_console import THEMES, barriers_now, idle
+from tests.browser.test_console import THEMES, current_accessibility_violations, idle
 from tests.kit.cluster import Node
 
 pytestmark = pytest.mark.browser
@@ -89,7 +89,7 @@ def test_export_has_no_serious_accessibility_violation(page: Page, file: str) ->
     page.keyboard.press("c")
     for theme in THEMES:
         page.emulate_media(color_scheme=theme)
-        assert not barriers_now(page)
+        assert not current_accessibility_violations(page)
 
 
 def test_page_is_navigable_by_keyboard_and_compares_runs(

@@ -11,7 +11,7 @@ from playwright.sync_api import Browser, Page, expect
 
 from engine.core.clock import SECOND_US, SystemClock, rfc3339, to_datetime
 from tests.browser.conftest import opened
-from tests.browser.test_console import barriers, idle
+from tests.browser.test_console import accessibility_violations, idle
 from tests.kit.cluster import Node, job, wait_for
 
 pytestmark = pytest.mark.browser
@@ -114,4 +114,4 @@ def test_costs_page_explains_an_increase_over_last_month(
     expect(page.get_by_role("link", name="shop/orders")).to_be_visible()
     expect(page.get_by_text("ran 60 times instead of 20")).to_be_visible()
     idle(page)
-    assert not barriers(page)
+    assert not accessibility_violations(page)

@@ -8,7 +8,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from playwright.sync_api import Page, expect
 
-from tests.browser.test_console import barriers, fill, idle
+from tests.browser.test_console import accessibility_violations, fill, idle
 from tests.kit.cluster import Node, wait_for
 
 pytestmark = pytest.mark.browser
@@ -40,7 +40,7 @@ def test_a_job_avoids_the_holidays_of_a_new_calendar(node: Node, console: str, p
     expect(page.get_by_text("Observed by")).to_be_visible()
     idle(page)
     assert node.request("GET", "/api/v1/calendars/munich")["weekend"] == ["SAT", "SUN"]
-    assert not barriers(page)
+    assert not accessibility_violations(page)
 
     page.goto(f"{console}/editor")
     idle(page)
@@ -84,10 +84,10 @@ def test_a_paused_job_shows_why_it_did_not_run(
     idle(page)
     explanation = page.get_by_text("paused by anonymous").first
     expect(explanation).to_contain_text("the disk is full")
-    assert not barriers(page)
+    assert not accessibility_violations(page)
     page.goto(f"{console}/pauses")
     idle(page)
-    assert not barriers(page)
+    assert not accessibility_violations(page)
     page.get_by_role("button", name="Resume default/each-second").click()
     page.get_by_role("button", name="Resume default/each-second now").click()
     expect(page.get_by_text("Nothing is paused")).to_be_visible()
@@ -123,4 +123,4 @@ def test_a_backfill_runs_past_fire_times(
     assert (done[0]["succeeded"], done[0]["job_id"]) == (30, each_second)
     page.reload()
     idle(page)
-    assert not barriers(page)
+    assert not accessibility_violations(page)

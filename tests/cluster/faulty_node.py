@@ -17,7 +17,7 @@ from engine.dispatch.dispatcher import Request
 from engine.dispatch.protocols.http import HttpDispatcher
 from engine.dispatch.worker import Worker
 
-LOOK_S = 0.5
+CHECK_INTERVAL_S = 0.5
 
 
 def lose_the_first() -> None:
@@ -41,5 +41,5 @@ FAULTS = {"loses": lose_the_first, "hangs": hang_at_the_first}
 
 if __name__ == "__main__":
     FAULTS[sys.argv.pop(1)]()
-    watchdog.CHECK_INTERVAL_S = hang_detector.CHECK_INTERVAL_S = LOOK_S
+    watchdog.CHECK_INTERVAL_S = hang_detector.CHECK_INTERVAL_S = CHECK_INTERVAL_S
     serve.main()

@@ -13,7 +13,7 @@ from tests.kit.cluster import cluster, job, wait_for
 from tests.kit.tampering import tampering
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
-PATIENCE_S = 180
+TIMEOUT_S = 180
 
 
 def audit(node, *words):
@@ -34,7 +34,7 @@ def test_tampering_is_detected_on_one_node_and_on_all(tmp_path):
         erased = audit(first, "erase", "ann", "--yes").output
         assert "backups" in erased
         pseudonym = erased.splitlines()[0].split()[-1]
-        wait_for(lambda: status(first)["verified"], PATIENCE_S, "a signature")
+        wait_for(lambda: status(first)["verified"], TIMEOUT_S, "a signature")
         signed = first.request("GET", "/api/v1/audit/head")["head"]["size"]
         assert audit(first, "verify").exit_code == 0
 
@@ -50,7 +50,7 @@ def test_tampering_is_detected_on_one_node_and_on_all(tmp_path):
                     db.execute(deleted.sql)
         nodes.start()
         for node in nodes.nodes:
-            wait_for(lambda node=node: status(node)["verified"] is False, PATIENCE_S, "an alarm")
+            wait_for(lambda node=node: status(node)["verified"] is False, TIMEOUT_S, "an alarm")
             result = audit(node, "verify")
             assert result.exit_code == 1
             assert (deleted if node is first else blanked).name in " ".join(result.output.split())
@@ -63,7 +63,7 @@ def test_tampering_is_detected_on_one_node_and_on_all(tmp_path):
                     "INSERT INTO audit FROM saved; DROP TABLE saved"
                 )
         nodes.start()
-        wait_for(lambda: len(status(first)["alarms"]) == 3, PATIENCE_S, "the alarms of all nodes")
+        wait_for(lambda: len(status(first)["alarms"]) == 3, TIMEOUT_S, "the alarms of all nodes")
         assert audit(first, "verify").exit_code == 1
         assert any("audit log" in alarm for alarm in first.status()["alarms"])
 
@@ -72,5 +72,5 @@ def test_tampering_is_detected_on_one_node_and_on_all(tmp_path):
                 audit(first, "resolve", "--reason", "restored")
             return status(first)["verified"]
 
-        wait_for(is_resolved, PATIENCE_S, "a log that verifies")
+        wait_for(is_resolved, TIMEOUT_S, "a log that verifies")
         assert first.request("GET", "/api/v1/audit?action=resolve_audit_alarm")["total"]

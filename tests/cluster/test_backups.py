@@ -20,7 +20,7 @@ from app.features.backups.storage import Storage
 from app.node.datadir import KEYS
 from engine.core.clock import SystemClock, rfc3339
 from engine.history.store import History
-from tests.cluster.jobs_at_work import caught_up, start_jobs, stop_jobs
+from tests.cluster.job_load import start_jobs, stop_jobs, wait_until_caught_up
 from tests.kit.certificates import Authority
 from tests.kit.cluster import HTTP, ROOT, Cluster, Node, Target, cluster, job, target, wait_for
 from tests.kit.servers.ministack import KEY, REGION, SECRET, Ministack
@@ -237,7 +237,7 @@ def test_a_node_restored_from_s3_to_a_point_in_time_grows_to_three(
             node.peers.append(new.raft)
             node.start()
         for node in restored.nodes:
-            caught_up(restored, node)
+            wait_until_caught_up(restored, node)
     wait_for(restored.settled, what="the new nodes have the history")
     assert past
     assert new.executions() == past

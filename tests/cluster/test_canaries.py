@@ -12,33 +12,35 @@ from tests.kit.cluster import Cluster, Node, cluster, job, target, wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
-NOWHERE = "http://127.0.0.1:9/"
+UNREACHABLE_URL = "http://127.0.0.1:9/"
 FIRES = {"concurrency": "allow", "missed_run_policy": "execute_all"}
-BY_HAND = {"steps": [30]}
-BY_RULE = {"steps": [40, 60], "after_runs": 3}
+MANUAL_RULE = {"steps": [30]}
+AUTOMATIC_RULE = {"steps": [40, 60], "after_runs": 3}
 
 
 def test_canary_split_and_decisions_survive_failover(tmp_path: Path) -> None:
     with target() as sink, cluster(tmp_path, 3) as nodes:
         leader, followers = nodes.leader(), nodes.followers()
-        tried = {"shared": BY_HAND, "fine": BY_RULE, "broken": BY_RULE}
+        tried = {"shared": MANUAL_RULE, "fine": AUTOMATIC_RULE, "broken": AUTOMATIC_RULE}
         jobs = [job(name, sink.url, retry_policy={"max_attempts": 1}, **FIRES) for name in tried]
         leader.request("POST", "/api/v1/jobs/batch", json={"jobs": jobs})
         for name, rule in tried.items():
-            url = NOWHERE if name == "broken" else f"{sink.url}/new"
+            url = UNREACHABLE_URL if name == "broken" else f"{sink.url}/new"
             document = rule | {"changes": {"webhook": {"url": url}}}
             followers[0].request("POST", f"/api/v1/jobs/default%2F{name}/canary", json=document)
         wait_for(lambda: len(_versions(nodes)) > 3, what="both versions run")
         leader.kill()
         wait_for(lambda: len(_versions(nodes)) > 8, what="both go on")
-        wait_for(lambda: _moves(followers[0], "fine")[-1:] == ["version 2 promoted"])
+        wait_for(lambda: _transitions(followers[0], "fine")[-1:] == ["version 2 promoted"])
         wait_for(
-            lambda: _moves(followers[0], "broken")[-1:] == ["version 2 rolled back to version 1"]
+            lambda: (
+                _transitions(followers[0], "broken")[-1:] == ["version 2 rolled back to version 1"]
+            )
         )
         nodes.leader().request("POST", "/api/v1/jobs/default%2Fshared/disable")
         wait_for(lambda: nodes.leader().status()["running"] == 0 and nodes.settled())
         versions = _versions(nodes)
-        assert [len(_moves(followers[1], name)) for name in tried] == [1, 3, 2]
+        assert [len(_transitions(followers[1], name)) for name in tried] == [1, 3, 2]
     canary = Canary(base=1, version=2, rule=CanaryRule(steps=(30,)), begun_us=(0,))
     assert versions == [1 + canary.takes(run) for run in range(len(versions))]
 
@@ -51,7 +53,7 @@ def _versions(nodes: Cluster) -> list[int]:
     return list(dropwhile(lambda version: version == 1, (version for _, version in fires)))
 
 
-def _moves(node: Node, name: str) -> list[str]:
+def _transitions(node: Node, name: str) -> list[str]:
     """Return a canary's transitions without their reasons, oldest first."""
     events = node.request("GET", f"/api/v1/events/recent?kind=canary&q={name}")["events"]
     return [event["text"].partition(":")[0] for event in reversed(events)]

@@ -15,12 +15,12 @@ import pytest
 from tests.kit.cluster import job, target, wait_for
 from tests.kit.forks import NODE_MODULES, Forks
 from tests.kit.programs import require
-from tests.torture.ground import Loopback, find_libfaketime
+from tests.torture.network import Loopback, find_libfaketime
 from tests.torture.nodes import Group, Node, faketime_environment
 
 pytestmark = [pytest.mark.cluster, pytest.mark.external]
 
-FAR_S = 3_600
+CLOCK_STEP_S = 3_600
 LIBRARY = find_libfaketime()
 
 
@@ -38,7 +38,7 @@ def faketime_forks(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Forks]:
 
 
 @contextmanager
-def started(folder: Path, forks: Forks) -> Iterator[Group]:
+def running_group(folder: Path, forks: Forks) -> Iterator[Group]:
     """Start three nodes, each with an adjustable clock."""
     ground = Loopback(3)
     nodes = [
@@ -56,13 +56,13 @@ def started(folder: Path, forks: Forks) -> Iterator[Group]:
 @pytest.fixture
 def own_group(tmp_path: Path, faketime_forks: Forks) -> Iterator[Group]:
     """A private cluster, for tests that change every node's clock."""
-    with started(tmp_path, faketime_forks) as group:
+    with running_group(tmp_path, faketime_forks) as group:
         yield group
 
 
 @pytest.fixture(scope="module")
 def lasting(tmp_path_factory: pytest.TempPathFactory, faketime_forks: Forks) -> Iterator[Group]:
-    with started(tmp_path_factory.mktemp("clocks"), faketime_forks) as group:
+    with running_group(tmp_path_factory.mktemp("clocks"), faketime_forks) as group:
         yield group
 
 
@@ -98,7 +98,7 @@ def test_a_leader_whose_clock_jumps_hands_over_leadership(group: Group) -> None:
         document = job("tick", f"{sink.url}/tick", concurrency="allow")
         former.ask("POST", "/api/v1/jobs", json=document)
         wait_for(lambda: len(sink.arrivals) > 1, what="the first fires")
-        former.step_clock(FAR_S)
+        former.step_clock(CLOCK_STEP_S)
         wait_for(lambda: group.leader() not in (None, former), what="another leader")
         leader = _leader(group)
         wait_for(lambda: _clocks(leader).get(former.name) is False, what="the alarm, at the leader")
@@ -115,7 +115,7 @@ def test_a_leader_whose_clock_jumps_hands_over_leadership(group: Group) -> None:
         assert not [run for run in runs if run["status"] == "skipped"]
 
 
-@pytest.mark.parametrize("far_s", [FAR_S, -FAR_S])
+@pytest.mark.parametrize("far_s", [CLOCK_STEP_S, -CLOCK_STEP_S])
 def test_a_job_created_through_a_node_with_a_wrong_clock_fires_on_time(
     group: Group, far_s: int
 ) -> None:
@@ -126,7 +126,7 @@ def test_a_job_created_through_a_node_with_a_wrong_clock_fires_on_time(
         wait_for(lambda: not all(_clocks(leader).values()), what="the wrong clock is noticed")
         tick = job("tick", f"{sink.url}/tick", concurrency="allow")  # a manual run may overlap
         created = skewed.ask("POST", "/api/v1/jobs", json=tick)
-        assert abs(_seconds(created["created_at"]) - time.time()) < FAR_S / 2
+        assert abs(_seconds(created["created_at"]) - time.time()) < CLOCK_STEP_S / 2
         wait_for(lambda: len(sink.arrivals) > 1, what="the first fires")
         skewed.ask("POST", "/api/v1/jobs/default/tick/disable")
         run = skewed.ask("POST", "/api/v1/jobs/default/tick/trigger")
@@ -138,7 +138,7 @@ def _ended(node: Node, execution: str) -> bool:
     return run["status"] == "success"
 
 
-@pytest.mark.parametrize("far_s", [FAR_S, 10 * 365 * 24 * 3_600, -60])
+@pytest.mark.parametrize("far_s", [CLOCK_STEP_S, 10 * 365 * 24 * 3_600, -60])
 def test_jobs_keep_firing_after_all_clocks_were_briefly_wrong(own_group: Group, far_s: int) -> None:
     with target() as sink:
         leader = _leader(own_group)
@@ -169,9 +169,9 @@ def test_a_node_that_starts_with_a_wrong_clock_uses_cluster_time(group: Group) -
     leader = _leader(group)
     late = next(node for node in group.nodes if node is not leader)
     late.kill()
-    late.step_clock(FAR_S)
+    late.step_clock(CLOCK_STEP_S)
     late.start()
     wait_for(late.status, what="it answers")
     paused = late.ask("POST", "/api/v1/pauses", json={"scope": "all", "for": "1m"}, seconds=30)
-    assert abs(_seconds(paused["from"]) - time.time()) < FAR_S / 2
+    assert abs(_seconds(paused["from"]) - time.time()) < CLOCK_STEP_S / 2
     wait_for(lambda: _clocks(late).get(late.name) is False, what="it knows that its clock is wrong")

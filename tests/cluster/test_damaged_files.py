@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from tests.kit.cluster import Cluster, Node, cluster, job, target, wait_for
-from tests.kit.damage import WAYS
+from tests.kit.damage import CORRUPTIONS
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
@@ -26,7 +26,7 @@ DAMAGES = (
 )
 
 
-def worked(nodes: Cluster, url: str) -> None:
+def populate(nodes: Cluster, url: str) -> None:
     """Create jobs, runs and snapshots, and wait until all nodes are idle at one index."""
     leader = nodes.leader()
     leader.request("POST", "/api/v1/jobs", json=job("beat", url, concurrency="allow"))
@@ -49,7 +49,7 @@ def worked(nodes: Cluster, url: str) -> None:
     wait_for(is_recorded, what="every node's history has all runs")
 
 
-def refuses(node: Node) -> bool:
+def refuses_to_start(node: Node) -> bool:
     """Start the node, and return whether it exits because it cannot trust its data."""
     node.start()
     process = node.process
@@ -64,12 +64,12 @@ def refuses(node: Node) -> bool:
 
 def test_a_damaged_file_is_quarantined_and_rebuilt_from_peers(tmp_path: Path) -> None:
     with target() as sink, cluster(tmp_path, 3, snapshot_threshold=60) as nodes:
-        worked(nodes, sink.url)
+        populate(nodes, sink.url)
         node = nodes.followers()[0]
         for file, way in DAMAGES:
             assert node.stop() == 0
             path = node.data_dir / file
-            WAYS[way](path)
+            CORRUPTIONS[way](path)
             node.start()
             wait_for(node.healthy, what=f"{file} {way}: {node.data_dir}")
             wait_for(nodes.settled, what=f"{file} {way}: it has caught up")
@@ -93,7 +93,7 @@ def test_a_damaged_file_is_quarantined_and_rebuilt_from_peers(tmp_path: Path) ->
 
 def test_a_single_node_refuses_to_start_on_unrecoverable_damage(tmp_path: Path) -> None:
     with target() as sink, cluster(tmp_path, 1, snapshot_threshold=60) as nodes:
-        worked(nodes, sink.url)
+        populate(nodes, sink.url)
         (node,) = nodes.nodes
         before = node.executions()
         assert node.stop() == 0
@@ -101,8 +101,8 @@ def test_a_single_node_refuses_to_start_on_unrecoverable_damage(tmp_path: Path) 
         shutil.copytree(node.data_dir, original)
         for file, way in DAMAGES:
             path = node.data_dir / file
-            WAYS[way](path)
-            if refuses(node):
+            CORRUPTIONS[way](path)
+            if refuses_to_start(node):
                 assert "chronos restore" in node.log(), (file, way)
             else:  # half a journal may contain every entry after the snapshot
                 assert node.executions() == before, (file, way)

@@ -15,10 +15,10 @@ from tests.kit.disks import failing
 
 pytestmark = [pytest.mark.cluster, pytest.mark.external]
 
-EVERY = {"concurrency": "allow", "missed_run_policy": "execute_all"}
+RUN_EVERY_FIRE_TIME = {"concurrency": "allow", "missed_run_policy": "execute_all"}
 
 
-def ailment(node: Node) -> str:
+def health_problem(node: Node) -> str:
     """Return the problem that `/health` reports, or "" if healthy or unreachable."""
     try:
         response = HTTP.get(f"{node.url}/health", timeout=10)
@@ -57,12 +57,16 @@ def test_a_leader_with_disk_errors_reports_them_steps_down_and_recovers(
     with target() as sink, cluster(tmp_path, 3) as nodes:
         leader = nodes.leader()
         created = create(leader, 5, sink.url, "before")
-        leader.request("POST", "/api/v1/jobs", json=job("beat", f"{sink.url}/beat", **EVERY))
+        leader.request(
+            "POST", "/api/v1/jobs", json=job("beat", f"{sink.url}/beat", **RUN_EVERY_FIRE_TIME)
+        )
         wait_for(lambda: len(sink.arrivals) > 2, what="the job fires")
         assert leader.pid is not None
         path = leader.data_dir / "raft" / "raft.journal"
         with failing(leader.pid, calls, fault, path=path if calls == "write" else None):
-            wait_for(lambda: words in ailment(leader), what=f"{leader.name} says what ails it")
+            wait_for(
+                lambda: words in health_problem(leader), what=f"{leader.name} says what ails it"
+            )
             others = [node for node in nodes.nodes if node is not leader]
             successor = wait_for(
                 lambda: next((node for node in others if node.status()["is_leader"]), None),
@@ -72,7 +76,7 @@ def test_a_leader_with_disk_errors_reports_them_steps_down_and_recovers(
             wait_for(lambda: len(sink.arrivals) > begun + 2, what="the job goes on")
             created |= create(successor, 5, sink.url, "during")
             # On a busy machine the node may restart meanwhile and hit the same error again.
-            wait_for(lambda: words in ailment(leader), what=f"{leader.name} still says so")
+            wait_for(lambda: words in health_problem(leader), what=f"{leader.name} still says so")
             status = leader.status()
             assert not status["healthy"]
             assert any(words in alarm for alarm in status["alarms"])
@@ -100,11 +104,13 @@ def test_a_leader_with_disk_errors_reports_them_steps_down_and_recovers(
 def test_a_leader_with_a_slow_disk_reports_it_and_steps_down(tmp_path: Path) -> None:
     with target() as sink, cluster(tmp_path, 3) as nodes:
         leader = nodes.leader()
-        leader.request("POST", "/api/v1/jobs", json=job("beat", f"{sink.url}/beat", **EVERY))
+        leader.request(
+            "POST", "/api/v1/jobs", json=job("beat", f"{sink.url}/beat", **RUN_EVERY_FIRE_TIME)
+        )
         assert leader.pid is not None
         others = [node for node in nodes.nodes if node is not leader]
         with failing(leader.pid, "fdatasync", "delay_enter=900ms"):
-            wait_for(lambda: "is slow" in ailment(leader), what=f"{leader.name} says it")
+            wait_for(lambda: "is slow" in health_problem(leader), what=f"{leader.name} says it")
             wait_for(lambda: any(n.status()["is_leader"] for n in others), what="another leads")
             begun = len(sink.arrivals)
             wait_for(lambda: len(sink.arrivals) > begun + 2, what="the job goes on")
@@ -119,7 +125,7 @@ def test_a_hanging_disk_is_reported(tmp_path: Path) -> None:
         node.request("POST", "/api/v1/jobs", json=job("beat", sink.url))
         assert node.pid is not None
         with failing(node.pid, "fdatasync", "delay_enter=15s"):
-            wait_for(lambda: "has not completed a flush" in ailment(node), what="it says so")
+            wait_for(lambda: "has not completed a flush" in health_problem(node), what="it says so")
         wait_for(node.healthy, what="it goes on once the disk answers")
 
 
@@ -131,7 +137,7 @@ def test_a_single_node_keeps_acknowledged_writes_through_disk_errors(tmp_path: P
         with failing(node.pid, "fdatasync", "error=EIO"):
             response = HTTP.post(f"{node.url}/api/v1/jobs", json=job("no", sink.url), timeout=60)
             assert response.status_code == 503
-            wait_for(lambda: "Input/output" in ailment(node), what="it says so")
+            wait_for(lambda: "Input/output" in health_problem(node), what="it says so")
         wait_for(node.healthy, what="it is well by itself")
         stored = jobs_of(node)
         assert created <= stored

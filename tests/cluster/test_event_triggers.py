@@ -9,7 +9,13 @@ from pathlib import Path
 
 import pytest
 
-from tests.cluster.events_at_work import check_once, counting, listen, read, send
+from tests.cluster.event_load import (
+    check_exactly_once,
+    counting_target,
+    create_broker_trigger,
+    create_triggers,
+    send,
+)
 from tests.kit.cluster import Node, cluster, wait_for
 from tests.kit.servers import redis
 
@@ -27,9 +33,9 @@ def is_reading(node: Node) -> bool:
 def test_no_event_is_lost_or_duplicated_when_the_leader_dies(tmp_path: Path) -> None:
     stream = redis.broker(tmp_path / "redis")
     stream.start()
-    with closing(stream), counting() as sink, cluster(tmp_path, 3) as nodes:
-        listen(nodes, sink.url)
-        read(nodes, stream.options(), within="200ms", batch=300)
+    with closing(stream), counting_target() as sink, cluster(tmp_path, 3) as nodes:
+        create_triggers(nodes, sink.url)
+        create_broker_trigger(nodes, stream.options(), within="200ms", batch=300)
         written = [{"Idempotency-Key": str(number)} for number in range(MESSAGES)]
 
         def fail() -> None:
@@ -43,5 +49,5 @@ def test_no_event_is_lost_or_duplicated_when_the_leader_dies(tmp_path: Path) -> 
         killing.start()
         sent = send(nodes, 2_000, 3)
         killing.join()
-        check_once(sink, sent.total + MESSAGES)
+        check_exactly_once(sink, sent.total + MESSAGES)
         wait_for(lambda: is_reading(nodes.followers()[0]), what="a follower reports the source")

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from tests.cluster.jobs_at_work import check_nothing_missed, start_jobs, stop_jobs
+from tests.cluster.job_load import check_nothing_missed, start_jobs, stop_jobs
 from tests.kit.cluster import Cluster, Node, Target, cluster, job, target, wait_for
 
 pytestmark = pytest.mark.cluster
@@ -27,16 +27,16 @@ def test_no_fire_time_is_missed_or_claimed_twice_when_leaders_die(tmp_path: Path
             leader = nodes.leader()
             leader.kill()
             nodes.leader()
-            _goes_on(sink)
+            _wait_for_more_runs(sink)
             leader.start()
             wait_for(leader.healthy, what=f"{leader.name} is back")
-            _goes_on(sink)
+            _wait_for_more_runs(sink)
         stop_jobs(nodes, JOBS)
         check_nothing_missed(sink.arrivals, JOBS)
         _check_histories(nodes)
 
 
-def _goes_on(sink: Target) -> None:
+def _wait_for_more_runs(sink: Target) -> None:
     arrived = len(sink.arrivals)
     wait_for(lambda: len(sink.arrivals) > arrived + 2 * JOBS, what="the jobs go on")
 
@@ -66,7 +66,7 @@ def test_a_run_keeps_waiting_for_its_dependency_after_failover(tmp_path: Path) -
         ]
         follower = nodes.followers()[0]  # forwarded to the leader, then replicated
         follower.request("POST", "/api/v1/jobs/batch", json={"jobs": pair})
-        wait_for(lambda: all(_knows(node, pair) for node in nodes.nodes))
+        wait_for(lambda: all(_has_jobs(node, pair) for node in nodes.nodes))
         wait_for(lambda: sink.arrivals, what="the first job runs")
         leader = nodes.leader()
         reason = wait_for(lambda: _latest(leader, "report").get("reason"), what="the other waits")
@@ -82,7 +82,7 @@ def test_a_run_keeps_waiting_for_its_dependency_after_failover(tmp_path: Path) -
     assert report["reason"] == reason.replace("waits", "waited")
 
 
-def _knows(node: Node, jobs: Sized) -> bool:
+def _has_jobs(node: Node, jobs: Sized) -> bool:
     return len(node.request("GET", "/api/v1/jobs")["jobs"]) == len(jobs)
 
 

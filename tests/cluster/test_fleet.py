@@ -17,11 +17,11 @@ from app.features.fleet import enforcer, observer
 from app.features.fleet.enforcer import BaselineEnforcer
 from app.features.fleet.observer import FleetMonitor
 from app.features.fleet.states import GRACE_US
-from tests.kit.access import ADMIN, guarded
+from tests.kit.access import ADMIN, config_with_auth
 from tests.kit.cluster import PATIENCE_S, Cluster, Node, free_ports, job, wait_for
 from tests.kit.door import Door, open_door
 from tests.kit.members import members
-from tests.kit.served import Served
+from tests.kit.served import ServedNode
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
@@ -44,7 +44,7 @@ async def until(fetch: Callable[[], Awaitable[T]], holds: Callable[[T], bool]) -
     return result
 
 
-class Control:
+class ControlNode:
     """A leader node that monitors other clusters."""
 
     def __init__(self, door: Door, client: httpx.AsyncClient):
@@ -87,9 +87,9 @@ class Control:
 
 
 @asynccontextmanager
-async def looking(folder: Path) -> AsyncIterator[Control]:
+async def monitoring_node(folder: Path) -> AsyncIterator[ControlNode]:
     async with open_door(folder) as (door, client):
-        control = Control(door, client)
+        control = ControlNode(door, client)
         task = asyncio.create_task(control.observer().run())
         yield control
         task.cancel()
@@ -109,7 +109,7 @@ async def test_an_unreachable_member_is_shown_with_time_and_reason(
 ) -> None:
     dying = (await asyncio.to_thread(Cluster(tmp_path / "dying", 1).start)).nodes[0]
     node.request("POST", "/api/v1/jobs", json=job("a", "http://127.0.0.1:9/", schedule="@daily"))
-    async with looking(tmp_path / "control") as control:
+    async with monitoring_node(tmp_path / "control") as control:
         await control.join({"eu": node.url, "us": dying.url}, labels={"stage": "prod"})
         members_by_name = await control.until(
             lambda fleet: all(member["state"] == "healthy" for member in fleet.values())
@@ -139,7 +139,7 @@ async def test_an_unreachable_member_is_shown_with_time_and_reason(
 
 async def test_the_last_seen_time_survives_a_leader_change(tmp_path: Path, node: Node) -> None:
     async with open_door(tmp_path) as (door, client):
-        control, last_uses = Control(door, client), []
+        control, last_uses = ControlNode(door, client), []
         await control.join({"eu": node.url, "off": "http://127.0.0.1:9"})
         for _ in range(2):
             task = asyncio.create_task(control.observer().run())
@@ -160,7 +160,7 @@ async def test_slow_and_dead_members_do_not_delay_others(tmp_path: Path, node: N
     with members(node, slow) as light:
         urls = {name: f"{light.url}/{name}" for name in names}
         urls |= dict.fromkeys(dead, "http://127.0.0.1:9")
-        async with looking(tmp_path) as control:
+        async with monitoring_node(tmp_path) as control:
             await control.join(urls)
             begun = time.monotonic()
             statuses = await control.until(
@@ -173,9 +173,9 @@ async def test_slow_and_dead_members_do_not_delay_others(tmp_path: Path, node: N
 
 
 async def test_the_monitor_authenticates_to_a_member_with_an_api_key(tmp_path: Path) -> None:
-    served = Served(tmp_path / "member", guarded(str(tmp_path / "member")))
+    served = ServedNode(tmp_path / "member", config_with_auth(str(tmp_path / "member")))
     try:
-        async with looking(tmp_path / "control") as control:
+        async with monitoring_node(tmp_path / "control") as control:
             await control.join({"eu": served.url})
             statuses = await control.until(lambda fleet: fleet["eu"]["state"] == "unreachable")
             assert "HTTP 401" in statuses["eu"]["why"][0]
@@ -193,7 +193,7 @@ def semaphore(name: str, permits: int) -> dict[str, Any]:
 async def test_a_member_that_was_down_receives_the_push(tmp_path: Path, node: Node) -> None:
     (port,) = free_ports(1)
     late = Node("late", tmp_path / "late", f"127.0.0.1:{port}", f"127.0.0.1:{free_ports(1)[0]}")
-    async with looking(tmp_path / "control") as control:
+    async with monitoring_node(tmp_path / "control") as control:
         await control.join({"eu": node.url, "late": late.url})
         baseline = {"name": "house", "documents": [semaphore("disk", 2)]}
         await control.write("POST", "baselines", baseline)

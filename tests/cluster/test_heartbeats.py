@@ -17,7 +17,7 @@ from tests.kit.mailbox import mailbox
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 
-def watched(node: Node, name: str, schedule: str, **options: Any) -> Any:
+def create_heartbeat(node: Node, name: str, schedule: str, **options: Any) -> Any:
     dispatch = {"type": "heartbeat", "heartbeat": options}
     document = {"name": name, "schedule": schedule, "dispatch": dispatch, "enabled": True}
     return node.request("POST", "/api/v1/jobs", json=document)
@@ -40,7 +40,7 @@ def test_an_external_run_survives_failover_and_a_missed_ping_alerts(tmp_path: Pa
         node = nodes.followers()[0]
         address = f"smtp://127.0.0.1:{box.port}?to=ops@example.com"
         node.request("POST", "/api/v1/channels", json={"name": "ops", "address": address})
-        runs = watched(node, "runs", "@every 1h")
+        runs = create_heartbeat(node, "runs", "@every 1h")
         ping(f"{node.url}{runs['ping']}/start")
         nodes.leader().kill()
         ping(f"{node.url}{runs['ping']}")
@@ -48,7 +48,7 @@ def test_an_external_run_survives_failover_and_a_missed_ping_alerts(tmp_path: Pa
         (run,) = node.executions()
         assert (run["status"], run["attempts"]) == ("success", 1)
 
-        silent = watched(node, "silent", "@every 2s", grace="1s")
+        silent = create_heartbeat(node, "silent", "@every 2s", grace="1s")
         wait_for(lambda: box.mails, what="its silence is reported")
         late_s = time.time() - _due(node, silent["id"]) - 1
         assert late_s < 5 + 10, f"{late_s:.1f} s after the grace"  # allows for a busy machine
@@ -72,7 +72,7 @@ def test_no_ping_of_a_burst_is_lost(tmp_path: Path) -> None:
     pings, callers = 2_000, 50
     with cluster(tmp_path, 1) as nodes:
         (node,) = nodes.nodes
-        job = watched(node, "busy", "0 0 1 1 *")
+        job = create_heartbeat(node, "busy", "0 0 1 1 *")
 
         def call(count: int) -> list[str]:
             with httpx.Client(base_url=node.url, timeout=60) as client:

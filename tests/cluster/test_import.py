@@ -46,7 +46,7 @@ def send(node: Node, rows: list[dict[str, Any]], size: int) -> None:
         wait_for(sent, what=f"batch {start} is taken by {node.name}")
 
 
-def held(node: Node) -> list[tuple[str, str]]:
+def stored_rows(node: Node) -> list[tuple[str, str]]:
     rows: list[tuple[str, str]] = []
     cursor = ""
     while cursor is not None:
@@ -75,7 +75,7 @@ def test_all_nodes_store_each_imported_row_once_despite_failover(tmp_path: Path)
         wait_for(leader.healthy, what="the killed node is back")
         for node in nodes.nodes:
             # bound by the default
-            wait_for(lambda node=node: len(held(node)) == ROWS, what=f"{node.name} has all")  # type: ignore[misc]
-        first, second, third = (held(node) for node in nodes.nodes)
+            wait_for(lambda node=node: len(stored_rows(node)) == ROWS, what=f"{node.name} has all")  # type: ignore[misc]
+        first, second, third = (stored_rows(node) for node in nodes.nodes)
         assert first == second == third
         assert len({identity for identity, _ in first}) == ROWS

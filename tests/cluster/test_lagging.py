@@ -21,7 +21,7 @@ RUNS = 3_000
 BATCH = 250
 
 
-def runs_of_the_past(start: int) -> dict[str, Any]:
+def import_batch(start: int) -> dict[str, Any]:
     """Return a batch of runs to import. Snapshots do not contain their rows."""
     rows = [
         {
@@ -35,7 +35,7 @@ def runs_of_the_past(start: int) -> dict[str, Any]:
     return {"label": "old", "executions": rows}
 
 
-def work_without(nodes: Cluster, sink: Target) -> None:
+def generate_load(nodes: Cluster, sink: Target) -> None:
     """Create many jobs and thousands of runs, far more than the log retains."""
     leader = nodes.leader()
     for number in range(40):
@@ -43,7 +43,7 @@ def work_without(nodes: Cluster, sink: Target) -> None:
             "POST", "/api/v1/jobs", json=job(f"j{number}", sink.url, concurrency="allow")
         )
     for start in range(0, RUNS, BATCH):
-        leader.request("POST", "/api/v1/history/import", json=runs_of_the_past(start))
+        leader.request("POST", "/api/v1/history/import", json=import_batch(start))
     wait_for(lambda: len(sink.arrivals) > 400, what="runs of the jobs themselves")
     for number in range(40):
         leader.request("POST", f"/api/v1/jobs/default%2Fj{number}/disable")
@@ -56,7 +56,7 @@ def compacted_past(nodes: Cluster, index: int) -> bool:
 
 
 @dataclass(frozen=True)
-class Slept:
+class LaggingCluster:
     """A cluster, and its node that lacks entries which the others have compacted."""
 
     nodes: Cluster
@@ -68,7 +68,7 @@ class Slept:
 
 
 @pytest.fixture(scope="module")
-def kept(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Slept]:
+def kept(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LaggingCluster]:
     """A stopped cluster, with a copy of each data directory beside the original."""
     folder = tmp_path_factory.mktemp("slept")
     with target() as sink, cluster(folder, 3, snapshot_threshold=50) as nodes:
@@ -77,7 +77,7 @@ def kept(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Slept]:
         wait_for(nodes.settled, what="all at one index")
         applied_index = sleeper.status()["applied_index"]
         assert sleeper.stop() == 0
-        work_without(nodes, sink)
+        generate_load(nodes, sink)
         wait_for(
             lambda: compacted_past(nodes, applied_index),
             what="the log no longer holds what it lacks",
@@ -86,11 +86,11 @@ def kept(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Slept]:
             assert node.stop() == 0
         for node in nodes.nodes:
             shutil.copytree(node.data_dir, copy_of(node))
-        yield Slept(nodes, sleeper)
+        yield LaggingCluster(nodes, sleeper)
 
 
 @pytest.fixture
-def slept(kept: Slept) -> Iterator[Slept]:
+def slept(kept: LaggingCluster) -> Iterator[LaggingCluster]:
     """The cluster reset to its saved state, with all but the lagging node running."""
     for node in kept.nodes.nodes:
         shutil.rmtree(node.data_dir)
@@ -108,27 +108,27 @@ def copy_of(node: Node) -> Path:
     return node.data_dir.with_suffix(".kept")
 
 
-def test_a_follower_behind_the_compacted_log_recovers_every_row(slept: Slept) -> None:
+def test_a_follower_behind_the_compacted_log_recovers_every_row(slept: LaggingCluster) -> None:
     slept.sleeper.start()
     wait_for(slept.sleeper.healthy, what="it is back")
     wait_for(slept.nodes.settled, what="it has all")
     assert "history filled from a peer" in slept.sleeper.log()
     for node in slept.nodes.nodes:  # about 5 KB, regardless of the history's size
         assert (node.data_dir / "raft" / "raft.snapshot").stat().st_size < 10 * RUNS
-    same_everywhere(slept.nodes)
+    assert_same_history(slept.nodes)
 
 
-def test_history_is_complete_even_if_the_peer_dies_during_the_fetch(slept: Slept) -> None:
+def test_history_is_complete_even_if_the_peer_dies_during_the_fetch(slept: LaggingCluster) -> None:
     slept.sleeper.start()
     wait_for(lambda: "history lacks entries" in slept.sleeper.log(), what="it asks for rows")
     for peer in slept.peers:  # either may be the source, so restart both in turn
-        killed(peer, slept.peers)
+        kill_and_restart(peer, slept.peers)
     wait_for(slept.sleeper.healthy, what="it is back")
     wait_for(slept.nodes.settled, what="it has all")
-    same_everywhere(slept.nodes)
+    assert_same_history(slept.nodes)
 
 
-def killed(peer: Node, peers: list[Node]) -> None:
+def kill_and_restart(peer: Node, peers: list[Node]) -> None:
     peer.kill()
     threading.Event().wait(0.5)
     peer.start()
@@ -136,7 +136,7 @@ def killed(peer: Node, peers: list[Node]) -> None:
         wait_for(node.healthy, what=f"{node.name} is back")
 
 
-def same_everywhere(nodes: Cluster) -> None:
+def assert_same_history(nodes: Cluster) -> None:
     """Assert that all nodes have identical rows in every table."""
     first, *others = [node.executions() for node in nodes.nodes]
     assert len(first) > RUNS + 400

@@ -14,16 +14,16 @@ from tests.kit.cluster import Cluster, Node, Target, job, target, wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
-PLACES = {"ap": "SG", "eu": "DE", "us": "US"}
+COUNTRIES = {"ap": "SG", "eu": "DE", "us": "US"}
 JOBS = 9
-TAKEN_OVER_S = 10
+TAKEOVER_LIMIT_S = 10
 
 
 class Regions:
     """Single-node clusters that are registered as regions with each other."""
 
     def __init__(self, folder: Path):
-        self.clusters = {name: Cluster(folder / name, 1) for name in PLACES}
+        self.clusters = {name: Cluster(folder / name, 1) for name in COUNTRIES}
 
     def node(self, name: str) -> Node:
         return self.clusters[name].nodes[0]
@@ -31,8 +31,8 @@ class Regions:
     def start(self) -> None:
         for cluster in self.clusters.values():
             cluster.start()
-        for name, country in PLACES.items():
-            others = [other for other in PLACES if other != name]
+        for name, country in COUNTRIES.items():
+            others = [other for other in COUNTRIES if other != name]
             documents = [
                 *(
                     {"kind": "connection", "name": other, "url": self.node(other).url}
@@ -43,7 +43,7 @@ class Regions:
                 {"kind": "placement", "name": "all", "mode": "partition", "runs": "preferred"},
             ]
             self.node(name).request("POST", "/api/v1/apply", json={"documents": documents})
-        wait_for(lambda: all(self.states(name) == {"active": 3} for name in PLACES))
+        wait_for(lambda: all(self.states(name) == {"active": 3} for name in COUNTRIES))
 
     def states(self, name: str) -> Counter[str]:
         status = self.node(name).request("GET", "/api/v1/regions/-/status")
@@ -89,20 +89,20 @@ def test_an_edit_in_one_region_is_replicated_to_all(regions: Regions) -> None:
         rows = regions.node(name).request("GET", "/api/v1/jobs?namespace=default")["jobs"]
         return next((row for row in rows if row["name"] == "edited"), {})
 
-    wait_for(lambda: all(read(name).get("id") == created["id"] for name in PLACES))
+    wait_for(lambda: all(read(name).get("id") == created["id"] for name in COUNTRIES))
     us.request("PATCH", "/api/v1/jobs/default/edited", json={"schedule": "@monthly"})
-    wait_for(lambda: all(read(name)["schedule"] == "@monthly" for name in PLACES))
+    wait_for(lambda: all(read(name)["schedule"] == "@monthly" for name in COUNTRIES))
     regions.node("ap").request("DELETE", "/api/v1/jobs/default/edited")
-    wait_for(lambda: not any(read(name) for name in PLACES))
+    wait_for(lambda: not any(read(name) for name in COUNTRIES))
 
 
 def test_jobs_of_a_lost_region_run_elsewhere_with_the_same_ids(regions: Regions) -> None:
     with target() as server:
         jobs = [job(f"job-{k}", f"{server.url}/job-{k}", concurrency="allow") for k in range(JOBS)]
         regions.node("eu").request("POST", "/api/v1/jobs/batch", json={"jobs": jobs})
-        wait_for(lambda: all(regions.count_with_owner(name) == JOBS for name in PLACES))
+        wait_for(lambda: all(regions.count_with_owner(name) == JOBS for name in COUNTRIES))
         placement = regions.placed("eu")
-        assert {*placement.values()} == {*PLACES}, "each region has some"
+        assert {*placement.values()} == {*COUNTRIES}, "each region has some"
         assert regions.placed("us") == placement
         wait_for(lambda: len({arrival.path for arrival in server.arrivals}) == JOBS)
         time.sleep(3)
@@ -118,7 +118,7 @@ def test_jobs_of_a_lost_region_run_elsewhere_with_the_same_ids(regions: Regions)
                 >= {f"/{job_name.partition('/')[2]}" for job_name in lost}
             )
         )
-        assert time.time() - lost_at < TAKEN_OVER_S
+        assert time.time() - lost_at < TAKEOVER_LIMIT_S
         assert regions.states("eu") == {"active": 2, "away": 1}
         alarms = regions.node("eu").request("GET", "/api/v1/cluster/status")["alarms"]
         assert [alarm for alarm in alarms if "the region us is away" in alarm]

@@ -7,7 +7,7 @@ from pathlib import Path
 import httpx
 import pytest
 
-from tests.cluster.jobs_at_work import caught_up, check_nothing_missed, start_jobs, stop_jobs
+from tests.cluster.job_load import check_nothing_missed, start_jobs, stop_jobs, wait_until_caught_up
 from tests.kit.cluster import Cluster, Node, cluster, free_ports, target, wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
@@ -22,12 +22,12 @@ def test_a_node_joins_and_leaves_while_jobs_fire(tmp_path: Path) -> None:
         new.peers = [node.raft for node in nodes.nodes]
 
         new.start()  # steps 1 and 2: the new peer list and the new node
-        wait_for(lambda: "knows no leader" in why(new), what="nobody hears it yet")
+        wait_for(lambda: "knows no leader" in health_problem(new), what="nobody hears it yet")
         for node in leader_last(nodes):  # step 3: restart the others one at a time
             assert node.stop() == 0
             node.peers.append(new.raft)
             node.start()
-            caught_up(nodes, node)
+            wait_until_caught_up(nodes, node)
         nodes.nodes.append(new)
         wait_for(new.healthy, what="4: the new node takes part")
         wait_for(nodes.settled, what="it has all, the past too")
@@ -43,10 +43,13 @@ def test_a_node_joins_and_leaves_while_jobs_fire(tmp_path: Path) -> None:
             assert node.stop() == 0
             node.peers.remove(leaving.raft)
             node.start()
-            caught_up(nodes, node)
+            wait_until_caught_up(nodes, node)
         if any(node.raft < leaving.raft for node in nodes.nodes):  # addresses decide who dials
-            wait_for(lambda: any(stranger(n, leaving) for n in nodes.nodes), what="it is told of")
-        wait_for(lambda: why(leaving), what="the one that left knows no leader")
+            wait_for(
+                lambda: any(reports_unknown_peer(n, leaving) for n in nodes.nodes),
+                what="it is told of",
+            )
+        wait_for(lambda: health_problem(leaving), what="the one that left knows no leader")
         assert leaving.stop() == 0  # step 4
 
         stop_jobs(nodes)
@@ -66,11 +69,11 @@ def handed_over(nodes: Cluster, node: Node) -> bool:
     return nodes.leader() is not node
 
 
-def stranger(node: Node, peer: Node) -> bool:
+def reports_unknown_peer(node: Node, peer: Node) -> bool:
     return any(alarm.startswith(peer.raft) for alarm in node.status()["alarms"])
 
 
-def why(node: Node) -> str:
+def health_problem(node: Node) -> str:
     """Return why the node is unhealthy, or "" if it is healthy or unreachable."""
     try:
         response = httpx.get(f"{node.url}/health", timeout=10)

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from tests.kit.cluster import HTTP, Cluster, Node, Target, job, target, wait_for
-from tests.kit.modules import answering, plugin
+from tests.kit.modules import constant_plugin, plugin
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
@@ -30,7 +30,7 @@ def nodes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
     nodes.stop()
 
 
-def added(node: Node, name: str, data: bytes, **fields: Any) -> str:
+def add_plugin(node: Node, name: str, data: bytes, **fields: Any) -> str:
     """Upload a module, enable it as a plugin, and return its digest."""
     path = "/api/v1/plugins/-/modules"
     upload = wait_for(
@@ -50,7 +50,7 @@ def state(node: Node, name: str) -> Any:
     return next(entry for entry in node.request("GET", STATUS)["plugins"] if entry["name"] == name)
 
 
-def ran(node: Node, name: str) -> Any:
+def run_job(node: Node, name: str) -> Any:
     """Trigger a job, and return the finished run."""
     begun = node.request("POST", f"/api/v1/jobs/default/{name}/trigger", json={})
     path = f"/api/v1/executions/{begun['id']}"
@@ -60,7 +60,7 @@ def ran(node: Node, name: str) -> Any:
     )
 
 
-def created(node: Node, name: str, url: str, **fields: Any) -> None:
+def create_job(node: Node, name: str, url: str, **fields: Any) -> None:
     document = job(name, url, schedule="0 0 1 1 *", retry_policy={"max_attempts": 1}, **fields)
     node.request("POST", "/api/v1/jobs", json=document)
 
@@ -70,9 +70,9 @@ def test_a_plugin_survives_failover_and_is_fetched_by_nodes_that_lack_it(
 ) -> None:
     follower = nodes.followers()[0]
     output = json.dumps({"request": {"url": f"{sink.url}/changed"}, "count": {"sent": 1}})
-    digest = added(follower, "elsewhere", answering(output, "request"), jobs=["moved"])
-    created(follower, "moved", f"{sink.url}/as-written")
-    assert ran(follower, "moved")["status"] == "success"
+    digest = add_plugin(follower, "elsewhere", constant_plugin(output, "request"), jobs=["moved"])
+    create_job(follower, "moved", f"{sink.url}/as-written")
+    assert run_job(follower, "moved")["status"] == "success"
     assert sink.arrivals[-1].path == "/changed"
 
     follower.kill()
@@ -84,7 +84,7 @@ def test_a_plugin_survives_failover_and_is_fetched_by_nodes_that_lack_it(
     )
 
     nodes.leader().kill()
-    assert ran(nodes.leader(), "moved")["status"] == "success"
+    assert run_job(nodes.leader(), "moved")["status"] == "success"
     assert sink.arrivals[-1].path == "/changed"
     next(node for node in nodes.nodes if node.process is None).start()
 
@@ -94,20 +94,20 @@ def test_a_hanging_plugin_blocks_no_other_job_and_is_suspended(
 ) -> None:
     node = nodes.leader()
     endless = plugin("(loop $on (br $on)) unreachable", hook="before")
-    added(node, "endless", endless, jobs=["stuck-*"], timeout="200ms", on_error="fail")
-    created(node, "free", f"{sink.url}/free")
+    add_plugin(node, "endless", endless, jobs=["stuck-*"], timeout="200ms", on_error="fail")
+    create_job(node, "free", f"{sink.url}/free")
     for number in range(8):
-        created(node, f"stuck-{number}", f"{sink.url}/stuck")
+        create_job(node, f"stuck-{number}", f"{sink.url}/stuck")
         node.request("POST", f"/api/v1/jobs/default/stuck-{number}/trigger", json={})
-    assert ran(node, "free")["status"] == "success"
+    assert run_job(node, "free")["status"] == "success"
     status = wait_for(
         lambda: (current := state(node, "endless"))["state"] == "resting" and current,
         what="it rests",
     )
     assert "does not end within 200 ms" in status["fault"]
-    assert "left alone" in ran(node, "stuck-0")["error"]
+    assert "left alone" in run_job(node, "stuck-0")["error"]
     node.request("PATCH", "/api/v1/plugins/endless", json={"on_error": "ignore"})
-    assert ran(node, "stuck-0")["status"] == "success"
+    assert run_job(node, "stuck-0")["status"] == "success"
     assert sink.arrivals[-1].path == "/stuck"
 
 

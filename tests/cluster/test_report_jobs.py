@@ -21,12 +21,12 @@ REPORT = {
 }
 
 
-def listed(node: Node) -> list[dict[str, Any]]:
+def list_reports(node: Node) -> list[dict[str, Any]]:
     reports: list[dict[str, Any]] = node.request("GET", "/api/v1/reports/written")["reports"]
     return reports
 
 
-def walked(node: Node) -> list[dict[str, Any]]:
+def list_reports_by_page(node: Node) -> list[dict[str, Any]]:
     """List the reports by paginating with a page size of one."""
     page = node.request("GET", "/api/v1/reports/written?limit=1")
     reports = page["reports"]
@@ -59,11 +59,11 @@ def test_a_report_survives_the_node_that_generated_it(tmp_path: Path) -> None:
         leader.request("POST", "/api/v1/jobs", json=job_document("ticking", sink.url))
         wait_for(lambda: len(sink.arrivals) > 5, what="the job runs")
         leader.request("POST", "/api/v1/jobs", json=REPORT)
-        wait_for(lambda: listed(leader), what="a report is written")
+        wait_for(lambda: list_reports(leader), what="a report is written")
         leader.request("POST", "/api/v1/jobs/default%2Fhourly/disable")
         wait_for(lambda: triggered(leader), what="one more is written, and none is under way")
-        assert walked(leader) == listed(leader)
-        report = listed(leader)[0]
+        assert list_reports_by_page(leader) == list_reports(leader)
+        report = list_reports(leader)[0]
         assert report["kind"] == "weekly"
         assert "runs of" in report["summary"]
         written = {
@@ -81,7 +81,7 @@ def test_a_report_survives_the_node_that_generated_it(tmp_path: Path) -> None:
         assert successor is not leader
         count = len(sink.arrivals)
         wait_for(lambda: len(sink.arrivals) > count + 3, what="it runs on, so that history grows")
-        wait_for(lambda: report in listed(successor), what="the other node knows of it")
+        wait_for(lambda: report in list_reports(successor), what="the other node knows of it")
         result = successor.request("POST", "/api/v1/queries/mine/run", json={})
         assert result["rows"] == [[42]]
         assert {form: body(successor, report["execution_id"], form) for form in written} == written

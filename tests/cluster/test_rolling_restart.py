@@ -7,7 +7,13 @@ from pathlib import Path
 
 import pytest
 
-from tests.cluster.jobs_at_work import JOBS, caught_up, check_nothing_missed, start_jobs, stop_jobs
+from tests.cluster.job_load import (
+    JOBS,
+    check_nothing_missed,
+    start_jobs,
+    stop_jobs,
+    wait_until_caught_up,
+)
 from tests.kit.cluster import cluster, target, wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
@@ -26,7 +32,7 @@ def test_a_rolling_restart_misses_no_fire_time_and_repeats_none(tmp_path: Path) 
             if leads:
                 assert "leadership taken" in successor.log()
             node.start()
-            caught_up(nodes, node)
+            wait_until_caught_up(nodes, node)
         stop_jobs(nodes)
         check_nothing_missed(sink.arrivals)
         wait_for(nodes.settled, what="all at one index")

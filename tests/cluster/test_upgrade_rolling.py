@@ -11,15 +11,15 @@ from pathlib import Path
 import pytest
 
 from engine.core.version import LEVEL, RELEASED_LEVEL, VERSION
-from tests.cluster.jobs_at_work import caught_up, check_nothing_missed, start_jobs, stop_jobs
-from tests.cluster.shares_at_work import check_shares, give_permit_back, use_shares
+from tests.cluster.job_load import check_nothing_missed, start_jobs, stop_jobs, wait_until_caught_up
+from tests.cluster.tenant_limits import check_limits, create_limits, release_permit
 from tests.kit.cluster import Cluster, cluster, target, wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
-OLDER = ("tests.cluster.older_node",)
+OLDER_NODE = ("tests.cluster.older_node",)
 CANARY = "/api/v1/jobs/default%2Fj0/canary"
-TRIED = {"changes": {"timeout": "29s"}, "steps": [50]}
+CANARY_REQUEST = {"changes": {"timeout": "29s"}, "steps": [50]}
 
 
 def levels(nodes: Cluster) -> tuple[list[int], set[int]]:
@@ -29,7 +29,7 @@ def levels(nodes: Cluster) -> tuple[list[int], set[int]]:
 
 
 def test_nodes_of_two_builds_run_together_and_are_upgraded_one_by_one(tmp_path: Path) -> None:
-    with target() as sink, cluster(tmp_path, 3, OLDER) as nodes:
+    with target() as sink, cluster(tmp_path, 3, OLDER_NODE) as nodes:
         assert levels(nodes) == ([RELEASED_LEVEL] * 3, {RELEASED_LEVEL})
         start_jobs(nodes, sink.url)
         current_program = nodes.nodes[0].program = ("app.cli.serve",)
@@ -39,7 +39,7 @@ def test_nodes_of_two_builds_run_together_and_are_upgraded_one_by_one(tmp_path: 
                 shutil.rmtree(node.data_dir)  # one node has a new disk and knows no peer yet
             node.program = current_program
             node.start()
-            caught_up(nodes, node)
+            wait_until_caught_up(nodes, node)
             node_levels = [LEVEL] * done + [RELEASED_LEVEL] * (3 - done)
             least = LEVEL if done == 3 else RELEASED_LEVEL
             # bound by the default
@@ -48,18 +48,18 @@ def test_nodes_of_two_builds_run_together_and_are_upgraded_one_by_one(tmp_path: 
             assert versions == ["0.1.0"] * (3 - done) + [VERSION] * done
             if done < 3:
                 with pytest.raises(AssertionError, match="canaries"):
-                    node.request("POST", CANARY, json=TRIED)
+                    node.request("POST", CANARY, json=CANARY_REQUEST)
             begun = len(sink.arrivals)
             # as above
             wait_for(lambda begun=begun: len(sink.arrivals) > begun, what="jobs fire")  # type: ignore[misc]
-        nodes.nodes[0].request("POST", CANARY, json=TRIED)
-        runs = use_shares(nodes.nodes[0])
+        nodes.nodes[0].request("POST", CANARY, json=CANARY_REQUEST)
+        runs = create_limits(nodes.nodes[0])
         nodes.stop()
         nodes.start()
         for node in nodes.nodes:
-            check_shares(node, runs)
+            check_limits(node, runs)
             assert node.request("GET", "/api/v1/jobs/default%2Fj0")["canary"]["percent"] == 50
-        give_permit_back(nodes, runs)
+        release_permit(nodes, runs)
         stop_jobs(nodes)
         check_nothing_missed(sink.arrivals)
         wait_for(nodes.settled, what="all at one index")

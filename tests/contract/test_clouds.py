@@ -15,9 +15,9 @@ from engine.dispatch.protocols.aws_lambda import LambdaDispatcher
 from engine.model.egress import EgressPolicy
 from engine.model.runs.execution import AttemptOutcome
 from tests.contract.targets import target_of
-from tests.contract.test_dispatchers import Bench
-from tests.integration.test_http_dispatch import speaking
-from tests.integration.test_http_targets import answer, lines_of
+from tests.contract.test_dispatchers import DispatchHarness
+from tests.integration.test_http_dispatch import scripted_target
+from tests.integration.test_http_targets import answer, request_headers_of
 from tests.kit.cluster import wait_for
 from tests.kit.jobs import SECOND
 
@@ -35,9 +35,9 @@ def cloud(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFacto
 
 
 @pytest.fixture
-def bench(cloud) -> Iterator[Bench]:
+def bench(cloud) -> Iterator[DispatchHarness]:
     cloud.seen.clear()
-    instance = Bench(cloud)
+    instance = DispatchHarness(cloud)
     yield instance
     instance.worker.stop(SECOND)
 
@@ -47,7 +47,7 @@ only_run = pytest.mark.parametrize("cloud", ["cloudrun"], indirect=True)
 
 
 @only_lambda
-def test_lambda_reports_response_version_and_log(bench: Bench, cloud) -> None:
+def test_lambda_reports_response_version_and_log(bench: DispatchHarness, cloud) -> None:
     result = bench.one(cloud.job("good", body='{"month": 1}'))
     assert (json.loads(result.response), result.status_code) == ({"month": 1}, 200)
     (details,) = (detail for kind, _, detail in json.loads(result.trace) if kind == "response")
@@ -56,26 +56,30 @@ def test_lambda_reports_response_version_and_log(bench: Bench, cloud) -> None:
 
 
 @only_lambda
-def test_throttled_lambda_is_retried_after_the_delay_that_aws_requests(bench: Bench, cloud) -> None:
+def test_throttled_lambda_is_retried_after_the_delay_that_aws_requests(
+    bench: DispatchHarness, cloud
+) -> None:
     result = bench.one(cloud.job("full"))
     assert (result.status_code, result.reached) == (429, False)
     assert result.retry_after_us == 1 * SECOND
 
 
 @only_lambda
-def test_synchronous_lambda_receives_the_run_in_its_client_context(bench: Bench, cloud) -> None:
-    with speaking(answer("200 OK", body=b"{}")) as (url, requests):
+def test_synchronous_lambda_receives_the_run_in_its_client_context(
+    bench: DispatchHarness, cloud
+) -> None:
+    with scripted_target(answer("200 OK", body=b"{}")) as (url, requests):
         bench.one(cloud.job("good", url=url.replace("//", KEYED), headers={"Tenant": "x"}))
-    context = json.loads(b64decode(lines_of(requests[0])["x-amz-client-context"]))
+    context = json.loads(b64decode(request_headers_of(requests[0])["x-amz-client-context"]))
     assert context["custom"]["Idempotency-Key"] == "exe_1"
     assert context["custom"]["Tenant"] == "x"
 
 
 @only_lambda
 def test_the_proxy_resolves_the_host_name(cloud) -> None:
-    with speaking(answer("200 OK", body=b"{}")) as (proxy, requests):
+    with scripted_target(answer("200 OK", body=b"{}")) as (proxy, requests):
         factories = {"lambda": partial(LambdaDispatcher, settings=HttpSettings(proxy=proxy))}
-        bench = Bench(SimpleNamespace(own=factories))
+        bench = DispatchHarness(SimpleNamespace(own=factories))
         bench.worker._resolver._reach_of = lambda _: EgressPolicy("default", denied=("10.0.0.0/8",))
         try:
             result = bench.one(cloud.job("good", url=f"http:{KEYED}functions.test"))
@@ -97,10 +101,10 @@ def test_the_proxy_resolves_the_host_name(cloud) -> None:
     ],
 )
 def test_an_aws_error_determines_whether_the_function_may_have_run(
-    bench: Bench, cloud, status: str, kind: str, is_doubtful: bool, is_final: bool
+    bench: DispatchHarness, cloud, status: str, kind: str, is_doubtful: bool, is_final: bool
 ) -> None:
     response = answer(status, f"X-Amzn-ErrorType: {kind}", body=b'{"Message": "not now"}')
-    with speaking(response) as (url, _):
+    with scripted_target(response) as (url, _):
         result = bench.one(cloud.job("good", url=url.replace("//", KEYED)))
     assert result.error == f"{kind.partition(':')[0] or 'HTTP 502'}: not now"
     assert (result.is_doubtful, result.retry_after_us is None) == (is_doubtful, is_final)
@@ -109,10 +113,10 @@ def test_an_aws_error_determines_whether_the_function_may_have_run(
 def test_a_state_machine_that_an_earlier_attempt_started_counts_as_started() -> None:
     exists = answer("400 Bad Request", body=b'{"__type": "a#ExecutionAlreadyExists"}')
     missing = answer("400 Bad Request", body=b'{"__type": "a#StateMachineDoesNotExist"}')
-    bench = Bench(SimpleNamespace())
+    bench = DispatchHarness(SimpleNamespace())
     try:
         for response, error in ((exists, ""), (missing, "StateMachineDoesNotExist")):
-            with speaking(response) as (url, _):
+            with scripted_target(response) as (url, _):
                 arn = "arn:aws:states:eu-west-1:123456789012:stateMachine:load"
                 options = {"url": url.replace("//", KEYED), "arn": arn, "body": "{}"}
                 result = bench.one({"webhook": None, "dispatch": {"type": "aws", "aws": options}})
@@ -124,7 +128,7 @@ def test_a_state_machine_that_an_earlier_attempt_started_counts_as_started() -> 
 
 @only_run
 def test_cloud_run_execution_receives_run_variables_and_reports_its_log_uri(
-    bench: Bench, cloud
+    bench: DispatchHarness, cloud
 ) -> None:
     result = bench.one(cloud.job("good", env={"MONTH": "1"}))
     (execution,) = cloud.server.executions.values()
@@ -135,19 +139,21 @@ def test_cloud_run_execution_receives_run_variables_and_reports_its_log_uri(
 
 
 @only_run
-def test_a_job_with_an_unconfirmed_start_runs_once(bench: Bench, cloud) -> None:
+def test_a_job_with_an_unconfirmed_start_runs_once(bench: DispatchHarness, cloud) -> None:
     result = bench.one(cloud.job("deaf"))
     assert result.outcome is AttemptOutcome.SUCCESS
     assert cloud.seen == ["exe_1"]
 
 
 @only_run
-def test_the_next_leader_reattaches_to_the_existing_execution(bench: Bench, cloud) -> None:
+def test_the_next_leader_reattaches_to_the_existing_execution(
+    bench: DispatchHarness, cloud
+) -> None:
     bench.send("exe_1", cloud.job("endless"))
     wait_for(lambda: cloud.seen)
     bench.worker.stop(1)
     (execution,) = cloud.server.executions.values()
-    next_leader = Bench(cloud)
+    next_leader = DispatchHarness(cloud)
     try:
         next_leader.send("exe_1", cloud.job("endless"), attempt=2)
         wait_for(lambda: cloud.server.asked[-1] == f"GET /v2/{execution['name']}")
@@ -162,7 +168,7 @@ def test_the_next_leader_reattaches_to_the_existing_execution(bench: Bench, clou
 @only_run
 @pytest.mark.parametrize("is_cancelled", [True, False])
 def test_an_execution_is_cancelled_when_its_run_ends(
-    bench: Bench, cloud, is_cancelled: bool
+    bench: DispatchHarness, cloud, is_cancelled: bool
 ) -> None:
     bench.send("exe_1", cloud.job("endless") | {"timeout": "1m" if is_cancelled else "4s"})
     wait_for(lambda: cloud.seen)
@@ -172,7 +178,9 @@ def test_an_execution_is_cancelled_when_its_run_ends(
 
 
 @only_run
-def test_nothing_starts_if_leadership_is_lost_during_the_lookup(bench: Bench, cloud) -> None:
+def test_nothing_starts_if_leadership_is_lost_during_the_lookup(
+    bench: DispatchHarness, cloud
+) -> None:
     request_count = len(cloud.server.asked)
     bench.worker._may_send = lambda: len(cloud.server.asked) == request_count
     bench.send("exe_1", cloud.job("good"), attempt=2)
@@ -182,7 +190,7 @@ def test_nothing_starts_if_leadership_is_lost_during_the_lookup(bench: Bench, cl
 
 
 @only_run
-def test_a_retry_does_not_reattach_to_a_cancelled_execution(bench: Bench, cloud) -> None:
+def test_a_retry_does_not_reattach_to_a_cancelled_execution(bench: DispatchHarness, cloud) -> None:
     bench.send("exe_1", cloud.job("endless") | {"timeout": "1s"})
     wait_for(lambda: bench.results)
     wait_for(lambda: cloud.server.asked[-1].endswith(":cancel"))
@@ -191,7 +199,7 @@ def test_a_retry_does_not_reattach_to_a_cancelled_execution(bench: Bench, cloud)
 
 
 @only_run
-def test_an_execution_with_unreadable_status_is_in_doubt(bench: Bench, cloud) -> None:
+def test_an_execution_with_unreadable_status_is_in_doubt(bench: DispatchHarness, cloud) -> None:
     bench.send("exe_1", cloud.job("endless"))
     wait_for(lambda: cloud.seen)
     cloud.server.executions.clear()  # simulates a deletion by a user
@@ -202,7 +210,7 @@ def test_an_execution_with_unreadable_status_is_in_doubt(bench: Bench, cloud) ->
 
 
 @only_run
-def test_an_expired_token_is_refreshed(bench: Bench, cloud) -> None:
+def test_an_expired_token_is_refreshed(bench: DispatchHarness, cloud) -> None:
     document, bench.connection = cloud.connected()
     bench.one(document)
     cloud.clouds.expire()

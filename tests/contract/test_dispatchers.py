@@ -26,7 +26,15 @@ from engine.model.runs.execution import (
     Trigger,
 )
 from engine.model.workflows.step_output import parse_output
-from tests.contract.targets import KEPT, LARGE, SECRET, Target, peers, settled, target_of
+from tests.contract.targets import (
+    LARGE,
+    RESPONSE_LIMIT,
+    SECRET,
+    Target,
+    target_names,
+    target_of,
+    wait_for_stray_results,
+)
 from tests.kit.cluster import wait_for
 from tests.kit.jobs import SECOND, known, spec
 
@@ -40,7 +48,7 @@ pytestmark = pytest.mark.parametrize(
     "server",
     [
         pytest.param(name, marks=() if name in PURE_PYTHON else pytest.mark.external)
-        for name in peers()
+        for name in target_names()
     ],
     indirect=True,
 )
@@ -60,7 +68,7 @@ def target(server: Target) -> Target:
     return server
 
 
-class Bench:
+class DispatchHarness:
     """A dispatch worker and the results that it has reported."""
 
     def __init__(self, target: Target) -> None:
@@ -68,7 +76,7 @@ class Bench:
         self.connection = Connection("")
         self.captures_output = False
         self.worker = Worker(
-            limits=WorkerLimits(response_bytes_max=KEPT),
+            limits=WorkerLimits(response_bytes_max=RESPONSE_LIMIT),
             clock=SystemClock(),
             may_send=lambda: True,
             on_results=self.results.extend,
@@ -109,53 +117,53 @@ class Bench:
 
 
 @pytest.fixture
-def bench(target: Target) -> Iterator[Bench]:
-    instance = Bench(target)
+def bench(target: Target) -> Iterator[DispatchHarness]:
+    instance = DispatchHarness(target)
     yield instance
     instance.worker.stop(SECOND)
 
 
-def test_an_attempt_that_succeeds_is_reported_once(bench: Bench, target: Target) -> None:
+def test_an_attempt_that_succeeds_is_reported_once(bench: DispatchHarness, target: Target) -> None:
     result = bench.one(target.good())
     wait_for(lambda: target.seen)  # a queue's consumer may lag behind the confirmation
-    settled()
+    wait_for_stray_results()
     assert [reported.execution_id for reported in bench.results] == ["exe_1"] == target.seen
     assert (result.attempt, result.outcome, result.error) == (1, AttemptOutcome.SUCCESS, "")
     assert result.started_us <= result.finished_us
 
 
-def test_a_rejection_fails_the_attempt(bench: Bench, target: Target) -> None:
+def test_a_rejection_fails_the_attempt(bench: DispatchHarness, target: Target) -> None:
     result = bench.one(target.refusing())
     assert result.outcome is AttemptOutcome.FAILED
     assert result.error
 
 
-def test_an_unreachable_target_fails_the_attempt(bench: Bench, target: Target) -> None:
+def test_an_unreachable_target_fails_the_attempt(bench: DispatchHarness, target: Target) -> None:
     result = bench.one(target.absent())
     assert result.outcome is AttemptOutcome.FAILED
     assert result.error
 
 
 @pytest.mark.target_has("talkative")
-def test_a_step_output_is_not_truncated(bench: Bench, target: Target) -> None:
+def test_a_step_output_is_not_truncated(bench: DispatchHarness, target: Target) -> None:
     output = json.dumps(bench.output(target.talkative()))
     assert re.search(f"x{{{LARGE}}}|0{{{LARGE}}}", output), output[:200]
 
 
 @pytest.mark.target_has("warning")
-def test_a_step_output_is_standard_output_only(bench: Bench, target: Target) -> None:
+def test_a_step_output_is_standard_output_only(bench: DispatchHarness, target: Target) -> None:
     assert bench.output(target.warning()) == "1.10"
     assert sorted(bench.results[0].response.split()) == ["1.10", "deprecated"]
 
 
 @pytest.mark.target_has("talkative")
-def test_a_step_output_contains_no_secret(bench: Bench, target: Target) -> None:
+def test_a_step_output_contains_no_secret(bench: DispatchHarness, target: Target) -> None:
     bench.captures_output = True
     assert SECRET not in str(bench.one(target.secretive()).output)
 
 
 @pytest.mark.target_has("untrusted")
-def test_an_untrusted_certificate_fails_the_attempt(bench: Bench, target: Target) -> None:
+def test_an_untrusted_certificate_fails_the_attempt(bench: DispatchHarness, target: Target) -> None:
     result = bench.one(target.untrusted())
     assert result.outcome is AttemptOutcome.FAILED
     assert "certificate" in result.error.lower()
@@ -163,7 +171,9 @@ def test_an_untrusted_certificate_fails_the_attempt(bench: Bench, target: Target
 
 
 @pytest.mark.target_has("connected")
-def test_a_connection_supplies_address_password_and_ca(bench: Bench, target: Target) -> None:
+def test_a_connection_supplies_address_password_and_ca(
+    bench: DispatchHarness, target: Target
+) -> None:
     document, bench.connection = target.connected()
     result = bench.one(document)
     assert (result.outcome, result.error) == (AttemptOutcome.SUCCESS, "")
@@ -173,7 +183,7 @@ def test_a_connection_supplies_address_password_and_ca(bench: Bench, target: Tar
 
 @pytest.mark.target_has("tried")
 def test_options_take_effect_and_a_rejection_affects_no_other_attempt(
-    bench: Bench, target: Target
+    bench: DispatchHarness, target: Target
 ) -> None:
     tried = target.tried()
     for number, (document, _) in enumerate(tried):
@@ -184,7 +194,9 @@ def test_options_take_effect_and_a_rejection_affects_no_other_attempt(
         assert (reason in result.error) if reason else not result.error, (document, result.error)
 
 
-def test_a_killed_server_receives_every_run_after_its_restart(bench: Bench, target: Target) -> None:
+def test_a_killed_server_receives_every_run_after_its_restart(
+    bench: DispatchHarness, target: Target
+) -> None:
     count = getattr(target, "runs", RUNS)
     bench.one(target.good())
     runs = {f"exe_{number}" for number in range(2, count)}
@@ -207,20 +219,22 @@ def test_a_killed_server_receives_every_run_after_its_restart(bench: Bench, targ
         assert runs | {"exe_1", "exe_down"} <= set(target.kept())
 
 
-def test_an_unresponsive_target_times_out(bench: Bench, target: Target) -> None:
+def test_an_unresponsive_target_times_out(bench: DispatchHarness, target: Target) -> None:
     result = bench.one(target.silent() | {"timeout": "300ms"})
     assert result.outcome is AttemptOutcome.TIMEOUT
     assert result.error
 
 
 @pytest.mark.target_has("talkative")
-def test_a_long_response_is_truncated(bench: Bench, target: Target) -> None:
+def test_a_long_response_is_truncated(bench: DispatchHarness, target: Target) -> None:
     result = bench.one(target.talkative())
     assert result.outcome is AttemptOutcome.SUCCESS
-    assert len(result.response) == KEPT
+    assert len(result.response) == RESPONSE_LIMIT
 
 
-def test_trace_steps_are_ordered_and_end_with_the_outcome(bench: Bench, target: Target) -> None:
+def test_trace_steps_are_ordered_and_end_with_the_outcome(
+    bench: DispatchHarness, target: Target
+) -> None:
     bench.send("exe_good", target.good())
     bench.send("exe_bad", target.refusing())
     wait_for(lambda: len(bench.results) == 2)
@@ -234,22 +248,22 @@ def test_trace_steps_are_ordered_and_end_with_the_outcome(bench: Bench, target: 
         assert steps[-1][0] == ("complete" if good else "error")
 
 
-def test_secrets_are_sent_but_never_recorded(bench: Bench, target: Target) -> None:
+def test_secrets_are_sent_but_never_recorded(bench: DispatchHarness, target: Target) -> None:
     result = bench.one(target.secretive())
     assert result.outcome is AttemptOutcome.SUCCESS
     assert SECRET not in result.trace + result.error + result.response
 
 
-def test_an_aborted_attempt_reports_nothing(bench: Bench, target: Target) -> None:
+def test_an_aborted_attempt_reports_nothing(bench: DispatchHarness, target: Target) -> None:
     bench.send("exe_1", target.silent())
     wait_for(lambda: target.seen)
     bench.worker.cancel("exe_1")
     wait_for(lambda: not bench.worker.in_flight)
-    settled()
+    wait_for_stray_results()
     assert not bench.results
 
 
-def start_attempt_that_times_out(bench: Bench, target: Target) -> str:
+def start_attempt_that_times_out(bench: DispatchHarness, target: Target) -> str:
     """Return a run whose first attempt has reached the target or has already timed out.
 
     Where attempts share their work, the next one must start well before the timeout. A slow machine
@@ -266,7 +280,9 @@ def start_attempt_that_times_out(bench: Bench, target: Target) -> str:
     pytest.fail("no attempt reached the target")
 
 
-def test_two_attempts_of_a_run_are_reported_separately(bench: Bench, target: Target) -> None:
+def test_two_attempts_of_a_run_are_reported_separately(
+    bench: DispatchHarness, target: Target
+) -> None:
     run = start_attempt_that_times_out(bench, target)
     bench.send(run, target.good(), attempt=2)
     wait_for(lambda: len(bench.results) == 2)
@@ -277,7 +293,7 @@ def test_two_attempts_of_a_run_are_reported_separately(bench: Bench, target: Tar
     assert not bench.worker.in_flight
 
 
-def test_a_stop_leaves_no_thread_behind(bench: Bench, target: Target) -> None:
+def test_a_stop_leaves_no_thread_behind(bench: DispatchHarness, target: Target) -> None:
     bench.one(target.good())
     bench.send("exe_2", target.silent())
     wait_for(lambda: bench.worker.in_flight)

@@ -15,7 +15,7 @@ from analytics.cost.periods import day_spans, period_of
 from analytics.cost.prices import Rate
 from app.features.costs.price_books import cloud_services
 from engine.model.kinds.rate import RateSpec
-from tests.kit.focus import faults
+from tests.kit.focus import violated_rules
 from tests.kit.paid_runs import PaidRuns, Run
 
 pytestmark = pytest.mark.external
@@ -48,4 +48,4 @@ def test_the_public_validator_accepts_an_export(tmp_path: Path) -> None:
         writer = csv.DictWriter(out, COLUMNS, restval="")
         writer.writeheader()
         writer.writerows(rows)
-    assert faults(file) == set()
+    assert violated_rules(file) == set()

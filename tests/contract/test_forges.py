@@ -7,12 +7,12 @@ import pytest
 from app.features.gitops.forges import FORGES, PENDING, SUCCESS, ForgeError
 from engine.dispatch.egress import Route
 from engine.model.connection import Connection
-from tests.kit.forges import MARK, SHA, recorded
+from tests.kit.forges import MARK, SHA, mock_forge
 
 
 @pytest.mark.parametrize("name", ["github", "gitlab"])
 async def test_a_plan_is_posted_as_a_status_and_one_comment(name: str) -> None:
-    with recorded(name) as peer:
+    with mock_forge(name) as peer:
         server = Connection(peer.url, password="t0ken")
         async with FORGES[name](server, "ops/jobs", Route()) as forge:
             (pull,) = await forge.pulls("main")
@@ -27,7 +27,7 @@ async def test_a_plan_is_posted_as_a_status_and_one_comment(name: str) -> None:
 
 @pytest.mark.parametrize("name", ["github", "gitlab"])
 async def test_a_branch_is_proposed_once(name: str) -> None:
-    with recorded(name) as peer:
+    with mock_forge(name) as peer:
         async with FORGES[name](
             Connection(peer.url, password="t0ken"), "ops/jobs", Route()
         ) as forge:
@@ -40,7 +40,7 @@ async def test_a_branch_is_proposed_once(name: str) -> None:
 
 
 async def test_an_error_names_the_forge_and_the_status() -> None:
-    with recorded("gitlab") as peer:
+    with mock_forge("gitlab") as peer:
         async with FORGES["github"](
             Connection(peer.url, password="t0ken"), "ops/jobs", Route()
         ) as forge:

@@ -15,13 +15,13 @@ from engine.dispatch.dispatcher import WorkerLimits
 from engine.model.connection import Connection
 from engine.model.workflows.step_output import unavailable_reason
 from tests.contract.targets.grpc import GrpcTarget, target
-from tests.contract.test_dispatchers import Bench
+from tests.contract.test_dispatchers import DispatchHarness
 from tests.kit.certificates import Authority
 from tests.kit.cluster import wait_for
 from tests.kit.jobs import SECOND
-from tests.kit.servers.grpc import TOKEN, GrpcServer, described
+from tests.kit.servers.grpc import TOKEN, GrpcServer, service_descriptors
 
-FILES = FileDescriptorSet(file=described())
+FILES = FileDescriptorSet(file=service_descriptors())
 del FILES.file[1].dependency[:]  # imitates the reflection service of Node.js servers
 DESCRIPTORS = b64encode(FILES.SerializeToString()).decode()
 
@@ -33,14 +33,14 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[GrpcTarget]:
 
 
 @pytest.fixture
-def bench(server: GrpcTarget) -> Iterator[Bench]:
-    instance = Bench(server)
+def bench(server: GrpcTarget) -> Iterator[DispatchHarness]:
+    instance = DispatchHarness(server)
     yield instance
     instance.worker.stop(SECOND)
 
 
 def test_messages_are_json_and_metadata_identifies_the_run(
-    bench: Bench, server: GrpcTarget
+    bench: DispatchHarness, server: GrpcTarget
 ) -> None:
     body = '{"name": "Ann", "dueAt": "2026-01-02T03:04:05Z"}'
     raw = {"X-Raw-Bin": b64encode(b"\x00\xff").decode()}
@@ -63,7 +63,7 @@ def test_messages_are_json_and_metadata_identifies_the_run(
     ],
 )
 def test_a_status_code_is_named_and_classified(
-    bench: Bench, server: GrpcTarget, code: str, is_final: bool, is_doubtful: bool
+    bench: DispatchHarness, server: GrpcTarget, code: str, is_final: bool, is_doubtful: bool
 ) -> None:
     result = bench.one(server.job("Fail", body=json.dumps({"name": code})))
     assert result.error == f"{code}: as it was asked to"
@@ -82,7 +82,7 @@ def test_a_status_code_is_named_and_classified(
     ],
 )
 def test_an_invalid_call_is_explained_and_not_retried(
-    bench: Bench, server: GrpcTarget, method: str, options: dict[str, str], reason: str
+    bench: DispatchHarness, server: GrpcTarget, method: str, options: dict[str, str], reason: str
 ) -> None:
     result = bench.one(server.job(method, **options))
     assert reason in result.error
@@ -90,13 +90,13 @@ def test_an_invalid_call_is_explained_and_not_retried(
     assert not result.is_doubtful
 
 
-def test_the_health_service_can_be_called(bench: Bench, server: GrpcTarget) -> None:
+def test_the_health_service_can_be_called(bench: DispatchHarness, server: GrpcTarget) -> None:
     result = bench.one(server.job("grpc.health.v1.Health/Check"))
     assert json.loads(result.response) == {"status": "SERVING"}
 
 
 def test_descriptors_replace_reflection(
-    bench: Bench, tmp_path_factory: pytest.TempPathFactory
+    bench: DispatchHarness, tmp_path_factory: pytest.TempPathFactory
 ) -> None:
     folder = tmp_path_factory.mktemp("silent")
     authority = Authority(folder / "tls")

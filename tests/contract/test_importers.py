@@ -13,7 +13,7 @@ import httpx
 import pytest
 
 from app.features.imports.importers.files import BYTES_MAX, ImportFile
-from app.features.imports.importers.importer import Options, importers
+from app.features.imports.importers.importer import ImportOptions, importers
 from app.features.imports.importers.placement import JobPlacement
 from app.features.imports.importers.report import ExistingJobs, plan_import, read_source_jobs
 from engine.core.errors import InvalidDocument
@@ -38,13 +38,13 @@ def sample_of(name: str) -> ModuleType:
     return import_module(f"tests.contract.importers.{name.replace('-', '_')}")
 
 
-async def ready(client: httpx.AsyncClient, sample: ModuleType) -> None:
+async def create_connections(client: httpx.AsyncClient, sample: ModuleType) -> None:
     """Create the connections that the sample's jobs use."""
     for connection in getattr(sample, "CONNECTIONS", ()):
         assert (await client.post("/api/v1/connections", json=connection)).status_code == 201
 
 
-async def imported(
+async def run_import(
     client: httpx.AsyncClient, name: str, data: bytes, **params: Any
 ) -> dict[str, Any]:
     options = getattr(sample_of(name), "OPTIONS", {})
@@ -60,9 +60,9 @@ async def test_every_source_job_has_an_outcome(
 ) -> None:
     door, client = pair
     sample = sample_of(name)
-    await ready(client, sample)
+    await create_connections(client, sample)
     data = (DATA / sample.SAMPLE).read_bytes()
-    dry = await imported(client, name, data, dry_run="true")
+    dry = await run_import(client, name, data, dry_run="true")
     assert {item["name"]: item["outcome"] for item in dry["items"]} == sample.OUTCOMES
     for item in dry["items"]:
         detail = item["reason"] if item["outcome"] == "refused" else item["job"]
@@ -70,10 +70,10 @@ async def test_every_source_job_has_an_outcome(
         assert bool(item["differs"]) == (item["outcome"] == "differs")
         assert item["next"] == item["next_there"] or item["differs"]
     assert len(door.store.view.jobs()) == 0
-    first = await imported(client, name, data)
+    first = await run_import(client, name, data)
     accepted = sum(outcome != "refused" for outcome in sample.OUTCOMES.values())
     assert first["created"] == len(door.store.view.jobs()) == accepted
-    second = await imported(client, name, data)
+    second = await run_import(client, name, data)
     assert [item for item in second["items"] if item["differs"]] == []
 
 
@@ -84,14 +84,14 @@ async def test_importing_300_jobs_is_idempotent(
 ) -> None:
     door, client = pair
     sample = sample_of(name)
-    await ready(client, sample)
+    await create_connections(client, sample)
     data = sample.many(MANY).encode()
-    first = await imported(client, name, data)
+    first = await run_import(client, name, data)
     jobs = {item["name"]: item["job"] for item in first["items"]}
     assert first["created"] == len(jobs) == len(door.store.view.jobs()) == MANY
     assert not any(job.enabled for job in door.store.view.jobs())
     written = [(job.id, job.version) for job in door.store.view.jobs()]
-    second = await imported(client, name, data)
+    second = await run_import(client, name, data)
     assert {item["name"]: item["job"] for item in second["items"]} == jobs
     assert {item["outcome"] for item in second["items"]} == {"known"}
     assert [item for item in second["items"] if item["differs"]] == []
@@ -99,7 +99,7 @@ async def test_importing_300_jobs_is_idempotent(
     assert [(job.id, job.version) for job in door.store.view.jobs()] == written
     job = door.store.view.jobs()[7]
     await client.patch(f"/api/v1/jobs/{job.id}", json={"timeout": "77s"})
-    after = await imported(client, name, data, overwrite="true")
+    after = await run_import(client, name, data, overwrite="true")
     assert {item["outcome"] for item in after["items"]} == {"known"}
     assert [item["differs"] for item in after["items"] if item["differs"]] == [
         ["these edits made in Chronos are kept: timeout"]
@@ -112,11 +112,11 @@ async def test_encoding_and_line_endings_do_not_affect_the_result(
 ) -> None:
     _, client = pair
     text = (DATA / sample_of(name).SAMPLE).read_text(encoding="utf-8")
-    plain = await imported(client, name, text.encode(), dry_run="true", connection="", host="")
+    plain = await run_import(client, name, text.encode(), dry_run="true", connection="", host="")
     for ends in ("\n", "\r\n"):
         for encoding in ("utf-8-sig", "utf-16"):
             data = text.replace("\n", ends).encode(encoding)
-            result = await imported(client, name, data, dry_run="true", connection="", host="")
+            result = await run_import(client, name, data, dry_run="true", connection="", host="")
             assert result["items"] == plain["items"]
 
 
@@ -143,7 +143,7 @@ async def test_malformed_input_never_causes_a_server_error(
 def test_a_value_of_an_unexpected_type_does_not_crash_the_import(name: str) -> None:
     importer, text = importers.get(name), (DATA / sample_of(name).SAMPLE).read_text("utf-8")
     values = sorted(set(re.findall(r"(?<=[:=] )[^\s{}\[\],]+|(?<=\":)[^\s{}\[\],]+", text)))
-    options = Options(place=JobPlacement(connection="x"))
+    options = ImportOptions(place=JobPlacement(connection="x"))
     for value in values[:: len(values) // VALUES + 1]:
         for replacement in ("null", "7", "[1]", '{"a": []}'):
             data = text.replace(value, replacement, 1).encode()

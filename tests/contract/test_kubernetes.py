@@ -20,7 +20,7 @@ from engine.model.resource import Resource
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from tests.contract.targets import SECRET
 from tests.contract.targets.kubernetes import KubernetesTarget, target
-from tests.contract.test_dispatchers import Bench
+from tests.contract.test_dispatchers import DispatchHarness
 from tests.kit.cluster import wait_for
 from tests.kit.jobs import SECOND
 from tests.kit.servers.helm import ALL, CHART, of_kind, rendered
@@ -44,23 +44,23 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[KubernetesTarge
 
 
 @pytest.fixture
-def bench(server: KubernetesTarget) -> Iterator[Bench]:
+def bench(server: KubernetesTarget) -> Iterator[DispatchHarness]:
     server.seen.clear()
     server.live.clear()
-    instance = Bench(server)
+    instance = DispatchHarness(server)
     yield instance
     instance.worker.stop(SECOND)
 
 
 def test_the_next_leader_reattaches_to_a_running_job(
-    bench: Bench, server: KubernetesTarget
+    bench: DispatchHarness, server: KubernetesTarget
 ) -> None:
     job = server.job("sh", "-c", "echo one; sleep 2; echo two")
     bench.send("exe_1", job)
     wait_for(lambda: "one\n" in server.live)
     bench.worker.stop(1)
     assert not bench.results
-    successor = Bench(server)
+    successor = DispatchHarness(server)
     successor.send("exe_1", job, attempt=2)
     wait_for(lambda: successor.results)
     successor.worker.stop(SECOND)
@@ -71,7 +71,7 @@ def test_the_next_leader_reattaches_to_a_running_job(
 
 @pytest.mark.parametrize("how", ["timeout", "cancel"])
 def test_a_job_is_deleted_on_timeout_or_cancellation(
-    bench: Bench, server: KubernetesTarget, how: str
+    bench: DispatchHarness, server: KubernetesTarget, how: str
 ) -> None:
     job = server.job("sh", "-c", "echo begun; sleep 60")
     bench.send("exe_1", job | ({"timeout": "1500ms"} if how == "timeout" else {}))
@@ -87,7 +87,7 @@ def test_a_job_is_deleted_on_timeout_or_cancellation(
 
 
 def test_the_reason_why_a_job_is_pending_is_shown_live(
-    bench: Bench, server: KubernetesTarget
+    bench: DispatchHarness, server: KubernetesTarget
 ) -> None:
     quota = {"metadata": {"name": "none"}, "spec": {"hard": {"pods": "0"}}}
     server.cluster.ask("POST", QUOTAS, quota)
@@ -99,12 +99,16 @@ def test_the_reason_why_a_job_is_pending_is_shown_live(
         server.cluster.ask("DELETE", f"{QUOTAS}/none")
 
 
-def test_a_finished_job_is_deleted_after_its_ttl(bench: Bench, server: KubernetesTarget) -> None:
+def test_a_finished_job_is_deleted_after_its_ttl(
+    bench: DispatchHarness, server: KubernetesTarget
+) -> None:
     assert bench.one(server.job("true", keep="1s")).error == ""
     wait_for(lambda: not server.cluster.jobs())
 
 
-def test_an_autoscaler_scales_a_deployment(bench: Bench, server: KubernetesTarget) -> None:
+def test_an_autoscaler_scales_a_deployment(
+    bench: DispatchHarness, server: KubernetesTarget
+) -> None:
     labels = {"app": "worker"}
     pod = {"metadata": {"labels": labels}, "spec": {"containers": [{"name": "it", "image": "any"}]}}
     spec = {"replicas": 1, "selector": {"matchLabels": labels}, "template": pod}
@@ -166,7 +170,7 @@ def test_the_api_server_accepts_the_chart(cluster: Cluster, values: dict[str, An
 def test_the_chart_backup_takes_snapshots_and_prunes_old_ones(
     cluster: Cluster, tmp_path: Path
 ) -> None:
-    _know_snapshots(cluster)
+    _install_snapshot_crd(cluster)
     documents = rendered({"backup": {"schedule": "@daily", "keep": 1}})
     binding = of_kind(documents, "RoleBinding") | {
         "subjects": [{"kind": "User", "name": "chronos"}]
@@ -197,7 +201,7 @@ def test_the_chart_backup_takes_snapshots_and_prunes_old_ones(
     assert {snapshot["metadata"]["name"] for snapshot in remaining} == newest
 
 
-def _know_snapshots(cluster: Cluster) -> None:
+def _install_snapshot_crd(cluster: Cluster) -> None:
     """Install the VolumeSnapshot CRD, as the snapshot controller would."""
     names = {"plural": "volumesnapshots", "singular": "volumesnapshot", "kind": "VolumeSnapshot"}
     schema = {"type": "object", "x-kubernetes-preserve-unknown-fields": True}

@@ -17,7 +17,7 @@ from tests.kit.programs import require_program
 
 BASE = datetime(2027, 3, 20, 12, tzinfo=UTC)
 COUNT = 6
-WRITTEN = (
+HANDWRITTEN = (
     *("daily", "weekly Europe/Berlin", "quarterly", "Sat", "10-15", "8:05:40", "*:0/7", "*:30/20"),
     *("Mon..Fri 9:00", "Mon-Fri 10:00", "Monday,fri *-*-* 1:2:3.25", "Thu 2028-*-1,5 11:12:13"),
     *("*-*~1 18:00", "*-*~07/2", "Mon *-*~7/1 6:30", "*-*~1,3", "*-02-29", "2027..2028/1-1-1"),
@@ -32,7 +32,7 @@ REFUSED = (
 pytestmark = pytest.mark.external
 
 
-def judged(events: list[str]) -> list[list[int]]:
+def systemd_times(events: list[str]) -> list[list[int]]:
     """Return the next times of each event according to systemd."""
     program = require_program("systemd-analyze", "systemd")
     command = [program, "calendar", f"--iterations={COUNT}", f"--base-time={BASE:%F %T}"]
@@ -47,7 +47,7 @@ def judged(events: list[str]) -> list[list[int]]:
     ]
 
 
-def drawn(number: int) -> str:
+def random_event(number: int) -> str:
     """Return a random but plausible calendar event for a seed."""
     pick = random.Random(number)
 
@@ -64,12 +64,12 @@ def drawn(number: int) -> str:
     return f"{weekday}{day} {term(0, 23)}:{term(0, 59)}:{pick.choice(('00', term(0, 59)))}{zone}"
 
 
-EVENTS = [*WRITTEN, *map(drawn, range(250))]
+EVENTS = [*HANDWRITTEN, *map(random_event, range(250))]
 
 
 def test_fire_times_match_systemd() -> None:
     start = from_datetime(BASE)
-    expected = judged(EVENTS)
+    expected = systemd_times(EVENTS)
     read = [parse_calendar_event(event).after(start, COUNT, "UTC") for event in EVENTS]
     differing = [
         (event, [*map(to_datetime, parsed)], [*map(to_datetime, reference)])
@@ -85,7 +85,7 @@ def test_events_rejected_by_systemd_are_rejected(event: str) -> None:
     with pytest.raises(CalendarEventError):
         parse_calendar_event(event)
     with pytest.raises(subprocess.CalledProcessError):
-        judged([event])
+        systemd_times([event])
 
 
 def test_the_cron_translation_fires_at_the_same_times() -> None:

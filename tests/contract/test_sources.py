@@ -14,7 +14,7 @@ from app.node.event_sender import EventRequestBuilder, EventSender
 from engine.core.clock import SystemClock
 from engine.dispatch.dispatcher import Request, WorkerLimits
 from engine.dispatch.secrets.resolver import Resolver
-from engine.dispatch.source import Came, Source, Wanted, event_from_message, sources
+from engine.dispatch.source import Source, SourceConfig, SourceMessage, event_from_message, sources
 from engine.dispatch.worker import Worker
 from engine.model.connection import Connection, connection_of
 from engine.model.resource import Resource
@@ -84,7 +84,7 @@ PEERS: dict[str, Callable[[Path], Peer]] = {
 }
 
 
-MADE = {"mqtt", "redis"}
+AUTO_CREATING = {"mqtt", "redis"}
 """Protocols that create a missing topic automatically."""
 
 
@@ -114,10 +114,10 @@ def test_the_next_reader_resumes_after_the_last_acknowledged_message(
 
     def opened() -> Source:
         limits = WorkerLimits(connect_us_max=20_000_000)
-        options = Wanted(peer.server, peer.topic, "chronos-t", since_us, limits, CLOCK)
+        options = SourceConfig(peer.server, peer.topic, "chronos-t", since_us, limits, CLOCK)
         return loop.run(_open(peer.protocol, options))
 
-    def read(source: Source) -> Sequence[Came]:
+    def read(source: Source) -> Sequence[SourceMessage]:
         # the type of `_read`
         return wait_for(lambda: loop.run(_read(source)))  # type: ignore[no-any-return]
 
@@ -149,7 +149,7 @@ def test_a_rabbitmq_stream_resumes_where_the_last_reader_stopped(peer: Peer, loo
 
     def opened() -> Source:
         limits = WorkerLimits(connect_us_max=20_000_000)
-        options = Wanted(peer.server, "log", "chronos-log", CLOCK.now_us(), limits, CLOCK)
+        options = SourceConfig(peer.server, "log", "chronos-log", CLOCK.now_us(), limits, CLOCK)
         return loop.run(_open(peer.protocol, options))
 
     def read_after_outage(message: str, *, settle: bool) -> list[str]:
@@ -180,7 +180,7 @@ def test_an_event_sent_by_a_subscription_is_read_back_unchanged(peer: Peer, loop
     about = {"id": "e1", "source": "/s", "type": "order.paid", "time": "2027-01-01T00:00:00Z"}
     event = {"specversion": "1.0", **about, "data": {"n": 1}}
     limits = WorkerLimits(connect_us_max=20_000_000)
-    options = Wanted(peer.server, peer.topic, "chronos-s", CLOCK.now_us(), limits, CLOCK)
+    options = SourceConfig(peer.server, peer.topic, "chronos-s", CLOCK.now_us(), limits, CLOCK)
     source = loop.run(_open(peer.protocol, options))
     result = loop.run(_sent(peer.server, letters.request(event, "exe_1", "k", 1, CLOCK.now_us())))
     assert result.outcome is AttemptOutcome.SUCCESS, result.error
@@ -210,26 +210,26 @@ async def _sent(server: Connection, request: Request) -> AttemptResult:
         await courier.close()
 
 
-@pytest.mark.parametrize("peer", sorted(set(PEERS) - MADE), indirect=True, scope="module")
+@pytest.mark.parametrize("peer", sorted(set(PEERS) - AUTO_CREATING), indirect=True, scope="module")
 def test_a_missing_topic_is_reported(peer: Peer, loop: Loop) -> None:
     limits = WorkerLimits(connect_us_max=5_000_000)
-    options = Wanted(peer.server, "nothing", "chronos-t", 0, limits, CLOCK)
+    options = SourceConfig(peer.server, "nothing", "chronos-t", 0, limits, CLOCK)
     with pytest.raises(Exception, match=r"nothing|[Uu]nknown topic|bucket"):
         loop.run(_open(peer.protocol, options))
 
 
-def _names(messages: Sequence[Came]) -> list[str]:
-    def name(one: Came) -> Any:
+def _names(messages: Sequence[SourceMessage]) -> list[str]:
+    def name(one: SourceMessage) -> Any:
         return one.headers[RUN] if one.headers else json.loads(one.body)["data"]["name"]
 
     return [name(message) for message in messages]
 
 
-async def _open(protocol: str, options: Wanted) -> Source:
+async def _open(protocol: str, options: SourceConfig) -> Source:
     return await sources.get(protocol)(options)
 
 
-async def _read(source: Source) -> Sequence[Came]:
+async def _read(source: Source) -> Sequence[SourceMessage]:
     return await source.read()
 
 

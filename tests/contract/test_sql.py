@@ -12,7 +12,7 @@ from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.model.workflows.step_output import unavailable_reason
 from tests.contract.targets import target_of
 from tests.contract.targets.sql import Database
-from tests.contract.test_dispatchers import Bench
+from tests.contract.test_dispatchers import DispatchHarness
 from tests.kit.cluster import wait_for
 from tests.kit.jobs import SECOND
 
@@ -39,20 +39,22 @@ def database(
 
 
 @pytest.fixture
-def bench(database: Database) -> Iterator[Bench]:
+def bench(database: Database) -> Iterator[DispatchHarness]:
     database.seen.clear()
-    instance = Bench(database)
+    instance = DispatchHarness(database)
     yield instance
     instance.worker.stop(SECOND)
 
 
-def test_rows_are_shown_as_a_table(bench: Bench, database: Database) -> None:
+def test_rows_are_shown_as_a_table(bench: DispatchHarness, database: Database) -> None:
     statement = "SELECT 1 AS id, 'Ann' AS name UNION ALL SELECT 20, NULL ORDER BY id"
     result = bench.one(database.job(statement))
     assert result.response == "2 rows\nid | name\n---+-----\n1  | Ann\n20 | NULL"
 
 
-def test_a_long_result_shows_only_its_first_rows(bench: Bench, database: Database) -> None:
+def test_a_long_result_shows_only_its_first_rows(
+    bench: DispatchHarness, database: Database
+) -> None:
     many = (
         "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 900) "
         "SELECT i FROM n ORDER BY i"
@@ -62,7 +64,7 @@ def test_a_long_result_shows_only_its_first_rows(bench: Bench, database: Databas
     assert len(result.response) <= 1000
 
 
-def test_a_step_passes_on_typed_rows(bench: Bench, database: Database) -> None:
+def test_a_step_passes_on_typed_rows(bench: DispatchHarness, database: Database) -> None:
     statement = (
         "SELECT 1 AS id, 'Ann' AS name, 1.50 AS price, DATE '2026-01-31' AS day "
         "UNION ALL SELECT 20, NULL, 2, NULL ORDER BY id"
@@ -80,7 +82,7 @@ def test_a_step_passes_on_typed_rows(bench: Bench, database: Database) -> None:
         assert rows == [{"ids": [7], "flags": [True], "age": "1 mon"}]
 
 
-def test_rows_are_passed_on_whole_or_not_at_all(bench: Bench, database: Database) -> None:
+def test_rows_are_passed_on_whole_or_not_at_all(bench: DispatchHarness, database: Database) -> None:
     numbers = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 40) "
     assert bench.output(database.job(f"{numbers} SELECT a.i FROM n a, n b"))["row_count"] == 1_600
     wide = bench.output(database.job(f"{numbers} SELECT repeat('x', 30000) FROM n"))
@@ -89,17 +91,19 @@ def test_rows_are_passed_on_whole_or_not_at_all(bench: Bench, database: Database
     assert "two columns with the same name" in unavailable_reason(ambiguous)
 
 
-def test_null_and_booleans_are_bound_as_such(bench: Bench, database: Database) -> None:
+def test_null_and_booleans_are_bound_as_such(bench: DispatchHarness, database: Database) -> None:
     statement = "SELECT COALESCE(:note, 'none') AS note, CASE WHEN :flag THEN 1 ELSE 0 END AS flag"
     output = bench.output(database.job(statement, parameters={"note": None, "flag": True}))
     assert output["rows"] == [{"note": "none", "flag": 1}]
 
 
-def test_a_write_reports_its_row_count(bench: Bench, database: Database) -> None:
+def test_a_write_reports_its_row_count(bench: DispatchHarness, database: Database) -> None:
     assert bench.one(database.good()).response == "1 row"
 
 
-def test_run_variables_and_parameters_are_bound_as_values(bench: Bench, database: Database) -> None:
+def test_run_variables_and_parameters_are_bound_as_values(
+    bench: DispatchHarness, database: Database
+) -> None:
     odd = "1'); DROP TABLE runs; -- \\"
     statement = (
         "SELECT :execution_id AS id, :attempt AS n, :scheduled_time AS due, :odd AS odd, "
@@ -122,7 +126,7 @@ def test_run_variables_and_parameters_are_bound_as_values(bench: Bench, database
     ],
 )
 def test_an_error_has_its_sqlstate(
-    bench: Bench, database: Database, statement: str, state: str, is_final: bool
+    bench: DispatchHarness, database: Database, statement: str, state: str, is_final: bool
 ) -> None:
     result = bench.one(database.job(statement))
     assert result.error.startswith(state)
@@ -130,14 +134,14 @@ def test_an_error_has_its_sqlstate(
     assert not result.is_doubtful
 
 
-def test_read_only_rejects_writes(bench: Bench, database: Database) -> None:
+def test_read_only_rejects_writes(bench: DispatchHarness, database: Database) -> None:
     result = bench.one(database.job("DELETE FROM runs", read_only=True))
     assert result.error.startswith("25006")
 
 
 @pytest.mark.parametrize("how", ["timeout", "cancel"])
 def test_a_statement_is_aborted_on_timeout_or_cancellation(
-    bench: Bench, database: Database, how: str
+    bench: DispatchHarness, database: Database, how: str
 ) -> None:
     job = database.silent() | ({"timeout": "1s"} if how == "timeout" else {})
     bench.send("exe_1", job)
@@ -151,7 +155,7 @@ def test_a_statement_is_aborted_on_timeout_or_cancellation(
     wait_for(lambda: database.ask(RUNNING[database.SCHEME]) == [0])
 
 
-def test_a_failed_login_is_not_in_doubt(bench: Bench, database: Database) -> None:
+def test_a_failed_login_is_not_in_doubt(bench: DispatchHarness, database: Database) -> None:
     wrong = database.url().replace("ann:", "bob:")
     result = bench.one(database.job("SELECT 1", url=wrong))
     assert result.outcome is AttemptOutcome.FAILED
@@ -159,16 +163,18 @@ def test_a_failed_login_is_not_in_doubt(bench: Bench, database: Database) -> Non
 
 
 @pytest.mark.parametrize(("mode", "is_secured"), [("disable", 0), ("prefer", 1), ("require", 1)])
-def test_sslmode_controls_tls(bench: Bench, database: Database, mode: str, is_secured: int) -> None:
+def test_sslmode_controls_tls(
+    bench: DispatchHarness, database: Database, mode: str, is_secured: int
+) -> None:
     url = database.url(f"?sslmode={mode}")
     result = bench.one(database.job(SECURED[database.SCHEME], url=url))
     assert result.response.splitlines()[-1] == str(is_secured)
 
 
-def shown(result: AttemptResult) -> str:
+def traced_statement(result: AttemptResult) -> str:
     """Return the request body recorded in the trace."""
     return next(detail["body"] for kind, _, detail in json.loads(result.trace) if kind == "request")
 
 
-def test_the_statement_appears_in_the_trace(bench: Bench, database: Database) -> None:
-    assert shown(bench.one(database.good())) == "INSERT INTO runs VALUES (:execution_id)"
+def test_the_statement_appears_in_the_trace(bench: DispatchHarness, database: Database) -> None:
+    assert traced_statement(bench.one(database.good())) == "INSERT INTO runs VALUES (:execution_id)"

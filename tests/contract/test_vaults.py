@@ -65,7 +65,7 @@ class Clock(SystemClock):
         return super().monotonic_us() + self.ahead_us
 
 
-class Bench:
+class VaultHarness:
     """A node's vault client with one vault, `v`, behind a relay that can be cut."""
 
     def __init__(self, peer: Peer, loop: Loop):
@@ -107,12 +107,12 @@ class Bench:
 
 
 @pytest.fixture
-def bench(peer: Peer, loop: Loop, caplog: pytest.LogCaptureFixture) -> Iterator[Bench]:
+def bench(peer: Peer, loop: Loop, caplog: pytest.LogCaptureFixture) -> Iterator[VaultHarness]:
     """A harness whose teardown checks that no secret or token was logged."""
     caplog.set_level(logging.DEBUG, "httpx")
     with capture_logs() as logs:
         peer.put(VALUE)
-        bench = Bench(peer, loop)
+        bench = VaultHarness(peer, loop)
         yield bench
         bench.vaults.close()
         bench.relay.cut()
@@ -125,19 +125,19 @@ def test_every_provider_is_covered(peers: dict[str, Peer]) -> None:
     assert {name.partition("-")[0] for name in peers} == set(providers.names())
 
 
-def test_a_field_or_the_whole_secret_can_be_read(bench: Bench) -> None:
+def test_a_field_or_the_whole_secret_can_be_read(bench: VaultHarness) -> None:
     assert bench.get() == VALUE
     assert json.loads(bench.get("")) == {"user": "ann", "password": VALUE}
     assert "has no field other" in bench.fault(field="other")
 
 
-def test_a_missing_secret_is_reported(bench: Bench) -> None:
+def test_a_missing_secret_is_reported(bench: VaultHarness) -> None:
     error = bench.fault(path=f"{bench.peer.path}-none")
     assert error.startswith("the vault v: there is no "), error
 
 
 @pytest.mark.parametrize("peer", [name for name in NAMES if name != "aws-role"], indirect=True)
-def test_wrong_credentials_are_rejected_and_not_revealed(bench: Bench) -> None:
+def test_wrong_credentials_are_rejected_and_not_revealed(bench: VaultHarness) -> None:
     assert bench.get() == VALUE
     wrong = "canary-wrong"
     if bench.vault.access.provider == "google":
@@ -149,7 +149,7 @@ def test_wrong_credentials_are_rejected_and_not_revealed(bench: Bench) -> None:
 
 
 @pytest.mark.parametrize("peer", EXPIRING, indirect=True)
-def test_an_expired_login_is_renewed(bench: Bench) -> None:
+def test_an_expired_login_is_renewed(bench: VaultHarness) -> None:
     assert bench.get() == VALUE
     bench.peer.expire()
     bench.pass_(REFRESH)
@@ -157,7 +157,7 @@ def test_an_expired_login_is_renewed(bench: Bench) -> None:
     assert bench.get() == f"{VALUE}-2"
 
 
-def test_a_new_value_is_used_after_the_refresh_interval(bench: Bench) -> None:
+def test_a_new_value_is_used_after_the_refresh_interval(bench: VaultHarness) -> None:
     assert bench.get() == VALUE
     bench.peer.put(f"{VALUE}-2")
     assert bench.get() == VALUE
@@ -165,7 +165,7 @@ def test_a_new_value_is_used_after_the_refresh_interval(bench: Bench) -> None:
     assert bench.get() == f"{VALUE}-2"
 
 
-def test_a_cached_value_is_used_during_an_outage_until_it_expires(bench: Bench) -> None:
+def test_a_cached_value_is_used_during_an_outage_until_it_expires(bench: VaultHarness) -> None:
     assert bench.get() == VALUE
     bench.relay.cut()
     bench.pass_(REFRESH)
@@ -178,7 +178,7 @@ def test_a_cached_value_is_used_during_an_outage_until_it_expires(bench: Bench) 
     assert bench.get() == f"{VALUE}-2"
 
 
-def test_an_outage_is_reported_if_no_value_is_cached(bench: Bench, loop: Loop) -> None:
+def test_an_outage_is_reported_if_no_value_is_cached(bench: VaultHarness, loop: Loop) -> None:
     bench.relay.cut()
     assert "no answer" in bench.fault()
     assert "no answer" in loop.run(bench.vaults.check("v"))
@@ -199,7 +199,7 @@ def test_a_leased_secret_is_renewed_and_replaced_after_revocation(
     call("POST", "redis/config/cache", **plugin, **address, **login)
     role = {"db_name": "cache", "creation_statements": '["+@read"]', "default_ttl": "60s"}
     call("POST", "redis/roles/jobs", **role, max_ttl="600s")
-    bench = Bench(peer, loop)
+    bench = VaultHarness(peer, loop)
     try:
         path = "redis/creds/jobs"
         user = bench.get("username", path)

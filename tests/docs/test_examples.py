@@ -29,8 +29,8 @@ PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md"))]
 PROGRAMS = {"chronosctl": get_command(chronosctl), "chronos": get_command(chronos)}
 FENCE = re.compile(r"^```(\w*)\n(.*?)^```", re.DOTALL | re.MULTILINE)
 INLINE = re.compile(r"`((?:chronosctl|chronos) [^`]+)`")
-MARKS = frozenset("();<>|&")
-BEFORE = re.compile(r"[A-Z_]+=.*|[\d*/,-]+")
+SHELL_OPERATORS = frozenset("();<>|&")
+COMMAND_PREFIX = re.compile(r"[A-Z_]+=.*|[\d*/,-]+")
 """What may precede a command on its line: variable assignments or crontab fields."""
 
 
@@ -44,10 +44,10 @@ def calls(line: str) -> Iterator[list[str]]:
     reader.whitespace_split = True
     arguments: list[str] = []
     for token in [*reader, ";"]:
-        if not MARKS.issuperset(token):
+        if not SHELL_OPERATORS.issuperset(token):
             arguments.append(token)
             continue
-        while arguments and BEFORE.fullmatch(arguments[0]):
+        while arguments and COMMAND_PREFIX.fullmatch(arguments[0]):
             arguments.pop(0)
         if (
             len(arguments) > 1
@@ -88,18 +88,18 @@ def test_example_commands_parse(page: Path) -> None:
                 check(arguments)
 
 
-def helps(command: Any) -> Iterator[str]:
+def help_texts(command: Any) -> Iterator[str]:
     """Yield all help texts of a command and its subcommands."""
     yield command.help or ""
     yield from (str(getattr(parameter, "help", "") or "") for parameter in command.params)
     if hasattr(command, "list_commands"):
         context = typer.Context(command)
         for name in command.list_commands(context):
-            yield from helps(command.get_command(context, name))
+            yield from help_texts(command.get_command(context, name))
 
 
 def test_help_contains_no_accidental_emoji_codes() -> None:
-    texts = [text for program in PROGRAMS.values() for text in helps(program)]
+    texts = [text for program in PROGRAMS.values() for text in help_texts(program)]
     assert len(texts) > 500
     assert [
         text

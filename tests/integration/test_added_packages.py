@@ -18,7 +18,7 @@ import pytest
 from engine.core.clock import rfc3339
 from engine.core.version import VERSION
 from tests.kit.cluster import HTTP, ROOT, Cluster, Node, wait_for
-from tests.kit.program import Program
+from tests.kit.event_receiver import EventReceiver
 
 pytestmark = pytest.mark.external
 
@@ -121,7 +121,7 @@ def test_a_plugin_vault_provides_secrets(node: Node, folder: Path) -> None:
     (folder / "secrets" / "token").write_text("opensesame\n")
     vault = {"name": "files", "provider": "folder", "mount": str(folder / "secrets")}
     node.request("POST", "/api/v1/vaults", json=vault)
-    program = Program()
+    program = EventReceiver()
     headers = {"X-Token": "${secret:files/token#}"}
     call = {"url": program.url, "method": "POST", "headers": headers, "body": "{}"}
     job = {"name": "secret", "schedule": "@yearly", "webhook": call}

@@ -10,7 +10,7 @@ import httpx
 import pytest
 
 from app.features.notifications.sending import backend_for
-from tests.features.notifications.test_channels import NOTE, OVER
+from tests.features.notifications.test_channels import NOTE, RESOLVED_NOTE
 from tests.kit.cluster import HTTP, free_ports, wait_for
 from tests.kit.programs import require_program
 
@@ -50,7 +50,7 @@ def test_an_incident_is_an_active_alert_until_it_is_resolved(tmp_path: Path) -> 
         assert alert["status"]["state"] == "active"
         assert alert["labels"]["alertname"] == "Chronos_failed"
         assert alert["annotations"]["summary"] == NOTE.title
-        backend_for(address)(address, OVER)
+        backend_for(address)(address, RESOLVED_NOTE)
         assert alerts() == []
     finally:
         process.terminate()

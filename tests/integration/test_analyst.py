@@ -14,12 +14,12 @@ from tests.kit.cluster import Node, cluster, job, target, wait_for
 pytestmark = [pytest.mark.slow, pytest.mark.analytics]
 
 
-def found(node: Node) -> list[dict[str, Any]]:
+def list_anomalies(node: Node) -> list[dict[str, Any]]:
     rows: list[dict[str, Any]] = node.request("GET", "/api/v1/findings")["findings"]
     return rows
 
 
-def charted(node: Node) -> dict[str, Any]:
+def anomaly_chart(node: Node) -> dict[str, Any]:
     path = "/api/v1/jobs/default%2Fbad/anomalies?detector=failure_spike"
     chart: dict[str, Any] = node.request("GET", path)
     return chart
@@ -34,8 +34,8 @@ def test_an_anomaly_is_detected_muted_and_survives_a_crash(
         once = {"max_attempts": 1}
         bad = job("bad", "http://127.0.0.1:9/", retry_policy=once)
         node.request("POST", "/api/v1/jobs/batch", json={"jobs": [bad, job("good", sink.url)]})
-        wait_for(lambda: found(node), what="a finding")
-        (finding,) = found(node)
+        wait_for(lambda: list_anomalies(node), what="a finding")
+        (finding,) = list_anomalies(node)
         assert (finding["job_name"], finding["detector"]) == ("bad", "failure_spike")
         assert finding["evidence"].startswith("100 %")
         node.request("POST", f"/api/v1/findings/{finding['id']}/mute?note=known")
@@ -43,14 +43,14 @@ def test_an_anomaly_is_detected_muted_and_survives_a_crash(
         node.kill()
         node.start()
         wait_for(node.healthy)
-        (restored,) = found(node)
+        (restored,) = list_anomalies(node)
         assert (restored["id"], restored["state"], restored["note"]) == (
             finding["id"],
             "muted",
             "known",
         )
-        wait_for(lambda: charted(node)["verdict"]["unusual"] > 1, what="a second failure")
-        chart = charted(node)
+        wait_for(lambda: anomaly_chart(node)["verdict"]["unusual"] > 1, what="a second failure")
+        chart = anomaly_chart(node)
         assert chart["runs"][-1]["flagged"]
         assert chart["verdict"]["latest"] == chart["verdict"]["unusual"]
         summary = chart["verdict"]["words"]

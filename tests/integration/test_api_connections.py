@@ -60,7 +60,7 @@ def port(requests: Requests) -> Iterator[int]:
     thread.join()
 
 
-def ask(port: int, path: str = "/") -> httpx.Response:
+def http_get(port: int, path: str = "/") -> httpx.Response:
     return httpx.get(f"http://127.0.0.1:{port}{path}", trust_env=False, timeout=60)
 
 
@@ -69,7 +69,7 @@ def test_the_longest_idle_connection_is_closed_first(port: int) -> None:
         silent = [
             callers.enter_context(socket.create_connection(("127.0.0.1", port))) for _ in range(4)
         ]
-        assert [ask(port).text for _ in range(2)] == ["ok", "ok"]
+        assert [http_get(port).text for _ in range(2)] == ["ok", "ok"]
         silent[0].settimeout(60)
         assert silent[0].recv(1) == b""
         silent[3].sendall(b"GET / HTTP/1.1\r\nHost: here\r\n\r\n")
@@ -79,7 +79,7 @@ def test_the_longest_idle_connection_is_closed_first(port: int) -> None:
 def test_a_burst_of_connections_does_not_exhaust_file_descriptors(
     port: int, requests: Requests, caplog: pytest.LogCaptureFixture
 ) -> None:
-    request_thread = threading.Thread(target=ask, args=[port, "/stands-still"])
+    request_thread = threading.Thread(target=http_get, args=[port, "/stands-still"])
     request_thread.start()
     requests.begun.acquire()
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
@@ -90,7 +90,7 @@ def test_a_burst_of_connections_does_not_exhaust_file_descriptors(
         resource.setrlimit(resource.RLIMIT_NOFILE, (crowd[-1].fileno() + 100, hard))
         try:
             requests.may_end.set()
-            assert ask(port).text == "ok"
+            assert http_get(port).text == "ok"
         finally:
             resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))
     request_thread.join()
@@ -98,17 +98,17 @@ def test_a_burst_of_connections_does_not_exhaust_file_descriptors(
 
 
 def test_a_new_caller_gets_429_when_all_connections_are_busy(port: int, requests: Requests) -> None:
-    threads = [threading.Thread(target=ask, args=[port, "/slow"]) for _ in range(4)]
+    threads = [threading.Thread(target=http_get, args=[port, "/slow"]) for _ in range(4)]
     for thread in threads:
         thread.start()
         requests.begun.acquire()
-    response = ask(port)
+    response = http_get(port)
     assert (response.status_code, response.headers["Retry-After"]) == (429, "1")
     assert response.json()["error"]["code"] == "RATE_LIMITED"
     requests.may_end.set()
     for thread in threads:
         thread.join()
-    assert ask(port).text == "ok"
+    assert http_get(port).text == "ok"
 
 
 @pytest.mark.parametrize("begun", [b"", b"GET / HTTP/1.1\r\nHost: he"])

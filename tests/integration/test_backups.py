@@ -30,7 +30,7 @@ from tests.kit.modules import plugin
 pytestmark = pytest.mark.slow
 
 
-class Copying:
+class BackupHarness:
     """Leader node with one configured backup."""
 
     def __init__(self, door: Door, client: httpx.AsyncClient, folder: Path):
@@ -81,11 +81,11 @@ class Copying:
 
 
 @asynccontextmanager
-async def copying(tmp_path: Path, **spec: Any) -> AsyncIterator[Copying]:
+async def node_with_backup(tmp_path: Path, **spec: Any) -> AsyncIterator[BackupHarness]:
     async with open_door(tmp_path / "node") as (door, client):
         response = await client.post("/api/v1/backups", json={"name": "night", **spec})
         assert response.is_success, response.text
-        yield Copying(door, client, tmp_path / "under-way")
+        yield BackupHarness(door, client, tmp_path / "under-way")
 
 
 def jobs_of(data_dir: Path) -> set[str]:
@@ -107,7 +107,7 @@ def hash_of(data_dir: Path, upto: int) -> str:
 
 async def test_a_point_in_time_restore_matches_the_original_state(tmp_path: Path) -> None:
     location = tmp_path / "backups"
-    async with copying(tmp_path, place=str(location)) as node:
+    async with node_with_backup(tmp_path, place=str(location)) as node:
         await node.add("first")
         await node.run("first")
         status = await node.look()
@@ -154,7 +154,7 @@ def chains(location: Path) -> list[Path]:
 
 async def test_a_restored_cluster_starts_a_new_backup_chain(tmp_path: Path) -> None:
     location = tmp_path / "backups"
-    async with copying(tmp_path, place=str(location)) as node:
+    async with node_with_backup(tmp_path, place=str(location)) as node:
         await node.add("first")
         await node.look()
         await node.now()
@@ -169,7 +169,7 @@ async def test_a_restored_cluster_starts_a_new_backup_chain(tmp_path: Path) -> N
         ):
             door.replica.restore(state, restored.entry)
         door.store.index = restored.entry
-        node = Copying(door, client, tmp_path / "under-way")
+        node = BackupHarness(door, client, tmp_path / "under-way")
         await asyncio.sleep(1)  # chain names have a resolution of one second
         await node.add("second")
         status = await node.look()
@@ -183,7 +183,7 @@ async def test_a_restored_cluster_starts_a_new_backup_chain(tmp_path: Path) -> N
 
 
 async def test_a_directory_outside_backup_folders_is_rejected(tmp_path: Path) -> None:
-    async with copying(tmp_path, place="/srv/elsewhere") as node:
+    async with node_with_backup(tmp_path, place="/srv/elsewhere") as node:
         status = await node.look()
         assert "cluster.backup_folders" in status["fault"]
         (alarm,) = backup_alarms(node.door.store.view, node.door.clock.now_us(), uptime_s=0)
@@ -191,7 +191,7 @@ async def test_a_directory_outside_backup_folders_is_rejected(tmp_path: Path) ->
 
 
 async def test_a_backup_that_hangs_without_an_error_raises_an_alarm(tmp_path):
-    async with copying(tmp_path, place=str(tmp_path / "backup")) as node:
+    async with node_with_backup(tmp_path, place=str(tmp_path / "backup")) as node:
         view, now_us = node.door.store.view, node.door.clock.now_us()
         later_us = now_us + 2 * STALLED_US
         assert not list(backup_alarms(view, now_us, uptime_s=86_400))
@@ -201,7 +201,7 @@ async def test_a_backup_that_hangs_without_an_error_raises_an_alarm(tmp_path):
 
 async def test_a_symlink_loop_shows_in_the_status(tmp_path):
     (tmp_path / "loop").symlink_to("loop")
-    async with copying(tmp_path, place=str(tmp_path / "loop")) as node:
+    async with node_with_backup(tmp_path, place=str(tmp_path / "loop")) as node:
         status = await node.look()
     assert status["state"] == "failing"
     assert "loop" in status["fault"]
@@ -209,6 +209,6 @@ async def test_a_symlink_loop_shows_in_the_status(tmp_path):
 
 async def test_an_unexpected_error_shows_in_the_status(tmp_path, monkeypatch):
     monkeypatch.setattr("app.features.backups.writer._recreate_directory", lambda _: 1 / 0)
-    async with copying(tmp_path, place=str(tmp_path / "backup")) as node:
+    async with node_with_backup(tmp_path, place=str(tmp_path / "backup")) as node:
         status = await node.look()
     assert (status["state"], status["fault"]) == ("failing", "ZeroDivisionError: division by zero")

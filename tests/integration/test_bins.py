@@ -16,33 +16,33 @@ import pytest
 
 from analytics.advice.signatures import diagnose
 from engine.model.events.signatures import SCHEMES, Hook
-from tests.integration.test_http_dispatch import speaking
-from tests.kit.served import Served
+from tests.integration.test_http_dispatch import scripted_target
+from tests.kit.served import ServedNode
 
 GOOD = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\nContent-Type: text/plain\r\n\r\nok"
 
 
 @pytest.fixture(scope="module")
-def served(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Served]:
-    served = Served(tmp_path_factory.mktemp("bins"))
+def served(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ServedNode]:
+    served = ServedNode(tmp_path_factory.mktemp("bins"))
     yield served
     served.stop()
 
 
 @pytest.fixture
-def client(served: Served) -> Iterator[httpx.Client]:
+def client(served: ServedNode) -> Iterator[httpx.Client]:
     with httpx.Client(base_url=served.url, trust_env=False, timeout=60) as client:
         yield client
 
 
-def made(client: httpx.Client, name: str, **more: Any) -> str:
+def create_bin(client: httpx.Client, name: str, **more: Any) -> str:
     """Create a request bin and return its capture path."""
     response = client.post("/api/v1/bins", json={"name": name, **more})
     assert response.status_code == 201, response.text
     return str(response.json()["data"]["capture_path"])
 
 
-def said(url: str, *pieces: bytes) -> bytes:
+def send_raw(url: str, *pieces: bytes) -> bytes:
     """Send the pieces in order, and return all bytes received until the server closes."""
     parts = urlsplit(url)
     with socket.create_connection((parts.hostname, parts.port), 60) as link:
@@ -62,30 +62,30 @@ def raw(client: httpx.Client, name: str, part: str = "all", index: int = 0) -> b
     return client.get(url, params={"part": part}).content
 
 
-def test_a_request_is_captured_byte_for_byte(served: Served, client: httpx.Client) -> None:
-    path = made(client, "bytes").encode()
+def test_a_request_is_captured_byte_for_byte(served: ServedNode, client: httpx.Client) -> None:
+    path = create_bin(client, "bytes").encode()
     head = (
         b"BREW %b/a%%20b//c?x=1&x=%%FF HTTP/1.1\r\nHost: here\r\nX-Twice: 1\r\nx-TWICE: 2\r\n"
         b"X-Name: gr\xc3\xbcn \xff\r\nConnection: close\r\n" % path
     )
     body = bytes(range(256))
     length = b"Content-Length: %d\r\n\r\n" % len(body)
-    assert b" 200 " in said(served.url, head, length + body[:9], body[9:])
+    assert b" 200 " in send_raw(served.url, head, length + body[:9], body[9:])
     assert raw(client, "bytes") == head + length + body
     chunked = b"Transfer-Encoding: chunked\r\n\r\n"
     pieces = b"".join(b"%x\r\n%b\r\n" % (len(chunk), chunk) for chunk in (body[:7], body[7:], b""))
-    assert b" 200 " in said(served.url, head + chunked, pieces[:20], pieces[20:])
+    assert b" 200 " in send_raw(served.url, head + chunked, pieces[:20], pieces[20:])
     assert raw(client, "bytes") == head + chunked + body
 
 
-def test_a_bin_returns_its_configured_responses(served: Served, client: httpx.Client) -> None:
+def test_a_bin_returns_its_configured_responses(served: ServedNode, client: httpx.Client) -> None:
     responses = [
         {"status": 418, "headers": {"X-A": "b", "Content-Type": "text/html"}, "body": "<script>"},
         {"drop": "before"},
         {"body": "x" * 1000, "drop": "within"},
         {"body": "slow", "body_time": "200ms", "delay": "100ms"},
     ]
-    path = made(client, "answers", answers=responses)
+    path = create_bin(client, "answers", answers=responses)
     first = client.post(path)
     assert (first.status_code, first.text, first.headers["x-a"]) == (418, "<script>", "b")
     assert first.headers["content-security-policy"].startswith("sandbox;")
@@ -103,10 +103,10 @@ def test_a_bin_returns_its_configured_responses(served: Served, client: httpx.Cl
 
 def test_a_burst_is_fully_captured_and_survives_a_restart(tmp_path: Path) -> None:
     number = 300
-    served = Served(tmp_path)
+    served = ServedNode(tmp_path)
     try:
         with httpx.Client(base_url=served.url, trust_env=False, timeout=60) as client:
-            path = made(client, "burst", keep=20_000)
+            path = create_bin(client, "burst", keep=20_000)
         sent: dict[str, bytes] = {}
 
         def send(first: int) -> None:
@@ -125,7 +125,7 @@ def test_a_burst_is_fully_captured_and_survives_a_restart(tmp_path: Path) -> Non
     finally:
         served.stop()
     assert len(sent) == number
-    store = Served(tmp_path)
+    store = ServedNode(tmp_path)
     try:
         capture_store = store.door.studio.store
         captures = {
@@ -142,13 +142,13 @@ def test_a_burst_is_fully_captured_and_survives_a_restart(tmp_path: Path) -> Non
 
 def test_a_capture_is_resent_with_changes_and_a_new_signature(client: httpx.Client) -> None:
     secret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"
-    path = made(client, "again", webhook="standard", secret=secret)
+    path = create_bin(client, "again", webhook="standard", secret=secret)
     body = b"\x00\xff${secret:nothing}"
     client.post(path, content=body, headers={"X-Api-Key": "k", "webhook-id": "msg_1"})
     (capture,) = client.get("/api/v1/bins/again/-/captures").json()["data"]["captures"]
     assert capture["signed"] is False
     url = f"/api/v1/bins/again/-/captures/{capture['id']}"
-    with speaking(GOOD, GOOD) as (target, received):
+    with scripted_target(GOOD, GOOD) as (target, received):
         options: dict[str, Any] = {"url": f"{target}/hook", "sign": "standard"}
         result = client.post(f"{url}/send", json=options).json()["data"]
         assert (result["status_code"], result["body"], result["success"]) == (200, "ok", True)
@@ -167,7 +167,7 @@ def test_a_capture_is_resent_with_changes_and_a_new_signature(client: httpx.Clie
 
 
 def test_resending_respects_the_denied_hosts_of_the_namespace(client: httpx.Client) -> None:
-    path = made(client, "walled", namespace="walled")
+    path = create_bin(client, "walled", namespace="walled")
     client.post(path)
     wall = {"name": "walled", "denied_hosts": ["127.0.0.1"]}
     assert client.post("/api/v1/namespaces", json=wall).is_success

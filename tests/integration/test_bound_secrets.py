@@ -15,7 +15,7 @@ from engine.dispatch.http.outbound import HttpSettings
 from engine.dispatch.protocols.http import HttpDispatcher
 from engine.dispatch.secrets.substitution import Secret
 from engine.model.runs.execution import AttemptOutcome
-from tests.integration.test_http_dispatch import Bench, request, speaking, way
+from tests.integration.test_http_dispatch import Bench, request, scripted_target, way
 from tests.integration.test_http_targets import GOOD, answer, serving
 from tests.kit.cluster import wait_for
 from tests.kit.jobs import SECOND
@@ -48,7 +48,7 @@ def elsewhere(url: str) -> str:
 
 
 def test_a_secret_is_sent_to_an_allowed_host() -> None:
-    with speaking(GOOD) as (url, received), working("127.0.0.1") as bench:
+    with scripted_target(GOOD) as (url, received), working("127.0.0.1") as bench:
         result = bench.one(webhook=BODY | {"url": url})
     assert result.outcome is AttemptOutcome.SUCCESS
     assert VALUE.encode() in received[0]
@@ -57,7 +57,7 @@ def test_a_secret_is_sent_to_an_allowed_host() -> None:
 def test_a_redirect_to_another_host_fails_without_a_retry() -> None:
     with serving(GOOD) as (other, stolen), working("127.0.0.1") as bench:
         away = answer("307 Moved", f"Location: {elsewhere(other)}/b")
-        with speaking(answer("307 Moved", "Location: /a"), away) as (url, received):
+        with scripted_target(answer("307 Moved", "Location: /a"), away) as (url, received):
             result = bench.one(webhook=BODY | {"url": url})
         assert (len(received), stolen) == (2, [])
     assert (result.outcome, result.retry_after_us) == (AttemptOutcome.FAILED, None)

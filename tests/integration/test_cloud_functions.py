@@ -17,9 +17,9 @@ from engine.dispatch.secrets.resolver import Resolver
 from engine.dispatch.worker import Worker
 from engine.model.connection import Connection
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
+from tests.integration.test_async_targets import ReversingCallbacks
 from tests.integration.test_http_connections import working
 from tests.integration.test_http_dispatch import request
-from tests.integration.test_later_targets import Sealing
 from tests.kit.cluster import wait_for
 from tests.kit.jobs import SECOND
 from tests.kit.servers.clouds import CLIENT, RESOURCE, SECRET, Clouds
@@ -130,7 +130,7 @@ def test_an_orchestration_is_polled_until_it_completes() -> None:
             clock=SystemClock(),
             may_send=lambda: True,
             on_results=results.extend,
-            resolver=Resolver(open_connection=lambda _: server, callbacks=Sealing()),
+            resolver=Resolver(open_connection=lambda _: server, callbacks=ReversingCallbacks()),
         )
         worker.start()
         try:

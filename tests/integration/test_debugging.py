@@ -42,7 +42,7 @@ def editor(node: Node) -> Iterator[Editor]:
     assert editor.close() == 0
 
 
-def ran(node: Node, job: str = "broken") -> str:
+def trigger_failing_run(node: Node, job: str = "broken") -> str:
     path = f"/api/v1/jobs/default/{job}/trigger"
     run = node.request("POST", path, params={"wait": "60s"})
     assert run["status"] == "failed"
@@ -50,7 +50,7 @@ def ran(node: Node, job: str = "broken") -> str:
 
 
 def test_a_failed_run_can_be_stepped_forward_and_backward(node: Node, editor: Editor) -> None:
-    stopped = editor.open("failed", run=ran(node))
+    stopped = editor.open("failed", run=trigger_failing_run(node))
     assert (stopped["reason"], stopped["text"]) == ("exception", "#1 error HTTP 503")
     assert (
         "responding with 503 as requested" in editor.ask("exceptionInfo", threadId=1)["description"]
@@ -89,7 +89,7 @@ def test_a_failed_run_can_be_stepped_forward_and_backward(node: Node, editor: Ed
 
 
 def test_variables_are_shown_for_each_step(node: Node, editor: Editor) -> None:
-    ran(node)
+    trigger_failing_run(node)
     editor.open("failed", job="broken")
     frames = editor.ask("stackTrace", threadId=1)["stackFrames"]
     assert [frame["name"].split()[1] for frame in frames] == [
@@ -127,7 +127,7 @@ def test_variables_are_shown_for_each_step(node: Node, editor: Editor) -> None:
     ]
     editor.ask("goto", threadId=1, targetId=targets[-1]["id"])
     assert editor.event("stopped")["reason"] == "goto"
-    latest = ran(node)
+    latest = trigger_failing_run(node)
     editor.ask("restart")
     assert latest in editor.event("output")["output"], "the job has a later failure"
     assert editor.event("stopped")["reason"] == "exception"
@@ -136,7 +136,7 @@ def test_variables_are_shown_for_each_step(node: Node, editor: Editor) -> None:
 
 
 def test_workflow_steps_are_threads_on_one_timeline(node: Node, editor: Editor) -> None:
-    stopped = editor.open("failed", run=ran(node, "nightly"))
+    stopped = editor.open("failed", run=trigger_failing_run(node, "nightly"))
     names = {thread["id"]: thread["name"] for thread in editor.ask("threads")["threads"]}
     assert [*names.values()] == ["extract", "enough", "load"]
     assert names[stopped["threadId"]] == "load"

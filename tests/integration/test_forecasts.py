@@ -17,7 +17,7 @@ def trained(node: Node) -> bool:
     return bool(listing["models"]) and not listing["training"]
 
 
-def numbers(node: Node) -> list[Any]:
+def model_cards(node: Node) -> list[Any]:
     cards = node.request("GET", "/api/v1/models?job=demo/report-build")["models"]
     return [node.request("GET", f"/api/v1/models/{card['id']}") for card in cards]
 
@@ -34,7 +34,7 @@ def test_models_are_trained_used_for_forecasts_and_survive_a_restart(tmp_path: P
         )
         node.request("POST", "/api/v1/models/train", json={"job": "demo/report-build"})
         wait_for(lambda: trained(node), 240, "the models are trained")
-        cards = {card["kind"]: card for card in numbers(node)}
+        cards = {card["kind"]: card for card in model_cards(node)}
         scores = cards["duration"]["metrics"]
         is_ahead = scores["mase"] < scores["naive_mase"]
         assert cards["duration"]["verdict"] == ("shown" if is_ahead else "baseline")
@@ -46,9 +46,9 @@ def test_models_are_trained_used_for_forecasts_and_survive_a_restart(tmp_path: P
         risk = node.request("GET", "/api/v1/jobs/demo%2Freport-build/risk")["risks"][1]
         assert risk["outcome"] == "slow"
         assert 0.0 <= risk["probability"] <= 1.0
-        before = numbers(node)
+        before = model_cards(node)
 
         node.kill()
         node.start()
         wait_for(node.healthy, 60)
-        assert numbers(node) == before
+        assert model_cards(node) == before

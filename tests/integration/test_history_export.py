@@ -27,7 +27,7 @@ def history(tmp_path: Path) -> Iterator[History]:
     history.stop()
 
 
-class Still:
+class FrozenClock:
     """A clock frozen at noon on the test day. Its monotonic time is advanced manually."""
 
     gone_us = 0
@@ -53,7 +53,7 @@ def stored(history: History, table: str) -> list[tuple[Any, ...]]:
 
 
 def test_external_readers_see_each_row_once_despite_merges(history: History) -> None:
-    exporter = Exporter(history, clock=Still())
+    exporter = Exporter(history, clock=FrozenClock())
     for entry in story():
         history.project(entry)
         assert history.wait_for(entry.index, 120)
@@ -73,7 +73,7 @@ def test_a_reader_retries_when_a_merge_removed_its_files(
 ) -> None:
     history.project(committed(1, "RecordExecutions", *ended(1)))
     assert history.wait_for(1, 120)
-    Exporter(history, clock=Still()).run_once()
+    Exporter(history, clock=FrozenClock()).run_once()
     removed = (
         history.export_dir / "executions" / "d=2026-11-25" / "seg-000000000000-000000000000.parquet"
     )
@@ -91,18 +91,18 @@ def test_rows_are_partitioned_by_day(history: History) -> None:
     for index in (1, 2, DAY, DAY + 1):
         history.project(committed(index, "RecordExecutions", *ended(index)))
     assert history.wait_for(DAY + 1, 120)
-    Exporter(history, clock=Still()).run_once()
+    Exporter(history, clock=FrozenClock()).run_once()
     folders = day_folders(history.export_dir, "executions")
     assert [folder.name for folder in folders] == ["d=2026-11-25", "d=2026-11-26"]
     assert read(history, "executions") == stored(history, "executions")
 
 
 def test_a_past_day_is_merged_into_one_file(history: History) -> None:
-    class Tomorrow(Still):
+    class Tomorrow(FrozenClock):
         def now_us(self) -> int:
             return NOON + DAY * 1_000_000
 
-    today = Exporter(history, clock=Still())
+    today = Exporter(history, clock=FrozenClock())
     for index in (1, 2, 3):
         history.project(committed(index, "RecordExecutions", *ended(index)))
         assert history.wait_for(index, 120)
@@ -116,7 +116,7 @@ def test_a_past_day_is_merged_into_one_file(history: History) -> None:
 
 
 def test_segments_beyond_the_saved_progress_are_rewritten_after_a_crash(history: History) -> None:
-    exporter = Exporter(history, clock=Still())
+    exporter = Exporter(history, clock=FrozenClock())
     for entry in story():
         history.project(entry)
     assert history.wait_for(12, 120)
@@ -130,7 +130,7 @@ def test_segments_beyond_the_saved_progress_are_rewritten_after_a_crash(history:
     (history.export_dir / "executions" / "left.tmp").touch()
     history.project(committed(21, "RecordExecutions", *ended(21)))
     assert history.wait_for(21, 120)
-    restarted = Exporter(history, clock=Still())
+    restarted = Exporter(history, clock=FrozenClock())
     restarted.start()
     restarted.stop()
     assert export_progress(history.export_dir)[0] == 21
@@ -139,8 +139,8 @@ def test_segments_beyond_the_saved_progress_are_rewritten_after_a_crash(history:
     assert not list(history.export_dir.glob("**/*.tmp"))
 
 
-def exported_once(history: History) -> tuple[CurrentJobs, Still, Exporter]:
-    jobs, clock = CurrentJobs(1), Still()
+def exported_once(history: History) -> tuple[CurrentJobs, FrozenClock, Exporter]:
+    jobs, clock = CurrentJobs(1), FrozenClock()
     exporter = Exporter(history, clock=clock)
     history.set_jobs_source(jobs)
     exporter.run_once()

@@ -18,7 +18,7 @@ from engine.state.messages.executions import AttemptEnded, ExecutionEnded
 from engine.state.messages.imports import ExecutionsImported, ImportedRun
 from engine.state.messages.jobs import JobDeleted
 from tests.engine.history.events import NOON, SECOND, committed, ended, make_job, story
-from tests.kit.runs_of_the_past import batch, run
+from tests.kit.imported_runs import batch, run
 
 HOUR = 3600 * SECOND
 

@@ -266,7 +266,7 @@ def test_the_calendar_from_aggregates_matches_the_one_from_raw_rows(
             history.deriving.run_once()
     for zone in ("UTC", "America/New_York", "Asia/Kolkata"):
         year = CalendarScope(year=2026, zone=zone)
-        summed, counted = queries.calendar(year), by_rows(history, year)
+        summed, counted = queries.calendar(year), calendar_from_rows(history, year)
         names = ("runs", "failed", "skipped")
         for summed_cells, counted_cells, keys in (
             (summed["days"], counted["days"], ("date",)),
@@ -278,14 +278,17 @@ def test_the_calendar_from_aggregates_matches_the_one_from_raw_rows(
     estimated = [
         cell["duration_p95_ms"] for cell in queries.calendar(CalendarScope(year=2026))["days"]
     ]
-    exact = [cell["duration_p95_ms"] for cell in by_rows(history, CalendarScope(year=2026))["days"]]
+    exact = [
+        cell["duration_p95_ms"]
+        for cell in calendar_from_rows(history, CalendarScope(year=2026))["days"]
+    ]
     off = [
         abs(estimate - actual) / actual for estimate, actual in zip(estimated, exact, strict=True)
     ]
     assert sum(off) / len(off) < 0.15  # with three runs a day, quantiles fall between the runs
 
 
-def by_rows(history: History, year: CalendarScope) -> Document:
+def calendar_from_rows(history: History, year: CalendarScope) -> Document:
     """Compute the calendar of all namespaces from raw rows instead of aggregates."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(
@@ -302,13 +305,13 @@ def test_an_execution_is_found_by_id_before_and_after_it_is_indexed(
     history: History, queries: Queries
 ) -> None:
     write(history, *ended(1), *ended(1, 1))
-    assert found(queries) == ["exe_1_0", "exe_1_1", None]
+    assert lookup_execution_ids(queries) == ["exe_1_0", "exe_1_1", None]
     assert history.deriving.run_once() == 1
     write(history, *ended(2))
-    assert found(queries) == ["exe_1_0", "exe_1_1", "exe_2_0"]
+    assert lookup_execution_ids(queries) == ["exe_1_0", "exe_1_1", "exe_2_0"]
 
 
-def found(queries: Queries) -> list[str | None]:
+def lookup_execution_ids(queries: Queries) -> list[str | None]:
     documents = [queries.execution(name) for name in ("exe_1_0", "exe_1_1", "exe_2_0")]
     assert all(document is None or len(document["attempts_detail"]) == 1 for document in documents)
     return [document and document["id"] for document in documents]

@@ -133,7 +133,7 @@ def results(bench: Bench, *names: str) -> dict[str, AttemptResult]:
     return by_run
 
 
-def answered(result: AttemptResult) -> dict[str, Any]:
+def response_detail(result: AttemptResult) -> dict[str, Any]:
     """Return the details of the trace's `response` step."""
     (detail,) = (detail for kind, _, detail in json.loads(result.trace) if kind == "response")
     return dict(detail)
@@ -144,7 +144,7 @@ def test_many_runs_share_one_connection(pair: tuple[Site, Bench]) -> None:
     burst = [f"exe_{number}" for number in range(60)]
     by_run = run(bench, site.url, "exe_first") | run(bench, site.url, *burst)
     assert {result.outcome for result in by_run.values()} == {SUCCESS}
-    assert {answered(result)["http"] for result in by_run.values()} == {"2"}
+    assert {response_detail(result)["http"] for result in by_run.values()} == {"2"}
     assert {version for version, _, _ in site.seen} == {"2"}
     assert len({caller for _, caller, _ in site.seen}) == 1
     assert sorted(name for _, _, name in site.seen) == sorted(by_run)
@@ -154,14 +154,14 @@ def test_a_target_without_http2_is_called_with_http1(tmp_path: Path) -> None:
     with serving(tmp_path, "http/1.1") as (site, bench):
         by_run = run(bench, site.url, *(f"exe_{number}" for number in range(20)))
     assert {result.outcome for result in by_run.values()} == {SUCCESS}
-    assert {answered(result)["http"] for result in by_run.values()} == {"1.1"}
+    assert {response_detail(result)["http"] for result in by_run.values()} == {"1.1"}
 
 
 def test_secrets_are_redacted(pair: tuple[Site, Bench]) -> None:
     site, bench = pair
     sent = {"headers": {"X-Api-Key": SECRET}, "body": json.dumps({"password": SECRET})}
     result = run(bench, site.url, "exe_a", webhook=sent)["exe_a"]
-    assert answered(result)["headers"]["set-cookie"] == "***"
+    assert response_detail(result)["headers"]["set-cookie"] == "***"
     assert SECRET not in result.trace
 
 

@@ -26,8 +26,8 @@ from engine.dispatch.protocols.http import HttpDispatcher
 from engine.dispatch.secrets.substitution import Secret
 from engine.model.connection import Connection
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
-from tests.integration.test_http_dispatch import Bench, request, speaking
-from tests.integration.test_http_targets import GOOD, answer, lines_of
+from tests.integration.test_http_dispatch import Bench, request, scripted_target
+from tests.integration.test_http_targets import GOOD, answer, request_headers_of
 from tests.kit.certificates import Authority
 from tests.kit.cluster import wait_for
 from tests.kit.jobs import SECOND
@@ -37,7 +37,7 @@ SUCCESS, FAILED = AttemptOutcome.SUCCESS, AttemptOutcome.FAILED
 CANARY = "c4n4ry-0f-a-connection"
 
 
-class Working(Bench):
+class ConnectionBench(Bench):
     """A worker with a single connection, `default/api`, which tests can replace."""
 
     def __init__(self, server: Connection, secrets: dict[str, Secret], **settings: Any):
@@ -65,8 +65,8 @@ class Working(Bench):
 @contextlib.contextmanager
 def working(
     server: Connection, secrets: dict[str, Secret] | None = None, **settings: Any
-) -> Iterator[Working]:
-    bench = Working(server, secrets or {}, **settings)
+) -> Iterator[ConnectionBench]:
+    bench = ConnectionBench(server, secrets or {}, **settings)
     try:
         yield bench
     finally:
@@ -85,25 +85,28 @@ def test_the_connection_supplies_the_base_url_and_redacted_credentials(
     how: dict[str, str], header: tuple[str, str]
 ) -> None:
     response = answer("200 OK", body=f"I heard {CANARY}".encode())
-    with speaking(response) as (url, received), working(Connection(f"{url}/api/", **how)) as bench:
+    with (
+        scripted_target(response) as (url, received),
+        working(Connection(f"{url}/api/", **how)) as bench,
+    ):
         result = bench.run(url="/run?day=1")
     assert result.outcome is SUCCESS, result.error
     assert received[0].startswith(b"POST /api/run?day=1 HTTP/1.1\r\n")
-    assert lines_of(received[0])[header[0]].startswith(header[1])
+    assert request_headers_of(received[0])[header[0]].startswith(header[1])
     assert CANARY not in result.response + result.trace
     assert '"auth"' in result.trace
 
 
 def test_job_credentials_override_those_of_the_connection() -> None:
-    with speaking(GOOD) as (url, received), working(Connection(url, "ann", CANARY)) as bench:
+    with scripted_target(GOOD) as (url, received), working(Connection(url, "ann", CANARY)) as bench:
         bench.run(auth={"type": "bearer", "token": "mine"})
-    assert lines_of(received[0])["Authorization"] == "Bearer mine"
+    assert request_headers_of(received[0])["Authorization"] == "Bearer mine"
 
 
 def test_the_next_attempt_uses_a_changed_connection() -> None:
     with (
-        speaking(GOOD) as (first, before),
-        speaking(GOOD) as (then, after),
+        scripted_target(GOOD) as (first, before),
+        scripted_target(GOOD) as (then, after),
         working(Connection(first, "ann", "old")) as bench,
     ):
         bench.run("exe_1")
@@ -113,15 +116,15 @@ def test_the_next_attempt_uses_a_changed_connection() -> None:
 
 
 def test_credentials_do_not_follow_a_redirect_to_another_host() -> None:
-    with speaking(GOOD) as (other_url, received):
+    with scripted_target(GOOD) as (other_url, received):
         away = f"Location: {other_url.replace('127.0.0.1', 'localhost')}/b"
         with (
-            speaking(answer("307 Moved", away)) as (url, _),
+            scripted_target(answer("307 Moved", away)) as (url, _),
             working(Connection(url, "ann", CANARY), follows_redirects=True) as bench,
         ):
             result = bench.run()
     assert result.outcome is SUCCESS
-    assert "Authorization" not in lines_of(received[0])
+    assert "Authorization" not in request_headers_of(received[0])
 
 
 @pytest.mark.parametrize(
@@ -154,7 +157,7 @@ def test_an_unusable_connection_fails_with_a_reason(server: Connection, reason: 
 
 
 @contextlib.contextmanager
-def asking(files: tuple[Path, Path], clients: Path | None = None) -> Iterator[str]:
+def tls_target(files: tuple[Path, Path], clients: Path | None = None) -> Iterator[str]:
     """Serve a TLS target, which requires client certificates if `clients` names a CA."""
 
     class Handler(BaseHTTPRequestHandler):
@@ -182,7 +185,7 @@ def asking(files: tuple[Path, Path], clients: Path | None = None) -> Iterator[st
 def test_the_ca_and_client_certificate_of_the_connection_are_used(tmp_path: Path) -> None:
     authority = Authority(tmp_path)
     certificate, key = (path.read_text() for path in authority.issue("client"))
-    with asking(authority.issue("server"), authority.file) as url:
+    with tls_target(authority.issue("server"), authority.file) as url:
         connection = Connection(url, ca=authority.file.read_text())
         with working(connection) as bench:
             assert "TLS" in bench.run("exe_1").error or bench.results[-1].outcome is FAILED
@@ -199,7 +202,7 @@ def test_a_node_presents_its_certificate_and_reloads_a_changed_ca(tmp_path: Path
     certificate, key = new.issue("node")
     settings = {"ca_file": trusted, "cert_file": certificate, "key_file": key}
     with (
-        asking(new.issue("server"), new.file) as url,
+        tls_target(new.issue("server"), new.file) as url,
         working(Connection(url), **settings) as bench,
     ):
         assert "certificate is not trusted" in bench.run("exe_1").error
@@ -263,7 +266,7 @@ def test_a_failed_token_request_reports_the_reason(monkeypatch: pytest.MonkeyPat
 
 
 def test_an_attempt_times_out_while_waiting_for_a_token() -> None:
-    with speaking() as (silent, _):
+    with scripted_target() as (silent, _):
         server = Connection(silent, ID, SECRET, auth="oauth2", token_url=f"{silent}/token")
         with working(server) as bench:
             webhook = {"connection": "api", "url": "/run"}

@@ -385,7 +385,7 @@ def test_a_connect_timeout_is_reported(bench: Bench) -> None:
     with contextlib.ExitStack() as sockets:
         server = sockets.enter_context(socket.socket())
         server.bind(("127.0.0.1", 0))
-        server.check_silence(0)
+        server.listen(0)
         for _ in range(6):
             caller = sockets.enter_context(socket.socket())
             caller.setblocking(False)
@@ -420,7 +420,7 @@ def test_a_burst_above_the_idle_limit_still_reuses_connections(target: str) -> N
     assert len(Handler.connections) <= 32
 
 
-def doubtful(url: str, status: int, **fields: Any) -> Request:
+def in_doubt_attempt(url: str, status: int, **fields: Any) -> Request:
     """Return a second attempt for a run whose first attempt is in doubt."""
     webhook = {"url": url, "headers": {"X-Team": "data"}}
     webhook["status_url"] = f"/status/{status}/{{execution_id}}"
@@ -438,7 +438,7 @@ def outcome_of(bench: Bench, attempt: Request) -> AttemptResult:
 def test_a_request_that_the_target_already_received_is_not_resent(
     bench: Bench, target: str
 ) -> None:
-    result = outcome_of(bench, doubtful(f"{target}/run", 200))
+    result = outcome_of(bench, in_doubt_attempt(f"{target}/run", 200))
     assert (result.outcome, result.status_code) == (AttemptOutcome.SUCCESS, 200)
     [status_check] = Handler.seen
     assert status_check["path"] == "/status/200/exe_1"
@@ -449,7 +449,7 @@ def test_a_request_that_the_target_already_received_is_not_resent(
 def test_a_request_that_the_target_did_not_receive_is_resent(
     bench: Bench, target: str, status: int
 ) -> None:
-    result = outcome_of(bench, doubtful(f"{target}/run", status))
+    result = outcome_of(bench, in_doubt_attempt(f"{target}/run", status))
     assert (result.outcome, result.status_code) == (AttemptOutcome.SUCCESS, 200)
     assert [seen["path"] for seen in Handler.seen] == [f"/status/{status}/exe_1", "/run"]
     assert Handler.seen[1]["headers"]["Idempotency-Key"] == "exe_1"
@@ -459,7 +459,7 @@ def test_a_request_that_the_target_did_not_receive_is_resent(
 def test_a_request_is_resent_only_while_the_lease_holds(target: str) -> None:
     lease = iter([True])
     bench = Bench(may_send=lambda: next(lease, False))
-    result = outcome_of(bench, doubtful(f"{target}/run", 404))
+    result = outcome_of(bench, in_doubt_attempt(f"{target}/run", 404))
     bench.worker.stop(SECOND)
     assert (result.outcome, result.is_doubtful) == (AttemptOutcome.FAILED, False)
     assert [seen["path"] for seen in Handler.seen] == ["/status/404/exe_1"]
@@ -467,14 +467,14 @@ def test_a_request_is_resent_only_while_the_lease_holds(target: str) -> None:
 
 @pytest.mark.parametrize("status", [401, 503])
 def test_a_failed_status_check_is_retried(bench: Bench, target: str, status: int) -> None:
-    result = outcome_of(bench, doubtful(f"{target}/run", status))
+    result = outcome_of(bench, in_doubt_attempt(f"{target}/run", status))
     assert (result.outcome, result.retry_after_us) == (AttemptOutcome.FAILED, 0)
     assert "could not check whether" in result.error
     assert len(Handler.seen) == 1
 
 
 def test_the_status_check_and_the_request_share_one_timeout(bench: Bench, target: str) -> None:
-    result = outcome_of(bench, doubtful(f"{target}/slow", 404, timeout="1s"))
+    result = outcome_of(bench, in_doubt_attempt(f"{target}/slow", 404, timeout="1s"))
     assert result.outcome is AttemptOutcome.TIMEOUT
     assert result.is_doubtful
 
@@ -487,7 +487,7 @@ def test_a_request_that_was_never_sent_is_not_in_doubt(bench: Bench) -> None:
 
 
 @contextlib.contextmanager
-def speaking(*responses: bytes, close: bool = True) -> Iterator[tuple[str, list[bytes]]]:
+def scripted_target(*responses: bytes, close: bool = True) -> Iterator[tuple[str, list[bytes]]]:
     """Serve the given responses, one per request, over as many connections as needed."""
     received: list[bytes] = []
     remaining = list(responses)
@@ -512,7 +512,7 @@ def speaking(*responses: bytes, close: bool = True) -> Iterator[tuple[str, list[
 
 
 @contextlib.contextmanager
-def closing_after_the_second(response: bytes) -> Iterator[tuple[str, list[bytes]]]:
+def target_dropping_second_request(response: bytes) -> Iterator[tuple[str, list[bytes]]]:
     """Serve a target that closes the connection on its second request without responding."""
     received: list[bytes] = []
     server = socket.create_server(("127.0.0.1", 0))
@@ -548,13 +548,13 @@ OK = b"HTTP/1.1 200 OK\r\n"
     ],
 )
 def test_a_response_is_read_with_any_framing(bench: Bench, answer: bytes) -> None:
-    with speaking(answer) as (url, _):
+    with scripted_target(answer) as (url, _):
         result = bench.one(webhook={"url": url})
     assert (result.outcome, result.response) == (AttemptOutcome.SUCCESS, "ok"), result.error
 
 
 def test_an_incomplete_response_fails_and_is_recorded(bench: Bench) -> None:
-    with speaking(OK + b"Content-Length: 20\r\n\r\nhalf") as (url, _):
+    with scripted_target(OK + b"Content-Length: 20\r\n\r\nhalf") as (url, _):
         result = bench.one(webhook={"url": url})
     assert result.outcome is AttemptOutcome.FAILED
     assert "broke" in result.error
@@ -563,7 +563,7 @@ def test_an_incomplete_response_fails_and_is_recorded(bench: Bench) -> None:
 
 def test_a_connection_that_the_target_closed_is_not_used_again(bench: Bench) -> None:
     response = OK + b"Content-Length: 2\r\n\r\nok"
-    with speaking(*[response] * 3) as (url, received):
+    with scripted_target(*[response] * 3) as (url, received):
         for k in range(3):
             time.sleep(0.1)  # let the close arrive
             bench.worker.submit([request(f"exe_{k}", webhook={"url": url})])
@@ -575,7 +575,7 @@ def test_a_connection_that_the_target_closed_is_not_used_again(bench: Bench) -> 
 def test_a_connection_is_dropped_before_its_keep_alive_timeout(bench: Bench, way: str) -> None:
     response = OK + b"Keep-Alive: timeout=1\r\nContent-Length: 2\r\n\r\nok"
     # libcurl ignores Keep-Alive
-    with speaking(response, response, close=way == "plain") as (url, received):
+    with scripted_target(response, response, close=way == "plain") as (url, received):
         for k in range(2):
             bench.worker.submit([request(f"exe_{k}", webhook={"url": url})])
             wait_for(lambda count=k + 1: len(bench.results) == count)
@@ -595,7 +595,7 @@ def test_the_guarantee_decides_on_resending_after_a_reused_connection_closes(
     bench: Bench, guarantee: str, outcome: AttemptOutcome
 ) -> None:
     good = OK + b"Content-Length: 2\r\n\r\nok"
-    with closing_after_the_second(good) as (url, received):
+    with target_dropping_second_request(good) as (url, received):
         for k in range(2):
             webhook = {"url": url, "status_url": "/seen/{execution_id}"}
             attempt = request(f"exe_{k}", webhook=webhook, guarantee=guarantee)
@@ -636,7 +636,7 @@ def test_a_request_larger_than_a_sockets_buffer_arrives_whole(bench: Bench, targ
 
 @pytest.mark.parametrize("method", ["GET", "HEAD", "DELETE", "PUT"])
 def test_each_method_is_sent_as_it_is(bench: Bench, method: str) -> None:
-    with speaking(OK + b"Content-Length: 2\r\n\r\n" + b"ok" * (method != "HEAD")) as (
+    with scripted_target(OK + b"Content-Length: 2\r\n\r\n" + b"ok" * (method != "HEAD")) as (
         url,
         received,
     ):

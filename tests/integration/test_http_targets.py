@@ -35,7 +35,7 @@ from engine.dispatch.http.outbound import HttpSettings
 from engine.dispatch.protocols.http import HttpDispatcher
 from engine.model.jobs.explicit_fields import explicit_field_markers
 from engine.model.runs.execution import AttemptOutcome
-from tests.integration.test_http_dispatch import OK, Bench, request, speaking, way
+from tests.integration.test_http_dispatch import OK, Bench, request, scripted_target, way
 from tests.kit.cluster import free_ports, wait_for
 from tests.kit.jobs import SECOND
 
@@ -64,7 +64,7 @@ def answer(status: str, *headers: str, body: bytes = b"") -> bytes:
     return "\r\n".join(lines).encode("latin-1") + b"\r\n\r\n" + body
 
 
-def lines_of(raw_request: bytes) -> dict[str, str]:
+def request_headers_of(raw_request: bytes) -> dict[str, str]:
     """Return the headers of a raw request by name."""
     return dict(
         line.split(": ", 1) for line in raw_request.decode().split("\r\n\r\n")[0].split("\r\n")[1:]
@@ -75,15 +75,15 @@ def lines_of(raw_request: bytes) -> dict[str, str]:
 
 
 def test_both_spellings_of_the_id_headers_are_sent(bench: Bench) -> None:
-    with speaking(GOOD) as (url, received):
+    with scripted_target(GOOD) as (url, received):
         bench.one(webhook={"url": url})
-    sent = lines_of(received[0])
+    sent = request_headers_of(received[0])
     assert sent["X-Chronos-Execution-ID"] == sent["X-Chronos-Execution"] == "exe_1"
     assert sent["X-Chronos-Job-ID"] == sent["X-Chronos-Job"] == "job_1"
 
 
 def test_a_non_ascii_url_is_percent_encoded(bench: Bench) -> None:
-    with speaking(GOOD) as (url, received):
+    with scripted_target(GOOD) as (url, received):
         bench.one(webhook={"url": f"{url}/größe?name=Müller&done=%C3%A4&is={{100%}}"})
     query = b"name=M%C3%BCller&done=%C3%A4&is=%7B100%25%7D"
     assert received[0].startswith(b"POST /gr%C3%B6%C3%9Fe?" + query + b" HTTP/1.1\r\n")
@@ -121,10 +121,10 @@ def arrow(body: bytes, codec: str) -> bytes:
 def test_a_response_is_decoded_and_stored_as_text(
     bench: Bench, headers: list[str], body: bytes, text: str
 ) -> None:
-    with speaking(answer("200 OK", *headers, body=body)) as (url, received):
+    with scripted_target(answer("200 OK", *headers, body=body)) as (url, received):
         result = bench.one(webhook={"url": url})
     assert result.response == text
-    assert lines_of(received[0])["Accept-Encoding"] == "identity"
+    assert request_headers_of(received[0])["Accept-Encoding"] == "identity"
 
 
 NOON = "Fri, 18 Dec 2026 12:00:00 GMT"
@@ -148,7 +148,7 @@ NOON = "Fri, 18 Dec 2026 12:00:00 GMT"
 def test_status_and_retry_after_decide_the_retry_delay(
     bench: Bench, status: str, headers: list[str], policy: dict[str, int], wait_us: int | None
 ) -> None:
-    with speaking(answer(status, *headers)) as (url, _):
+    with scripted_target(answer(status, *headers)) as (url, _):
         document = {"webhook": {"url": url}, "retry_policy": policy}
         attempt = request("exe_1", **document)
         spec = structs.replace(
@@ -172,7 +172,9 @@ def test_status_and_retry_after_decide_the_retry_delay(
 def test_retry_codes_decide_which_responses_are_retried(
     bench: Bench, codes: list[Any], status: str, wait_us: int | None
 ) -> None:
-    with speaking(answer(status, "Retry-After: 8") if "429" in status else answer(status)) as (
+    with scripted_target(
+        answer(status, "Retry-After: 8") if "429" in status else answer(status)
+    ) as (
         url,
         _,
     ):
@@ -181,7 +183,7 @@ def test_retry_codes_decide_which_responses_are_retried(
 
 
 def test_a_response_that_breaks_off_leaves_the_attempt_in_doubt(bench: Bench) -> None:
-    with speaking(OK + b"Content-Length: 9\r\n\r\npaid") as (url, _):
+    with scripted_target(OK + b"Content-Length: 9\r\n\r\npaid") as (url, _):
         result = bench.one(webhook={"url": url})
     assert (result.outcome, result.status_code, result.is_doubtful) == (FAILED, 200, True)
 
@@ -190,7 +192,7 @@ def test_a_response_that_breaks_off_leaves_the_attempt_in_doubt(bench: Bench) ->
 def test_a_failure_to_fetch_the_result_leaves_the_attempt_in_doubt(
     bench: Bench, redirect: str, is_doubtful: bool
 ) -> None:
-    with speaking(answer(redirect, "Location: /b"), answer("503 Later")) as (url, _):
+    with scripted_target(answer(redirect, "Location: /b"), answer("503 Later")) as (url, _):
         result = bench.one(webhook={"url": url, "follow_redirects": True})
     assert (result.status_code, result.is_doubtful) == (503, is_doubtful)
 
@@ -199,18 +201,18 @@ def test_a_failure_to_fetch_the_result_leaves_the_attempt_in_doubt(
 
 
 def test_an_unfollowed_redirect_reports_its_location(bench: Bench) -> None:
-    with speaking(answer("302 Found", "Location: /login?token=abc")) as (url, _):
+    with scripted_target(answer("302 Found", "Location: /login?token=abc")) as (url, _):
         result = bench.one(webhook={"url": url})
     assert result.error == "HTTP 302 to /login?token=***; redirects are not followed"
 
 
 def test_a_node_can_follow_redirects() -> None:
     moved = [answer("307 Moved", "Location: /b"), answer("303 Done", "Location: c?d")]
-    with speaking(*moved, GOOD) as (url, received), working(follows_redirects=True) as bench:
+    with scripted_target(*moved, GOOD) as (url, received), working(follows_redirects=True) as bench:
         result = bench.one(webhook={"url": f"{url}/a", "headers": {"X-Api-Key": "k"}})
     assert (result.outcome, result.status_code, result.response) == (SUCCESS, 200, "ok")
     assert [raw.split(b" HTTP")[0] for raw in received] == [b"POST /a", b"POST /b", b"GET /c?d"]
-    assert all(lines_of(raw)["X-Api-Key"] == "k" for raw in received)
+    assert all(request_headers_of(raw)["X-Api-Key"] == "k" for raw in received)
     steps = json.loads(result.trace)
     assert [step[0] for step in steps][2:] == [*["request", "response"] * 3, "complete"]
     assert [step[1] for step in steps] == sorted(step[1] for step in steps)
@@ -221,7 +223,10 @@ def test_a_job_overrides_whether_redirects_are_followed(node_follows: bool) -> N
     moved = answer("302 Found", "Location: /b")
     webhook = {"follow_redirects": not node_follows}
     responses = [moved] if node_follows else [moved, GOOD]
-    with speaking(*responses) as (url, received), working(follows_redirects=node_follows) as bench:
+    with (
+        scripted_target(*responses) as (url, received),
+        working(follows_redirects=node_follows) as bench,
+    ):
         result = bench.one(webhook={"url": f"{url}/a", **webhook})
         assert result.outcome is (FAILED if node_follows else SUCCESS)
         assert len(received) == (1 if node_follows else 2)
@@ -230,12 +235,12 @@ def test_a_job_overrides_whether_redirects_are_followed(node_follows: bool) -> N
 def test_credentials_are_not_forwarded_to_another_host() -> None:
     auth = {"type": "bearer", "token": "t"}
     headers = {"X-Api-Key": "k", "X-Team": "data"}
-    with speaking(GOOD) as (other_url, received), working(follows_redirects=True) as bench:
+    with scripted_target(GOOD) as (other_url, received), working(follows_redirects=True) as bench:
         elsewhere = other_url.replace("127.0.0.1", "localhost")
-        with speaking(answer("307 Moved", f"Location: {elsewhere}/b")) as (url, _):
+        with scripted_target(answer("307 Moved", f"Location: {elsewhere}/b")) as (url, _):
             result = bench.one(webhook={"url": url, "headers": headers, "auth": auth})
     assert result.outcome is SUCCESS
-    sent = lines_of(received[0])
+    sent = request_headers_of(received[0])
     assert sent["X-Team"] == "data"
     assert not {"X-Api-Key", "Authorization"} & set(sent)
 
@@ -245,7 +250,7 @@ def test_a_redirect_to_a_closed_port_counts_as_having_reached_the_target() -> No
     with socket.socket() as deaf, working(follows_redirects=True) as bench:
         deaf.bind(("127.0.0.1", 0))
         location = f"Location: http://127.0.0.1:{deaf.getsockname()[1]}/done"
-        with speaking(answer("303 Done", location)) as (url, received):
+        with scripted_target(answer("303 Done", location)) as (url, received):
             result = bench.one(webhook={"url": url})
     assert len(received) == 1
     assert result.outcome is FAILED
@@ -289,14 +294,14 @@ def serving(response: bytes, idle_s: float = 30) -> Iterator[tuple[str, list[byt
 
 
 @contextlib.contextmanager
-def leaving() -> Iterator[tuple[str, list[str]]]:
+def idle_closing_target() -> Iterator[tuple[str, list[str]]]:
     """Serve a target that closes an idle connection just as the next request arrives."""
     received: list[str] = []
     server = socket.create_server(("127.0.0.1", 0))
 
     def serve(connection: socket.socket) -> None:
         with connection, contextlib.suppress(OSError):
-            received.append(lines_of(connection.recv(65536))["Idempotency-Key"])
+            received.append(request_headers_of(connection.recv(65536))["Idempotency-Key"])
             connection.sendall(GOOD)
             connection.recv(1, socket.MSG_PEEK)  # wait for the request without reading it
 
@@ -330,7 +335,7 @@ def test_a_connection_that_cannot_be_reused_is_closed(bench: Bench) -> None:
 def test_no_run_is_in_doubt_because_its_target_closes_idle_connections(
     bench: Bench, guarantee: str
 ) -> None:
-    with leaving() as (url, received):
+    with idle_closing_target() as (url, received):
         for k in range(5):
             bench.worker.submit([request(f"exe_{k}", webhook={"url": url}, guarantee=guarantee)])
             wait_for(lambda count=k + 1: len(bench.results) == count)
@@ -366,7 +371,7 @@ def two_addresses(
         for address in addresses:
             server = sockets.enter_context(socket.socket())
             server.bind((address, port))
-            server.check_silence(0)
+            server.listen(0)
             servers.append(server)
         good = servers[0] if first_answers else servers[1]
         for server in servers if first_answers else servers[:1]:
@@ -477,7 +482,7 @@ def certificates(folder: Path) -> tuple[Path, Path]:
 
 
 @contextlib.contextmanager
-def secured(chain: Path) -> Iterator[str]:
+def https_target(chain: Path) -> Iterator[str]:
     """Serve a TLS target and yield its URL."""
 
     class Handler(BaseHTTPRequestHandler):
@@ -510,7 +515,7 @@ def test_a_private_ca_is_trusted_when_configured(
     if name in (*CA_BUNDLE_VARIABLES, CA_DIR_VARIABLE):
         clean.setenv(name, str(tmp_path / "hashed" if name == CA_DIR_VARIABLE else ca_file))
     settings = {"ca_file": ca_file} if name == "a setting" else {}
-    with secured(chain) as url, working(**settings) as bench:
+    with https_target(chain) as url, working(**settings) as bench:
         result = bench.one(webhook={"url": url})
     assert (result.outcome is SUCCESS) == (name != "nothing"), result.error
     if name == "nothing":

@@ -19,10 +19,10 @@ from tests.kit.console import launch_chromium
 
 pytestmark = pytest.mark.external
 
-THEIRS = ("analytics", "app", "data", "engine", "streamlit_app")
-SPOILT = "raise SystemExit('this is the module of a user')\n"
+USER_MODULES = ("analytics", "app", "data", "engine", "streamlit_app")
+USER_MODULE_SOURCE = "raise SystemExit('this is the module of a user')\n"
 PLAIN_BYTES_MAX = 33 << 20
-NIGHTS = """
+SERVICE_TEST_SCRIPT = """
 from chronos_client import Service
 from chronos_client.testing import Clock
 service = Service("a", key="whsec_c2VjcmV0")
@@ -67,7 +67,7 @@ def installed(folder: Path, wheel: Path, *extras: str) -> Path:
 
 
 @dataclass(frozen=True)
-class Used:
+class Installation:
     """A running installation: its programs, working directory and URLs."""
 
     programs: Path
@@ -82,16 +82,16 @@ class Used:
 
 
 @pytest.fixture(scope="module")
-def used(tmp_path_factory: pytest.TempPathFactory, wheel: Path) -> Iterator[Used]:
+def used(tmp_path_factory: pytest.TempPathFactory, wheel: Path) -> Iterator[Installation]:
     """Run `chronos console` next to user modules, with its configured ports already taken."""
     folder = tmp_path_factory.mktemp("used")
     programs = installed(folder, wheel, "console", "reports")
     (packages,) = (folder / "env").glob("lib/python*/site-packages")
     for directory in (folder, packages):
-        for name in THEIRS:
-            (directory / f"{name}.py").write_text(SPOILT)
+        for name in USER_MODULES:
+            (directory / f"{name}.py").write_text(USER_MODULE_SOURCE)
     (folder / "pages").mkdir()
-    (folder / "pages" / "__init__.py").write_text(SPOILT)
+    (folder / "pages" / "__init__.py").write_text(USER_MODULE_SOURCE)
     (port,) = free_ports(1)
     with (
         socket.create_server(("127.0.0.1", 0)) as http,
@@ -116,31 +116,31 @@ def used(tmp_path_factory: pytest.TempPathFactory, wheel: Path) -> Iterator[Used
             match = wait_for(node, what=f"the console names its node: {log_file}")
             environment["CHRONOS_URL"] = match[1]
             console = f"http://127.0.0.1:{port}"
-            yield Used(programs, folder, environment, console, log_file.read_text())
+            yield Installation(programs, folder, environment, console, log_file.read_text())
         finally:
             process.terminate()
             process.wait(PATIENCE_S)
 
 
-def test_the_embedded_node_stores_data_in_the_working_directory(used: Used) -> None:
+def test_the_embedded_node_stores_data_in_the_working_directory(used: Installation) -> None:
     assert str(used.folder / "data" / "var" / "chronos-1") in used.output
     assert (used.folder / "data" / "var" / "chronos-1" / "raft").is_dir()
 
 
-def test_templates_queries_and_the_demo_are_packaged(used: Used) -> None:
+def test_templates_queries_and_the_demo_are_packaged(used: Installation) -> None:
     assert "clickhouse-backup" in used.chronosctl("template", "list")
     assert "created in namespace demo" in used.chronosctl("demo", "load")
     assert "status" in used.chronosctl("query", "run", "runs-per-day")
 
 
-def test_reports_export_as_pdf_and_as_html_with_charts(used: Used) -> None:
+def test_reports_export_as_pdf_and_as_html_with_charts(used: Installation) -> None:
     used.chronosctl("export", "weekly", "--format", "pdf", "--output", "weekly.pdf")
     assert (used.folder / "weekly.pdf").read_bytes().startswith(b"%PDF-")
     used.chronosctl("export", "capacity", "--output", "capacity.html")
     assert 'id="plotly"' in (used.folder / "capacity.html").read_text(encoding="utf-8")
 
 
-def test_the_console_draws_its_pages_with_its_own_fonts_and_logo(used: Used) -> None:
+def test_the_console_draws_its_pages_with_its_own_fonts_and_logo(used: Installation) -> None:
     with sync_playwright() as playwright:
         browser = launch_chromium(playwright)
         page = browser.new_page()
@@ -151,12 +151,12 @@ def test_the_console_draws_its_pages_with_its_own_fonts_and_logo(used: Used) -> 
         browser.close()
 
 
-def test_a_missing_extra_is_named_in_the_log(used: Used) -> None:
+def test_a_missing_extra_is_named_in_the_log(used: Installation) -> None:
     log = (used.folder / "data" / "var" / "chronos-1" / "node.log").read_text()
     assert "chronos-cron[analytics]" in log
 
 
-def test_a_module_of_the_user_is_found_by_the_users_own_programs(used: Used) -> None:
+def test_a_module_of_the_user_is_found_by_the_users_own_programs(used: Installation) -> None:
     output = run(used.programs / "python", "-c", "import app", cwd=Path(ROOT.anchor), code=1)
     assert "this is the module of a user" in output
 
@@ -173,7 +173,7 @@ def test_the_base_installation_is_small_and_runs_only_chronosctl(
     assert len(output.splitlines()) == 1
     assert "chronos-cron[mcp]" in run(programs / "chronosctl", "mcp", code=1)
     uv("pip", "install", "--python", tmp_path / "env", ROOT / "app" / "sdk")
-    (tmp_path / "nights.py").write_text(NIGHTS)
+    (tmp_path / "nights.py").write_text(SERVICE_TEST_SCRIPT)
     assert run(programs / "python", "nights.py", cwd=tmp_path) == "3\n"
 
 

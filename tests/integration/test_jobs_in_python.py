@@ -81,22 +81,22 @@ def wsgi(app: Any, listener: socket.socket) -> Iterator[None]:
     server.shutdown()
 
 
-def of_fastapi(monkeypatch: pytest.MonkeyPatch) -> Any:
+def fastapi_example(monkeypatch: pytest.MonkeyPatch) -> Any:
     return asgi, module(monkeypatch, "main", "FastAPI, Starlette").app
 
 
-def of_flask(monkeypatch: pytest.MonkeyPatch) -> Any:
+def flask_example(monkeypatch: pytest.MonkeyPatch) -> Any:
     return wsgi, module(monkeypatch, "main", "Flask").app
 
 
-def of_django(monkeypatch: pytest.MonkeyPatch) -> Any:
+def django_example(monkeypatch: pytest.MonkeyPatch) -> Any:
     variables = vars(module(monkeypatch, "shop_settings", "Django: settings.py"))
     settings = {name: value for name, value in variables.items() if name.isupper()}
     with django_settings(**settings):
         return wsgi, get_wsgi_application()
 
 
-@pytest.mark.parametrize("framework", [of_fastapi, of_flask, of_django])
+@pytest.mark.parametrize("framework", [fastapi_example, flask_example, django_example])
 def test_a_function_is_registered_and_called(
     framework: Callable[[pytest.MonkeyPatch], Any],
     chronos: Client,
@@ -106,7 +106,7 @@ def test_a_function_is_registered_and_called(
     service = module(monkeypatch, "jobs", "jobs.py").service
     serve, app = framework(monkeypatch)
     with closing(service), serve(app, address):
-        (job,) = wait_for(lambda: of_service(chronos, address))
+        (job,) = wait_for(lambda: service_jobs(chronos, address))
         assert (job["name"], job["enabled"], job["timezone"]) == (
             "close-books",
             True,
@@ -119,7 +119,7 @@ def test_a_function_is_registered_and_called(
         )
 
 
-def of_service(chronos: Client, address: socket.socket) -> list[Any]:
+def service_jobs(chronos: Client, address: socket.socket) -> list[Any]:
     """Return the jobs whose webhook points to `address`."""
     jobs = [
         chronos.jobs.read(summary["id"]) for summary in chronos.jobs.list(tag=["service:billing"])

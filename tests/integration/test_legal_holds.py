@@ -13,9 +13,9 @@ from engine.guard.caller import Caller
 from engine.history.export.exporter import ALARM_FAILURES, PRUNE_RETRY_US, Exporter
 from engine.history.retention.policy import DAY_US, ClockStability, Retention, prune
 from engine.state.messages.resources import ApplyResources, Draft
-from tests.features.workflows.test_api import Leader
-from tests.integration.test_depots import Later, attempts_in, node_with_depot
-from tests.kit.access import ADMIN, bearer, guarded
+from tests.features.workflows.test_api import FakeLeader
+from tests.integration.test_cold_storage import FutureClock, attempts_in, node_with_depot
+from tests.kit.access import ADMIN, bearer, config_with_auth
 from tests.kit.door import open_door
 
 JOB = {"schedule": "@yearly", "webhook": {"url": "http://127.0.0.1:9/"}}
@@ -26,7 +26,7 @@ class Cluster:
     """A node whose runs are all past their retention."""
 
     def __init__(self, door, client):
-        self.door, self.client, self.leader = door, client, Leader(door)
+        self.door, self.client, self.leader = door, client, FakeLeader(door)
 
     async def call(self, method, path, body=None, *, status=None, key=ADMIN):
         response = await self.client.request(
@@ -57,7 +57,7 @@ class Cluster:
         """Apply retention, and return the job names of the remaining runs."""
         history, index = self.door.history, self.door.store.index
         assert history.wait_for(index, 60)
-        await asyncio.to_thread(prune, history, Retention(days=1), index, Later().now_us())
+        await asyncio.to_thread(prune, history, Retention(days=1), index, FutureClock().now_us())
         return self.column("SELECT job_name FROM executions ORDER BY ALL")
 
     def column(self, query):
@@ -68,7 +68,7 @@ class Cluster:
 
 @pytest.fixture
 async def cluster(tmp_path):
-    async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
+    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
         door.export()  # stops the exporter, because the tests prune by themselves
         yield Cluster(door, client)
 
@@ -192,7 +192,7 @@ async def test_a_hold_that_this_release_cannot_read_stops_retention(cluster):
 
 async def test_a_node_without_a_leader_deletes_nothing_and_raises_an_alarm(cluster):
     await cluster.run(await cluster.job("shop/export"))
-    history, clock = cluster.door.history, Later()
+    history, clock = cluster.door.history, FutureClock()
     history.retention = Retention(days=1)
     ClockStability(history.data_dir / "retention.json").look(clock.now_us() - DAY_US)
     exporter, failures = Exporter(history, clock=clock), ItemFailures("history-export")

@@ -24,13 +24,13 @@ from tests.kit.shapes import check
 
 pytestmark = pytest.mark.slow
 
-KEPT = ROOT / "tests" / "data" / "nodes"
-LEVELS = sorted(path.stem for path in KEPT.glob("*.json"))
+RECORDINGS = ROOT / "tests" / "data" / "nodes"
+LEVELS = sorted(path.stem for path in RECORDINGS.glob("*.json"))
 
-CHANGED = {"next_run", "webhook", "updated_at", "paused", "last_run", "last_status"}
+VOLATILE_JOB_FIELDS = {"next_run", "webhook", "updated_at", "paused", "last_run", "last_status"}
 """Job fields that change over time or that later log format levels extend."""
 
-KEPT_BESIDE = {
+RESOURCE_PATHS = {
     "pauses": "/api/v1/pauses?past=true",
     "calendars": "/api/v1/calendars",
     "backfills": "/api/v1/backfills",
@@ -41,12 +41,21 @@ KEPT_BESIDE = {
 }
 """API path of each recorded resource list, by the list's name."""
 
-NAMED = {"calendars": "name", "queries": "name", "instances": "job_id"}
+KEY_FIELDS = {"calendars": "name", "queries": "name", "instances": "job_id"}
 """The identifying field of resources that are not identified by `id`."""
 
 STREAMS = {"/api/v1/events"}
 
-GOES_ON = {"begun", "succeeded", "failed", "next", "state", "runs", "last_at", "evidence"}
+VOLATILE_RESOURCE_FIELDS = {
+    "begun",
+    "succeeded",
+    "failed",
+    "next",
+    "state",
+    "runs",
+    "last_at",
+    "evidence",
+}
 """Resource fields that change over time."""
 
 
@@ -57,8 +66,8 @@ def test_every_earlier_log_format_level_has_a_recording() -> None:
 
 @pytest.mark.parametrize("level", LEVELS)
 def test_the_data_of_an_older_build_opens(tmp_path: Path, level: str) -> None:
-    recorded: dict[str, Any] = json.loads((KEPT / f"{level}.json").read_text())
-    restore(KEPT / f"{level}.tar.gz", tmp_path / "n1", replace=False)
+    recorded: dict[str, Any] = json.loads((RECORDINGS / f"{level}.json").read_text())
+    restore(RECORDINGS / f"{level}.tar.gz", tmp_path / "n1", replace=False)
     with cluster(tmp_path, 1) as nodes:
         (node,) = nodes.nodes
         status = node.status()
@@ -69,40 +78,40 @@ def test_the_data_of_an_older_build_opens(tmp_path: Path, level: str) -> None:
         assert set(jobs) == {job["id"] for job in recorded["jobs"]}
         for old in recorded["jobs"]:
             new = jobs[old["id"]]
-            assert {k: new[k] for k in old if k not in CHANGED} == {
-                k: v for k, v in old.items() if k not in CHANGED
+            assert {k: new[k] for k in old if k not in VOLATILE_JOB_FIELDS} == {
+                k: v for k, v in old.items() if k not in VOLATILE_JOB_FIELDS
             }
-            assert shown_today(old).items() <= new.get("webhook", {}).items()
+            assert expected_webhook(old).items() <= new.get("webhook", {}).items()
             assert (new["next_run"] is None) == (old["next_run"] is None)
         wait_for(nodes.settled, what="the past is written down")
         runs = {run["id"]: run for run in node.executions()}
         for old in recorded["executions"]:
             assert old.items() <= runs[old["id"]].items()
-        check_the_rest(node, recorded)
+        check_other_resources(node, recorded)
         if recorded.get("findings"):
-            check_answers(node, recorded)
+            check_responses(node, recorded)
         check_next(node, jobs)
-        again(node)
+        check_new_run_survives_restart(node)
 
 
-def shown_today(job: dict[str, Any]) -> dict[str, Any]:
+def expected_webhook(job: dict[str, Any]) -> dict[str, Any]:
     """Return a job's recorded webhook, with the default success codes as an empty list."""
     webhook: dict[str, Any] = job.get("webhook", {})
     is_default = webhook.get("success_codes") == ["200-299"]
     return webhook | {"success_codes": []} if is_default else webhook
 
 
-def check_the_rest(node: Node, recorded: dict[str, Any]) -> None:
+def check_other_resources(node: Node, recorded: dict[str, Any]) -> None:
     """Check that resources and job versions are unchanged, and that open runs still exist."""
-    for plural, path in KEPT_BESIDE.items():
+    for plural, path in RESOURCE_PATHS.items():
         now = {
-            resource[NAMED.get(plural, "id")]: resource
+            resource[KEY_FIELDS.get(plural, "id")]: resource
             for resource in node.request("GET", path)[plural]
         }
         for old in recorded.get(plural, []):
-            new = now[old[NAMED.get(plural, "id")]]
-            assert {k: new[k] for k in old if k not in GOES_ON} == {
-                k: v for k, v in old.items() if k not in GOES_ON
+            new = now[old[KEY_FIELDS.get(plural, "id")]]
+            assert {k: new[k] for k in old if k not in VOLATILE_RESOURCE_FIELDS} == {
+                k: v for k, v in old.items() if k not in VOLATILE_RESOURCE_FIELDS
             }
     if "versions" in recorded:
         versions = node.request("GET", "/api/v1/jobs/default%2Foff/versions")["versions"]
@@ -116,7 +125,7 @@ def check_the_rest(node: Node, recorded: dict[str, Any]) -> None:
             assert new["status"] == "unknown"
 
 
-def check_answers(node: Node, recorded: dict[str, Any]) -> None:
+def check_responses(node: Node, recorded: dict[str, Any]) -> None:
     """Check each GET response against the OpenAPI document, on a fully populated node."""
     run = next(
         execution["id"] for execution in recorded["executions"] if execution["job_name"] == "yearly"
@@ -160,7 +169,7 @@ def check_next(node: Node, jobs: dict[str, Any]) -> None:
     assert yearly["next_run"] == rfc3339(schedule.next_after(SystemClock().now_us()))
 
 
-def again(node: Node) -> None:
+def check_new_run_survives_restart(node: Node) -> None:
     """Check that the node accepts a new run and keeps all runs across a restart."""
     before = len(node.executions())
     node.request("POST", "/api/v1/jobs/default%2Foff/trigger")

@@ -13,7 +13,7 @@ from app.client.client import Client
 from pages.jobs.bulk import ACTIONS
 from tests.kit.fixtures.cli import server
 from tests.kit.fixtures.pages import Pages
-from tests.kit.older import Older
+from tests.kit.older import FirstReleaseMiddleware
 
 JOBS = """
 - {name: a, schedule: "30 2 * * *", webhook: {url: "http://127.0.0.1:9/"}}
@@ -23,7 +23,7 @@ JOBS = """
 
 @pytest.fixture(scope="module")
 def url(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
-    with server(tmp_path_factory.mktemp("node"), seen=Older) as served:
+    with server(tmp_path_factory.mktemp("node"), seen=FirstReleaseMiddleware) as served:
         assert chronosctl(served.url, "job", "create", "-f", "-", stdin=JOBS)[0] == 0
         yield served.url
 

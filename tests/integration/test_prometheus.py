@@ -27,7 +27,7 @@ LATE_S = 2
 AWAY_S = 12  # a fire time delayed by under ten seconds is late, not missed
 """Shortened from a minute to keep the test fast."""
 
-EARLIER = (
+LEGACY_QUERIES = (
     "sum(chronos_raft_is_leader)",
     "chronos_jobs_total",
     "chronos_jobs_enabled",
@@ -113,7 +113,7 @@ def watched(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Node, Pr
     try:
         with target() as sink:
             wait_for(node.healthy)
-            _leave_and_return(node, sink)
+            _simulate_outage(node, sink)
             yield node, prometheus
     finally:
         prometheus.process.terminate()
@@ -121,7 +121,7 @@ def watched(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Node, Pr
         node.stop()
 
 
-def _leave_and_return(node: Node, sink: Target) -> None:
+def _simulate_outage(node: Node, sink: Target) -> None:
     failing = job("failing", f"{node.url}/echo?status=503", retry_policy={"max_attempts": 2})
     failing["retry_policy"]["initial_interval"] = "10ms"
     due = datetime.fromtimestamp(time.time() + DOWN_S, UTC)
@@ -165,12 +165,12 @@ def _panels() -> list[dict[str, Any]]:
     return [panel for panel in dashboard["panels"] if panel["type"] != "row"]
 
 
-def _shown() -> list[str]:
+def _panel_queries() -> list[str]:
     return [panel_target["expr"] for panel in _panels() for panel_target in panel["targets"]]
 
 
 def _queries() -> list[str]:
-    return [*_shown(), *EARLIER]
+    return [*_panel_queries(), *LEGACY_QUERIES]
 
 
 def test_each_panel_has_a_title_description_and_unit() -> None:
@@ -200,7 +200,7 @@ def test_the_dashboard_shows_only_the_selected_cluster(
     watched: tuple[Node, Prometheus],
 ) -> None:
     _, prometheus = watched
-    assert [query for query in _shown() if prometheus.finds(query, "chronos-trial")] == []
+    assert [query for query in _panel_queries() if prometheus.finds(query, "chronos-trial")] == []
 
 
 def test_all_served_and_queried_metrics_are_documented(

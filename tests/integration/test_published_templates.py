@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from tests.features.templates.test_api import own
+from tests.features.templates.test_api import custom_template
 from tests.kit.cluster import Node, cluster, wait_for
 
 pytestmark = pytest.mark.slow
@@ -17,7 +17,7 @@ REF = "/api/v1/templates/reporting/sales-digest"
 
 def publish(node: Node, version: str) -> None:
     headers = {"Content-Type": "application/yaml"}
-    node.request("POST", "/api/v1/templates", content=own(version), headers=headers)
+    node.request("POST", "/api/v1/templates", content=custom_template(version), headers=headers)
 
 
 def versions(node: Node) -> list[str]:

@@ -17,7 +17,7 @@ from engine.model.jobs.document import Defaults
 from tests.kit.cluster import wait_for
 from tests.kit.door import open_door
 from tests.kit.git_server import WorkTree
-from tests.kit.repositories import Keeper, job
+from tests.kit.repositories import GitOpsNode, job
 from tests.kit.servers.gitea import USER, Gitea, gitea
 
 pytestmark = pytest.mark.external
@@ -32,7 +32,7 @@ def server() -> Iterator[Gitea]:
 class Project(WorkTree):
     """A Gitea repository with pull requests, and a node that syncs from it."""
 
-    def __init__(self, folder: Path, server: Gitea, name: str, keeper: Keeper):
+    def __init__(self, folder: Path, server: Gitea, name: str, keeper: GitOpsNode):
         super().__init__(folder)
         self.server, self.keeper = server, keeper
         self.path = f"/repos/{USER}/{name}"
@@ -86,9 +86,11 @@ class Project(WorkTree):
 
 
 @asynccontextmanager
-async def keeping(folder: Path, server: Gitea, name: str, **fields: Any) -> AsyncIterator[Project]:
+async def gitea_project(
+    folder: Path, server: Gitea, name: str, **fields: Any
+) -> AsyncIterator[Project]:
     async with open_door(folder / "node") as (door, client):
-        keeper = Keeper(door, client, folder / "fetched")
+        keeper = GitOpsNode(door, client, folder / "fetched")
         login = {"name": "gitea", "url": server.url, "username": USER, "password": server.token}
         await keeper.post("connections", login)
         repository = {"name": "ops", "url": f"/{USER}/{name}.git", "connection": "gitea"}
@@ -96,17 +98,21 @@ async def keeping(folder: Path, server: Gitea, name: str, **fields: Any) -> Asyn
         yield Project(folder, server, name, keeper)
 
 
-def on(name: str, schedule: str = "@daily") -> str:
+def enabled_job(name: str, schedule: str = "@daily") -> str:
     return job(name, schedule, enabled="true")
 
 
 async def test_the_plan_of_a_pull_request_is_posted_as_one_comment(
     server: Gitea, tmp_path: Path
 ) -> None:
-    async with keeping(tmp_path, server, "one") as project:
-        project.push("main", {f"{name}.yaml": on(name) for name in "abc"})
+    async with gitea_project(tmp_path, server, "one") as project:
+        project.push("main", {f"{name}.yaml": enabled_job(name) for name in "abc"})
         await project.keeper.look()
-        proposed = {"a.yaml": on("a", "@hourly"), "b.yaml": None, "d.yaml": on("d")}
+        proposed = {
+            "a.yaml": enabled_job("a", "@hourly"),
+            "b.yaml": None,
+            "d.yaml": enabled_job("d"),
+        }
         head = project.push("hourly", proposed)
         number = project.propose("hourly")
         await project.look()
@@ -124,9 +130,9 @@ async def test_the_plan_of_a_pull_request_is_posted_as_one_comment(
         await project.look()
         assert project.states(head) == done, "nothing is said twice"
         # Changes merged in the meantime are not part of the plan, and are not reverted by it.
-        project.push("main", {"e.yaml": on("e")})
+        project.push("main", {"e.yaml": enabled_job("e")})
         await project.keeper.now()
-        project.push("hourly", {"a.yaml": on("a", "@weekly")}, "hourly")
+        project.push("hourly", {"a.yaml": enabled_job("a", "@weekly")}, "hourly")
         await project.look()
         (text,) = project.comments(number)
         assert "24 fires" not in text.partition("**Changed**")[2].partition("**Created**")[0]
@@ -136,17 +142,19 @@ async def test_the_plan_of_a_pull_request_is_posted_as_one_comment(
 async def test_a_pull_request_that_would_fail_gets_the_reason(
     server: Gitea, tmp_path: Path
 ) -> None:
-    async with keeping(tmp_path, server, "two") as project:
-        project.push("main", {f"{n}.yaml": on(f"j{n}") for n in range(12)})
+    async with gitea_project(tmp_path, server, "two") as project:
+        project.push("main", {f"{n}.yaml": enabled_job(f"j{n}") for n in range(12)})
         await project.keeper.look()
         evil = "@ann ![x](x.png) <b>#1</b>"
-        wrong = project.push("wrong", {"0.yaml": on("j0", evil), "bad.yaml": "kind: job\n  x"})
+        wrong = project.push(
+            "wrong", {"0.yaml": enabled_job("j0", evil), "bad.yaml": "kind: job\n  x"}
+        )
         number = project.propose("wrong")
         much = project.push("much", {f"{n}.yaml": None for n in range(11)})
         second = project.propose("much")
-        clash = project.push("clash", {"11.yaml": on("j11", "@weekly")})
+        clash = project.push("clash", {"11.yaml": enabled_job("j11", "@weekly")})
         third = project.propose("clash")
-        project.push("main", {"11.yaml": on("j11", "@hourly")})
+        project.push("main", {"11.yaml": enabled_job("j11", "@hourly")})
         await project.look()
         assert [state for state, _ in project.states(wrong)] == ["pending", "failure"]
         assert "bad.yaml" in project.comments(number)[0]
@@ -168,10 +176,10 @@ async def test_a_pull_request_that_would_fail_gets_the_reason(
 async def test_drift_is_proposed_as_a_pull_request_field_by_field(
     server: Gitea, tmp_path: Path
 ) -> None:
-    async with keeping(tmp_path, server, "three", drift="offer") as project:
+    async with gitea_project(tmp_path, server, "three", drift="offer") as project:
         keeper = project.keeper
-        both = f"# why\n{on('a')}---\n{on('b')}"
-        project.push("main", {"both.yaml": both, "c.yaml": on("c")})
+        both = f"# why\n{enabled_job('a')}---\n{enabled_job('b')}"
+        project.push("main", {"both.yaml": both, "c.yaml": enabled_job("c")})
         await keeper.look()
         await project.look()
         assert not project.server.ask("GET", f"{project.path}/pulls?state=open")
@@ -216,11 +224,11 @@ async def test_drift_is_proposed_as_a_pull_request_field_by_field(
 
 
 async def test_staging_is_promoted_to_production(server: Gitea, tmp_path: Path) -> None:
-    async with keeping(tmp_path, server, "four") as project:
+    async with gitea_project(tmp_path, server, "four") as project:
         keeper = project.keeper
-        project.push("main", {"a.yaml": on("a")})
+        project.push("main", {"a.yaml": enabled_job("a")})
         await keeper.look()
-        project.push("staging", {"b.yaml": on("b")})
+        project.push("staging", {"b.yaml": enabled_job("b")})
         path = "/api/v1/repositories/ops/-/promote"
         first = (await keeper.client.post(path, json={"branch": "staging"})).json()["data"]
         second = (await keeper.client.post(path, json={"branch": "staging"})).json()["data"]

@@ -58,7 +58,7 @@ def rows(name: str) -> Iterator[dict[str, Any]]:
         yield from map(json.loads, lines)
 
 
-def meant(row: dict[str, Any], dialect: Dialect, dst: DstPolicy) -> Schedule | str:
+def schedule_or_error(row: dict[str, Any], dialect: Dialect, dst: DstPolicy) -> Schedule | str:
     """Return the schedule of a row, or the error message if it is rejected."""
     timing = Timing(text=row["e"], timezone=row.get("z", "UTC"), dialect=dialect, dst=dst)
     try:
@@ -99,7 +99,7 @@ def test_accepted_expressions_and_fire_times_match_robfig() -> None:
         if "every" in row:
             continue
         dialect = Dialect.ROBFIG if row.get("s") else Dialect.KUBERNETES
-        schedule = meant(row, dialect, DstPolicy.BOTH)
+        schedule = schedule_or_error(row, dialect, DstPolicy.BOTH)
         if isinstance(schedule, str):
             assert "error" in row or any(message in schedule for message in ROBFIG_REFUSED_BY_US), (
                 row
@@ -120,7 +120,7 @@ def test_accepted_expressions_and_fire_times_match_robfig() -> None:
 def test_accepted_expressions_and_fire_times_match_quartz() -> None:
     same = Counter[str]()
     for row in rows("quartz"):
-        schedule = meant(row, Dialect.QUARTZ, DstPolicy.SKIP)
+        schedule = schedule_or_error(row, Dialect.QUARTZ, DstPolicy.SKIP)
         if isinstance(schedule, str):
             # Quartz accepts some expressions that we reject, but only by ignoring part of them.
             same["refused"] += 1
@@ -136,13 +136,13 @@ def test_accepted_expressions_and_fire_times_match_quartz() -> None:
             assert actual == row["next"] or is_lossy, row
             same["utc"] += actual == row["next"]
         elif row["z"] not in QUARTZ_LOSES_FIRES and "W" not in row["e"].upper():
-            assert walls(row, fires(schedule, row)) == walls(row, row["next"]), row
+            assert wall_times(row, fires(schedule, row)) == wall_times(row, row["next"]), row
             same["zones"] += 1
     assert same["utc"] > 5_500
     assert same["zones"] > 18_000
 
 
-def walls(row: dict[str, Any], instants: list[int]) -> list[datetime]:
+def wall_times(row: dict[str, Any], instants: list[int]) -> list[datetime]:
     """Return wall-clock times: in a repeated hour Quartz runs the second pass, we the first."""
     zone = ZoneInfo(row["z"])
     local_times = {

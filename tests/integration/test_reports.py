@@ -22,20 +22,20 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
         leader = nodes.leader()
         past = leader.request("POST", "/api/v1/demo?history=30d")["history"]["executions"]
         count = "SELECT count(*) FROM executions"
-        wait_for(lambda: asked(leader, count)[0][0] >= past, what="the demo's past is exported")
+        wait_for(lambda: sql_rows(leader, count)[0][0] >= past, what="the demo's past is exported")
         yield leader
 
 
-def asked(node: Node, sql: str) -> Any:
+def sql_rows(node: Node, sql: str) -> Any:
     return node.request("POST", "/api/v1/sql", json={"sql": sql})["rows"]
 
 
-def written(node: Node, kind: str, query: str = "") -> dict[str, Any]:
+def fetch_report(node: Node, kind: str, query: str = "") -> dict[str, Any]:
     report: dict[str, Any] = node.request("GET", f"/api/v1/reports/{kind}?{query}")
     return report
 
 
-def chosen(report: dict[str, Any]) -> str:
+def report_condition(report: dict[str, Any]) -> str:
     """Return the SQL condition that selects the runs of a report."""
     began = "coalesce(started_at, scheduled_time)"
     return (
@@ -55,11 +55,11 @@ def table(report: dict[str, Any], name: str) -> list[list[Any]]:
 
 
 def test_the_weekly_report_counts_what_sql_counts(node: Node) -> None:
-    report = written(node, "weekly")
-    (runs, failed), *_ = asked(
+    report = fetch_report(node, "weekly")
+    (runs, failed), *_ = sql_rows(
         node,
         "SELECT count(*), count(*) FILTER (status IN ('failed', 'unknown')) FROM executions "
-        f"WHERE {chosen(report)}",
+        f"WHERE {report_condition(report)}",
     )
     assert runs > 1000
     assert figures(report)["Runs"] == runs
@@ -68,7 +68,7 @@ def test_the_weekly_report_counts_what_sql_counts(node: Node) -> None:
 
 
 def test_failures_are_grouped_by_cause_host_and_job(node: Node) -> None:
-    report = written(node, "failures")
+    report = fetch_report(node, "failures")
     causes, hosts = table(report, "by_cause"), table(report, "by_host")
     assert causes
     total = figures(report)["Failures"]
@@ -78,7 +78,7 @@ def test_failures_are_grouped_by_cause_host_and_job(node: Node) -> None:
 
 
 def test_the_error_budget_follows_from_the_objective(node: Node) -> None:
-    report = written(node, "reliability", "slo=0.9")
+    report = fetch_report(node, "reliability", "slo=0.9")
     values = figures(report)
     judged = sum(row[1] for row in table(report, "jobs"))
     assert values["Objective"] == 0.9
@@ -86,34 +86,34 @@ def test_the_error_budget_follows_from_the_objective(node: Node) -> None:
 
 
 def test_the_capacity_report_finds_the_busiest_hour(node: Node) -> None:
-    report = written(node, "capacity")
-    ((hour, runs),) = asked(
+    report = fetch_report(node, "capacity")
+    ((hour, runs),) = sql_rows(
         node,
         "SELECT hour(coalesce(started_at, scheduled_time)) AS h, count(*) AS n FROM executions "
-        f"WHERE {chosen(report)} GROUP BY h ORDER BY n DESC, h LIMIT 1",
+        f"WHERE {report_condition(report)} GROUP BY h ORDER BY n DESC, h LIMIT 1",
     )
     busiest = max(table(report, "hours"), key=lambda row: row[1])
     assert busiest[:2] == [hour, runs]
 
 
 def test_days_use_the_requested_time_zone(node: Node) -> None:
-    report = written(node, "weekly", "zone=Asia/Tokyo")
-    ((runs,),) = asked(
+    report = fetch_report(node, "weekly", "zone=Asia/Tokyo")
+    ((runs,),) = sql_rows(
         node,
-        f"SELECT count(*) FROM executions WHERE {chosen(report)} AND coalesce(started_at, "
+        f"SELECT count(*) FROM executions WHERE {report_condition(report)} AND coalesce(started_at, "
         f"scheduled_time) + INTERVAL 9 HOUR < TIMESTAMP '{table(report, 'days')[1][0]}'",
     )
     assert table(report, "days")[0][1] == runs
 
 
 def test_the_job_filter_selects_one_job(node: Node) -> None:
-    report = written(node, "weekly", "job=demo/report-build")
+    report = fetch_report(node, "weekly", "job=demo/report-build")
     assert [row[0] for row in table(report, "jobs")] == ["demo/report-build"]
 
 
 @pytest.mark.parametrize("kind", ["weekly", "reliability", "failures", "capacity"])
 def test_each_format_opens_and_has_the_same_content(node: Node, kind: str) -> None:
-    report = written(node, kind)
+    report = fetch_report(node, kind)
     span = f"from={report['since']}&to={report['until']}"
 
     def form(name: str) -> bytes:

@@ -12,16 +12,16 @@ from typing import Any
 
 import pytest
 
-from tests.kit.access import ADMIN, bearer, guarded
+from tests.kit.access import ADMIN, bearer, config_with_auth
 from tests.kit.door import open_door
 from tests.kit.git_server import TOKEN, USER, GitServer, git_server
-from tests.kit.repositories import Keeper, job
+from tests.kit.repositories import GitOpsNode, job
 from tests.kit.servers.sshd import sshd
 
 pytestmark = pytest.mark.external
 
 
-def made_key(folder: Path) -> Path:
+def generate_ssh_key(folder: Path) -> Path:
     """Generate an SSH key pair and return the path of the private key."""
     key = folder / "key"
     subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True)
@@ -29,10 +29,12 @@ def made_key(folder: Path) -> Path:
 
 
 @asynccontextmanager
-async def keeping(folder: Path, **repository: Any) -> AsyncIterator[tuple[GitServer, Keeper]]:
+async def synced_repository(
+    folder: Path, **repository: Any
+) -> AsyncIterator[tuple[GitServer, GitOpsNode]]:
     with git_server(folder / "forge") as forge:
         async with open_door(folder / "node") as (door, client):
-            keeper = Keeper(door, client, folder / "fetched")
+            keeper = GitOpsNode(door, client, folder / "fetched")
             login = {"name": "forge", "url": forge.url, "username": USER, "password": TOKEN}
             await keeper.post("connections", login)
             defaults = {"name": "ops", "url": "/jobs.git", "connection": "forge"}
@@ -41,7 +43,7 @@ async def keeping(folder: Path, **repository: Any) -> AsyncIterator[tuple[GitSer
 
 
 async def test_commits_create_change_and_remove_resources(tmp_path: Path) -> None:
-    async with keeping(tmp_path) as (forge, keeper):
+    async with synced_repository(tmp_path) as (forge, keeper):
         rule = "kind: semaphore\nname: warehouse\npermits: 2\n"
         pod = "apiVersion: v1\nkind: Pod\nname: x\n"
         commit = forge.commit(
@@ -58,7 +60,7 @@ async def test_commits_create_change_and_remove_resources(tmp_path: Path) -> Non
 
 
 async def test_drift_is_reported_and_reverted(tmp_path: Path) -> None:
-    async with keeping(tmp_path) as (forge, keeper):
+    async with synced_repository(tmp_path) as (forge, keeper):
         forge.commit({"a.yaml": job("a"), "b.yaml": job("b")})
         await keeper.look()
         edited = {"name": "a", "schedule": "@weekly", "webhook": {"url": "http://127.0.0.1:9/"}}
@@ -79,7 +81,7 @@ async def test_drift_is_reported_and_reverted(tmp_path: Path) -> None:
 
 
 async def test_a_mass_deletion_needs_approval(tmp_path: Path) -> None:
-    async with keeping(tmp_path) as (forge, keeper):
+    async with synced_repository(tmp_path) as (forge, keeper):
         forge.commit({f"{n}.yaml": job(f"j{n}") for n in range(12)})
         await keeper.look()
         commit = forge.commit({f"{n}.yaml": None for n in range(11)})
@@ -96,7 +98,7 @@ async def test_a_mass_deletion_needs_approval(tmp_path: Path) -> None:
 
 
 async def test_an_invalid_commit_changes_nothing_and_reports_the_error(tmp_path: Path) -> None:
-    async with keeping(tmp_path) as (forge, keeper):
+    async with synced_repository(tmp_path) as (forge, keeper):
         good = forge.commit({"a.yaml": job("a")})
         await keeper.look()
         forge.commit({"a.yaml": job("a", "@hourly"), "b.yaml": "kind: jbo\nname: b\n"})
@@ -113,9 +115,9 @@ async def test_an_invalid_commit_changes_nothing_and_reports_the_error(tmp_path:
 
 
 async def test_only_commits_signed_by_an_allowed_signer_are_applied(tmp_path: Path) -> None:
-    key = made_key(tmp_path)
+    key = generate_ssh_key(tmp_path)
     signers = f"ann@example.com {key.with_suffix('.pub').read_text()}"
-    async with keeping(tmp_path, signers=signers) as (forge, keeper):
+    async with synced_repository(tmp_path, signers=signers) as (forge, keeper):
         forge.commit({"a.yaml": job("a")})
         assert "signed by none" in (await keeper.look())["fault"]
         assert not keeper.jobs()
@@ -127,12 +129,12 @@ async def test_only_commits_signed_by_an_allowed_signer_are_applied(tmp_path: Pa
 
 
 async def test_ssh_sync_verifies_the_host_key(tmp_path: Path) -> None:
-    key, host = made_key(tmp_path), sshd(tmp_path / "host", "unused")
+    key, host = generate_ssh_key(tmp_path), sshd(tmp_path / "host", "unused")
     (host.folder / "authorized_keys").write_text(key.with_suffix(".pub").read_text())
     host.start()
     named = f"[127.0.0.1]:{host.port} {(host.folder / 'host_ed25519.pub').read_text()}"
     try:
-        async with keeping(tmp_path) as (forge, keeper):
+        async with synced_repository(tmp_path) as (forge, keeper):
             forge.commit({"a.yaml": job("a")})
             login = {"url": f"ssh://127.0.0.1:{host.port}", "username": "ann"}
             login |= {"private_key": key.read_text(), "host_keys": named}
@@ -154,7 +156,7 @@ async def test_ssh_sync_verifies_the_host_key(tmp_path: Path) -> None:
 
 
 async def test_a_signed_push_webhook_requests_a_sync(tmp_path: Path) -> None:
-    async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
+    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
         await door.keyring.ready()
         repository = {"name": "ops", "url": "https://git.example.com/a.git"}
         hook = {"webhook": "github", "secret": "s3cret"}
@@ -173,7 +175,7 @@ async def test_a_signed_push_webhook_requests_a_sync(tmp_path: Path) -> None:
 
 
 async def test_a_failed_login_is_reported_without_the_token(tmp_path: Path) -> None:
-    async with keeping(tmp_path) as (forge, keeper):
+    async with synced_repository(tmp_path) as (forge, keeper):
         forge.commit({"a.yaml": job("a")})
         wrong = {"name": "forge", "url": forge.url, "username": USER, "password": "wr0ng"}
         await keeper.client.put("/api/v1/connections/forge", json=wrong)
@@ -185,7 +187,7 @@ async def test_a_failed_login_is_reported_without_the_token(tmp_path: Path) -> N
 @pytest.mark.parametrize("seed", range(2))
 async def test_edits_on_both_sides_converge(tmp_path: Path, seed: int) -> None:
     chosen = random.Random(seed)
-    async with keeping(tmp_path, removals=100) as (forge, keeper):
+    async with synced_repository(tmp_path, removals=100) as (forge, keeper):
         expected: dict[str, str] = {}
         for _ in range(6):
             for name in chosen.sample("abcdefgh", 3):

@@ -11,7 +11,7 @@ from app.features.notifications import notifier
 from app.formats.document import write_yaml
 from engine.model.repository_sync import SyncedResource
 from engine.state.messages.repositories import NoteSync
-from tests.integration.test_repositories import keeping
+from tests.integration.test_repositories import synced_repository
 from tests.integration.test_supervision import create, running_node, until, webhook  # noqa: F401
 from tests.kit.cluster import free_ports
 from tests.kit.git_server import git_server
@@ -39,7 +39,7 @@ async def test_resources_are_removed_before_what_they_refer_to(tmp_path):
         workflow("loop", "cycle"),
         "kind: trigger\nname: t\njob: flow\n",
     ]
-    async with keeping(tmp_path) as (forge, keeper):
+    async with synced_repository(tmp_path) as (forge, keeper):
         forge.commit({"all.yaml": "---\n".join(documents), "b.yaml": job("b")})
         assert (await keeper.look())["things"] == 8
         commit = forge.commit({"all.yaml": None, "b.yaml": None})
@@ -55,7 +55,7 @@ async def test_resources_are_removed_before_what_they_refer_to(tmp_path):
 
 async def test_a_hold_must_match_something_in_the_cluster_or_the_commit(tmp_path):
     hold = "kind: hold\nname: case\njobs: [a]\n"
-    async with keeping(tmp_path, namespaces=["*"]) as (forge, keeper):
+    async with synced_repository(tmp_path, namespaces=["*"]) as (forge, keeper):
         forge.commit({"hold.yaml": hold})
         assert "hold.yaml: case.jobs: nothing matches" in (await keeper.look())["fault"]
         forge.commit({"a.yaml": job("a")})
@@ -63,7 +63,7 @@ async def test_a_hold_must_match_something_in_the_cluster_or_the_commit(tmp_path
 
 
 async def test_a_mistyped_or_linked_file_fails_the_sync_and_deletes_nothing(tmp_path):
-    async with keeping(tmp_path) as (forge, keeper):
+    async with synced_repository(tmp_path) as (forge, keeper):
         forge.commit({"a.yaml": job("a"), "b.yaml": job("b"), "c.yaml": job("c")})
         await keeper.look()
         (forge.tree / "b.yaml").rename(forge.tree / "b.txt")
@@ -75,7 +75,7 @@ async def test_a_mistyped_or_linked_file_fails_the_sync_and_deletes_nothing(tmp_
 
 
 async def test_a_list_of_jobs_is_read_and_ignored_files_are_listed(tmp_path):
-    async with keeping(tmp_path) as (forge, keeper):
+    async with synced_repository(tmp_path) as (forge, keeper):
         await keeper.post(
             "jobs", {"name": "a", "schedule": "@daily", "webhook": {"url": "http://h"}}
         )
@@ -100,7 +100,7 @@ async def test_a_list_of_jobs_is_read_and_ignored_files_are_listed(tmp_path):
 
 
 async def test_a_job_cannot_be_defined_in_two_files_or_repositories(tmp_path):
-    async with keeping(tmp_path, path="first") as (forge, keeper):
+    async with synced_repository(tmp_path, path="first") as (forge, keeper):
         view = keeper.door.store.view
         forge.commit({"first/a.yaml": job("a")})
         await keeper.look()
@@ -118,7 +118,7 @@ async def test_a_job_cannot_be_defined_in_two_files_or_repositories(tmp_path):
 
 
 async def test_a_file_that_was_applied_in_part_is_applied_again(tmp_path):
-    async with keeping(tmp_path) as (forge, keeper):
+    async with synced_repository(tmp_path) as (forge, keeper):
         forge.commit({"a.yaml": "kind: semaphore\nname: db\n---\n" + job("a", semaphores="[x]")})
         await keeper.look()
         assert (await keeper.now())["state"] == "failing"
@@ -129,7 +129,7 @@ async def test_a_file_that_was_applied_in_part_is_applied_again(tmp_path):
 async def test_a_dependency_is_reversed_in_one_commit(tmp_path, monkeypatch):
     monkeypatch.setattr("app.features.gitops.controller.MAX_CONCURRENT_UPDATES", 1)
     monkeypatch.setattr("app.features.gitops.controller.CREATE_BATCH_SIZE", 1)
-    async with keeping(tmp_path) as (forge, keeper):
+    async with synced_repository(tmp_path) as (forge, keeper):
         forge.commit({"a.yaml": job("a", dependencies="[b]") + "---\n" + job("b")})
         assert (await keeper.look())["state"] == "synced"
         forge.commit({"a.yaml": job("b", dependencies="[a]") + "---\n" + job("a")})
@@ -137,7 +137,7 @@ async def test_a_dependency_is_reversed_in_one_commit(tmp_path, monkeypatch):
 
 
 async def test_reported_drift_stays_until_the_document_changes(tmp_path):
-    async with keeping(tmp_path, drift="report") as (forge, keeper):
+    async with synced_repository(tmp_path, drift="report") as (forge, keeper):
         forge.commit({"a.yaml": job("a", enabled="true")})
         await keeper.look()
         await keeper.post("jobs/default/a/disable", None)
@@ -152,7 +152,7 @@ async def test_reported_drift_stays_until_the_document_changes(tmp_path):
 
 
 async def test_enabled_is_healed_only_if_the_document_sets_it(tmp_path):
-    async with keeping(tmp_path) as (forge, keeper):
+    async with synced_repository(tmp_path) as (forge, keeper):
         forge.commit({"a.yaml": job("a", enabled="true"), "b.yaml": job("b")})
         await keeper.look()
         await keeper.post("jobs/default/a/disable", None)
@@ -162,7 +162,7 @@ async def test_enabled_is_healed_only_if_the_document_sets_it(tmp_path):
 
 
 async def test_an_upgrade_does_not_enable_a_job_that_was_disabled_before(tmp_path):
-    async with keeping(tmp_path) as (forge, keeper):
+    async with synced_repository(tmp_path) as (forge, keeper):
         store = keeper.door.store
         commit = forge.commit({f"{name}.yaml": job(name, enabled="true") for name in "ab"})
         await keeper.look()

@@ -36,7 +36,7 @@ from tests.kit.servers.redis import redis_server
 from tests.kit.vaults import vaults
 
 SECRET = "qz7-unfindable-secret"
-PLACES = [
+API_PATHS = [
     "/api/v1/jobs",
     "/api/v1/jobs/default%2Fa",
     "/api/v1/jobs/default%2Fa/versions",
@@ -46,7 +46,7 @@ PLACES = [
     "/api/v1/cluster/status",
     "/metrics",
 ]
-EDITED = set(PLACES[:3])
+EDITED = set(API_PATHS[:3])
 """Paths that return a job's body as written, for editing."""
 TABLES = ["executions", "attempts", "steps", "jobs", "job_versions", "audit"]
 
@@ -108,7 +108,7 @@ def _sql(node: Any, sql: str) -> Any:
     return node.request("POST", "/api/v1/sql", json={"sql": sql, "limit": 1000})
 
 
-@pytest.mark.parametrize("path", PLACES)
+@pytest.mark.parametrize("path", API_PATHS)
 def test_no_response_contains_a_secret(node: Cluster, path: str) -> None:
     text = httpx.get(node.leader().url + path).text
     if path in EDITED:
@@ -214,7 +214,7 @@ def test_referenced_secrets_appear_nowhere(
             make(leader, "channels", f"hook-{status}", address=address)
         run_all(leader, jobs(echo.url, json.dumps(sources)))
         wait_for(lambda: sum("oriole-of-a-channel" in request for request in echo.heard) > 1)
-        outputs = dict([*answers(leader), *pages(leader)])
+        outputs = dict([*get_responses(leader), *pages(leader)])
         received = "\n".join(echo.heard)
         messages = [
             request.partition("\n\n")[2]
@@ -337,7 +337,7 @@ def run_all(node: Node, documents: dict[str, dict[str, Any]]) -> None:
         assert statuses[identity] == expected[name.split()[0].partition("-")[2]], name
 
 
-def answers(node: Node) -> Iterator[tuple[str, bytes]]:
+def get_responses(node: Node) -> Iterator[tuple[str, bytes]]:
     """Yield the response of each GET route for each existing resource."""
     latest = {run["job_name"]: run["id"] for run in node.executions() if run["job_name"] != "a"}
     runs = list(latest.values())

@@ -12,8 +12,8 @@ from engine.dispatch.secrets.substitution import Secret
 from engine.model.connection import Connection
 from engine.model.runs.execution import AttemptOutcome
 from tests.integration.test_http_connections import working
-from tests.integration.test_http_dispatch import speaking
-from tests.integration.test_http_targets import GOOD, lines_of
+from tests.integration.test_http_dispatch import scripted_target
+from tests.integration.test_http_targets import GOOD, request_headers_of
 
 OLD, NEW = (f"whsec_{b64encode(text * 6).decode()}" for text in (b"old!", b"new!"))
 KEYS = ["${secret:new}", "${secret:old}"]
@@ -23,10 +23,10 @@ BODY = '{"größe": 1}'
 @pytest.mark.parametrize("keys", [KEYS, KEYS[:1]])
 def test_either_secret_verifies_during_key_rotation(keys: list[str]) -> None:
     secrets = {"default/new": Secret(NEW), "default/old": Secret(OLD)}
-    with speaking(GOOD) as (url, received), working(Connection(url), secrets) as bench:
+    with scripted_target(GOOD) as (url, received), working(Connection(url), secrets) as bench:
         result = bench.run(signing_keys=keys, body=BODY)
     assert result.outcome is AttemptOutcome.SUCCESS, result.error
-    headers, body = lines_of(received[0]), received[0].partition(b"\r\n\r\n")[2]
+    headers, body = request_headers_of(received[0]), received[0].partition(b"\r\n\r\n")[2]
     assert headers["webhook-id"] == headers["Idempotency-Key"]
     assert Webhook(NEW).verify(body, headers) == {"größe": 1}
     if len(keys) == 2:
@@ -41,9 +41,9 @@ def test_either_secret_verifies_during_key_rotation(keys: list[str]) -> None:
 def test_an_ed25519_signature_verifies_with_the_public_key() -> None:
     key = Ed25519PrivateKey.generate()
     secrets = {"default/new": Secret(f"whsk_{b64encode(key.private_bytes_raw()).decode()}")}
-    with speaking(GOOD) as (url, received), working(Connection(url), secrets) as bench:
+    with scripted_target(GOOD) as (url, received), working(Connection(url), secrets) as bench:
         bench.run(signing_keys=KEYS[:1], body=BODY)
-    headers, body = lines_of(received[0]), received[0].partition(b"\r\n\r\n")[2]
+    headers, body = request_headers_of(received[0]), received[0].partition(b"\r\n\r\n")[2]
     version, _, signature = headers["webhook-signature"].partition(",")
     signed_content = f"{headers['webhook-id']}.{headers['webhook-timestamp']}.".encode() + body
     assert version == "v1a"
@@ -60,11 +60,11 @@ def test_an_invalid_signing_key_fails_the_attempt(text: str) -> None:
 
 
 def test_aws_requests_are_signed() -> None:
-    with speaking(GOOD) as (url, received):
+    with scripted_target(GOOD) as (url, received):
         server = Connection(url, "AKID", "secret", auth="aws", scope="eu-west-1/sqs")
         with working(server) as bench:
             result = bench.run(headers={"X-Amz-Target": "A.B", "Authorization": "mine"})
-    headers = lines_of(received[0])
+    headers = request_headers_of(received[0])
     names = "content-type;host;x-amz-content-sha256;x-amz-date;x-amz-target"
     assert f"SignedHeaders={names}, " in headers["Authorization"]
     assert received[0].count(b"Authorization") == 1

@@ -19,7 +19,7 @@ from app.cli.main import app
 from app.client.client import Client
 from app.console.cookie import session_cookie_name
 from app.console.sso import BEGIN, END, ROUTES
-from tests.kit.provider import agree, node_with_provider
+from tests.kit.provider import node_with_provider, submit_login_form
 
 # The provider's libraries emit warnings in their own threads.
 pytestmark = pytest.mark.filterwarnings("ignore")
@@ -31,14 +31,14 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
         yield served.url
 
 
-def walk(url: str, user: str) -> httpx.Response:
+def follow_login(url: str, user: str) -> httpx.Response:
     """Follow redirects like a browser, logging in as a user, and return the final page."""
     with httpx.Client(trust_env=False) as browser:
         response = browser.get(url)
         while response.is_redirect:
             url = response.headers["location"]
             at_provider = "/oauth2/authorize" in url
-            response = browser.get(agree(url, user) if at_provider else url)
+            response = browser.get(submit_login_form(url, user) if at_provider else url)
         return response
 
 
@@ -49,7 +49,7 @@ def test_the_cli_logs_in_through_a_browser(
 
     def browser(user: str) -> None:
         def visit(url: str) -> None:
-            thread = threading.Thread(target=lambda: pages.append(walk(url, user).text))
+            thread = threading.Thread(target=lambda: pages.append(follow_login(url, user).text))
             thread.start()
             thread.join(10)
 
@@ -74,7 +74,7 @@ def test_the_cli_without_a_browser_accepts_a_pasted_code(
     node: str, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     def typed(*_: object, **__: object) -> str:
-        page = walk(capsys.readouterr().err.split()[-1], "ann").text
+        page = follow_login(capsys.readouterr().err.split()[-1], "ann").text
         return page.partition("<code>")[2].partition("</code>")[0] + " "
 
     monkeypatch.setattr(typer, "prompt", typed)
@@ -93,7 +93,9 @@ async def test_the_console_gets_a_session_in_a_cookie(
         assert begun.status_code == 303
         async with httpx.AsyncClient(trust_env=False) as provider_client:
             to_provider = (await provider_client.get(begun.headers["location"])).headers["location"]
-            back = (await provider_client.get(agree(to_provider, "ann"))).headers["location"]
+            back = (await provider_client.get(submit_login_form(to_provider, "ann"))).headers[
+                "location"
+            ]
         assert back.startswith(f"http://localhost:8501{END}?code=")
         home = await browser.get(back)
         assert home.headers["location"] == "/jobs?status=failed"

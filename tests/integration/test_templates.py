@@ -61,12 +61,12 @@ def samples(template: Template, text: str = "") -> dict[str, Any]:
     return values
 
 
-def made(template: Template, values: dict[str, Any]) -> Job:
+def build_job(template: Template, values: dict[str, Any]) -> Job:
     spec, _ = parse_job(job_from_template(template, validate_template_values(template, values)))
     return known(f"job_{next(NUMBERS)}", spec)
 
 
-def sent(job: Job, worker: Worker, found: list[AttemptResult]) -> AttemptResult:
+def send_attempt(job: Job, worker: Worker, found: list[AttemptResult]) -> AttemptResult:
     execution = Execution(
         id="exe_1",
         job_id=job.id,
@@ -92,12 +92,12 @@ def test_every_template_has_a_mock_service() -> None:
 def test_a_service_accepts_what_its_template_sends(
     ref: str, text: str, service: Peer, results: tuple[Worker, list[AttemptResult]]
 ) -> None:
-    job = made(TEMPLATES[ref], samples(TEMPLATES[ref], text))
+    job = build_job(TEMPLATES[ref], samples(TEMPLATES[ref], text))
     url, host = service.instead_of(job.spec.webhook.url)
     assert re.fullmatch(SERVICES[ref].host, host)
     service.expect(SERVICES[ref])
     spec = structs.replace(job.spec, webhook=structs.replace(job.spec.webhook, url=url))
-    result = sent(structs.replace(job, spec=spec), *results)
+    result = send_attempt(structs.replace(job, spec=spec), *results)
     assert service.faults == []
     assert (result.outcome, result.status_code) == (
         AttemptOutcome.SUCCESS,
@@ -110,13 +110,15 @@ def test_the_mock_rejects_what_the_real_service_would(
     service: Peer, results: tuple[Worker, list[AttemptResult]]
 ) -> None:
     template = TEMPLATES["notification/pagerduty-event"]
-    job = made(template, samples(template))
+    job = build_job(template, samples(template))
     url, _ = service.instead_of(job.spec.webhook.url)
     service.expect(SERVICES["notification/pagerduty-event"])
     webhook = structs.replace(
         job.spec.webhook, url=url, body='{"routing_key": "short"}', method="PUT"
     )
-    result = sent(structs.replace(job, spec=structs.replace(job.spec, webhook=webhook)), *results)
+    result = send_attempt(
+        structs.replace(job, spec=structs.replace(job.spec, webhook=webhook)), *results
+    )
     assert result.outcome is AttemptOutcome.FAILED
     assert any("405" in error for error in service.faults)
     assert any("routing_key" in error for error in service.faults)

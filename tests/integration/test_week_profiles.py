@@ -27,14 +27,14 @@ from tests.engine.history.events import NOON, SECOND, committed, ended, make_job
 YEAR_S = 366 * 86_400
 
 
-def on(job: Job, zone: str) -> Job:
+def with_timezone(job: Job, zone: str) -> Job:
     return structs.replace(job, spec=structs.replace(job.spec, timezone=zone))
 
 
 JOBS = (
-    on(make_job(1), "Europe/Berlin"),
-    on(make_job(1, version=2), "Asia/Kathmandu"),
-    on(make_job(2), "UTC"),  # an imported job: the history has no version of it
+    with_timezone(make_job(1), "Europe/Berlin"),
+    with_timezone(make_job(1, version=2), "Asia/Kathmandu"),
+    with_timezone(make_job(2), "UTC"),  # an imported job: the history has no version of it
 )
 
 runs = st.tuples(
@@ -59,7 +59,7 @@ def write(history: History, batch: list[Run]) -> None:
     assert history.wait_for(index, 120)
 
 
-def opened(folder: Path) -> History:
+def open_seeded_history(folder: Path) -> History:
     history = History(folder, node="n", clock=SystemClock(), export_every_s=0)
     history.start()
     if not history.watermark:
@@ -70,7 +70,7 @@ def opened(folder: Path) -> History:
     return history
 
 
-def counted_anew(all_runs: list[Run], job_id: str) -> dict[int, tuple[int, Moments]]:
+def recount(all_runs: list[Run], job_id: str) -> dict[int, tuple[int, Moments]]:
     by_hour: dict[int, list[Run]] = defaultdict(list)
     for run in all_runs:
         if run[0].id == job_id:
@@ -92,7 +92,7 @@ def test_merged_parts_equal_a_recount_from_history(
 ) -> None:
     with TemporaryDirectory() as folder, pytest.MonkeyPatch.context() as patch:
         patch.setattr(derived, "MERGE_EVERY", 8)  # so that parts get merged too
-        history = opened(Path(folder))
+        history = open_seeded_history(Path(folder))
         try:
             for batch in batches:
                 write(history, batch)
@@ -100,10 +100,10 @@ def test_merged_parts_equal_a_recount_from_history(
                     assert history.deriving.run_once() == history.watermark
                 if data.draw(st.integers(0, 4), label="restart") == 0:
                     history.stop()
-                    history = opened(Path(folder))
+                    history = open_seeded_history(Path(folder))
             everything = [run for batch in batches for run in batch]
             for job_id in ("job_1", "job_2", "job_3"):
-                expected = counted_anew(everything, job_id)
+                expected = recount(everything, job_id)
                 actual = {hour.hour: hour for hour in week_profile(history, job_id)}
                 assert actual.keys() == expected.keys()
                 for hour, (failed, moments) in expected.items():
@@ -118,7 +118,7 @@ def test_merged_parts_equal_a_recount_from_history(
 
 
 def test_a_run_is_counted_once_however_often_aggregation_runs(tmp_path: Path) -> None:
-    history = opened(tmp_path)
+    history = open_seeded_history(tmp_path)
     try:
         write(history, [(JOBS[0], 0, 5_000, Status.SUCCESS)] * 3)
         for _ in range(3):

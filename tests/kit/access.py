@@ -11,7 +11,7 @@ from app.config.load import Config, load_config
 ADMIN = "an-administrator's-key"
 
 
-def guarded(data_dir: str, **more: Any) -> Config:
+def config_with_auth(data_dir: str, **more: Any) -> Config:
     """Return the settings of a node that requires API keys, plus the sections in `more`."""
     auth = {"type": "api_key", "keys": [{"name": "root", "key": ADMIN}]}
     return load_config(None, {"cluster": {"data_dir": data_dir}, "auth": auth} | more)
@@ -21,7 +21,7 @@ def bearer(text: str) -> dict[str, str]:
     return {"Authorization": f"Bearer {text}"}
 
 
-async def give_key(
+async def issue_key(
     client: httpx.AsyncClient, name: str, roles: list[str], *namespaces: str
 ) -> dict[str, str]:
     """Create an API key and return its Authorization header."""

@@ -32,14 +32,14 @@ async def from_slack(
     return await client.post("/chat/slack", content=body, headers=headers)
 
 
-def typed(text: str, user: str = "U1", hook: str = "") -> bytes:
+def slash_command_body(text: str, user: str = "U1", hook: str = "") -> bytes:
     """Return the body of a slash command, with a unique trigger ID."""
     fields = {"team_id": "T1", "channel_id": "C1", "user_id": user, "command": "/chronos"}
     details = {"text": text, "response_url": hook, "trigger_id": str(time.monotonic_ns())}
     return urlencode(fields | details).encode()
 
 
-def pressed(value: str, hook: str = "") -> bytes:
+def button_click_body(value: str, hook: str = "") -> bytes:
     """Return the body of a button click."""
     payload = {
         "type": "block_actions",
@@ -70,7 +70,7 @@ async def from_teams(client: httpx.AsyncClient, text: str, **said: Any) -> httpx
     return await client.post("/chat/teams", content=content, headers=headers)
 
 
-def words(reply: httpx.Response | dict[str, Any]) -> str:
+def reply_text(reply: httpx.Response | dict[str, Any]) -> str:
     """Return the visible text of a Slack or Teams reply."""
     payload = reply.json() if isinstance(reply, httpx.Response) else reply
     if "attachments" in payload:

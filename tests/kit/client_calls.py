@@ -23,15 +23,15 @@ PACKAGE: Final = ROOT / "app" / "sdk" / "chronos_client"
 
 Schema = dict[str, Any]
 
-LEFT_OUT: Final = re.compile(
+EXCLUDED_PATHS: Final = re.compile(
     r"/(ping|hooks|chat|echo|live|ready)\b"
     r"|/api/v1/(workers|heartbeats)/"
     r"|/api/v1/executions/{execution_id}/(complete|heartbeat|log)$"
 )
 """Paths used by targets, workers, chat services and probes, which the SDK omits."""
 KIND: Final = ("list", "create", "read", "update", "patch", "delete")
-OF_EACH_KIND: Final = re.compile(r"/-/(versions|versions/{number}|rollback/{number})$")
-OWN_PARAMETERS: Final = frozenset({"consistency", "cursor", "offset", "idempotency-key"})
+COMMON_KIND_PATHS: Final = re.compile(r"/-/(versions|versions/{number}|rollback/{number})$")
+CLIENT_MANAGED_PARAMETERS: Final = frozenset({"consistency", "cursor", "offset", "idempotency-key"})
 """Parameters that the client sets itself."""
 RENAMED: Final = {"Exception": "PolicyException"}
 PLAIN: Final = {
@@ -41,7 +41,7 @@ PLAIN: Final = {
     "boolean": "bool",
     "null": "None",
 }
-BY_HAND: Final = "Written by `python -m tests.kit.client_calls`; change what declares it."
+GENERATED_NOTICE: Final = "Written by `python -m tests.kit.client_calls`; change what declares it."
 
 
 class Call(NamedTuple):
@@ -91,7 +91,7 @@ class Api:
         self.used: dict[str, None] = {}
         by_place: dict[str, list[tuple[str, str, Schema]]] = defaultdict(list)
         for path, methods in document["paths"].items():
-            if not LEFT_OUT.search(path):
+            if not EXCLUDED_PATHS.search(path):
                 group = path.removeprefix("/api/v1").strip("/").partition("/")[0]
                 by_place[group] += [
                     (method, path, operation) for method, operation in methods.items()
@@ -107,7 +107,7 @@ class Api:
             operations = [
                 operation
                 for operation in operations
-                if not OF_EACH_KIND.search(operation[1])
+                if not COMMON_KIND_PATHS.search(operation[1])
                 and operation[1] not in (f"/api/v1/{group}", f"/api/v1/{group}/{{ref}}")
             ]
         is_alone = len(operations) == 1 and not is_kind
@@ -206,7 +206,7 @@ def types_text(api: Api) -> str:
             done[name] = _type(api, name, api.schemas[name])
     head = f'''"""The documents of the REST API, as dictionaries with known keys.
 
-{BY_HAND}
+{GENERATED_NOTICE}
 """
 
 from __future__ import annotations
@@ -261,7 +261,7 @@ def calls_text(api: Api, *, is_async: bool) -> str:
     kinds = {kind.plural: kind for kind in api.kinds}
     group_names = sorted({*groups, *kinds} - {""})
     out = [
-        f'"""The calls {title}, by what they are about.\n\n{BY_HAND}\n"""\n',
+        f'"""The calls {title}, by what they are about.\n\n{GENERATED_NOTICE}\n"""\n',
         "from __future__ import annotations\n",
         "from collections.abc import Sequence",
         "from typing import TYPE_CHECKING, Any, Literal\n",
@@ -309,7 +309,7 @@ def _method(api: Api, call: Call, prefix: str, a: str) -> str:
     items = api.items(call)
     for parameter in call.says.get("parameters", ()):
         name, schema = parameter["name"], parameter["schema"]
-        if name in OWN_PARAMETERS:
+        if name in CLIENT_MANAGED_PARAMETERS:
             continue
         identifier = name.replace("-", "_")
         identifier += "_" if keyword.iskeyword(identifier) else ""

@@ -25,12 +25,12 @@ def order(line: str, timeout_s: float = 30, **options: Any) -> Order:
     )
 
 
-async def ran(line: str, settings: CommandSettings = ALL, **how: Any) -> Ran:
+async def run_line(line: str, settings: CommandSettings = ALL, **how: Any) -> Ran:
     """Run a shell line and return its result."""
     return await run(order(line, **how), settings, lambda _: None)
 
 
-async def boxed(line: str, settings: CommandSettings = ALL, **how: Any) -> Ran:
+async def run_sandboxed(line: str, settings: CommandSettings = ALL, **how: Any) -> Ran:
     """Run a shell line in a sandbox and return its result."""
     require_program("bwrap", "bubblewrap")
-    return await ran(line, settings, mode="sandbox", **how)
+    return await run_line(line, settings, mode="sandbox", **how)

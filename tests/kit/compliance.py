@@ -28,7 +28,7 @@ from engine.state.messages.jobs import DeleteJob
 from engine.state.messages.resources import ApplyResources, Draft
 from tests.kit.access import ADMIN, bearer
 from tests.kit.door import Door
-from tests.kit.shapes import Checked
+from tests.kit.shapes import ResponseValidator
 
 SECURE = {"url": "https://server.test/"}
 PLAIN = {"url": "http://server.test/"}
@@ -142,7 +142,7 @@ async def empty_cluster(door: Door, **settings: Any) -> AsyncIterator[Cluster]:
     view = door.store.view
     for job in view.jobs():
         door.store.apply(DeleteJob(id=job.id))
-    transport = httpx.ASGITransport(app=Checked(door.app))
+    transport = httpx.ASGITransport(app=ResponseValidator(door.app))
     async with httpx.AsyncClient(
         transport=transport, base_url="http://127.0.0.1", headers=bearer(ADMIN)
     ) as client:
@@ -174,7 +174,7 @@ class Violation(NamedTuple):
     settings: dict[str, Any]
 
 
-LASTING = ("expired run", "altered audit log")
+IRREVERSIBLE_VIOLATIONS = ("expired run", "altered audit log")
 """The violations that `empty_cluster` cannot undo."""
 VIOLATIONS: defaultdict[str, list[Violation]] = defaultdict(list)
 """Violations by the name of the check that they fail."""

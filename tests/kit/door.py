@@ -76,7 +76,7 @@ from engine.state.messages.cluster import ClaimLeadership
 from engine.state.messages.executions import Begin, RecordExecutions, StartExecutions
 from engine.state.origin import origin_of
 from engine.state.view import View
-from tests.kit.shapes import Checked
+from tests.kit.shapes import ResponseValidator
 
 
 @cache
@@ -404,7 +404,7 @@ async def open_door(
     """A running door and a client inside the same process."""
     door = Door(data_dir, config)
     door.start()
-    transport = httpx.ASGITransport(app=Checked(door.app))
+    transport = httpx.ASGITransport(app=ResponseValidator(door.app))
     try:
         async with httpx.AsyncClient(transport=transport, base_url="http://127.0.0.1") as client:
             yield door, client

@@ -18,13 +18,13 @@ from tests.kit.cluster import PATIENCE_S
 from tests.kit.door import Door, open_door
 
 
-class Line:
+class RegionLink:
     """A client for another region's API, with the interface of `Calls`."""
 
     def __init__(self, region: Region):
         self._region = region
 
-    async def __aenter__(self) -> Line:
+    async def __aenter__(self) -> RegionLink:
         return self
 
     async def __aexit__(self, *_: object) -> None:
@@ -61,10 +61,10 @@ class Region:
             find_before=PreviousVersionFinder(door.history, door.queries),
         )
 
-    async def calls(self, region: Resource) -> Line:
+    async def calls(self, region: Resource) -> RegionLink:
         if self.is_cut:
             raise ClusterRequestError("no line")
-        return Line(self._known[region.name])
+        return RegionLink(self._known[region.name])
 
     async def write(self, method: str, path: str, document: Any = None) -> dict[str, Any]:
         response = await self.client.request(method, f"/api/v1/{path}", json=document)

@@ -24,14 +24,14 @@ from engine.state.messages.workflows import StepSettled
 from engine.state.view import View
 from tests.kit.jobs import SECOND, Log
 
-Answer = Callable[[str, Execution], str | None]
+StepResponder = Callable[[str, Execution], str | None]
 """Maps a step's job name and run to its response, or to None for a failure."""
 
 
 class Flows(Log):
     """A log whose leader advances workflows, and whose targets respond immediately."""
 
-    def __init__(self, respond: Answer = lambda _name, _run: "ok") -> None:
+    def __init__(self, respond: StepResponder = lambda _name, _run: "ok") -> None:
         super().__init__()
         self.now = SECOND
         self.view = View(self.state, nullcontext())

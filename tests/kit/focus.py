@@ -16,7 +16,7 @@ VERSION = "2.2.1"
 LIBRARIES = ("pyarrow<21",)
 """Newer pyarrow versions need a newer NumPy than the validator allows."""
 FAILED = re.compile(r"^❌ (\S+): FAIL", re.MULTILINE)
-EITHER = frozenset({"InvoiceId-C-005-C"})
+ALTERNATIVE_RULES = frozenset({"InvoiceId-C-005-C"})
 """Only one of this rule and InvoiceId-C-004-C must hold; the other is reported as failed."""
 
 
@@ -30,7 +30,7 @@ def program() -> Path:
     return validator
 
 
-def faults(file: Path) -> set[str]:
+def violated_rules(file: Path) -> set[str]:
     """Return the FOCUS 1.2 rules that a file violates, without downloading rule files."""
     validator = program()
     packages = validator.parents[1] / "lib" / "python3.12" / "site-packages"
@@ -39,7 +39,7 @@ def faults(file: Path) -> set[str]:
         [*command, "--block-download"], cwd=packages, capture_output=True, text=True, check=False
     )
     assert "Total: " in done.stdout, done.stdout[-2_000:] + done.stderr[-2_000:]
-    return set(FAILED.findall(done.stdout)) - EITHER
+    return set(FAILED.findall(done.stdout)) - ALTERNATIVE_RULES
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
 """Mock GitHub and GitLab pull request APIs, following their documentation.
 
-`Recorded` serves the documented responses, and rejects a request of any other shape with a list of
+`MockForge` serves the documented responses, and rejects a request of any other shape with a list of
 what is wrong.
 """
 
@@ -172,7 +172,7 @@ ROWS: dict[str, Sequence[Row]] = {
 }
 
 
-class Recorded:
+class MockForge:
     """A mock forge server. `asked` lists the method and path of each request received."""
 
     def __init__(self, rows: Sequence[Row]):
@@ -208,9 +208,9 @@ class Recorded:
 
 
 @contextmanager
-def recorded(name: str) -> Iterator[Recorded]:
+def mock_forge(name: str) -> Iterator[MockForge]:
     """Start the mock server of a forge, and close it on exit."""
-    forge = Recorded(ROWS[name])
+    forge = MockForge(ROWS[name])
     try:
         yield forge
     finally:

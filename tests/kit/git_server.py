@@ -14,7 +14,7 @@ from pathlib import Path
 from tests.kit.programs import require_program
 
 USER, TOKEN = "ann", "t0ken-of-the-forge"
-WHO = {
+GIT_IDENTITY = {
     f"GIT_{role}_{field}": value
     for role in ("AUTHOR", "COMMITTER")
     for field, value in (("NAME", "Ann"), ("EMAIL", "ann@example.com"))
@@ -31,7 +31,7 @@ class WorkTree:
         self.git("init", "--quiet", "--initial-branch=main")
 
     def git(self, *arguments: str) -> str:
-        env = os.environ | WHO | {"GIT_CONFIG_GLOBAL": os.devnull}
+        env = os.environ | GIT_IDENTITY | {"GIT_CONFIG_GLOBAL": os.devnull}
         ended = subprocess.run(
             ["git", *arguments], cwd=self.tree, env=env, capture_output=True, check=True
         )

@@ -10,7 +10,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 
 KEY = "key-of-a-model"
-Answering = Callable[[str, dict[str, Any]], str]
+Responder = Callable[[str, dict[str, Any]], str]
 """Maps a system prompt and a user message to the response text."""
 
 
@@ -19,7 +19,7 @@ class LanguageModel(ThreadingHTTPServer):
 
     def __init__(self) -> None:
         super().__init__(("127.0.0.1", 0), _Handler)
-        self.answers: Answering = lambda _system, _user: "{}"
+        self.answers: Responder = lambda _system, _user: "{}"
         self.asked: list[dict[str, Any]] = []
 
     @property

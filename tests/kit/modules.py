@@ -33,7 +33,7 @@ def plugin(
   (func (export "{hook}") (param $at i32) (param $size i32) (result i64) {body})""")
 
 
-def answering(response: str, hook: str = "validate") -> bytes:
+def constant_plugin(response: str, hook: str = "validate") -> bytes:
     """Return a plugin whose hook always returns the same text."""
     data = response.replace('"', '\\"')
     return plugin(
@@ -43,7 +43,7 @@ def answering(response: str, hook: str = "validate") -> bytes:
     )
 
 
-def calling(name: str, *arguments: int, takes: str = "") -> bytes:
+def wasi_calling_plugin(name: str, *arguments: int, takes: str = "") -> bytes:
     """Return a plugin that calls a WASI function and returns its error number."""
     takes = takes or "i32 " * len(arguments)
     values = "".join(

@@ -14,7 +14,7 @@ from tests.kit.releases import recorded
 _PART: Final = re.compile(r"\\{\w+\\}")
 
 
-class Older:
+class FirstReleaseMiddleware:
     """Middleware that exposes only the operations and fields of the released API."""
 
     def __init__(self, app: ASGIApp):

@@ -14,7 +14,7 @@ HOUR_US = 3_600_000_000
 START = 20_600 * DAY_US
 
 
-def past_of_demo(name: str, end_us: Instant = START) -> Runs:
+def demo_job_runs(name: str, end_us: Instant = START) -> Runs:
     """Return the demo's runs of one job."""
     runs = [run for run in synthetic_history(end_us) if run.name == name]
     return make_runs(

@@ -18,7 +18,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 
 from app.config.load import load_config
 from tests.kit.access import ADMIN
-from tests.kit.served import Served
+from tests.kit.served import ServedNode
 
 PEOPLE = {
     "ann": {"preferred_username": "ann", "email": "ann@example.org", "groups": ["ops", "chess"]},
@@ -41,19 +41,19 @@ def provider() -> Iterator[str]:
 
 
 @contextmanager
-def node_with_provider(data_dir: Path) -> Iterator[Served]:
+def node_with_provider(data_dir: Path) -> Iterator[ServedNode]:
     """Yield a node with single sign-on, where the group `ops` has the operator role."""
     with provider() as issuer:
         oidc = {"issuer": issuer, "client_id": "chronos", "client_secret": "known to both"}
         oidc["roles"] = {"operator": ["ops"]}
         auth = {"type": "api_key", "keys": [{"name": "root", "key": ADMIN}], "oidc": oidc}
         settings = {"cluster": {"data_dir": str(data_dir)}, "auth": auth}
-        served = Served(data_dir, load_config(None, settings))
+        served = ServedNode(data_dir, load_config(None, settings))
         yield served
         served.stop()
 
 
-def agree(address: str, user: str) -> str:
+def submit_login_form(address: str, user: str) -> str:
     """Submit the provider's login form and return the redirect URL."""
     response = httpx.post(address, data={"sub": user}, trust_env=False)
     assert response.status_code == 302, response.text
@@ -117,6 +117,6 @@ class Signer:
         self.server.server_close()
 
 
-def asked(challenge: str, return_to: str = "") -> str:
+def login_query(challenge: str, return_to: str = "") -> str:
     """Return the query string of a login request."""
     return urlencode({"challenge": challenge, "return_to": return_to})

@@ -62,7 +62,7 @@ def state() -> State:
     return built
 
 
-class Asked:
+class SearchBench:
     """A search over the sample jobs or a given state, with an empty history."""
 
     def __init__(self, meanings: EmbeddingStore | None = None, known: State | None = None):

@@ -13,7 +13,7 @@ from typing import Any, Final
 
 from app.features.mcp.server import TOOLS
 from engine.state.messages import COMMANDS
-from tests.kit import client_calls, placings
+from tests.kit import client_calls, placement_table
 
 DOCS: Final = Path(__file__).parents[2] / "docs" / "reference"
 
@@ -34,7 +34,7 @@ def commands() -> str:
 
 def regions() -> str:
     """Return the table of where a job that is shared between regions runs."""
-    return _table(placings.HEAD, placings.rows())
+    return _table(placement_table.HEAD, placement_table.rows())
 
 
 def tools() -> str:

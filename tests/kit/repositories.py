@@ -17,7 +17,7 @@ def job(name: str, schedule: str = "@daily", **more: Any) -> str:
     return f"kind: job\nname: {name}\nschedule: '{schedule}'\nwebhook: {{url: http://127.0.0.1:9/}}\n{extra_lines}"
 
 
-class Keeper:
+class GitOpsNode:
     """A leader node with a GitOps controller for one repository."""
 
     def __init__(self, door: Door, client: httpx.AsyncClient, folder: Path):

@@ -15,7 +15,7 @@ from app.config.load import Config
 from tests.kit.door import Door
 
 
-class Served:
+class ServedNode:
     """A served node and its URL. `seen` can wrap the application in middleware."""
 
     def __init__(

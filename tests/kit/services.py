@@ -50,7 +50,7 @@ class Service:
         if not re.fullmatch(self.path, parts.path):
             errors.append(f"404 {parts.path}, wanted {self.path}")
         query = dict(parse_qsl(parts.query, keep_blank_values=True))
-        errors += unlike(query, dict(self.query), "query")
+        errors += shape_mismatches(query, dict(self.query), "query")
         errors += self._auth_faults(headers)
         for name, pattern in self.headers.items():
             if not re.fullmatch(pattern, headers.get(name) or ""):
@@ -77,16 +77,18 @@ class Service:
 
     def _body_faults(self, text: str) -> list[str]:
         if self.content == FORM:
-            return unlike(dict(parse_qsl(text, keep_blank_values=True)), self.body, "body")
+            return shape_mismatches(
+                dict(parse_qsl(text, keep_blank_values=True)), self.body, "body"
+            )
         if self.content and self.content.endswith("json"):
             try:
-                return unlike(json.loads(text), self.body, "body")
+                return shape_mismatches(json.loads(text), self.body, "body")
             except ValueError as error:
                 return [f"body is not JSON: {error}"]
-        return unlike(text, "" if self.body is None else self.body, "body")
+        return shape_mismatches(text, "" if self.body is None else self.body, "body")
 
 
-def unlike(value: Any, shape: Any, path: str) -> list[str]:
+def shape_mismatches(value: Any, shape: Any, path: str) -> list[str]:
     """Return the ways in which a value does not match a shape."""
     if isinstance(shape, type):
         fine = type(value) is shape
@@ -98,13 +100,13 @@ def unlike(value: Any, shape: Any, path: str) -> list[str]:
             mismatch
             for key in shape
             if key in value
-            for mismatch in unlike(value[key], shape[key], f"{path}.{key}")
+            for mismatch in shape_mismatches(value[key], shape[key], f"{path}.{key}")
         ]
     elif isinstance(shape, list) and isinstance(value, list) and len(shape) == len(value):
         return [
             mismatch
             for index, (item, item_shape) in enumerate(zip(value, shape, strict=True))
-            for mismatch in unlike(item, item_shape, f"{path}[{index}]")
+            for mismatch in shape_mismatches(item, item_shape, f"{path}[{index}]")
         ]
     else:
         fine = type(value) is type(shape) and value == shape

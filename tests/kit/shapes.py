@@ -27,7 +27,7 @@ def declared() -> dict[str, Any]:
     return paths
 
 
-class Checked:
+class ResponseValidator:
     """ASGI middleware that fails the test if a response does not match its declaration."""
 
     def __init__(self, app: ASGIApp):

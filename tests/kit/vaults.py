@@ -78,7 +78,7 @@ class KeyValue(Peer):
                 self.server.ask("POST", "auth/token/revoke-accessor", accessor=accessor)
 
 
-class FirstKeyValue(KeyValue):
+class KeyValueV1(KeyValue):
     """Vault KV version 1, with Kubernetes service account authentication."""
 
     path = "plain/db"
@@ -223,11 +223,11 @@ def vaults(folder: Path) -> Iterator[dict[str, Peer]]:
     moto.start()
     (port,) = free_ports(1)
     threading.Thread(target=run, args=("127.0.0.1", port), daemon=True).start()
-    wait_for(lambda: _answers(f"http://127.0.0.1:{port}/drongo/health"))
+    wait_for(lambda: _is_reachable(f"http://127.0.0.1:{port}/drongo/health"))
     try:
         yield {
             "vault-kv2-approle": KeyValue(server, clouds),
-            "vault-kv1-kubernetes": FirstKeyValue(server, clouds),
+            "vault-kv1-kubernetes": KeyValueV1(server, clouds),
             "vault-kv2-token": Token(server, clouds),
             "aws": (aws := Aws(moto.get_host_and_port()[1])),
             "aws-role": AwsRole(aws, clouds),
@@ -241,7 +241,7 @@ def vaults(folder: Path) -> Iterator[dict[str, Peer]]:
         clouds.stop()
 
 
-def _answers(url: str) -> bool:
+def _is_reachable(url: str) -> bool:
     try:
         return httpx.get(url).is_success
     except httpx.HTTPError:

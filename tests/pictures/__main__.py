@@ -32,9 +32,9 @@ from tests.pictures.workspace import (
     PAST_RUNS,
     WAREHOUSE,
     Services,
-    furnish,
-    learn,
+    load_sample_data,
     services,
+    wait_for_analytics,
 )
 
 IMAGES: Final = ROOT / "docs" / "images"
@@ -67,17 +67,17 @@ class Camera:
             self._page.emulate_media(color_scheme=theme)
             idle(self._page)
             self._page.wait_for_timeout(SETTLED_MS)
-            keep(self._page.screenshot(), IMAGES / f"{name}-{theme}.png")
+            save_screenshot(self._page.screenshot(), IMAGES / f"{name}-{theme}.png")
 
 
-def keep(png: bytes, file: Path) -> None:
+def save_screenshot(png: bytes, file: Path) -> None:
     """Save a screenshot with 256 colours, to keep the file small."""
     Image.open(BytesIO(png)).convert("RGB").quantize(256, dither=Image.Dither.NONE).save(
         file, optimize=True
     )
 
 
-def usual_day(camera: Camera, node: Node) -> None:
+def capture_normal_operation(camera: Camera, node: Node) -> None:
     """Take the screenshots of the demo and the shop in normal operation."""
     camera.take("jobs", "jobs")
     camera.take("resources", "resources?id=namespace/shop")
@@ -110,15 +110,15 @@ def webhook(camera: Camera, node: Node) -> None:
     camera.take("webhooks", address, check_signature, height=800)
 
 
-def learned(camera: Camera, node: Node) -> None:
+def capture_insights(camera: Camera, node: Node) -> None:
     """Take the screenshots that need anomaly detection and trained models."""
-    learn(node)
+    wait_for_analytics(node)
     camera.take("overview", "")
     camera.take("anomalies", "anomalies?finding=" + finding(node, "index-rebuild"))
     camera.take("forecasts", "forecasts", height=1300)
 
 
-def bad_day(camera: Camera, node: Node, served: Services) -> None:
+def capture_target_outage(camera: Camera, node: Node, served: Services) -> None:
     """Take screenshots of a warehouse outage: the circuit opens and an alert is sent."""
     with mailbox() as box:
         address = f"smtp://127.0.0.1:{box.port}?to=ops@example.com"
@@ -204,12 +204,12 @@ def main(wanted: set[str]) -> None:
             wait_for(node.healthy, what=f"the node is healthy: {node.data_dir}")
             with console_of(node, Path(folder)) as console, opened(browser) as page:
                 page.set_default_timeout(LONG_S * 1000)
-                furnish(node)
+                load_sample_data(node)
                 camera = Camera(page, console.url, wanted)
-                usual_day(camera, node)
+                capture_normal_operation(camera, node)
                 webhook(camera, node)
-                learned(camera, node)
-                bad_day(camera, node, served)
+                capture_insights(camera, node)
+                capture_target_outage(camera, node, served)
                 outage(camera, node)
         finally:
             browser.close()

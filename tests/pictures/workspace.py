@@ -23,7 +23,7 @@ CALLS: Final = {
 """The shop's jobs, by the host that they call."""
 LONG_S: Final = 900.0
 """Timeout for steps that take minutes on a busy machine."""
-LATELY: Final = {
+RECENT_RUNS: Final = {
     "heartbeat": (5, 0.01, "success"),
     "invoice-sync": (15, 0.8, "success"),
     "flaky-import": (20, 0.15, "success"),
@@ -87,7 +87,7 @@ def services() -> Iterator[Services]:
         served.shutdown()
 
 
-def furnish(node: Node) -> None:
+def load_sample_data(node: Node) -> None:
     """Load the demo with its history, and the shop."""
     node.request("POST", "/api/v1/demo?history=90d")
     node.request("POST", "/api/v1/history/import", json=_last_hour())
@@ -105,7 +105,7 @@ def furnish(node: Node) -> None:
     )
 
 
-def learn(node: Node) -> None:
+def wait_for_analytics(node: Node) -> None:
     """Wait until the history is analysed for anomalies and the models are trained."""
     exported = {"sql": "SELECT count(*) FROM executions WHERE job_name = 'report-build'"}
     wait_for(
@@ -127,7 +127,7 @@ def _last_hour() -> Document:
     """Return demo runs for the last hour, so that charts have data immediately."""
     now = SystemClock().now_us() // SECOND_US
     runs = []
-    for name, (every, takes, status) in LATELY.items():
+    for name, (every, takes, status) in RECENT_RUNS.items():
         for due in range(now // every * every - 3600, now - int(takes) - 1, every):
             start = due * SECOND_US + 2_000 + 900 * (due % 7)
             runs.append(

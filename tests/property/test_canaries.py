@@ -49,7 +49,7 @@ def test_each_run_keeps_one_of_the_two_versions(percent: int, steps: list[str]) 
     )
     log.ok(try_it)
     for number, step in enumerate(steps):
-        _carry_out(log, step, number)
+        _apply_step(log, step, number)
         for execution in log.state.executions.values():
             job, sender = log.state.job_of(execution), log.state.sent_by(execution)
             assert job.spec == sender.spec == (old if execution.job_version == 1 else new)
@@ -73,7 +73,7 @@ def test_each_run_keeps_one_of_the_two_versions(percent: int, steps: list[str]) 
     assert JOB not in log.state.canaries
 
 
-def _carry_out(log: Log, step: str, number: int) -> None:
+def _apply_step(log: Log, step: str, number: int) -> None:
     state = log.state
     log.now += 10 * SECOND
     if step == "fire" and (due := state.next_us.get(JOB)):

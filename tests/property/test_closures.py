@@ -41,7 +41,7 @@ MOVED = st.sampled_from([ClosedRule.NEXT, ClosedRule.PREVIOUS])
 
 
 @st.composite
-def places(draw: st.DrawFn) -> tuple[str, int]:
+def zoned_instants(draw: st.DrawFn) -> tuple[str, int]:
     """Draw a zone and an instant within two days of one of its offset changes, if any."""
     zone = draw(st.sampled_from(ZONES))
     changes = [at for at in find_zone(zone).table.starts[1:-1] if at < 2_200_000_000]
@@ -72,7 +72,7 @@ def closures_near(draw: st.DrawFn, now: int) -> Closures:
 def observed(
     draw: st.DrawFn, rules: st.SearchStrategy[ClosedRule] = RULES
 ) -> tuple[CalendarSchedule, int]:
-    name, now = draw(places())
+    name, now = draw(zoned_instants())
     zone = find_zone(name)
     schedule: Schedule = parse_schedule(draw(TEXTS), name, "job_1")
     if draw(st.integers(0, 9)) == 0:
@@ -80,7 +80,7 @@ def observed(
     return CalendarSchedule(schedule, draw(closures_near(now)), draw(rules), zone), now
 
 
-class Walk:
+class ReferenceCalendar:
     """A reference model that uses `zoneinfo` and moves one fire time a day at a time."""
 
     def __init__(self, observing: CalendarSchedule):
@@ -136,9 +136,9 @@ class Walk:
         raise AssertionError("is never free")
 
 
-def walked(observing: CalendarSchedule, start: int, end: int) -> list[int]:
+def reference_fires(observing: CalendarSchedule, start: int, end: int) -> list[int]:
     """Return the reference fire times in (start, end], including those moved into it."""
-    walk = Walk(observing)
+    walk = ReferenceCalendar(observing)
     inner = observing.schedule.between(start - AROUND_US, end + AROUND_US)
     fires = {walk.moved(fire) for fire in inner}
     return sorted(fire for fire in fires if fire is not None and start < fire <= end)
@@ -153,7 +153,7 @@ def test_fire_times_match_the_reference_model(
     observing, start = placed
     end = start + length
     assume(observing.schedule.count(start - AROUND_US, end + AROUND_US) < 8_000)
-    expected = walked(observing, start, end)
+    expected = reference_fires(observing, start, end)
     assert observing.between(start, end) == expected
     assert observing.between(start, end, 3) == expected[:3]
     assert observing.count(start, end) == len(expected)
@@ -200,7 +200,7 @@ def test_skip_keeps_exactly_the_fire_times_outside_closures(
     observing, start = placed
     inner = observing.schedule.between(start, start + length, 5_000)
     end = inner[-1] if len(inner) == 5_000 else start + length
-    walk = Walk(observing)
+    walk = ReferenceCalendar(observing)
     outside = [fire for fire in inner if walk.moved(fire) == fire]
     assert observing.between(start, end) == outside
     assert observing.count(start, end) == len(outside)
@@ -218,7 +218,7 @@ def test_fire_times_outside_closures_are_not_moved(
     assert set(skipping.between(start, end)) <= set(fires)
 
 
-@given(places(), st.data())
+@given(zoned_instants(), st.data())
 @settings(max_examples=300)
 def test_closed_at_matches_the_reference_model(
     placed: tuple[str, int], data: st.DataObject
@@ -226,7 +226,9 @@ def test_closed_at_matches_the_reference_model(
     name, now = placed
     closures = data.draw(closures_near(now))
     at = now + data.draw(st.integers(-5 * DAY_US, 5 * DAY_US))
-    walk = Walk(CalendarSchedule(Once(now), closures, ClosedRule.SKIP, find_zone(name)))
+    walk = ReferenceCalendar(
+        CalendarSchedule(Once(now), closures, ClosedRule.SKIP, find_zone(name))
+    )
     assert closed_at(closures, find_zone(name), at) == (walk.moved(at) is None)
 
 

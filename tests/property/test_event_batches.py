@@ -95,7 +95,7 @@ class Cluster:
         return by_key
 
 
-def played(intake: Intake, steps: list[Step]) -> tuple[Cluster, dict[str, list[list[int]]]]:
+def play_steps(intake: Intake, steps: list[Step]) -> tuple[Cluster, dict[str, list[list[int]]]]:
     """Play the steps and return the cluster and, by key, the event numbers of each run."""
     cluster = Cluster(intake)
     for step in steps:
@@ -132,7 +132,7 @@ SETTINGS = st.builds(
 @settings(max_examples=150, deadline=None)
 @given(intake=SETTINGS, steps=STEPS)
 def test_each_event_is_in_exactly_one_run_for_its_key(intake: Intake, steps: list[Step]) -> None:
-    cluster, runs = played(intake, steps)
+    cluster, runs = play_steps(intake, steps)
     for key in "ab":
         numbers = [number for number, (_, event_key) in cluster.sent.items() if event_key == key]
         assert sorted(number for run in runs.get(key, []) for number in run) == sorted(numbers)
@@ -151,7 +151,7 @@ def test_each_event_is_in_exactly_one_run_for_its_key(intake: Intake, steps: lis
 @settings(max_examples=100, deadline=None)
 @given(steps=STEPS)
 def test_debouncing_groups_events_separated_by_short_gaps(steps: list[Step]) -> None:
-    cluster, runs = played(Intake(TRIGGER, "job_a", debounce_us=5), steps)
+    cluster, runs = play_steps(Intake(TRIGGER, "job_a", debounce_us=5), steps)
     for key in "ab":
         expected: list[list[int]] = []
         before = None
@@ -165,14 +165,14 @@ def test_debouncing_groups_events_separated_by_short_gaps(steps: list[Step]) -> 
         assert runs.get(key, []) == expected
 
 
-class Came(NamedTuple):
+class SequenceEvent(NamedTuple):
     """An event sent after `wait`. `fits` has a bit per matching step, and one to cancel."""
 
     wait: int
     fits: int
 
 
-def expected(came: list[Came], steps: int, within: int, *, waits: bool) -> list[int]:
+def expected(came: list[SequenceEvent], steps: int, within: int, *, waits: bool) -> list[int]:
     """Return the events that complete a sequence, by brute force since the last match."""
     matches: list[int] = []
     at, since, pending = 0, 0, 0
@@ -207,9 +207,13 @@ def expected(came: list[Came], steps: int, within: int, *, waits: bool) -> list[
 @given(
     steps=st.integers(1, 3),
     waits=st.booleans(),
-    came=st.lists(st.builds(Came, wait=st.integers(0, 4), fits=st.integers(1, 15)), max_size=12),
+    came=st.lists(
+        st.builds(SequenceEvent, wait=st.integers(0, 4), fits=st.integers(1, 15)), max_size=12
+    ),
 )
-def test_every_completed_sequence_starts_a_run(steps: int, waits: bool, came: list[Came]) -> None:
+def test_every_completed_sequence_starts_a_run(
+    steps: int, waits: bool, came: list[SequenceEvent]
+) -> None:
     arrivals = [
         arrival._replace(fits=arrival.fits & ((2 << steps) - 1 if waits else (1 << steps) - 1))
         for arrival in came

@@ -13,8 +13,8 @@ from engine.state.machine import apply
 from engine.state.messages import Accepted, Committed
 from engine.state.messages.imports import ExecutionsImported
 from engine.state.state import State
+from tests.kit.imported_runs import batch, run
 from tests.kit.jobs import SECOND
-from tests.kit.runs_of_the_past import batch, run
 
 labels = st.sampled_from(["a", "b"])
 wanted = st.lists(st.integers(0, 12), min_size=1, max_size=6, unique=True)
@@ -22,7 +22,7 @@ lags = st.integers(0, 5)
 attempts = st.lists(st.tuples(labels, wanted, lags), max_size=25)
 
 
-def _brought(committed: Committed) -> list[str]:
+def _imported_ids(committed: Committed) -> list[str]:
     return [
         run.id
         for event in committed.events
@@ -39,7 +39,7 @@ def test_stale_proposals_are_rejected_and_no_run_is_imported_twice(
     state, log = State(), list[Committed]()
     for index, (label, numbers, lag) in enumerate(proposals, 1):
         seen = log[: max(0, len(log) - lag)]
-        known = {identity for committed in seen for identity in _brought(committed)}
+        known = {identity for committed in seen for identity in _imported_ids(committed)}
         fresh = [
             candidate
             for candidate in (run(number, label=label) for number in numbers)
@@ -51,7 +51,7 @@ def test_stale_proposals_are_rejected_and_no_run_is_imported_twice(
         log.append(committed)
         if lag == 0 and fresh:
             assert isinstance(committed.result, Accepted)  # an up-to-date proposer succeeds
-    ids = [identity for committed in log for identity in _brought(committed)]
+    ids = [identity for committed in log for identity in _imported_ids(committed)]
     assert len(ids) == len(set(ids))
 
 

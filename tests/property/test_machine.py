@@ -47,8 +47,8 @@ from engine.state.messages.workers import (
     ReportAttempts,
     Said,
 )
+from tests.kit.imported_runs import batch, run
 from tests.kit.jobs import SECOND, new_job, spec
-from tests.kit.runs_of_the_past import batch, run
 
 JOBS = ["job_a", "job_b", "job_c"]
 EXECUTIONS = ["exe_1", "exe_2"]

@@ -71,16 +71,16 @@ def test_any_text_is_an_expression_or_an_error_with_a_position(
     try:
         expression = parse(text)
     except ExpressionError as error:
-        _names_its_place(error, text)
+        _assert_has_position(error, text)
         return
     for cursor in range(len(recording) + 1):
         try:
             json.dumps(_plain(expression.value(View.at(recording, cursor))), allow_nan=False)
         except ExpressionError as error:
-            _names_its_place(error, text)
+            _assert_has_position(error, text)
 
 
-def _names_its_place(error: ExpressionError, text: str) -> None:
+def _assert_has_position(error: ExpressionError, text: str) -> None:
     assert 1 <= error.position <= len(text) + 1
     assert error.reason
 

@@ -103,7 +103,7 @@ def test_count_equals_the_number_of_fire_times(
         assert schedule.count(start, end) == len(fires)
 
 
-def is_meant(terms: str, value: int, low: int, high: int) -> bool:
+def field_matches(terms: str, value: int, low: int, high: int) -> bool:
     """Return whether a cron field matches a value. This is the reference implementation."""
     for term in terms.split(","):
         span, _, step = term.partition("/")
@@ -117,14 +117,16 @@ def is_meant(terms: str, value: int, low: int, high: int) -> bool:
 def is_fire(parts: list[str], moment: datetime) -> bool:
     """Whether a five-field expression matches a wall-clock minute, by Debian's rules."""
     minute, hour, day, month, weekday = parts
-    by_day = is_meant(day, moment.day, 1, 31)
+    by_day = field_matches(day, moment.day, 1, 31)
     number = moment.isoweekday() % 7
-    by_weekday = is_meant(weekday, number, 0, 7) or (number == 0 and is_meant(weekday, 7, 0, 7))
+    by_weekday = field_matches(weekday, number, 0, 7) or (
+        number == 0 and field_matches(weekday, 7, 0, 7)
+    )
     is_either = day[0] != "*" and weekday[0] != "*"
     return (
-        is_meant(minute, moment.minute, 0, 59)
-        and is_meant(hour, moment.hour, 0, 23)
-        and is_meant(month, moment.month, 1, 12)
+        field_matches(minute, moment.minute, 0, 59)
+        and field_matches(hour, moment.hour, 0, 23)
+        and field_matches(month, moment.month, 1, 12)
         and (by_day or by_weekday if is_either else by_day and by_weekday)
     )
 
@@ -227,7 +229,7 @@ def test_each_missed_fire_time_is_run_or_skipped(
 
 
 DST = st.sampled_from(DstPolicy)
-PLACED = st.builds(
+TIMINGS = st.builds(
     Timing,
     text=EXPRESSIONS | PERIODS | st.sampled_from(["@daily", "@at 2031-05-01T00:00:00Z"]),
     timezone=st.sampled_from(ZONES),
@@ -243,7 +245,7 @@ def near_a_change(zone: str, position: tuple[int, int]) -> int:
     return changes[position[0] % len(changes)] * SECOND_US + position[1]
 
 
-def meant_or_reject(timing: Timing, key: str = "job_1") -> Schedule:
+def timing_or_reject(timing: Timing, key: str = "job_1") -> Schedule:
     try:
         return schedule_of(timing, key)
     except InvalidDocument as error:
@@ -251,10 +253,10 @@ def meant_or_reject(timing: Timing, key: str = "job_1") -> Schedule:
         raise
 
 
-@given(PLACED, NEAR)
+@given(TIMINGS, NEAR)
 @settings(max_examples=600)
 def test_previous_is_the_inverse_of_next(timing: Timing, place: tuple[int, int]) -> None:
-    schedule = meant_or_reject(timing)
+    schedule = timing_or_reject(timing)
     now = near_a_change(timing.timezone, place)
     fire = schedule.next_after(now)
     before = schedule.last_before(now + 1)
@@ -268,12 +270,12 @@ def test_previous_is_the_inverse_of_next(timing: Timing, place: tuple[int, int])
         assert schedule.next_after(before) == fire
 
 
-@given(PLACED, NEAR, st.integers(0, 3 * DAY_US))
+@given(TIMINGS, NEAR, st.integers(0, 3 * DAY_US))
 @settings(max_examples=200)
 def test_count_equals_the_number_of_fire_times_under_every_dst_policy(
     timing: Timing, place: tuple[int, int], length: int
 ) -> None:
-    schedule = meant_or_reject(timing)
+    schedule = timing_or_reject(timing)
     start = near_a_change(timing.timezone, place)
     fires = schedule.between(start, start + length, 20_000)
     end = fires[-1] if len(fires) == 20_000 else start + length
@@ -288,7 +290,7 @@ def test_fire_times_match_a_minute_by_minute_scan_in_any_zone(
     text: str, zone: str, place: tuple[int, int], policy: str
 ) -> None:
     assume(all(change % 60 == 0 for change in find_zone(zone).table.starts[1:-1]))
-    schedule = meant_or_reject(Timing(text=text, timezone=zone, dst=DstPolicy(policy)))
+    schedule = timing_or_reject(Timing(text=text, timezone=zone, dst=DstPolicy(policy)))
     start = near_a_change(zone, place) // SECOND_US
     end = start + 86_400
     walked = sorted(at for at in walk(text, zone, start, policy) if start < at <= end)

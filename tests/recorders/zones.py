@@ -15,7 +15,7 @@ import tzdata
 FOLDER = Path(tzdata.__file__).parent / "zoneinfo"
 VERSION = tzdata.IANA_VERSION
 DAY = 86_400
-NO_PLACE = frozenset({"localtime", "posixrules", "Factory"})
+PSEUDO_ZONES = frozenset({"localtime", "posixrules", "Factory"})
 
 zoneinfo.reset_tzpath([FOLDER])
 
@@ -33,7 +33,7 @@ class Change(NamedTuple):
 
 
 def names() -> list[str]:
-    return sorted(zoneinfo.available_timezones() - NO_PLACE)
+    return sorted(zoneinfo.available_timezones() - PSEUDO_ZONES)
 
 
 def instant(year: int, month: int = 1, day: int = 1) -> int:
@@ -91,7 +91,7 @@ def unusual(change: Change) -> bool:
 
 # Covers every kind of change from 2025 to 2027: an hour, half an hour and two hours; at midnight,
 # one, two, three and in the afternoon UTC; both hemispheres; and zones that change for Ramadan.
-PLACES = (
+SAMPLE_ZONES = (
     *("Africa/Cairo", "Africa/Casablanca", "Africa/El_Aaiun", "America/Adak"),
     *("America/Anchorage", "America/Chicago", "America/Denver"),
     *("America/Halifax", "America/Havana", "America/Los_Angeles", "America/Miquelon"),
@@ -108,4 +108,4 @@ AROUND = 26 * 3600
 
 def recent() -> list[tuple[str, Change]]:
     """Return the offset changes of the sample zones from 2025 to 2027."""
-    return [(zone, change) for zone in PLACES for change in changes(zone, 2025, 2027)]
+    return [(zone, change) for zone in SAMPLE_ZONES for change in changes(zone, 2025, 2027)]

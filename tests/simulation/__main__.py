@@ -10,7 +10,7 @@ import os
 import sys
 import time
 
-from tests.simulation.many import WORLDS, broken_in_parallel, repeat
+from tests.simulation.runner import WORLDS, broken_in_parallel, repeat
 
 
 def main(arguments: list[str]) -> int:

@@ -21,12 +21,12 @@ if TYPE_CHECKING:
 
 UNKNOWN_S = 2.0
 """Longest time that a proposer waits for a result. In production it is 5 s."""
-DEAF_S = 3.0
+STALE_LEADER_S = 3.0
 """Longest time for which a deposed leader may believe that it still leads."""
 
 
 @dataclass
-class Harm:
+class FaultRates:
     """Fault probabilities and delays in seconds. All are zero once faults have stopped."""
 
     lost: float = 0.0
@@ -42,7 +42,7 @@ class Group:
 
     loop: VirtualLoop
     random: random.Random
-    harm: Harm = field(default_factory=Harm)
+    harm: FaultRates = field(default_factory=FaultRates)
     log: list[bytes] = field(default_factory=list)
     nodes: list[SimNode] = field(default_factory=list)
     leader: SimNode | None = None
@@ -64,7 +64,7 @@ class Group:
         """Make `node` the leader. The previous leader finds out after a delay."""
         former, self.leader = self.leader, node
         if former is not None and former is not node:
-            deaf = self.random.uniform(0.0, DEAF_S) if self.harm.lost else 0.0
+            deaf = self.random.uniform(0.0, STALE_LEADER_S) if self.harm.lost else 0.0
             former.hear("follower", deaf)
         if node.believes:  # it lost the role in between, and must learn that first
             node.leadership.on_role("follower")

@@ -60,7 +60,7 @@ class Store(LogStore):
         return self.apply(command, actor, request_id)
 
 
-class Line:
+class RegionLink:
     """Simulated client for calls from one region to another's API."""
 
     def __init__(self, caller, callee):
@@ -138,7 +138,7 @@ class Region:
         self.store.subscribe(self._record)
 
     async def calls(self, region):
-        return Line(self, self.federation.regions[region.name])
+        return RegionLink(self, self.federation.regions[region.name])
 
     def _record(self, committed):
         federation = self.federation

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from typing import Any
 
 
-class _Leap:
+class _VirtualSelector:
     """Replacement for a selector that advances virtual time instead of waiting."""
 
     def __init__(self, loop: VirtualLoop):
@@ -32,7 +32,7 @@ class VirtualLoop(asyncio.base_events.BaseEventLoop):
     def __init__(self) -> None:
         super().__init__()
         self.passed = 0.0
-        self._selector = _Leap(self)
+        self._selector = _VirtualSelector(self)
         self._clock_resolution = 1e-6
 
     def time(self) -> float:

@@ -101,12 +101,12 @@ def broken_by(seed: int) -> str | None:
             return f"{rule}: {first.name} and {other.name} differ"
     lost = [overruled for region in regions for overruled in region.lost]
     for name, before, after in edits:
-        if lost_value := _in_silence(name, before, after, edits, first.documents[name], lost):
+        if lost_value := _silently_lost(name, before, after, edits, first.documents[name], lost):
             return f"{rule}: of {name}, {lost_value} is lost in silence"
     return None
 
 
-def _in_silence(
+def _silently_lost(
     name: str,
     before: Edition | None,
     after: Edition,

@@ -42,9 +42,9 @@ from engine.state.messages.executions import LoseAttempts, RecoverExecutions, St
 from engine.state.rules import attempts, calendars, endings, executions, jobs
 from engine.state.rules import workers as worker_rules
 from engine.state.rules.registry import DECIDES
-from tests.simulation.many import WORLDS
 from tests.simulation.raft_sim.world import Disk
-from tests.simulation.targets import Hands
+from tests.simulation.runner import WORLDS
+from tests.simulation.targets import SimDispatcher
 
 SEEDS_MAX = 400
 Patch = Callable[[contextlib.ExitStack], None]
@@ -69,7 +69,7 @@ class Mutant:
 
 
 @dataclass(frozen=True, slots=True)
-class Found:
+class Detection:
     """The seed that detected a mutant, and the violation."""
 
     seed: int
@@ -80,14 +80,14 @@ class Found:
         return f"python -m tests.simulation.mutations {mutant.name} --seed {self.seed}"
 
 
-def notice(mutant: Mutant, seeds: range = range(SEEDS_MAX)) -> Found | None:
+def detect_mutant(mutant: Mutant, seeds: range = range(SEEDS_MAX)) -> Detection | None:
     """Return the first seed that detects the mutant with an expected violation, or None."""
     with contextlib.ExitStack() as stack:
         mutant.patch(stack)
         for seed in seeds:
             violation = WORLDS[mutant.world](seed)
             if violation and (not mutant.signs or any(sign in violation for sign in mutant.signs)):
-                return Found(seed, violation)
+                return Detection(seed, violation)
     return None
 
 
@@ -138,10 +138,10 @@ def _early_watermark(stack: contextlib.ExitStack) -> None:
 
 
 def _no_lease(stack: contextlib.ExitStack) -> None:
-    def make(self: Any, *args: Any, made: Any = Hands.__init__, **named: Any) -> None:
+    def make(self: Any, *args: Any, made: Any = SimDispatcher.__init__, **named: Any) -> None:
         made(self, *args, **named | {"may_send": lambda: True})
 
-    _swap(stack, Hands, "__init__", make)
+    _swap(stack, SimDispatcher, "__init__", make)
 
 
 def _no_recovery(stack: contextlib.ExitStack) -> None:
@@ -200,7 +200,7 @@ def _kept_by_the_dead(stack: contextlib.ExitStack) -> None:
 
 
 def _queued_cancelled(stack: contextlib.ExitStack) -> None:
-    _swap(stack, Hands, "cancel", lambda _self, _execution_id: None)
+    _swap(stack, SimDispatcher, "cancel", lambda _self, _execution_id: None)
 
 
 # ---- the Raft layer -----------------------------------------------------------------------------
@@ -464,7 +464,7 @@ def main(arguments: list[str]) -> int:
     for mutant in MUTANTS:
         if options.names and mutant.name not in options.names:
             continue
-        detection = notice(mutant, seeds)
+        detection = detect_mutant(mutant, seeds)
         lives += detection is None
         command, says = (
             (detection.repeat(mutant), detection.fault[:90]) if detection else ("nobody", "")

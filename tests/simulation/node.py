@@ -34,9 +34,9 @@ from engine.scheduler.loop import Scheduler
 from engine.scheduler.time_correction import LogTimeCorrector
 from engine.state.messages import Committed
 from engine.state.messages.cluster import RegisterNode
+from tests.simulation.clock_history import SimPast
 from tests.simulation.edge import Group, Port
-from tests.simulation.past import SimPast
-from tests.simulation.targets import Hands
+from tests.simulation.targets import SimDispatcher
 
 if TYPE_CHECKING:
     from tests.simulation.world import World
@@ -228,7 +228,7 @@ class SimNode:
         self.stir()
 
     def _make_worker(self) -> Any:
-        return Hands(
+        return SimDispatcher(
             self._sim,
             self._world.targets,
             self.store.log_time,

@@ -42,7 +42,7 @@ from engine.state.messages.resources import ResourceSaved
 from engine.state.messages.time import JobsAimed, TimeSetBack
 from engine.state.messages.workers import AttemptLeased
 from engine.timing.schedule import Schedule, excluding_spans
-from tests.simulation.past import is_open_again
+from tests.simulation.clock_history import is_open_again
 
 if TYPE_CHECKING:
     from tests.simulation.node import SimNode
@@ -59,7 +59,7 @@ class Broken(AssertionError):
     """An invariant was violated. The message says which."""
 
 
-def hold(promise: object, text: object) -> None:
+def ensure(promise: object, text: object) -> None:
     """Raise `Broken` unless the condition is true."""
     if not promise:
         raise Broken(str(text))
@@ -126,11 +126,11 @@ class Referee:
         """Apply an entry the first time a node publishes it, and compare it after that."""
         position = committed.index - 1
         if position < len(self.facts):
-            hold(
+            ensure(
                 self.facts[position] == committed, f"{node.id} has other facts at {committed.index}"
             )
             return
-        hold(position == len(self.facts), f"entry {committed.index} was never heard by anyone")
+        ensure(position == len(self.facts), f"entry {committed.index} was never heard by anyone")
         self.facts.append(committed)
         self._note(committed)
         for event in committed.events:
@@ -143,7 +143,7 @@ class Referee:
         """Check that all nodes have identical state at the same index."""
         digest = crc32(node.replica.state_bytes())
         if index <= len(self.digests):
-            hold(self.digests[index - 1] == digest, f"{node.id} differs at {index}")
+            ensure(self.digests[index - 1] == digest, f"{node.id} differs at {index}")
         else:
             self.digests.append(digest)
 
@@ -155,20 +155,20 @@ class Referee:
         """Check that an attempt is sent once, by the leader, and while it is still running."""
         execution = request.execution
         key = execution.id, execution.attempt
-        hold(key not in self._sent, f"{key} is sent twice")
+        ensure(key not in self._sent, f"{key} is sent twice")
         self._sent.add(key)
-        hold(node.group.leader is node, f"{node.id} sends {key}, and does not lead")
+        ensure(node.group.leader is node, f"{node.id} sends {key}, and does not lead")
         current = node.replica.view.execution(execution.id)
         alive = current is not None and (current.status, current.attempt) == (
             Status.RUNNING,
             key[1],
         )
-        hold(alive, f"{node.id} sends {key}, and knows that it is over: {current}")
+        ensure(alive, f"{node.id} sends {key}, and knows that it is over: {current}")
 
     def runs_at(self, worker: str, execution_id: str, attempt: int) -> None:
         """Check that an attempt runs only once, on one worker."""
         key = execution_id, attempt
-        hold(key not in self._sent, f"{key} is run twice, now by {worker}")
+        ensure(key not in self._sent, f"{key} is run twice, now by {worker}")
         self._sent.add(key)
 
     def _note(self, committed: Committed) -> None:
@@ -195,9 +195,9 @@ class Referee:
         ends = [e for e in committed.events if type(e) in (ExecutionEnded, FiresSkipped)]
         ids = [row[3] for row in rows["executions"]]
         ended_ids = [e.execution.id if isinstance(e, ExecutionEnded) else e.id for e in ends]
-        hold(ids == ended_ids, f"the rows of {committed.index} are {ids}, its ends {ended_ids}")
+        ensure(ids == ended_ids, f"the rows of {committed.index} are {ids}, its ends {ended_ids}")
         attempts = sum(isinstance(e, AttemptEnded) for e in committed.events)
-        hold(len(rows["attempts"]) == attempts, f"attempts without rows at {committed.index}")
+        ensure(len(rows["attempts"]) == attempts, f"attempts without rows at {committed.index}")
 
     # ---- jobs and their fire times --------------------------------------------------------------
 
@@ -215,13 +215,13 @@ class Referee:
     def _must_be_decided(self, job: Job, at: Instant) -> None:
         """Check that an edit leaves no due fire time undecided."""
         due = self.due.get(job.id)
-        hold(due is None or due > at, f"{job.name}: an edit leaves {due} without a decision")
+        ensure(due is None or due > at, f"{job.name}: an edit leaves {due} without a decision")
 
     def _aims(self, job: Job, next_us: Instant | None, at: Instant) -> None:
         """Check that an edited or re-enabled job next fires at its first time after the edit."""
         self.jobs[job.id] = job
         expected = self._fires(job).next_after(at) if job.enabled else None
-        hold(
+        ensure(
             next_us == expected, f"{job.name} is to fire at {next_us}, its schedule says {expected}"
         )
         self._point(job.id, next_us)
@@ -234,24 +234,24 @@ class Referee:
 
     def created(self, event: JobCreated, committed: Committed) -> None:
         job, next_us = event.job, event.next_us
-        hold(job.id not in self.jobs, f"{job.id} is created twice")
+        ensure(job.id not in self.jobs, f"{job.id} is created twice")
         self.effects["created", job.id] += 1
         self.jobs[job.id] = job
         following = self._fires(job).next_after(committed.at) if job.enabled else None
         if next_us is None or following is None:
-            hold(next_us == following, f"{job.name} begins at {next_us}, not {following}")
+            ensure(next_us == following, f"{job.name} begins at {next_us}, not {following}")
         else:  # may be due already, as it is computed at request time
-            hold(next_us <= following, f"{job.name} begins at {next_us}, after {following}")
+            ensure(next_us <= following, f"{job.name} begins at {next_us}, after {following}")
         self._point(job.id, next_us)
 
     def updated(self, event: JobUpdated, committed: Committed) -> None:
         job, old = event.job, self.jobs[event.job.id]
         self.effects["edited", event.comment] += 1
-        hold(job.version == old.version + 1, f"{job.name} leaps to version {job.version}")
+        ensure(job.version == old.version + 1, f"{job.name} leaps to version {job.version}")
         same = job.spec.has_same_fire_times(old.spec)
-        hold(job.generation == old.generation + (not same), f"{job.name} has a wrong generation")
+        ensure(job.generation == old.generation + (not same), f"{job.name} has a wrong generation")
         if same and job.enabled and old.enabled:
-            hold(event.next_us == self.due.get(job.id), f"{job.name} lost its place")
+            ensure(event.next_us == self.due.get(job.id), f"{job.name} lost its place")
             self.jobs[job.id] = job
         else:
             self._must_be_decided(old, committed.at)
@@ -263,11 +263,11 @@ class Referee:
         if not job.enabled:
             job_runs = [run for run in self.runs.values() if run.execution.job_id == job.id]
             waiting = [run for run in job_runs if not run.running and _of_schedule(run.execution)]
-            hold(not waiting, f"{job.name} is disabled, and {waiting} waits")
+            ensure(not waiting, f"{job.name} is disabled, and {waiting} waits")
 
     def switched(self, event: JobSwitched, committed: Committed) -> None:
         old = self.jobs[event.job.id]
-        hold(event.job.enabled != old.enabled, f"{old.name} is switched to what it is")
+        ensure(event.job.enabled != old.enabled, f"{old.name} is switched to what it is")
         self._must_be_decided(old, committed.at)
         self._aims(event.job, event.next_us, committed.at)
         self._rests(event.job)
@@ -277,12 +277,12 @@ class Referee:
         self._must_be_decided(job, committed.at)
         self.due.pop(job.id, None)
         still_open = [run for run in self.runs.values() if run.execution.job_id == job.id]
-        hold(not still_open, f"{job.name} is deleted, and {still_open} is open")
+        ensure(not still_open, f"{job.name} is deleted, and {still_open} is open")
 
     def moved(self, event: CalendarSaved, committed: Committed) -> None:
         observers = [j.id for j in self.jobs.values() if j.spec.calendar == event.calendar.name]
         stated = [job.id for job, _ in event.moved]
-        hold(sorted(observers) == sorted(stated), f"{stated} move, {observers} observe")
+        ensure(sorted(observers) == sorted(stated), f"{stated} move, {observers} observe")
         self.calendars[event.calendar.name] = event.calendar
         for job, next_us in event.moved:
             self._must_be_decided(self.jobs[job.id], committed.at)
@@ -310,13 +310,13 @@ class Referee:
                 if holder.semaphores is not None and name in ("", *holder.semaphores)
             ]
             most = self.permits.get(name, 1 << 30)
-            hold(len(having) <= most, f"{having} run at once, and {name or 'all'} has {most}")
+            ensure(len(having) <= most, f"{having} run at once, and {name or 'all'} has {most}")
 
     # ---- clock corrections ----------------------------------------------------------------------
 
     def set_back(self, event: TimeSetBack, committed: Committed) -> None:
         self._leads(committed)
-        hold(event.to_us < event.from_us, f"the time is set back from {event.from_us}, forward")
+        ensure(event.to_us < event.from_us, f"the time is set back from {event.from_us}, forward")
         self.right_us = event.to_us
         for identity, skip in list(self.skips.items()):
             if is_open_again(skip, event.to_us):
@@ -348,7 +348,7 @@ class Referee:
             following = self._fires(job).next_after(self.right_us)
             due = [*opened, *([following] if following else [])]
             expected = min(due, default=None) if job.enabled else None
-            hold(aim.next_us == expected, f"{job.name} is aimed at {aim.next_us}, not {expected}")
+            ensure(aim.next_us == expected, f"{job.name} is aimed at {aim.next_us}, not {expected}")
             self._point(job.id, aim.next_us)
 
     # ---- decisions ------------------------------------------------------------------------------
@@ -361,10 +361,10 @@ class Referee:
     ) -> None:
         """Check and record the one decision on the fire times from `first` to `last`."""
         due, schedule = self.due.get(job.id), self._fires(job)
-        hold(first == due, f"{job.name}: {first} is decided, and {due} is next")
-        hold(last <= committed.at, f"{job.name}: {last} is decided at {committed.at}, too early")
+        ensure(first == due, f"{job.name}: {first} is decided, and {due} is next")
+        ensure(last <= committed.at, f"{job.name}: {last} is decided at {committed.at}, too early")
         following = schedule.next_after(last)
-        hold(next_us == following, f"{job.name}: {next_us} follows {last}, not {following}")
+        ensure(next_us == following, f"{job.name}: {next_us} follows {last}, not {following}")
         self.decided += schedule.count(first - 1, last)
         self._point(job.id, next_us)
 
@@ -372,13 +372,15 @@ class Referee:
         job = self.jobs[event.job.id]
         self._decides(job, event.first_us, event.last_us, event.next_us, committed)
         fires = self._fires(job).count(event.first_us - 1, event.last_us)
-        hold(event.fires == fires, f"{job.name}: a skip of {event.fires} fires, there are {fires}")
-        hold(event.reason, f"{job.name}: {event.first_us} is skipped without a reason")
+        ensure(
+            event.fires == fires, f"{job.name}: a skip of {event.fires} fires, there are {fires}"
+        )
+        ensure(event.reason, f"{job.name}: {event.first_us} is skipped without a reason")
         overlaps = event.reason.startswith("concurrency") and self._was_missed(event.first_us)
         if overlaps and job.spec.missed_run_policy is MissedRunPolicy.EXECUTE_ALL:
             # The previous run would still be open even if it had started on time.
             is_long = event.last_us < self.free.get(job.id, 0)
-            hold(is_long, f"{job.name}: {event.first_us} is not made up for")
+            ensure(is_long, f"{job.name}: {event.first_us} is not made up for")
         self._ends(event.id)
         self.skips[event.id] = event
 
@@ -392,14 +394,16 @@ class Referee:
         if self._was_missed(at) and job.spec.concurrency is not Concurrency.ALLOW:
             self.seen["made up for"] += 1
         pause = pause_of(self.pauses.values(), job, at)
-        hold(pause is None, f"{job.name} runs at {at}, in {pause}")
+        ensure(pause is None, f"{job.name} runs at {at}, in {pause}")
         expected = execution_id(job.id, job.generation, at)
-        hold(execution.id == expected, f"{job.name} at {at} runs as {execution.id}, not {expected}")
+        ensure(
+            execution.id == expected, f"{job.name} at {at} runs as {execution.id}, not {expected}"
+        )
         self._decides(job, at, at, next_us, committed)
         self.ran.setdefault(job.id, set()).add(at)
 
     def _leads(self, committed: Committed) -> None:
-        hold(
+        ensure(
             committed.actor == self.leader,
             f"entry {committed.index} is of {committed.actor}, and {self.leader} leads",
         )
@@ -409,20 +413,20 @@ class Referee:
     def _opens(self, execution: Execution, running: bool) -> None:
         job = self.jobs[execution.job_id]
         fresh = execution.id not in self.runs and execution.id not in self.over
-        hold(fresh, f"{execution.id} of {job.name} runs twice")
+        ensure(fresh, f"{execution.id} of {job.name} runs twice")
         may_queue = job.spec.concurrency is Concurrency.QUEUE and not running
         if job.spec.concurrency is not Concurrency.ALLOW and not may_queue:
             others = [key for key, run in self.runs.items() if run.execution.job_id == job.id]
             if job.spec.concurrency is Concurrency.REPLACE and not running:
                 others = [key for key in others if not self.runs[key].is_stopping]
-            hold(not others, f"{job.name}: {execution.id} overlaps {others}")
+            ensure(not others, f"{job.name}: {execution.id} overlaps {others}")
         self.runs[execution.id] = Run(execution, running)
 
     def leased(self, event: AttemptLeased, _: Committed) -> None:
         self.runs[event.execution.id].is_stopping = bool(event.execution.stop_reason)
 
     def _ends(self, identity: str) -> None:
-        hold(identity not in self.over, f"{identity} ends twice")
+        ensure(identity not in self.over, f"{identity} ends twice")
         self.over.add(identity)
 
     def added(self, event: ExecutionAdded, committed: Committed) -> None:
@@ -445,14 +449,14 @@ class Referee:
             self._opens(execution, running=True)
             self._claims(execution, event.next_us, committed)
         run = self.runs[execution.id]
-        hold(event.claimed or not run.running, f"{execution.id} begins while it runs")
+        ensure(event.claimed or not run.running, f"{execution.id} begins while it runs")
         before = run.execution.attempt
-        hold(execution.attempt == before, f"{execution.id}: {execution.attempt} after {before}")
+        ensure(execution.attempt == before, f"{execution.id}: {execution.attempt} after {before}")
         mark = execution.epoch, execution.node
         expected = (EXTERNAL_EPOCH, committed.actor) if worker else (self.epoch, self.leader)
-        hold(mark == expected, f"{execution.id} begins under {mark}")
+        ensure(mark == expected, f"{execution.id} begins under {mark}")
         version = self.jobs[execution.job_id].version
-        hold(execution.job_version == version, f"{execution.id} is not sent by version {version}")
+        ensure(execution.job_version == version, f"{execution.id} is not sent by version {version}")
         self._has_waited(execution)
         # Retries and offers to workers may predate an edit of the policy.
         is_first_start = run.semaphores is None and not worker
@@ -462,7 +466,7 @@ class Referee:
                 for key, other in self.runs.items()
                 if other.execution.job_id == execution.job_id
             ]
-            hold(job_runs[0] == execution.id, f"{execution.id} passes {job_runs[0]} in the queue")
+            ensure(job_runs[0] == execution.id, f"{execution.id} passes {job_runs[0]} in the queue")
         run.execution, run.running = execution, True
         if run.semaphores is None:
             self._takes_places(run)
@@ -477,12 +481,14 @@ class Referee:
                 due = self.due.get(job.id)
                 is_named = dependencies and f"{job.namespace}/{job.name}" in dependencies.depends_on
                 is_early = is_named and due is not None and due <= execution.scheduled_us
-                hold(not is_early, f"{execution.id} begins before {job.name} is at {due}")
+                ensure(not is_early, f"{execution.id} begins before {job.name} is at {due}")
 
     def attempt_ended(self, event: AttemptEnded, _: Committed) -> None:
         run, result = self.runs[event.execution.id], event.result
-        hold(run.running, f"an attempt of {event.execution.id} ends that never began")
-        hold(result.attempt == run.execution.attempt, f"{event.execution.id}: another attempt ends")
+        ensure(run.running, f"an attempt of {event.execution.id} ends that never began")
+        ensure(
+            result.attempt == run.execution.attempt, f"{event.execution.id}: another attempt ends"
+        )
         self._is_told_as_sent(event.execution, event.job)
         run.running = False
         run.doubtful = result.is_doubtful
@@ -491,12 +497,14 @@ class Referee:
         execution, run = event.execution, self.runs[event.execution.id]
         spec = self.jobs[execution.job_id].spec
         before = run.execution
-        hold(not run.running, f"{execution.id} waits while it runs")
+        ensure(not run.running, f"{execution.id} waits while it runs")
         rests = not self.jobs[execution.job_id].enabled and _of_schedule(execution)
-        hold(not rests, f"{execution.id} is tried again, and its job is disabled")
-        hold(execution.attempt == before.attempt + 1, f"{execution.id} leaps over an attempt")
+        ensure(not rests, f"{execution.id} is tried again, and its job is disabled")
+        ensure(execution.attempt == before.attempt + 1, f"{execution.id} leaps over an attempt")
         if execution.failures > before.failures:
-            hold(execution.failures < spec.retry_policy.max_attempts, f"{execution.id}: too often")
+            ensure(
+                execution.failures < spec.retry_policy.max_attempts, f"{execution.id}: too often"
+            )
         self._doubt(run, execution, spec.guarantee)
         run.execution = execution
 
@@ -505,27 +513,27 @@ class Referee:
         """Check that retrying an attempt in doubt respects the delivery guarantee."""
         if not run.doubtful:
             return
-        hold(guarantee is not Guarantee.AT_MOST_ONCE, f"{execution.id} is sent again")
+        ensure(guarantee is not Guarantee.AT_MOST_ONCE, f"{execution.id} is sent again")
         asks = execution.asks_first or guarantee is not Guarantee.EFFECT_ONCE
-        hold(asks, f"{execution.id} is sent again unasked")
+        ensure(asks, f"{execution.id} is sent again unasked")
 
     def ended(self, event: ExecutionEnded, committed: Committed) -> None:
         execution = event.execution
         run = self.runs.pop(execution.id, None)
-        hold(run is not None, f"{execution.id} ends and is not open")
-        hold(run and not run.running, f"{execution.id} ends, and its attempt does not")
+        ensure(run is not None, f"{execution.id} ends and is not open")
+        ensure(run and not run.running, f"{execution.id} ends, and its attempt does not")
         self._is_told_as_sent(execution, event.job)
         if _of_schedule(execution):
             took_us = committed.at - execution.started_us if execution.started_us else 0
             self.free[execution.job_id] = execution.scheduled_us + took_us + SKEW_US
         self._ends(execution.id)
         is_explained = event.reason or event.status is Status.SUCCESS
-        hold(is_explained, f"{execution.id} ends as {event.status} without a reason")
+        ensure(is_explained, f"{execution.id} ends as {event.status} without a reason")
 
     @staticmethod
     def _is_told_as_sent(execution: Execution, job: Job) -> None:
         version = execution.job_version
-        hold(job.version == version, f"{execution.id} of {version} is told as of {job.version}")
+        ensure(job.version == version, f"{execution.id} of {version} is told as of {job.version}")
 
     # ---- final checks ---------------------------------------------------------------------------
 
@@ -566,25 +574,27 @@ class Referee:
         """Check the invariants that apply to the whole simulation."""
         all_indexes = list(range(1, len(self.facts) + 1))
         for node in nodes:
-            hold(node.rows.durable == all_indexes, f"the history of {node.id} has holes or doubles")
+            ensure(
+                node.rows.durable == all_indexes, f"the history of {node.id} has holes or doubles"
+            )
         for (kind, subject), count in self.effects.items():
-            hold(count == 1 or not subject, f"{subject} was {kind} {count} times")
+            ensure(count == 1 or not subject, f"{subject} was {kind} {count} times")
         for kind, subject in self.told:
-            hold(
+            ensure(
                 self.effects[kind, subject], f"{subject} was {kind}, it was said, and is not there"
             )
         for backfill in nodes[0].replica.view.backfills():
             requested, done = self.backfills[backfill.id], self.filled.get(backfill.id, [])
             whole_or_part = done == requested[: len(done)]
-            hold(whole_or_part, f"{backfill.id} ran {done} of {requested}")
+            ensure(whole_or_part, f"{backfill.id} ran {done} of {requested}")
             if backfill.state is BackfillState.DONE:
-                hold(
+                ensure(
                     len(done) == len(requested),
                     f"{backfill.id} is done and ran {done} of {requested}",
                 )
         view = nodes[0].replica.view
-        hold({run.id for run in view.open_executions()} == set(self.runs), "other runs are open")
-        hold({job.id: job for job in view.jobs()} == self.jobs, "the state has other jobs")
+        ensure({run.id for run in view.open_executions()} == set(self.runs), "other runs are open")
+        ensure({job.id: job for job in view.jobs()} == self.jobs, "the state has other jobs")
 
 
 def _of_schedule(execution: Execution) -> bool:

@@ -19,9 +19,9 @@ from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from tests.simulation.loop import VirtualLoop
 
 MOODS = ("good", "good", "slow", "flaky", "silent", "liar", "breaks")
-FUMBLED = 0.03
+LOST_ATTEMPT_SHARE = 0.03
 """Share of attempts that the dispatcher itself loses."""
-PLACES_S = 0.02
+LEASE_POLL_S = 0.02
 """Interval at which a waiting attempt checks the lease again."""
 
 
@@ -55,7 +55,7 @@ class Targets:
         return quick, rng.choice([None, quick]), AttemptOutcome.FAILED, 0  # connection dropped
 
 
-class Hands:
+class SimDispatcher:
     """A node's dispatcher without sockets. It respects the lease and returns results.
 
     Args:
@@ -103,7 +103,7 @@ class Hands:
     def submit(self, requests: Sequence[Request]) -> None:
         for request in requests:
             key = request.execution.id, request.execution.attempt
-            if not self._targets.calm and self._targets.random.random() < FUMBLED:
+            if not self._targets.calm and self._targets.random.random() < LOST_ATTEMPT_SHARE:
                 continue
             self._waiting[key] = request
             delay_s = 0.0 if self._targets.calm else self._targets.random.choice([0.0, 0.0, 0.4])
@@ -124,7 +124,7 @@ class Hands:
         if self._dead or key not in self._waiting:
             return
         if not self._may_send():
-            self._loop.call_later(PLACES_S, self._begin, key)
+            self._loop.call_later(LEASE_POLL_S, self._begin, key)
             return
         request = self._waiting[key]
         if needs_status_check(request) and key not in self._unseen:

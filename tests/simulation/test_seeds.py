@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 from tests.kit.cluster import ROOT
-from tests.simulation.many import broken_by, repeat
 from tests.simulation.mixes.world import MixWorld
+from tests.simulation.runner import broken_by, repeat
 from tests.simulation.world import World
 
 COUNT = int(os.environ.get("CHRONOS_SEEDS", "300"))

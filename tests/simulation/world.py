@@ -28,13 +28,13 @@ from engine.dispatch import watchdog
 from engine.scheduler import leases
 from engine.state import origin, workers
 from engine.state.view import View
-from tests.simulation.crew import LABELS, Crew
-from tests.simulation.edge import Group, Harm
+from tests.simulation.edge import FaultRates, Group
 from tests.simulation.loop import VirtualLoop
 from tests.simulation.node import START, SimNode
-from tests.simulation.people import Person, document
 from tests.simulation.referee import Broken, Referee
+from tests.simulation.sim_workers import LABELS, SimWorker
 from tests.simulation.targets import Targets
+from tests.simulation.users import Person, document
 
 HOSTILE_S = 9.0
 CALM_S = 240.0
@@ -43,14 +43,14 @@ PEOPLE = 2
 LOOK_S = 1.0
 SILENCE_US = 3_000_000
 """Worker timeout. It is short because workers are killed every few seconds."""
-NIGHTS = 0.15
+OUTAGE_SHARE = 0.15
 """Share of seeds in which the whole cluster is down for a while."""
 SKEW_US = 250_000
-CREWS = 0.2
+WORKER_SHARE = 0.2
 """Share of seeds that have workers."""
-CHAINS = 0.25
+DEPENDENCY_SHARE = 0.25
 """Share of seeds in which jobs have dependencies."""
-WRONG = 0.2
+WRONG_CLOCK_SHARE = 0.2
 """Share of seeds in which all clocks are wrong for a while."""
 WRONG_S = (20, 60, 3_600, 315_360_000, -60, -3_600)
 
@@ -67,14 +67,14 @@ class World:
         self.loop = VirtualLoop()
         self.count = rng.choice(self.SIZES)
         self.hostile = True
-        self.has_crew = rng.random() < CREWS
-        self.has_chains = random.Random(f"chains {seed}").random() < CHAINS
+        self.has_crew = rng.random() < WORKER_SHARE
+        self.has_chains = random.Random(f"chains {seed}").random() < DEPENDENCY_SHARE
         self.wrong_us = 0
         """The error shared by the clocks of all nodes."""
         self.flush_s = rng.choice((0.05, 0.2, 3.0))
         self.referee = self._make_referee()
         self.targets = Targets(rng)
-        self.group = Group(self.loop, rng, harm=_harm(rng))
+        self.group = Group(self.loop, rng, harm=_random_fault_rates(rng))
         self.crashing, self.cutting = rng.random() < 0.8, rng.random() < 0.8
         self.group.nodes = [self._make_node(number) for number in range(self.count)]
         self._fault: BaseException | None = None
@@ -106,7 +106,7 @@ class World:
             Broken: an invariant was violated.
         """
         self.loop.set_exception_handler(self._raised)
-        with _alone(self.random):
+        with _deterministic(self.random):
             try:
                 self.loop.run_until_complete(self._story())
             finally:
@@ -131,9 +131,9 @@ class World:
         lives = [self.loop.create_task(person.live()) for person in people]
         lives.append(self.loop.create_task(self._vote()))
         if self.has_crew:
-            lives += [self.loop.create_task(Crew(self, name).live()) for name in LABELS]
+            lives += [self.loop.create_task(SimWorker(self, name).live()) for name in LABELS]
         await self._storm(HOSTILE_S / 2)
-        if self.random.random() < NIGHTS:
+        if self.random.random() < OUTAGE_SHARE:
             await self._night()
         await self._storm(HOSTILE_S / 2)
         self.hostile = False
@@ -167,7 +167,7 @@ class World:
     # ---- faults ---------------------------------------------------------------------------------
 
     def _heal(self) -> None:
-        self.group.harm = Harm()
+        self.group.harm = FaultRates()
         self.targets.calm, self.flush_s = True, 0.05
         for node in self.group.nodes:
             node.linked = True
@@ -199,7 +199,7 @@ class World:
 
     async def _storm(self, seconds: float) -> None:
         hurting = self.loop.create_task(self._hurt())
-        if self.random.random() < WRONG:
+        if self.random.random() < WRONG_CLOCK_SHARE:
             wrong_s = self.random.uniform(0.2, seconds / 2)
             await self._watch(asyncio.sleep(self.random.uniform(0.0, seconds / 2)))
             self.wrong_us = self.random.choice(WRONG_S) * 1_000_000
@@ -267,10 +267,10 @@ class World:
         self._some().clock.skew_us = self.random.randrange(-SKEW_US, SKEW_US)
 
 
-def _harm(rng: random.Random) -> Harm:
+def _random_fault_rates(rng: random.Random) -> FaultRates:
     """Return random fault rates for the log."""
     much = rng.choice([0.0, 0.5, 1.0, 2.0])
-    return Harm(
+    return FaultRates(
         lost=0.05 * much,
         late=0.05 * much,
         twice=0.04 * much,
@@ -280,7 +280,7 @@ def _harm(rng: random.Random) -> Harm:
 
 
 @contextlib.contextmanager
-def _alone(rng: random.Random) -> Iterator[None]:
+def _deterministic(rng: random.Random) -> Iterator[None]:
     """Make all randomness depend on the seed, and silence the logs of expected failures."""
     fresh = itertools.count()
     draw = rng.randrange(1 << 30)

@@ -31,7 +31,7 @@ LATE_S = 45.0
 
 
 @dataclass(frozen=True, slots=True)
-class Stretch:
+class EnabledPeriod:
     """A period between two writes in which a job stays enabled with the same timing.
 
     Fire times within `must_us` must be decided, and those within `may_us` may be. `edited` is true
@@ -76,16 +76,18 @@ def check(evidence: Evidence) -> tuple[Fires, list[Finding]]:
 # ---- fire times ---------------------------------------------------------------------------------
 
 
-def stretches(changes: list[Change], writes: list[Write], evidence: Evidence) -> list[Stretch]:
+def stretches(
+    changes: list[Change], writes: list[Write], evidence: Evidence
+) -> list[EnabledPeriod]:
     """Return the periods in which a job was enabled, given its changes and writes in order.
 
     Log time is not used, because it stands still for as long as it was once ahead. A fire time must
     be decided if it falls after the response that enabled the job and before the request that ended
     the period.
     """
-    periods: list[Stretch] = []
+    periods: list[EnabledPeriod] = []
     generation, timing, begun = 0, None, None
-    write_times = _told(changes, writes)
+    write_times = _write_times(changes, writes)
     for change in changes:
         is_deleted = change.change == "deleted"
         spec = document_timing(change.config)
@@ -107,14 +109,14 @@ def stretches(changes: list[Change], writes: list[Write], evidence: Evidence) ->
 
 def _stretch(
     begun: tuple[int, Schedule, tuple[int, int]], ended: tuple[int, int] | None, evidence: Evidence
-) -> Stretch:
+) -> EnabledPeriod:
     generation, schedule, (requested, acknowledged) = begun
     until = ended or (evidence.end_us, evidence.end_us + SWITCHED_OFF_US)
     may = (requested - evidence.skew_us, until[1] + evidence.skew_us)
-    return Stretch(generation, schedule, (acknowledged, until[0]), may, ended is not None)
+    return EnabledPeriod(generation, schedule, (acknowledged, until[0]), may, ended is not None)
 
 
-def _told(changes: list[Change], writes: list[Write]) -> dict[int, tuple[int, int]]:
+def _write_times(changes: list[Change], writes: list[Write]) -> dict[int, tuple[int, int]]:
     """Return when each log entry's write was requested and acknowledged, by log index."""
     times: dict[int, tuple[int, int]] = {}
     remaining = list(changes)
@@ -161,7 +163,7 @@ def _by_job(change: Change) -> tuple[str, int, int]:
 
 
 def _check_job(
-    changes: list[Change], enabled: list[Stretch], runs: list[Run], result: Fires
+    changes: list[Change], enabled: list[EnabledPeriod], runs: list[Run], result: Fires
 ) -> None:
     name = changes[0].job_name
     schedules = {stretch.generation: stretch.schedule for stretch in enabled}
@@ -174,7 +176,7 @@ def _check_job(
             continue
         schedule = schedules[generation]
         times = schedule.between(run.scheduled_us - 1, run.last_us)
-        result.findings += _row_faults(name, run, times)
+        result.findings += _row_findings(name, run, times)
         for at in times:
             ways[at].append((generation, run))
         if run.status == "skipped":
@@ -200,7 +202,7 @@ def _reason(run: Run) -> str:
     return (run.reason.split() or ["no reason"])[0].rstrip(":")
 
 
-def _row_faults(name: str, run: Run, times: list[int]) -> Iterator[Finding]:
+def _row_findings(name: str, run: Run, times: list[int]) -> Iterator[Finding]:
     label = f"{name}: {run.id} at {rfc3339(run.scheduled_us)}"
     if not times or times[0] != run.scheduled_us or len(times) != run.fires:
         yield Finding("unexplained", f"{label} stands for {run.fires} fires, there are {times}")
@@ -225,7 +227,7 @@ def _twice(name: str, ways: dict[int, list[tuple[int, Run]]]) -> Iterator[Findin
 
 
 def _outside(
-    name: str, enabled: list[Stretch], ways: dict[int, list[tuple[int, Run]]]
+    name: str, enabled: list[EnabledPeriod], ways: dict[int, list[tuple[int, Run]]]
 ) -> Iterator[Finding]:
     for at, decisions in ways.items():
         for generation, run in decisions:
@@ -238,7 +240,7 @@ def _outside(
 
 
 def _missed(
-    name: str, stretch: Stretch, ways: dict[int, list[tuple[int, Run]]], result: Fires
+    name: str, stretch: EnabledPeriod, ways: dict[int, list[tuple[int, Run]]], result: Fires
 ) -> None:
     expected = stretch.schedule.between(*stretch.must_us, 1_000_000)
     decided = [any(g == stretch.generation for g, _ in ways.get(at, ())) for at in expected]

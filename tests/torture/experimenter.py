@@ -40,9 +40,9 @@ from engine.raft.pysync.links import LinkFault
 from tests.kit.cluster import HTTP, Cluster, Node, job, target, wait_for
 
 GONE_S = 5.0
-AGAIN_S = 1.0
+RENEW_INTERVAL_S = 1.0
 SECRET = "thirty-two random characters !!!"
-LASTING = ("partition", "latency", "clock", "disk-full", "disk-slow", "cpu", "memory")
+RENEWED_FAULTS = ("partition", "latency", "clock", "disk-full", "disk-slow", "cpu", "memory")
 COSTS_NODE = ("partition", "latency", "clock")
 """Faults that cost a node. If the leader dies too, there is no majority to renew them."""
 
@@ -62,7 +62,7 @@ def order(url: str, token: str, fault: str, peers: list[str]) -> None:
             headers = {"X-Chronos-Peer": token}
             path = f"{url}/internal/faults"
             HTTP.post(path, json=document, headers=headers, timeout=5).raise_for_status()
-        time.sleep(AGAIN_S)
+        time.sleep(RENEW_INTERVAL_S)
 
 
 def is_disturbed(node: Node) -> bool:
@@ -129,24 +129,24 @@ class Tally:
         )
 
 
-def hurt(node: Node, tally: Tally, dice: random.Random) -> None:
+def kill_controllers(node: Node, tally: Tally, dice: random.Random) -> None:
     """Repeatedly start a fault controller and kill it at a random moment."""
     raft = SimpleNamespace(peers=node.peers, secret=SECRET, previous_secret=None)
     (token,) = peer_tokens(SimpleNamespace(cluster=SimpleNamespace(raft=raft)))
     context: Any = multiprocessing.get_context("forkserver")
     while tally.more():
-        kind = dice.choice(LASTING)
+        kind = dice.choice(RENEWED_FAULTS)
         process = context.Process(target=order, args=(node.url, token, kind, node.peers))
         process.start()
         wait_for(lambda: is_disturbed(node), what=f"{kind} acts")
-        time.sleep(dice.uniform(0, 2 * AGAIN_S))  # at any moment between two renewals
+        time.sleep(dice.uniform(0, 2 * RENEW_INTERVAL_S))  # at any moment between two renewals
         os.kill(process.pid, signal.SIGKILL)
         killed = time.monotonic()
         process.join()
         tally.note(kind, lived_s(node, killed))
 
 
-class Bare:
+class BareInjector:
     """A node's fault injector on its own, behind a minimal HTTP server."""
 
     def __init__(self) -> None:
@@ -192,16 +192,16 @@ class Bare:
         return any(hook.value is not None for hook in hooks)
 
 
-def hurt_bare(bare: Bare, tally: Tally, dice: random.Random) -> None:
-    """Like `hurt`, but sometimes kill the controller before its first request arrives."""
+def kill_bare_controllers(bare: BareInjector, tally: Tally, dice: random.Random) -> None:
+    """Like `kill_controllers`, but sometimes kill the controller before its first request arrives."""
     context: Any = multiprocessing.get_context("forkserver")
     while tally.more():
-        kind = dice.choice(LASTING[:5])
+        kind = dice.choice(RENEWED_FAULTS[:5])
         process = context.Process(target=order, args=(bare.url, "", kind, ["10.0.0.2:1"]))
         process.start()
         if dice.random() < 0.9:
             wait_for(bare.is_disturbed, what=f"{kind} acts")
-        time.sleep(dice.uniform(0, 2 * AGAIN_S))
+        time.sleep(dice.uniform(0, 2 * RENEW_INTERVAL_S))
         os.kill(process.pid, signal.SIGKILL)
         killed, lived = time.monotonic(), 0.0
         process.join()
@@ -226,7 +226,7 @@ def kill_leaders(cluster: Cluster, tally: Tally, dice: random.Random) -> None:
         leader.request("POST", "/api/v1/experiments", json=document)
         leader.request("POST", f"/api/v1/experiments/{name}/-/run", json={})
         wait_for(partial(is_disturbed, victim), what=f"{kind} acts")
-        time.sleep(dice.uniform(0, 2 * AGAIN_S))
+        time.sleep(dice.uniform(0, 2 * RENEW_INTERVAL_S))
         leader.kill()
         tally.note(kind, lived_s(victim, time.monotonic()))
         leader.start()
@@ -257,7 +257,9 @@ def main() -> int:
         sink = stack.enter_context(target())
         threads = [
             threading.Thread(
-                target=hurt_bare, args=(Bare(), tally, random.Random(dice.random())), daemon=True
+                target=kill_bare_controllers,
+                args=(BareInjector(), tally, random.Random(dice.random())),
+                daemon=True,
             )
             for _ in range(options.bare)
         ]
@@ -267,7 +269,7 @@ def main() -> int:
             beat = job("beat", sink.url, concurrency="allow")
             cluster.leader().request("POST", "/api/v1/jobs", json=beat)
             work = [(kill_leaders, cluster)] if options.leaders else []
-            for act, subject in work or [(hurt, node) for node in cluster.nodes]:
+            for act, subject in work or [(kill_controllers, node) for node in cluster.nodes]:
                 rng = random.Random(dice.random())
                 threads.append(
                     threading.Thread(target=act, args=(subject, tally, rng), daemon=True)

@@ -1,7 +1,7 @@
 """The injectable faults. Each can begin and heal, and returns a one-line description.
 
 A fault chooses its node when it begins, by the nodes' roles at that time. All randomness comes from
-the `Field`, so a seed reproduces the order and size of the faults.
+the `FaultContext`, so a seed reproduces the order and size of the faults.
 """
 
 from __future__ import annotations
@@ -14,12 +14,12 @@ from dataclasses import dataclass, field
 
 from engine.raft.cluster_time import OFFSET_US_MAX
 from tests.kit.cluster import wait_for
-from tests.torture.ground import Ground
+from tests.torture.network import NodeNetwork
 from tests.torture.nodes import PATIENCE_S, Group, Node, Refused
 
 
 @dataclass
-class Field:
+class FaultContext:
     """The cluster that faults act on, and the facts that they record for the verdict.
 
     `hurt` lists the nodes that are currently faulty. A second fault affects the same node or none,
@@ -27,7 +27,7 @@ class Field:
     """
 
     group: Group
-    ground: Ground
+    ground: NodeNetwork
     random: random.Random
     hurt: list[Node] = field(default_factory=list)
     leader_kills: list[float] = field(default_factory=list)
@@ -62,10 +62,10 @@ class Fault:
     breaks = True
     needs: tuple[str, ...] = ()
 
-    def begin(self, field: Field) -> str:
+    def begin(self, field: FaultContext) -> str:
         raise NotImplementedError
 
-    def heal(self, field: Field) -> str:
+    def heal(self, field: FaultContext) -> str:
         raise NotImplementedError
 
 
@@ -89,10 +89,10 @@ def fault(kind: str, *needs: str) -> Callable[[type[Fault]], type[Fault]]:
 class _Kill(Fault):
     """Kills a node with SIGKILL and restarts it some seconds later."""
 
-    def chosen(self, field: Field) -> Node:
+    def chosen(self, field: FaultContext) -> Node:
         raise NotImplementedError
 
-    def begin(self, field: Field) -> str:
+    def begin(self, field: FaultContext) -> str:
         self._node = self.chosen(field)
         field.hurt.append(self._node)
         was_leader = self._node is field.group.leader()
@@ -101,7 +101,7 @@ class _Kill(Fault):
             field.leader_kills.append(time.time())
         return f"killed {self._node.name}{', the leader' * was_leader}"
 
-    def heal(self, field: Field) -> str:
+    def heal(self, field: FaultContext) -> str:
         self._node.start()
         wait_for(self._node.status, PATIENCE_S, f"{self._node.name} answers again")
         field.hurt.remove(self._node)
@@ -110,13 +110,13 @@ class _Kill(Fault):
 
 @fault("kill-leader")
 class KillLeader(_Kill):
-    def chosen(self, field: Field) -> Node:
+    def chosen(self, field: FaultContext) -> Node:
         return field.spared(field.leader())
 
 
 @fault("kill-follower")
 class KillFollower(_Kill):
-    def chosen(self, field: Field) -> Node:
+    def chosen(self, field: FaultContext) -> Node:
         return field.spared(field.follower())
 
 
@@ -126,14 +126,14 @@ class RestartAll(Fault):
 
     holds_s = (0.5, 4.0)
 
-    def begin(self, field: Field) -> str:
+    def begin(self, field: FaultContext) -> str:
         killed = [node for node in field.group.nodes if node.process is not None]
         for node in killed:
             node.kill()
         self._killed = field.random.sample(killed, len(killed))
         return f"killed all: {', '.join(node.name for node in killed)}"
 
-    def heal(self, field: Field) -> str:
+    def heal(self, field: FaultContext) -> str:
         for node in self._killed:
             if node.process is None:
                 node.start()
@@ -145,16 +145,16 @@ class RestartAll(Fault):
 class _Stop(Fault):
     """Freezes a node with SIGSTOP and continues it some seconds later."""
 
-    def chosen(self, field: Field) -> Node:
+    def chosen(self, field: FaultContext) -> Node:
         raise NotImplementedError
 
-    def begin(self, field: Field) -> str:
+    def begin(self, field: FaultContext) -> str:
         self._node = self.chosen(field)
         field.hurt.append(self._node)
         self._node.halt()
         return f"stopped {self._node.name}"
 
-    def heal(self, field: Field) -> str:
+    def heal(self, field: FaultContext) -> str:
         field.hurt.remove(self._node)
         if not self._node.stopped:
             return f"{self._node.name} was killed meanwhile"
@@ -164,13 +164,13 @@ class _Stop(Fault):
 
 @fault("stop-leader")
 class StopLeader(_Stop):
-    def chosen(self, field: Field) -> Node:
+    def chosen(self, field: FaultContext) -> Node:
         return field.spared(field.leader())
 
 
 @fault("stop-follower")
 class StopFollower(_Stop):
-    def chosen(self, field: Field) -> Node:
+    def chosen(self, field: FaultContext) -> Node:
         return field.spared(field.follower())
 
 
@@ -181,7 +181,7 @@ class Transfer(Fault):
     holds_s = (0.5, 2.0)
     breaks = False
 
-    def begin(self, field: Field) -> str:
+    def begin(self, field: FaultContext) -> str:
         to, receiver = field.follower(), field.random.choice(field.group.nodes)
         try:
             receiver.ask("POST", "/api/v1/cluster/transfer", json={"to": to.name})
@@ -189,7 +189,7 @@ class Transfer(Fault):
             return f"asked {receiver.name} to make {to.name} the leader: {type(refusal).__name__}"
         return f"asked {receiver.name} to make {to.name} the leader"
 
-    def heal(self, field: Field) -> str:
+    def heal(self, field: FaultContext) -> str:
         leader = field.group.leader()
         return f"the leader is {leader.name if leader else 'not known'}"
 
@@ -200,10 +200,10 @@ class Transfer(Fault):
 class _Cuts(Fault):
     """Cuts some directions of the links between one node and the others."""
 
-    def pairs(self, field: Field, node: Node) -> list[tuple[int, int]]:
+    def pairs(self, field: FaultContext, node: Node) -> list[tuple[int, int]]:
         raise NotImplementedError
 
-    def begin(self, field: Field) -> str:
+    def begin(self, field: FaultContext) -> str:
         preferred = field.leader() if field.random.random() < 0.6 else field.follower()
         node = self._node = field.spared(preferred)
         leads = node is field.group.leader()
@@ -214,14 +214,14 @@ class _Cuts(Fault):
         ways = ", ".join(f"n{sender + 1}>n{receiver + 1}" for sender, receiver in self._pairs)
         return f"cut {node.name}{', the leader' * leads}: {ways}"
 
-    def heal(self, field: Field) -> str:
+    def heal(self, field: FaultContext) -> str:
         for sender, receiver in self._pairs:
             field.ground.join(sender, receiver)
         field.hurt.remove(self._node)
         return f"joined {self._node.name}"
 
 
-def _others(field: Field, node: Node) -> list[int]:
+def _others(field: FaultContext, node: Node) -> list[int]:
     return [other.number for other in field.group.nodes if other is not node]
 
 
@@ -229,7 +229,7 @@ def _others(field: Field, node: Node) -> list[int]:
 class Partition(_Cuts):
     holds_s = (2.0, 12.0)
 
-    def pairs(self, field: Field, node: Node) -> list[tuple[int, int]]:
+    def pairs(self, field: FaultContext, node: Node) -> list[tuple[int, int]]:
         others, number = _others(field, node), node.number
         return [(number, other) for other in others] + [(other, number) for other in others]
 
@@ -240,7 +240,7 @@ class OneWay(_Cuts):
 
     holds_s = (2.0, 12.0)
 
-    def pairs(self, field: Field, node: Node) -> list[tuple[int, int]]:
+    def pairs(self, field: FaultContext, node: Node) -> list[tuple[int, int]]:
         others, number = _others(field, node), node.number
         deaf = field.random.random() < 0.5
         directions = [(other, number) if deaf else (number, other) for other in others]
@@ -253,7 +253,7 @@ class Flapping(Fault):
 
     holds_s = (3.0, 10.0)
 
-    def begin(self, field: Field) -> str:
+    def begin(self, field: FaultContext) -> str:
         node = self._node = field.spared(field.leader())
         field.hurt.append(node)
         self._over = threading.Event()
@@ -276,7 +276,7 @@ class Flapping(Fault):
         self._thread.start()
         return f"the links of {node.name} flap"
 
-    def heal(self, field: Field) -> str:
+    def heal(self, field: FaultContext) -> str:
         self._over.set()
         self._thread.join()
         field.hurt.remove(self._node)
@@ -290,13 +290,13 @@ class SlowLinks(Fault):
     holds_s = (3.0, 12.0)
     breaks = False
 
-    def begin(self, field: Field) -> str:
+    def begin(self, field: FaultContext) -> str:
         node = self._node = field.leader() if field.random.random() < 0.6 else field.follower()
         kilobits = field.random.choice([64, 128, 256, 512])
         field.ground.narrow(node.number, kilobits)
         return f"{node.name} sends {kilobits} kbit/s at most"
 
-    def heal(self, field: Field) -> str:
+    def heal(self, field: FaultContext) -> str:
         field.ground.narrow(self._node.number, None)
         return f"{self._node.name} sends at full speed"
 
@@ -309,11 +309,11 @@ class _Clocks(Fault):
 
     breaks = False
 
-    def steps(self, field: Field) -> dict[Node, int]:
+    def steps(self, field: FaultContext) -> dict[Node, int]:
         """Return the clock step in seconds for each affected node."""
         raise NotImplementedError
 
-    def begin(self, field: Field) -> str:
+    def begin(self, field: FaultContext) -> str:
         field.skew_us = OFFSET_US_MAX
         leader, self._steps = field.group.leader(), self.steps(field)
         descriptions = []
@@ -322,7 +322,7 @@ class _Clocks(Fault):
             descriptions.append(f"{node.name}{', the leader,' * (node is leader)} by {step:+d} s")
         return f"clocks step: {'; '.join(descriptions)}"
 
-    def heal(self, field: Field) -> str:
+    def heal(self, field: FaultContext) -> str:
         for node in self._steps:
             node.step_clock(0)
         return f"right again: the clocks of {', '.join(node.name for node in self._steps)}"
@@ -333,7 +333,7 @@ class _Clock(_Clocks):
 
     seconds: tuple[int, ...] = ()
 
-    def steps(self, field: Field) -> dict[Node, int]:
+    def steps(self, field: FaultContext) -> dict[Node, int]:
         node = field.leader() if field.random.random() < 0.6 else field.follower()
         return {node: field.random.choice(self.seconds)}
 
@@ -355,7 +355,7 @@ class ClockApart(_Clocks):
 
     holds_s = (4.0, 12.0)
 
-    def steps(self, field: Field) -> dict[Node, int]:
+    def steps(self, field: FaultContext) -> dict[Node, int]:
         nodes = field.group.nodes
         return dict(zip(nodes, field.random.sample(range(-90, 91, 10), len(nodes)), strict=True))
 
@@ -366,14 +366,14 @@ class FullDisk(Fault):
 
     holds_s = (3.0, 10.0)
 
-    def begin(self, field: Field) -> str:
+    def begin(self, field: FaultContext) -> str:
         node = self._node = next(
             candidate for candidate in field.group.nodes if candidate.has_small_disk
         )
         field.hurt.append(node)
         return f"filled the disk of {node.name} with {node.fill_disk()} MB"
 
-    def heal(self, field: Field) -> str:
+    def heal(self, field: FaultContext) -> str:
         node = self._node
         node.free_disk()
         ends: list[int] = []

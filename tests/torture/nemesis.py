@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-from tests.torture.faults import REGISTRY, Fault, Field
+from tests.torture.faults import REGISTRY, Fault, FaultContext
 
 QUIET_S = (1.5, 5.0)
 OVERLAPS = 0.3
@@ -29,7 +29,7 @@ class Nemesis:
 
     def __init__(
         self,
-        field: Field,
+        field: FaultContext,
         note: Callable[[str, str, str], Any],
         abilities: set[str],
         seed: int,

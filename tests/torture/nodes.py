@@ -18,7 +18,7 @@ import yaml
 
 from tests.kit.cluster import ROOT, wait_for
 from tests.kit.forks import Forked, Forks
-from tests.torture.ground import Ground
+from tests.torture.network import NodeNetwork
 
 KEY = "torture-key-of-this-run"
 SECRET = "torture-secret-of-this-run"
@@ -62,7 +62,7 @@ class Node:
     def __init__(
         self,
         number: int,
-        ground: Ground,
+        ground: NodeNetwork,
         count: int,
         folder: Path,
         *,

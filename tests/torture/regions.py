@@ -20,17 +20,17 @@ from pathlib import Path
 import httpx
 
 from tests.kit.cluster import Target, job, wait_for
-from tests.torture.ground import Namespaces
+from tests.torture.network import Namespaces
 from tests.torture.nodes import KEY, Group, Node
 
-PLACES = {"ap": "SG", "eu": "DE", "us": "US"}
+COUNTRIES = {"ap": "SG", "eu": "DE", "us": "US"}
 NODES = 3
 JOBS = 30
 FAULT_S, QUIET_S = 25, 20
 PATIENCE_S = 120
 
 
-class Part:
+class RegionNetwork:
     """One region's part of the network, with its nodes numbered from 0."""
 
     networked = True
@@ -50,10 +50,13 @@ class Regions:
 
     def __init__(self, ground, folder):
         self.ground = ground
-        self.first = {name: NODES * index for index, name in enumerate(PLACES)}
+        self.first = {name: NODES * index for index, name in enumerate(COUNTRIES)}
         self.groups = {
             name: Group(
-                [Node(k, Part(ground, first), NODES, folder / f"{name}{k}") for k in range(NODES)]
+                [
+                    Node(k, RegionNetwork(ground, first), NODES, folder / f"{name}{k}")
+                    for k in range(NODES)
+                ]
             )
             for name, first in self.first.items()
         }
@@ -67,9 +70,9 @@ class Regions:
             raise AssertionError(error.response.text) from None
 
     def join(self):
-        for name, country in PLACES.items():
+        for name, country in COUNTRIES.items():
             documents = [{"kind": "region", "name": name, "country": country}]
-            for other in PLACES.keys() - {name}:
+            for other in COUNTRIES.keys() - {name}:
                 nodes = ",".join(node.http for node in self.groups[other].nodes)
                 server = {"url": f"http://{nodes}", "password": KEY}
                 documents += [
@@ -78,7 +81,7 @@ class Regions:
                 ]
             documents.append({"kind": "placement", "name": "all", "mode": "partition"})
             self.ask(name, "POST", "/api/v1/apply", json={"documents": documents})
-        wait_for(lambda: all(self.sees(name) == 3 for name in PLACES), PATIENCE_S, "all agree")
+        wait_for(lambda: all(self.sees(name) == 3 for name in COUNTRIES), PATIENCE_S, "all agree")
 
     def sees(self, name):
         statuses = self.ask(name, "GET", "/api/v1/regions/-/status")["regions"]
@@ -87,7 +90,7 @@ class Regions:
     def are_equal(self, count):
         """Return whether all regions have the same `count` jobs."""
         job_sets = []
-        for name in PLACES:
+        for name in COUNTRIES:
             jobs = self.ask(name, "GET", "/api/v1/jobs?limit=1000")["jobs"]
             job_sets.append(
                 {(document["id"], document["name"], document["description"]) for document in jobs}
@@ -101,10 +104,10 @@ class Regions:
     def links(self, name):
         """Return all pairs of a node in this region and a node in another."""
         members = {self.first[name] + k for k in range(NODES)}
-        return list(product(members, set(range(NODES * len(PLACES))) - members))
+        return list(product(members, set(range(NODES * len(COUNTRIES))) - members))
 
 
-def hurt(regions, name, kind):
+def inject_fault(regions, name, kind):
     """Inject a fault into a region and return a function that heals it."""
     if kind == "killed":
         for node in regions.groups[name].nodes:
@@ -122,7 +125,7 @@ def torture(minutes, seed):
     """Run the test and return whether every fire time ran once."""
     dice = random.Random(seed)
     with tempfile.TemporaryDirectory() as folder:
-        ground = Namespaces(NODES * len(PLACES))
+        ground = Namespaces(NODES * len(COUNTRIES))
         regions = sink = None
         try:
             sink = Target(host=ground.sink_host)
@@ -140,10 +143,10 @@ def torture(minutes, seed):
             time.sleep(QUIET_S)
             end = time.monotonic() + 60 * minutes
             while time.monotonic() < end:
-                name, kind = dice.choice([*PLACES]), dice.choice(("killed", "cut off", "mute"))
-                heal, began = hurt(regions, name, kind), time.time()
+                name, kind = dice.choice([*COUNTRIES]), dice.choice(("killed", "cut off", "mute"))
+                heal, began = inject_fault(regions, name, kind), time.time()
                 number = dice.randrange(JOBS)
-                for region in PLACES.keys() - ({name} if kind == "killed" else set()):
+                for region in COUNTRIES.keys() - ({name} if kind == "killed" else set()):
                     regions.edit(region, number, f"edited in {region} at {began:.0f}")
                 time.sleep(FAULT_S)
                 heal()
@@ -151,7 +154,7 @@ def torture(minutes, seed):
                     f"{name} was {kind}: no job paused for longer than {silence(sink, began):.1f} s"
                 )
                 time.sleep(QUIET_S)
-            wait_for(lambda: all(regions.sees(name) == 3 for name in PLACES), PATIENCE_S)
+            wait_for(lambda: all(regions.sees(name) == 3 for name in COUNTRIES), PATIENCE_S)
             wait_for(lambda: regions.are_equal(JOBS), PATIENCE_S, "all have the same again")
             time.sleep(QUIET_S)
             return judge(sink)

@@ -17,7 +17,7 @@ from typing import Any
 
 import httpx
 
-from tests.torture.faults import Field
+from tests.torture.faults import FaultContext
 from tests.torture.linear import UNKNOWN, Operation
 from tests.torture.nodes import HEADERS, HTTP
 
@@ -82,7 +82,7 @@ def without_unseen(history: list[Operation]) -> list[Operation]:
 class Client:
     """Sends one request at a time to random nodes, and records them in `history`."""
 
-    def __init__(self, name: str, field: Field, rng: random.Random):
+    def __init__(self, name: str, field: FaultContext, rng: random.Random):
         self._name, self._field, self._random = name, field, rng
         self._over = threading.Event()
         self._thread = threading.Thread(target=self._run, name=name)
@@ -180,12 +180,12 @@ def _call(key: str, request: tuple[Any, ...]) -> tuple[str, str, dict[str, Any]]
     return {"read": "GET", "delete": "DELETE"}[kind], path, {}
 
 
-def clients(field: Field, rng: random.Random) -> list[Client]:
+def clients(field: FaultContext, rng: random.Random) -> list[Client]:
     """Return clients that share the same registers."""
     return [Client(f"c{k}", field, random.Random(rng.random())) for k in range(CLIENTS)]
 
 
-def written(operation: Operation) -> dict[str, Any]:
+def operation_to_json(operation: Operation) -> dict[str, Any]:
     """Convert an operation to JSON, omitting an unknown response."""
     row = asdict(operation)
     if operation.answer is UNKNOWN:
@@ -193,8 +193,8 @@ def written(operation: Operation) -> dict[str, Any]:
     return row
 
 
-def read_back(row: dict[str, Any]) -> Operation:
-    """Parse an operation that `written` produced."""
+def operation_from_json(row: dict[str, Any]) -> Operation:
+    """Parse an operation that `operation_to_json` produced."""
 
     def frozen(value: Any) -> Any:
         return tuple(value) if isinstance(value, list) else value

@@ -13,7 +13,7 @@ from typing import Any
 from app.features.backups.messages import StorageLocation
 from app.features.backups.restore import restore
 from app.features.backups.storage import Storage
-from tests.cluster.jobs_at_work import EVERY
+from tests.cluster.job_load import RUN_EVERY_FIRE_TIME
 from tests.cluster.test_backups import history_hash
 from tests.kit.cluster import Cluster, Node, Target, job, wait_for
 
@@ -34,13 +34,13 @@ def main() -> None:
         config.write_text(json.dumps({"cluster": {"backup_folders": [name]}}))
         node.flags = ("--config", str(config))
         nodes.start()
-        documents = [job(f"j{k}", f"{sink.url}/{k}", **EVERY) for k in range(jobs)]
+        documents = [job(f"j{k}", f"{sink.url}/{k}", **RUN_EVERY_FIRE_TIME) for k in range(jobs)]
         node.request("POST", "/api/v1/jobs/batch", json={"jobs": documents})
         location = f"{name}/backups/chronos"
         node.request("POST", "/api/v1/backups", json={"name": "night", "place": location})
         for _ in range(COPIES):
             began, seen = time.monotonic(), len(sink.arrivals)
-            copied(node)
+            back_up(node)
             took = time.monotonic() - began
             say(f"copied in {took:.1f} s, {(len(sink.arrivals) - seen) / took:.0f} fires/s")
             time.sleep(WATCHED_S)
@@ -55,7 +55,7 @@ def say(line: str) -> None:
     sys.stdout.write(f"{line}\n")
 
 
-def copied(node: Node) -> None:
+def back_up(node: Node) -> None:
     """Start a backup and wait until it has been verified."""
 
     def status() -> Any:

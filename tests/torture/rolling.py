@@ -15,7 +15,7 @@ from typing import Final
 
 import httpx
 
-from tests.cluster.jobs_at_work import EVERY, check_nothing_missed
+from tests.cluster.job_load import RUN_EVERY_FIRE_TIME, check_nothing_missed
 from tests.kit.cluster import ROOT, Target, job, wait_for
 from tests.torture.first_login import first_login
 
@@ -65,7 +65,7 @@ def main() -> None:
     target = Target(host=options.host)
     reads = ("cat", "/var/lib/chronos/admin-password")
     headers = first_login(URL, ([*COMPOSE, "exec", "--no-TTY", node, *reads] for node in NODES))
-    jobs = [job(f"j{k}", f"{target.url}/{k}", **EVERY) for k in range(options.jobs)]
+    jobs = [job(f"j{k}", f"{target.url}/{k}", **RUN_EVERY_FIRE_TIME) for k in range(options.jobs)]
     httpx.post(
         f"{URL}/api/v1/jobs/batch", json={"jobs": jobs}, headers=headers, timeout=60
     ).raise_for_status()

@@ -27,7 +27,7 @@ def op(request: tuple[object, ...], response: Hashable, start: float, end: float
     return Operation(key="x", asked=request, answer=response, asked_at=start, answered_at=end)
 
 
-def by_force(operations: list[Operation]) -> bool:
+def brute_force(operations: list[Operation]) -> bool:
     """Check linearizability by trying every order of every possible set of operations."""
     completed = [operation for operation in operations if operation.answer is not UNKNOWN]
     open_ = [operation for operation in operations if operation.answer is UNKNOWN]
@@ -50,7 +50,7 @@ def _fits(order: tuple[Operation, ...]) -> bool:
 
 
 VALUES = st.integers(0, 2)
-ASKED = st.one_of(
+REQUESTS = st.one_of(
     st.just(("read",)),
     st.tuples(st.just("write"), VALUES),
     st.tuples(st.just("swap"), VALUES, VALUES),
@@ -61,7 +61,7 @@ ASKED = st.one_of(
 def histories(draw: st.DrawFn) -> list[Operation]:
     operations = []
     for _ in range(draw(st.integers(1, 5))):
-        request = draw(ASKED)
+        request = draw(REQUESTS)
         start = draw(st.integers(0, 8))
         responses = {
             "read": st.one_of(st.none(), VALUES),
@@ -76,10 +76,10 @@ def histories(draw: st.DrawFn) -> list[Operation]:
 
 @given(histories())
 def test_the_checker_agrees_with_brute_force(history: list[Operation]) -> None:
-    assert is_linearizable(history, register) == by_force(history)
+    assert is_linearizable(history, register) == brute_force(history)
 
 
-WELL = [
+CORRECT_HISTORY = [
     op(("write", 1), "ok", 0, 1),
     op(("write", 2), "ok", 2, 5),
     op(("read",), 1, 3, 4),  # the write of 2 is still in flight
@@ -89,34 +89,34 @@ WELL = [
 
 
 def test_a_correct_history_is_linearizable() -> None:
-    assert unlinearizable(WELL, register) == {}
+    assert unlinearizable(CORRECT_HISTORY, register) == {}
 
 
 def test_a_planted_stale_read_is_found_and_named() -> None:
-    stale = replace(WELL[-1], answer=2)
-    violations = unlinearizable([*WELL[:-1], stale], register)
+    stale = replace(CORRECT_HISTORY[-1], answer=2)
+    violations = unlinearizable([*CORRECT_HISTORY[:-1], stale], register)
     assert violations["x"][-1] == stale
     after_two = op(("read",), 1, 5.5, 5.8)
-    assert unlinearizable([*WELL, after_two], register)["x"][-1] == after_two
+    assert unlinearizable([*CORRECT_HISTORY, after_two], register)["x"][-1] == after_two
 
 
 def test_a_read_of_an_older_value_after_a_newer_one_is_found() -> None:
     reads = [op(("read",), 2, 2.1, 2.2), op(("read",), 1, 3, 4)]
-    assert unlinearizable([*WELL[:2], *reads], register)
+    assert unlinearizable([*CORRECT_HISTORY[:2], *reads], register)
 
 
 def test_an_operation_without_a_response_may_happen_late_or_never() -> None:
     lost = op(("write", 9), UNKNOWN, 0, inf)
-    assert not unlinearizable([*WELL, lost], register)
-    assert not unlinearizable([*WELL, lost, op(("read",), 9, 20, 21)], register)
+    assert not unlinearizable([*CORRECT_HISTORY, lost], register)
+    assert not unlinearizable([*CORRECT_HISTORY, lost, op(("read",), 9, 20, 21)], register)
     twice = [op(("read",), 9, 20, 21), op(("read",), 3, 22, 23)]
-    assert unlinearizable([*WELL, lost, *twice], register), "it is undone again"
+    assert unlinearizable([*CORRECT_HISTORY, lost, *twice], register), "it is undone again"
 
 
 def test_keys_are_checked_independently() -> None:
-    other = [replace(operation, key="y") for operation in WELL]
+    other = [replace(operation, key="y") for operation in CORRECT_HISTORY]
     stale = replace(other[-1], answer=1)
-    assert list(unlinearizable([*WELL, *other[:-1], stale], register)) == ["y"]
+    assert list(unlinearizable([*CORRECT_HISTORY, *other[:-1], stale], register)) == ["y"]
 
 
 def test_a_long_history_of_many_clients_is_checked_quickly() -> None:

@@ -15,27 +15,27 @@ from typing import Any
 
 from tests.kit.cluster import ROOT, wait_for
 from tests.torture.checker import is_in_line
-from tests.torture.faults import Field
+from tests.torture.faults import FaultContext
 from tests.torture.gather import history_of
-from tests.torture.ground import (
-    Ground,
+from tests.torture.nemesis import Nemesis
+from tests.torture.network import (
     Loopback,
     Namespaces,
+    NodeNetwork,
     find_libfaketime,
     why_no_network,
 )
-from tests.torture.kept import (
-    ARRIVALS,
-    FAULTS,
-    keep_facts,
-    keep_history,
-    keep_operations,
-    keep_writes,
-)
-from tests.torture.nemesis import Nemesis
 from tests.torture.nodes import Group, Node, Refused
 from tests.torture.records import Finding, Write, instant
 from tests.torture.registers import clients
+from tests.torture.storage import (
+    ARRIVALS,
+    FAULTS,
+    save_facts,
+    save_history,
+    save_operations,
+    save_writes,
+)
 from tests.torture.verdict import Verdict, table, verdict_of
 from tests.torture.workload import documents, writers
 
@@ -62,7 +62,7 @@ class Options:
         return f"{line} --seed {self.seed}{without}"
 
 
-class Diary:
+class EventLog:
     """Logs events to the screen and to `faults.jsonl`."""
 
     def __init__(self, file: Path):
@@ -85,14 +85,14 @@ class Diary:
 def torture(options: Options) -> Verdict:
     """Run the test, then print, save and return its verdict."""
     options.keep.mkdir(parents=True, exist_ok=True)
-    diary = Diary(options.keep / FAULTS)
+    diary = EventLog(options.keep / FAULTS)
     diary.say(f"{options.repeat} --keep {options.keep}")
     (options.keep / "repeat.txt").write_text(f"{options.repeat}\n")
     with open_ground(options, diary) as ground, _sink(options, ground) as url:
         group, abilities = _group(options, ground, diary)
-        field = Field(group, ground, _random(options, 1))
+        field = FaultContext(group, ground, _random(options, 1))
         try:
-            _tortured(options, diary, field, url, abilities)
+            _run_with_faults(options, diary, field, url, abilities)
         finally:
             group.close()
     return judge(options.keep)
@@ -103,7 +103,7 @@ def judge(folder: Path) -> Verdict:
     verdict = verdict_of(folder)
     text = table(verdict)
     (folder / "verdict.md").write_text(f"{text}\n")
-    Diary.say(f"\n{text}\n\nrepeat: {verdict.repeat}\nrecords: {folder}")
+    EventLog.say(f"\n{text}\n\nrepeat: {verdict.repeat}\nrecords: {folder}")
     return verdict
 
 
@@ -112,12 +112,12 @@ def _random(options: Options, part: int) -> random.Random:
 
 
 @contextlib.contextmanager
-def open_ground(options: Options, diary: Diary) -> Iterator[Ground]:
+def open_ground(options: Options, diary: EventLog) -> Iterator[NodeNetwork]:
     """Network namespaces for the nodes if this machine allows them, otherwise loopback."""
     reason = why_no_network()
     if reason:
         diary.say(f"no faults of links: {reason}")
-    ground: Ground = Loopback(options.nodes) if reason else Namespaces(options.nodes)
+    ground: NodeNetwork = Loopback(options.nodes) if reason else Namespaces(options.nodes)
     try:
         yield ground
     finally:
@@ -125,7 +125,7 @@ def open_ground(options: Options, diary: Diary) -> Iterator[Ground]:
 
 
 @contextlib.contextmanager
-def _sink(options: Options, ground: Ground) -> Iterator[str]:
+def _sink(options: Options, ground: NodeNetwork) -> Iterator[str]:
     command = [sys.executable, "-m", "tests.torture.sink", "--host", ground.sink_host]
     command += ["--file", str(options.keep / ARRIVALS)]
     process = subprocess.Popen(command, cwd=ROOT, stdout=subprocess.PIPE, text=True)
@@ -139,7 +139,7 @@ def _sink(options: Options, ground: Ground) -> Iterator[str]:
             process.stdout.close()
 
 
-def _group(options: Options, ground: Ground, diary: Diary) -> tuple[Group, set[str]]:
+def _group(options: Options, ground: NodeNetwork, diary: EventLog) -> tuple[Group, set[str]]:
     """Return the nodes and the fault types they support.
 
     Where possible, each node has its own clock and one has a small disk.
@@ -167,7 +167,9 @@ def _group(options: Options, ground: Ground, diary: Diary) -> tuple[Group, set[s
     return Group(nodes), abilities
 
 
-def _tortured(options: Options, diary: Diary, field: Field, url: str, abilities: set[str]) -> None:
+def _run_with_faults(
+    options: Options, diary: EventLog, field: FaultContext, url: str, abilities: set[str]
+) -> None:
     """Inject faults under load, heal the nodes and save the records."""
     group = field.group
     group.start()
@@ -202,9 +204,9 @@ def _tortured(options: Options, diary: Diary, field: Field, url: str, abilities:
     findings += [Finding("unanswered", line) for writer in people for line in writer.unanswered]
     findings += _unsettled(group)
     for node in group.nodes:
-        keep_history(options.keep, node.name, history_of(node))
-    keep_writes(options.keep, created + [write for writer in people for write in writer.writes])
-    keep_operations(options.keep, [done for caller in callers for done in caller.history])
+        save_history(options.keep, node.name, history_of(node))
+    save_writes(options.keep, created + [write for writer in people for write in writer.writes])
+    save_operations(options.keep, [done for caller in callers for done in caller.history])
     past = group.nodes[0].ask("GET", "/api/v1/pauses?past=true", seconds=30)["pauses"]
     facts = {
         "repeat": options.repeat,
@@ -217,7 +219,7 @@ def _tortured(options: Options, diary: Diary, field: Field, url: str, abilities:
         "leader_kills": field.leader_kills,
         "findings": [asdict(finding) for finding in findings],
     }
-    keep_facts(options.keep, facts)
+    save_facts(options.keep, facts)
 
 
 def _caught_up(group: Group) -> bool:
@@ -237,7 +239,7 @@ def _caught_up(group: Group) -> bool:
     return instant(first["next_run"]) > (time.time() - 1) * 1e6
 
 
-def _switch_off(field: Field, jobs: list[dict[str, Any]]) -> tuple[int, int]:
+def _switch_off(field: FaultContext, jobs: list[dict[str, Any]]) -> tuple[int, int]:
     """Disable every job, and return the time and the log index from just before."""
     leader = field.leader()
     end = int(time.time() * 1e6), leader.ask("GET", "/api/v1/cluster/status")["applied_index"]

@@ -8,10 +8,16 @@ from pathlib import Path
 from statistics import median, quantiles
 
 from tests.torture.checker import Fires, check, repeated, waits_after
-from tests.torture.kept import evidence_of, facts_of, faults_of, findings_of, operations_of
 from tests.torture.linear import UNKNOWN, Operation, unlinearizable
 from tests.torture.records import Evidence, Finding
 from tests.torture.registers import register, without_unseen
+from tests.torture.storage import (
+    load_evidence,
+    load_facts,
+    load_faults,
+    load_findings,
+    load_operations,
+)
 
 SHOWN_MAX = 40
 
@@ -32,14 +38,14 @@ class Verdict:
 
 def verdict_of(folder: Path) -> Verdict:
     """Return the verdict for the records in a directory."""
-    facts, evidence = facts_of(folder), evidence_of(folder)
+    facts, evidence = load_facts(folder), load_evidence(folder)
     fires, findings = check(evidence)
-    operations = operations_of(folder)
+    operations = load_operations(folder)
     findings += [
         Finding("not linearizable", f"{key}: {'; '.join(map(str, shortest[-8:]))}")
         for key, shortest in unlinearizable(without_unseen(operations), register).items()
     ]
-    begun = [entry["kind"] for entry in faults_of(folder) if entry["event"] == "begins"]
+    begun = [entry["kind"] for entry in load_faults(folder) if entry["event"] == "begins"]
     return Verdict(
         repeat=facts["repeat"],
         seconds=facts["seconds"],
@@ -47,7 +53,7 @@ def verdict_of(folder: Path) -> Verdict:
         operations=operations,
         evidence=evidence,
         fires=fires,
-        findings=sorted(findings_of(folder) + findings),
+        findings=sorted(load_findings(folder) + findings),
         leader_kills=facts["leader_kills"],
     )
 

@@ -10,7 +10,7 @@ from typing import Any
 
 import httpx
 
-from tests.torture.faults import Field
+from tests.torture.faults import FaultContext
 from tests.torture.nodes import Node, Refused
 from tests.torture.records import PAUSE_S, Write
 
@@ -56,7 +56,9 @@ class Writer:
     reference advises.
     """
 
-    def __init__(self, name: str, field: Field, jobs: list[dict[str, Any]], rng: random.Random):
+    def __init__(
+        self, name: str, field: FaultContext, jobs: list[dict[str, Any]], rng: random.Random
+    ):
         self._name, self._field, self._random = name, field, rng
         self._jobs = {job["name"]: dict(job) for job in jobs}
         self._over = threading.Event()
@@ -164,7 +166,7 @@ class Writer:
         raise Unanswered(f"{method} {path} ({self._name}-{self._count})")
 
 
-def writers(field: Field, jobs: list[dict[str, Any]], rng: random.Random) -> list[Writer]:
+def writers(field: FaultContext, jobs: list[dict[str, Any]], rng: random.Random) -> list[Writer]:
     """Return several writers, so that one blocked by a partition does not stall the rest."""
     edited = rng.sample(jobs, WRITERS * EDITED)
     return [

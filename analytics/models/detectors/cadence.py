@@ -8,7 +8,7 @@ import numpy as np
 import pandas as pd
 from numpy.typing import NDArray
 
-from analytics.models.detector import DEFAULT_LOOKBACK_RUNS, Judgement, Signal, detectors
+from analytics.models.detector import DEFAULT_LOOKBACK_RUNS, DetectorResult, Signal, detectors
 from analytics.models.runs import Runs
 from analytics.stats.hours import hours_of_week
 
@@ -33,7 +33,7 @@ class Cadence:
     least: ClassVar[int] = 30
     runs: ClassVar[int] = DEFAULT_LOOKBACK_RUNS
 
-    def judge(self, runs: Runs) -> Judgement:
+    def judge(self, runs: Runs) -> DetectorResult:
         """Score the gap before each run, in seconds."""
         gaps = np.diff(runs.at_us, prepend=np.nan) / 1e6
         # A new job version may have a different schedule, so ignore the gap before its first run.
@@ -51,7 +51,7 @@ class Cadence:
         high = np.where(np.isnan(hourly_limit), high, hourly_limit * HOUR_SLACK)
         with np.errstate(invalid="ignore", divide="ignore"):
             score = np.maximum(gaps / high, low / gaps)
-        return Judgement(unit="s", value=gaps, expected=usual, low=low, high=high, score=score)
+        return DetectorResult(unit="s", value=gaps, expected=usual, low=low, high=high, score=score)
 
 
 def _widest_at_this_hour(runs: Runs, gaps: NDArray[np.float64]) -> NDArray[np.float64]:

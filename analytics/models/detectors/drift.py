@@ -8,7 +8,7 @@ from typing import ClassVar
 import numpy as np
 from numpy.typing import NDArray
 
-from analytics.models.detector import DEFAULT_LOOKBACK_RUNS, Judgement, Signal, detectors
+from analytics.models.detector import DEFAULT_LOOKBACK_RUNS, DetectorResult, Signal, detectors
 from analytics.models.runs import Runs
 from analytics.stats.hours import hours_of_week
 from analytics.stats.seasonality import WeeklySeasonality
@@ -40,7 +40,7 @@ class Drift:
     least: ClassVar[int] = WINDOW
     runs: ClassVar[int] = DEFAULT_LOOKBACK_RUNS
 
-    def judge(self, runs: Runs) -> Judgement:
+    def judge(self, runs: Runs) -> DetectorResult:
         """Score the trend in durations. Values and ranges are percent growth per window."""
         values = np.log1p(runs.duration_ms)
         week = hours_of_week(runs.at_us, runs.timezone)
@@ -52,7 +52,7 @@ class Drift:
             added = WeeklySeasonality.of(values[:end], week[:end]).at(week[window])
             growth[rows], score[rows] = _growth(values[window] - added)
         none = np.where(np.isnan(growth), np.nan, 0.0)
-        return Judgement(
+        return DetectorResult(
             unit="%",
             value=100 * np.expm1(growth),
             expected=none,

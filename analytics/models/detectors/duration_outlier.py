@@ -8,11 +8,11 @@ import numpy as np
 
 from analytics.models.detector import (
     DEFAULT_LOOKBACK_RUNS,
-    Judgement,
+    DetectorResult,
     Signal,
-    banded,
     detectors,
     from_log_scale,
+    result_with_band,
 )
 from analytics.models.runs import Runs
 from analytics.stats.windows import rolling_deviation, rolling_median
@@ -39,10 +39,10 @@ class DurationOutlier:
     least: ClassVar[int] = 20
     runs: ClassVar[int] = DEFAULT_LOOKBACK_RUNS
 
-    def judge(self, runs: Runs) -> Judgement:
+    def judge(self, runs: Runs) -> DetectorResult:
         """Score each run's duration, in milliseconds."""
         values = np.log1p(runs.duration_ms)
         expected = rolling_median(values, WINDOW, self.least)
         spread = rolling_deviation(values, expected, WINDOW, self.least)
         half = DEVIATIONS * np.maximum(spread, SPREAD_MIN)
-        return from_log_scale(banded(values, expected, half, "ms"), runs.duration_ms)
+        return from_log_scale(result_with_band(values, expected, half, "ms"), runs.duration_ms)

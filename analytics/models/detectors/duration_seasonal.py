@@ -8,11 +8,11 @@ import numpy as np
 
 from analytics.models.detector import (
     DEFAULT_LOOKBACK_RUNS,
-    Judgement,
+    DetectorResult,
     Signal,
-    banded,
     detectors,
     from_log_scale,
+    result_with_band,
 )
 from analytics.models.runs import Runs
 from analytics.stats.hours import hours_of_week
@@ -41,7 +41,7 @@ class DurationSeasonal:
     least: ClassVar[int] = 100
     runs: ClassVar[int] = DEFAULT_LOOKBACK_RUNS
 
-    def judge(self, runs: Runs) -> Judgement:
+    def judge(self, runs: Runs) -> DetectorResult:
         """Score each run's duration, in milliseconds."""
         values = np.log1p(runs.duration_ms)
         overall = rolling_median(values, WINDOW, self.least)
@@ -49,4 +49,4 @@ class DurationSeasonal:
         expected = overall + seasonal_effects(values - overall, week)
         spread = rolling_deviation(values, expected, WINDOW, self.least)
         half = DEVIATIONS * np.maximum(spread, SPREAD_MIN)
-        return from_log_scale(banded(values, expected, half, "ms"), runs.duration_ms)
+        return from_log_scale(result_with_band(values, expected, half, "ms"), runs.duration_ms)

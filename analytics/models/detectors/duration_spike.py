@@ -6,7 +6,13 @@ from typing import ClassVar
 
 import numpy as np
 
-from analytics.models.detector import DEFAULT_LOOKBACK_RUNS, Judgement, Signal, banded, detectors
+from analytics.models.detector import (
+    DEFAULT_LOOKBACK_RUNS,
+    DetectorResult,
+    Signal,
+    detectors,
+    result_with_band,
+)
 from analytics.models.runs import Runs
 from analytics.stats.moments import Moments
 
@@ -29,7 +35,7 @@ class DurationSpike:
     least: ClassVar[int] = 30
     runs: ClassVar[int] = DEFAULT_LOOKBACK_RUNS
 
-    def judge(self, runs: Runs) -> Judgement:
+    def judge(self, runs: Runs) -> DetectorResult:
         """Score each run's duration, in milliseconds."""
         values = runs.duration_ms
         expected, half = np.full(len(runs), np.nan), np.full(len(runs), np.nan)
@@ -39,4 +45,4 @@ class DurationSpike:
                 expected[index], half[index] = past.mean, Z_MAX * past.deviation
             if not np.isnan(value):
                 past = past.plus(float(value))
-        return banded(values, expected, half, "ms")
+        return result_with_band(values, expected, half, "ms")

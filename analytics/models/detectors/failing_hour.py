@@ -10,7 +10,7 @@ from typing import ClassVar, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from analytics.models.detector import Judgement, Signal, SustainedAnomaly, detectors
+from analytics.models.detector import DetectorResult, Signal, SustainedAnomaly, detectors
 from analytics.models.formatting import format_local_day
 from analytics.models.runs import Runs
 from analytics.stats.compare import chance_of_more
@@ -45,7 +45,7 @@ class FailingHour:
     least: ClassVar[int] = 40
     runs: ClassVar[int] = 1_500
 
-    def judge(self, runs: Runs) -> Judgement:
+    def judge(self, runs: Runs) -> DetectorResult:
         """Score the failure rate in the worst hour of the day against that of the other hours."""
         hours = hours_of_week(runs.at_us, runs.timezone) % HOURS
         columns = np.full((4, len(runs)), np.nan)
@@ -77,7 +77,7 @@ class FailingHour:
                 _describe_anomaly(runs, hours, worst, first, len(runs) - 1, is_over=False)
             )
         value, expected, high, score = columns
-        return Judgement(
+        return DetectorResult(
             unit="share",
             value=value,
             expected=expected,

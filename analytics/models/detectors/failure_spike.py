@@ -6,7 +6,7 @@ from typing import ClassVar
 
 import numpy as np
 
-from analytics.models.detector import DEFAULT_LOOKBACK_RUNS, Judgement, Signal, detectors
+from analytics.models.detector import DEFAULT_LOOKBACK_RUNS, DetectorResult, Signal, detectors
 from analytics.models.runs import Runs
 from analytics.stats.windows import rolling_rate
 
@@ -24,13 +24,13 @@ class FailureSpike:
     least: ClassVar[int] = WINDOW
     runs: ClassVar[int] = DEFAULT_LOOKBACK_RUNS
 
-    def judge(self, runs: Runs) -> Judgement:
+    def judge(self, runs: Runs) -> DetectorResult:
         """Score the rolling failure rate, as a fraction of runs."""
         rate = rolling_rate(runs.failed, WINDOW)
         usual = np.where(np.isnan(rate), np.nan, 0.0)
         # The score reaches 1 at the first count above the limit: 7 failures out of 20.
         edge = RATE_MAX + 1 / WINDOW
-        return Judgement(
+        return DetectorResult(
             unit="share",
             value=rate,
             expected=usual,

@@ -8,7 +8,7 @@ import numpy as np
 import pandas as pd
 from numpy.typing import NDArray
 
-from analytics.models.detector import DEFAULT_LOOKBACK_RUNS, Judgement, Signal, detectors
+from analytics.models.detector import DEFAULT_LOOKBACK_RUNS, DetectorResult, Signal, detectors
 from analytics.models.runs import Runs
 from analytics.stats.hours import hours_of_week
 from analytics.stats.windows import rolling_rate
@@ -37,7 +37,7 @@ class Isolation:
     least: ClassVar[int] = 200
     runs: ClassVar[int] = DEFAULT_LOOKBACK_RUNS
 
-    def judge(self, runs: Runs) -> Judgement:
+    def judge(self, runs: Runs) -> DetectorResult:
         """Score each run. Values are the isolation forest's own anomaly scores."""
         table = _features(runs)
         value, high = np.full(len(runs), np.nan), np.full(len(runs), np.nan)
@@ -56,7 +56,7 @@ class Isolation:
             high[start:end] = np.quantile(training_scores, QUANTILE) + 0.02
         with np.errstate(invalid="ignore"):
             score = np.maximum(0.0, value - usual) / (high - usual)
-        return Judgement(
+        return DetectorResult(
             unit="oddness",
             value=value,
             expected=usual,

@@ -9,7 +9,7 @@ from typing import ClassVar, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from analytics.models.detector import Judgement, Signal, SustainedAnomaly, detectors
+from analytics.models.detector import DetectorResult, Signal, SustainedAnomaly, detectors
 from analytics.models.formatting import format_duration_change, format_local_day
 from analytics.models.runs import Runs
 from analytics.stats.hours import hours_of_week
@@ -60,7 +60,7 @@ class LastingChange:
     least: ClassVar[int] = BEFORE_MIN + SIZES[0]
     runs: ClassVar[int] = 1_500
 
-    def judge(self, runs: Runs) -> Judgement:
+    def judge(self, runs: Runs) -> DetectorResult:
         """Score the median of recent durations (`value`) against the normal range (`high`)."""
         values = np.log1p(runs.duration_ms)
         values = values - seasonal_effects(values, hours_of_week(runs.at_us, runs.timezone))
@@ -91,7 +91,7 @@ class LastingChange:
             last = len(runs) - 1
             lasting.append(_describe_change(runs, values, is_usual, change, first, last, False))
         value, expected, low, high = np.expm1(columns[:4])
-        return Judgement(
+        return DetectorResult(
             unit="ms",
             value=value,
             expected=expected,

@@ -8,11 +8,11 @@ import numpy as np
 
 from analytics.models.detector import (
     DEFAULT_LOOKBACK_RUNS,
-    Judgement,
+    DetectorResult,
     Signal,
-    banded,
     detectors,
     from_log_scale,
+    result_with_band,
 )
 from analytics.models.runs import Runs
 from analytics.stats.hours import hours_of_week
@@ -42,7 +42,7 @@ class LevelShift:
     least: ClassVar[int] = 30
     runs: ClassVar[int] = DEFAULT_LOOKBACK_RUNS
 
-    def judge(self, runs: Runs) -> Judgement:
+    def judge(self, runs: Runs) -> DetectorResult:
         """Score the median of the last eight durations, minus hourly effects, in milliseconds."""
         values = np.log1p(runs.duration_ms)
         week = hours_of_week(runs.at_us, runs.timezone)
@@ -57,5 +57,5 @@ class LevelShift:
             # Compare with the runs before the last eight, not just before the last one.
             expected[AFTER - 1 :] = centre[: len(runs) - AFTER + 1]
             half[AFTER - 1 :] = spread[: len(runs) - AFTER + 1]
-        judged = banded(latest, expected, DEVIATIONS * np.maximum(half, SPREAD_MIN), "ms")
+        judged = result_with_band(latest, expected, DEVIATIONS * np.maximum(half, SPREAD_MIN), "ms")
         return from_log_scale(judged, np.expm1(latest))

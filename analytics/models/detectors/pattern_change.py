@@ -6,7 +6,7 @@ from typing import ClassVar
 
 import numpy as np
 
-from analytics.models.detector import DEFAULT_LOOKBACK_RUNS, Judgement, Signal, detectors
+from analytics.models.detector import DEFAULT_LOOKBACK_RUNS, DetectorResult, Signal, detectors
 from analytics.models.runs import Runs
 from analytics.stats.hours import hours_of_week
 from analytics.stats.seasonality import WeeklySeasonality
@@ -36,7 +36,7 @@ class PatternChange:
     least: ClassVar[int] = 2 * WINDOW
     runs: ClassVar[int] = DEFAULT_LOOKBACK_RUNS
 
-    def judge(self, runs: Runs) -> Judgement:
+    def judge(self, runs: Runs) -> DetectorResult:
         """Score the change in trend. Values and ranges are percent growth per window."""
         durations = np.log1p(runs.duration_ms)
         week = hours_of_week(runs.at_us, runs.timezone)
@@ -55,7 +55,7 @@ class PatternChange:
             assert then is not None
             growth[end - 1], usual[end - 1] = now.slope * WINDOW, then.slope * WINDOW
             score[end - 1] = _score(now, then)
-        return Judgement(
+        return DetectorResult(
             unit="%",
             value=100 * np.expm1(growth),
             expected=100 * np.expm1(usual),

@@ -7,7 +7,7 @@ from typing import ClassVar
 import numpy as np
 import pandas as pd
 
-from analytics.models.detector import Judgement, Signal, detectors
+from analytics.models.detector import DetectorResult, Signal, detectors
 from analytics.models.runs import Runs
 
 LONG = 4000
@@ -45,7 +45,7 @@ class Surprise:
     least: ClassVar[int] = 300
     runs: ClassVar[int] = 2_000
 
-    def judge(self, runs: Runs) -> Judgement:
+    def judge(self, runs: Runs) -> DetectorResult:
         """Score each run's combined distance, in standard deviations."""
         value = pd.Series(np.where(runs.succeeded, runs.duration_ms, np.nan)).ffill()
         # A nearly constant series has no meaningful deviation, so use at least 1/1000 of its range.
@@ -67,7 +67,7 @@ class Surprise:
         high = np.maximum(MIN_MEAN_DISTANCE, before.to_numpy(dtype=np.float64))
         unknown = np.where(np.isnan(together), np.nan, 0.0)
         record = np.where(together > before.to_numpy(), together / MIN_MEAN_DISTANCE, unknown)
-        return Judgement(
+        return DetectorResult(
             unit="deviations",
             value=together,
             expected=unknown,

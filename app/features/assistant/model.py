@@ -16,7 +16,7 @@ import orjson
 
 from app.config.assistant import AssistantSettings
 from engine.dispatch.egress import Route
-from engine.dispatch.vaults.calls import NoSecret, StoreHttpClient, StoreResponse
+from engine.dispatch.vaults.calls import SecretUnavailable, StoreHttpClient, StoreResponse
 
 RESPONSE_TOKENS_MAX: Final = 2_000
 ANTHROPIC_VERSION: Final = "2023-06-01"
@@ -105,7 +105,7 @@ async def ask_model(
     try:
         url = dialect.url(settings.url.rstrip("/"))
         response = await calls.call("POST", url, headers=headers, content=orjson.dumps(body))
-    except NoSecret as error:
+    except SecretUnavailable as error:
         raise ModelResponseError(str(error)) from None
     finally:
         await calls.close()

@@ -26,7 +26,7 @@ from app.auth.chats import SignedMessage
 from app.auth.jwks import Untrusted
 from app.features.chatops import slack, teams
 from app.features.chatops.message import ChatMessage
-from app.features.chatops.registry import Asked, run_chat_command
+from app.features.chatops.registry import ChatContext, run_chat_command
 from app.features.chatops.replies import ChatReply, chat_reply
 from app.features.notifications.http_delivery import post
 from app.features.notifications.sending import Undelivered, using_route
@@ -131,7 +131,7 @@ async def _run_command(request: Request, message: ChatMessage, key: RequestId) -
         if not is_let_in:
             return _error_reply(rate_limited_response(limits.caller, bucket))
     return await _reply_or_error(
-        run_chat_command(Asked(services_of(request), caller, key), message.typed)
+        run_chat_command(ChatContext(services_of(request), caller, key), message.typed)
     )
 
 

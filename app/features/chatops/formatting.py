@@ -5,14 +5,14 @@ from __future__ import annotations
 from typing import Final
 
 from analytics.charts.units import duration
-from app.features.chatops.registry import Asked
+from app.features.chatops.registry import ChatContext
 from app.features.chatops.replies import ChatTime, Line, Link
 from engine.model.jobs.job import Document, Job
 
 REASON_LENGTH_MAX: Final = 200
 
 
-def run_line(context: Asked, run: Document) -> Line:
+def run_line(context: ChatContext, run: Document) -> Line:
     """Format a run's status, linked to its page, with its duration and error or reason."""
     status = Link(run["status"], context.page("execution", id=run["id"]))
     took = f" after {duration(run['duration'])}" if run["duration"] else ""
@@ -20,7 +20,7 @@ def run_line(context: Asked, run: Document) -> Line:
     return (status, took, f": {' '.join(reason.split())[:REASON_LENGTH_MAX]}" if reason else "")
 
 
-def pause_status_line(context: Asked, job: Job) -> Line:
+def pause_status_line(context: ChatContext, job: Job) -> Line:
     """Format whether a job is enabled, disabled or paused, and by whom until when."""
     pause = context.services.view.pause_at(job, context.services.clock.now_us())
     if pause is not None:

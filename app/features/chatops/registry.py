@@ -32,7 +32,7 @@ _COMPARED_MAX: Final = 20_000
 """Maximum number of job names compared for suggestions. More would take seconds."""
 
 
-class Asked(NamedTuple):
+class ChatContext(NamedTuple):
     """The context of a chat command: the caller, and services limited to their permissions."""
 
     services: Services
@@ -123,7 +123,7 @@ def command(
     return keep
 
 
-async def run_chat_command(context: Asked, typed: str) -> ChatReply:
+async def run_chat_command(context: ChatContext, typed: str) -> ChatReply:
     """Parse and run a chat command.
 
     Raises:

@@ -9,9 +9,9 @@ from typing import Any, Final
 
 from pydantic import Field, TypeAdapter
 
+from app.features.compliance.checks import CHECKS, Check
 from app.features.compliance.findings import Outcome, Verdict
 from app.formats.definitions import read_yaml
-from app.features.compliance.checks import CHECKS, Check
 from app.node.services import Services
 from engine.core.clock import rfc3339
 from engine.model.jobs.job import Document

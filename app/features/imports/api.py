@@ -17,7 +17,7 @@ from app.api.envelope import Envelope, documents
 from app.api.problems import answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.imports.importers.files import unpack_files
-from app.features.imports.importers.importer import Importer, Options, importers
+from app.features.imports.importers.importer import Importer, ImportOptions, importers
 from app.features.imports.importers.placement import JobPlacement
 from app.features.imports.importers.reimport import change_document
 from app.features.imports.importers.report import (
@@ -169,7 +169,7 @@ async def import_jobs(
         remarks.insert(0, f"before you import, {_RUN_LOCATION_HINTS[importer.runs_by]}")
     if place.connection:
         _check_connections(services, {place.connection: "--url ..."}, namespace)
-    options = Options(
+    options = ImportOptions(
         timezone=timezone, place=_with_placeholder_location(place, importer), encoding=encoding
     )
     files = unpack_files(await body_of(request), name)

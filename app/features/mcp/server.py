@@ -21,10 +21,10 @@ from mcp.types.version import is_version_at_least
 from pydantic import BaseModel, ValidationError
 from pydantic.json_schema import GenerateJsonSchema
 
-from app.features.mcp import tools
 from app.client.client import Client
 from app.client.errors import ApiError, Unreachable
 from app.client.hearing import hearing, warning_words
+from app.features.mcp import tools
 from app.features.mcp.answers import NOTICE, describe_tool_error, escape_hidden, truncate_result
 from app.features.mcp.codes import ConfirmationCodes
 from app.features.mcp.tool import CONFIRM, TOOLS, Change, Json, Outcome, Tool

@@ -8,10 +8,10 @@ from typing import Final
 
 import msgspec
 
-from app.features.notifications.sending import Note, Sender, Undelivered
+from app.features.notifications.sending import NotificationContent, Sender, Undelivered
 from engine.core.clock import Clock
 from engine.dispatch.dispatcher import MakeDispatcher, MaySend, Request, WorkerLimits
-from engine.dispatch.looped import Looped
+from engine.dispatch.looped import AsyncDispatcher
 from engine.dispatch.reactor import Reactor
 from engine.model.incident import NotificationReason
 from engine.model.jobs.job import Job
@@ -25,7 +25,7 @@ CHANNEL: Final = "channel"
 _URL: Final = re.compile(r"https?://[\w.~:/?#&+,;=%-]+", re.ASCII)
 
 
-class NotificationDispatcher(Looped):
+class NotificationDispatcher(AsyncDispatcher):
     """Sends a job's message through a channel, as the notifier does for incidents."""
 
     def __init__(self, sender: Sender, reactor: Reactor, clock: Clock):
@@ -92,7 +92,7 @@ def _options(job: Job) -> Notification:
     return options.filled(job.namespace, {}) if job.spec.has_escapes else options
 
 
-def _build_note(request: Request) -> Note:
+def _build_note(request: Request) -> NotificationContent:
     options, run = _options(request.job), request.execution
     document = {
         "event": "notification",
@@ -105,7 +105,9 @@ def _build_note(request: Request) -> Note:
     # A message of type RESOLVED does not page anyone.
     news = NotificationReason.OPENED if options.urgent else NotificationReason.RESOLVED
     links = tuple(_URL.findall(options.text))  # such jobs are often used to send links
-    return Note(run.id, run.id, news, options.title, options.text, "", document, links=links)
+    return NotificationContent(
+        run.id, run.id, news, options.title, options.text, "", document, links=links
+    )
 
 
 def notification_protocol(sender: Sender) -> MakeDispatcher:

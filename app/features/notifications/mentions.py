@@ -14,7 +14,12 @@ import structlog
 from msgspec import structs
 
 from app.features.collaboration.writes import COMMENTS, DISCUSSION, WAITING, comments_of
-from app.features.notifications.sending import Note, Sender, Undelivered, console_page_url
+from app.features.notifications.sending import (
+    NotificationContent,
+    Sender,
+    Undelivered,
+    console_page_url,
+)
 from engine.core.clock import Clock
 from engine.core.containment import report_item_failure
 from engine.core.errors import ChronosError
@@ -115,7 +120,7 @@ class MentionNotifier:
         page, parameter = _PAGES[kind]
         link = console_page_url(self._console, page, **{parameter: identity})
         title = f"{comment['by']} mentioned you on {'' if kind == 'job' else f'a {kind} of '}{name}"
-        note = Note(
+        note = NotificationContent(
             id=comment["id"],
             thread=comment["id"],
             news=NotificationReason.RESOLVED,  # so that no service pages anyone

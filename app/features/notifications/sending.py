@@ -52,7 +52,7 @@ class Undelivered(ChronosError):
         self.is_final = is_final
 
 
-class Note(NamedTuple):
+class NotificationContent(NamedTuple):
     """A rendered notification: text for people, and `document` for programs.
 
     Attributes:
@@ -87,7 +87,7 @@ class Note(NamedTuple):
         return self.text.removesuffix(OUTPUT_HEADING + self.output)
 
 
-ChannelBackend = Callable[[str, Note], None]
+ChannelBackend = Callable[[str, NotificationContent], None]
 """Delivers a notification to an address over `current_route`.
 
 Raises `Undelivered` or a network error on failure.
@@ -174,13 +174,13 @@ class Sender:
         """Return whether a channel with this key exists."""
         return self._view.resource(channel) is not None
 
-    def carry(self, channel: str, note: Note) -> None:
+    def carry(self, channel: str, note: NotificationContent) -> None:
         """Send a notification to the channel with this key. Raises the same errors as `send`."""
         if reason := self._view.suspension(channel):
             raise Undelivered(f"the channel is {reason}")
         self._deliver(channel, note)
 
-    def _deliver(self, channel: str, note: Note) -> None:
+    def _deliver(self, channel: str, note: NotificationContent) -> None:
         resource = self._view.resource(channel)
         if resource is None:
             raise Undelivered("the channel was deleted", is_final=True)
@@ -211,7 +211,7 @@ class Sender:
         note = self.note(incident, incident.message(channel, NotificationReason.RESOLVED, now))
         self.carry(channel, note._replace(title=incident.title, text=cause))
 
-    def note(self, incident: Incident, message: Message) -> Note:
+    def note(self, incident: Incident, message: Message) -> NotificationContent:
         """Render a message of an incident. Blocks while it reads the history."""
         names = self._names(incident, message)
         jobs = list(names.values())[:JOBS_SHOWN]
@@ -254,7 +254,7 @@ class Sender:
         }
         chats = self._view.resources("chat") if incident.is_open else ()
         has_slack = any(chat.body["service"] == "slack" for chat in chats)
-        return Note(
+        return NotificationContent(
             id=message.id,
             thread=incident.id,
             news=message.news,

@@ -27,9 +27,9 @@ from engine.dispatch.replies import describe_error as reason_of
 from engine.dispatch.secrets.redactor import credentials_of, redact
 from engine.dispatch.source import (
     LOOKBACK_MAX_US,
-    Came,
     Source,
-    Wanted,
+    SourceConfig,
+    SourceMessage,
     event_from_message,
     sources,
 )
@@ -130,7 +130,7 @@ class SourceReader:
         reading = self._reading
         self._protocol = "s3" if server.scheme in WEB else protocol_of(server.scheme)
         since_us = max(self._trigger.updated_us, reading.clock.now_us() - LOOKBACK_MAX_US)
-        subscription = Wanted(
+        subscription = SourceConfig(
             server, self._spec.topic, self._consumer_name, since_us, reading.limits, reading.clock
         )
         # In a thread, because the first call imports the protocol's library.
@@ -146,7 +146,7 @@ class SourceReader:
         # NATS does not allow slashes or dots in names.
         return f"chronos-{self._name}-{mark}".replace("/", "-").replace(".", "-")
 
-    async def _take(self, messages: Sequence[Came]) -> None:
+    async def _take(self, messages: Sequence[SourceMessage]) -> None:
         """Write the messages' events to the Raft log, retrying for as long as it takes."""
         events, skipped = await asyncio.to_thread(self._events_of, messages)
         while True:
@@ -160,7 +160,9 @@ class SourceReader:
             else:
                 return
 
-    def _events_of(self, messages: Sequence[Came]) -> tuple[list[Event], list[tuple[Event, str]]]:
+    def _events_of(
+        self, messages: Sequence[SourceMessage]
+    ) -> tuple[list[Event], list[tuple[Event, str]]]:
         """Convert messages to events, with a placeholder and a reason for each skipped one.
 
         A message that the log cannot store is skipped, or it would block all later messages.
@@ -173,7 +175,7 @@ class SourceReader:
                 event = event_from_message(message, self._protocol, self._spec.topic, now)
             except Exception as error:
                 report_item_failure("message", f"{self._name} {message.place}", error)
-                placeholder = event_from_message(Came("", b""), self._protocol, "", now)
+                placeholder = event_from_message(SourceMessage("", b""), self._protocol, "", now)
                 skipped.append((placeholder, f"left out: {describe_error(error)}"))
                 continue
             if len(orjson.dumps(event)) <= EVENT_BYTES_MAX:

@@ -18,7 +18,7 @@ from engine.dispatch.commands.leases import CommandLeases
 from engine.dispatch.commands.runner import CommandRunner
 from engine.dispatch.dispatcher import MaySend, Request, WorkerLimits, dispatchers
 from engine.dispatch.http.prepared import BODY_SHOWN
-from engine.dispatch.looped import Looped
+from engine.dispatch.looped import AsyncDispatcher
 from engine.dispatch.reactor import Reactor
 from engine.dispatch.step_outputs import with_output
 from engine.dispatch.target_names import job_target_name
@@ -36,7 +36,7 @@ _TRUNCATED_BY_WORKER: Final = unavailable("was truncated by an outdated worker; 
 
 
 @dispatchers.register("command")
-class CommandDispatcher(Looped):
+class CommandDispatcher(AsyncDispatcher):
     """Dispatcher that runs commands on this node.
 
     Args:

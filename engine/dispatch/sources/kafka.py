@@ -15,7 +15,7 @@ from confluent_kafka import Consumer, KafkaError, KafkaException, Message, Topic
 
 from engine.core.clock import rfc3339
 from engine.dispatch.protocols.kafka import broker_error_text, settings_of
-from engine.dispatch.source import WAIT_S, Came, Portion, Wanted, sources
+from engine.dispatch.source import WAIT_S, BatchSizer, SourceConfig, SourceMessage, sources
 
 PRODUCER_SETTINGS: Final = frozenset(
     {"enable.idempotence", "partitioner", "linger.ms", "batch.size"}
@@ -41,14 +41,14 @@ class KafkaSource:
     library blocks, so all calls run in order on one thread.
     """
 
-    def __init__(self, config: Wanted):
+    def __init__(self, config: SourceConfig):
         self._config = config
         self._thread = ThreadPoolExecutor(1, "kafka-source")
         self._consumer: Consumer
         self._next: dict[int, int] = {}
         """Next offset to read, by partition."""
         self._reads = 0
-        self._batch_size = Portion()
+        self._batch_size = BatchSizer()
         self._brokers_down = False
         self._reason = ""
         """The library's latest error message about unreachable brokers."""
@@ -57,7 +57,7 @@ class KafkaSource:
         """Look up the topic's partitions and the offset to continue from in each."""
         await self._call(self._connect)
 
-    async def read(self) -> Sequence[Came]:
+    async def read(self) -> Sequence[SourceMessage]:
         """Return the next batch of messages from the Kafka topic."""
         return await self._call(self._read)
 
@@ -139,7 +139,7 @@ class KafkaSource:
             raise ConnectionError(f"{self._config.topic}: {topic.error.str()}")
         return sorted(topic.partitions)
 
-    def _read(self) -> list[Came]:
+    def _read(self) -> list[SourceMessage]:
         self._reads += 1
         if not self._reads % PARTITION_CHECK_READS and self._partitions() != sorted(self._next):
             raise ConnectionError("the topic's partitions have changed")
@@ -190,7 +190,7 @@ class KafkaSource:
             self._consumer.close()
 
 
-def _source_message(message: Message, partition: int, offset: int) -> Came:
+def _source_message(message: Message, partition: int, offset: int) -> SourceMessage:
     raw_headers: Mapping[str, Any] = dict(message.headers() or ())
     headers = {name: (value or b"").decode(errors="replace") for name, value in raw_headers.items()}
     kind = next((text for name, text in headers.items() if name.lower() == "content-type"), "")
@@ -198,11 +198,11 @@ def _source_message(message: Message, partition: int, offset: int) -> Came:
     # Include the timestamp, because a recreated topic reuses the same offsets.
     position = f"{message.topic()}/{partition}/{offset}@{written_ms}"
     time = rfc3339(written_ms * 1_000) if written_ms > 0 else None
-    return Came(position, message.value() or b"", headers, kind, time)
+    return SourceMessage(position, message.value() or b"", headers, kind, time)
 
 
 @sources.register("kafka")
-async def open_kafka(wanted: Wanted) -> KafkaSource:
+async def open_kafka(wanted: SourceConfig) -> KafkaSource:
     """Connect to Kafka and return a message source for the topic."""
     source = KafkaSource(wanted)
     try:

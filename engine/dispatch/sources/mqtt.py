@@ -16,7 +16,14 @@ from paho.mqtt.subscribeoptions import SubscribeOptions
 
 from engine.dispatch.carrier import connect_to_first_host
 from engine.dispatch.credentials.tls import context_by_scheme
-from engine.dispatch.source import PREFETCH_MAX, Came, Wanted, receive_batch, sources, truncate_body
+from engine.dispatch.source import (
+    PREFETCH_MAX,
+    SourceConfig,
+    SourceMessage,
+    receive_batch,
+    sources,
+    truncate_body,
+)
 from engine.model.targets.mqtt import Mqtt as Options
 from engine.model.targets.server import hosts_of
 
@@ -29,7 +36,7 @@ class _Delivery(NamedTuple):
 
     mid: int
     qos: int
-    came: Came
+    came: SourceMessage
 
 
 class MqttSource:
@@ -39,7 +46,7 @@ class MqttSource:
     the subscription are skipped, because they describe state rather than events.
     """
 
-    def __init__(self, config: Wanted, context: ssl.SSLContext | None):
+    def __init__(self, config: SourceConfig, context: ssl.SSLContext | None):
         self._topic = config.topic
         self._loop = asyncio.get_running_loop()
         self._deliveries: asyncio.Queue[_Delivery] = asyncio.Queue()
@@ -73,7 +80,7 @@ class MqttSource:
         self._client.loop_start()
         await self._ready
 
-    async def read(self) -> Sequence[Came]:
+    async def read(self) -> Sequence[SourceMessage]:
         """Return the next batch of messages from the MQTT topic."""
         self._read = await receive_batch(self._deliveries)
         if self._error is not None and not self._read:
@@ -136,14 +143,14 @@ class MqttSource:
 def _delivery_of(message: MQTTMessage) -> _Delivery:
     about = message.properties
     headers = dict(getattr(about, "UserProperty", ()))
-    received = Came(
+    received = SourceMessage(
         "", truncate_body(bytes(message.payload)), headers, getattr(about, "ContentType", "")
     )
     return _Delivery(message.mid, message.qos, received)
 
 
 @sources.register("mqtt")
-async def open_mqtt(wanted: Wanted) -> MqttSource:
+async def open_mqtt(wanted: SourceConfig) -> MqttSource:
     """Connect to the MQTT server and return a message source for the topic."""
     context = context_by_scheme(wanted.server, Options.SECURED, wanted.limits.ca_file)
 

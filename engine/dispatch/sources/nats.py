@@ -13,7 +13,14 @@ from nats.js.errors import NotFoundError
 
 from engine.core.clock import rfc3339
 from engine.dispatch.protocols.nats import NatsClient, client_of
-from engine.dispatch.source import READ_BATCH_MAX, WAIT_S, Came, Portion, Wanted, sources
+from engine.dispatch.source import (
+    READ_BATCH_MAX,
+    WAIT_S,
+    BatchSizer,
+    SourceConfig,
+    SourceMessage,
+    sources,
+)
 
 ACK_WAIT_S: Final = 10
 """Seconds before NATS redelivers an unacknowledged message, for example after a leader fails."""
@@ -28,10 +35,10 @@ class NatsSource:
         self._client = client
         self._reader = reader
         self._unacknowledged: Sequence[Msg] = ()
-        self._batch_size = Portion()
+        self._batch_size = BatchSizer()
         self._backlog = 0
 
-    async def read(self) -> Sequence[Came]:
+    async def read(self) -> Sequence[SourceMessage]:
         """Return the next batch of messages from the NATS stream."""
         try:
             # Request no more than the backlog: `fetch` waits the full timeout to fill a batch.
@@ -68,17 +75,17 @@ class NatsSource:
             await self._client.close()
 
 
-def _source_message(message: Msg) -> Came:
+def _source_message(message: Msg) -> SourceMessage:
     about, headers = message.metadata, dict(message.headers or {})
     written_us = int(about.timestamp.timestamp() * 1e6)
     # Include the timestamp, because a recreated stream reuses the same sequence numbers.
     position = f"{about.stream}/{about.sequence.stream}@{written_us // 1_000}"
     kind = headers.get("Content-Type") or headers.get("ce-datacontenttype", "")
-    return Came(position, message.data, headers, kind, rfc3339(written_us))
+    return SourceMessage(position, message.data, headers, kind, rfc3339(written_us))
 
 
 @sources.register("nats")
-async def open_nats(wanted: Wanted) -> NatsSource:
+async def open_nats(wanted: SourceConfig) -> NatsSource:
     """Connect to NATS and return a message source, creating its consumer on first use."""
     client = await client_of(wanted.server, wanted.limits)
     try:
@@ -89,7 +96,7 @@ async def open_nats(wanted: Wanted) -> NatsSource:
 
 
 async def _pull_subscription(
-    streams: JetStreamContext, config: Wanted
+    streams: JetStreamContext, config: SourceConfig
 ) -> JetStreamContext.PullSubscription:
     try:
         stream = await streams.find_stream_name_by_subject(config.topic)

@@ -10,7 +10,7 @@ from redis.exceptions import ResponseError
 
 from engine.core.clock import rfc3339
 from engine.dispatch.protocols.redis import RedisClient, client_of
-from engine.dispatch.source import WAIT_S, Came, Portion, Wanted, sources
+from engine.dispatch.source import WAIT_S, BatchSizer, SourceConfig, SourceMessage, sources
 
 CONSUMER: Final = "chronos"
 """Consumer name shared by all leaders, so a new leader first reads unacknowledged entries."""
@@ -25,11 +25,11 @@ class RedisSource:
         self._topic = topic
         self._group = group
         self._unacknowledged: list[str] = []
-        self._batch_size = Portion()
+        self._batch_size = BatchSizer()
         self._may_have_pending = True
         """Whether there may be entries that were delivered earlier but not acknowledged."""
 
-    async def read(self) -> Sequence[Came]:
+    async def read(self) -> Sequence[SourceMessage]:
         """Return the next batch of entries from the Redis stream."""
         group = "GROUP", self._group, CONSUMER, "COUNT", self._batch_size.count
         block = () if self._may_have_pending else ("BLOCK", int(WAIT_S * 1_000))
@@ -71,23 +71,23 @@ class RedisSource:
         return response
 
 
-def _source_message(entry_id: str, fields: Sequence[bytes]) -> Came:
+def _source_message(entry_id: str, fields: Sequence[bytes]) -> SourceMessage:
     """Convert a Redis stream entry to a message. Without `body`, its fields are the body."""
     texts = (field.decode(errors="replace") for field in fields)
     values: Mapping[str, str] = dict(zip(texts, texts, strict=True))
     time = rfc3339(int(entry_id.partition("-")[0]) * 1_000)
     if BODY not in values:
-        return Came(entry_id, orjson.dumps(values), {}, "application/json", time)
+        return SourceMessage(entry_id, orjson.dumps(values), {}, "application/json", time)
     body = next(
         value for name, value in zip(fields[::2], fields[1::2], strict=True) if name == b"body"
     )
     headers = {name: value for name, value in values.items() if name != BODY}
     kind = next((text for name, text in headers.items() if name.lower() == "content-type"), "")
-    return Came(entry_id, body, headers, kind, time)
+    return SourceMessage(entry_id, body, headers, kind, time)
 
 
 @sources.register("redis")
-async def open_redis(wanted: Wanted) -> RedisSource:
+async def open_redis(wanted: SourceConfig) -> RedisSource:
     """Connect to Redis and return a message source, creating its group on first use."""
     client = await client_of(wanted.server, wanted.limits)
     source = RedisSource(client, wanted.topic, wanted.reader)

@@ -19,7 +19,14 @@ from engine.core.clock import SECOND_US, from_datetime, rfc3339
 from engine.core.ids import Instant
 from engine.dispatch.credentials.signing import aws_headers
 from engine.dispatch.egress import Route
-from engine.dispatch.source import LOOKBACK_MAX_US, READ_BATCH_MAX, WAIT_S, Came, Wanted, sources
+from engine.dispatch.source import (
+    LOOKBACK_MAX_US,
+    READ_BATCH_MAX,
+    WAIT_S,
+    SourceConfig,
+    SourceMessage,
+    sources,
+)
 from engine.dispatch.vaults.calls import StoreHttpClient
 from engine.model.events.event import CLUSTER_EVENT_PREFIX, STRUCTURED
 
@@ -45,7 +52,7 @@ class S3Source:
     again, and the Raft log records which of them were already handled.
     """
 
-    def __init__(self, config: Wanted):
+    def __init__(self, config: SourceConfig):
         server, limits = config.server, config.limits
         self._config = config
         self._bucket, _, self._pattern = config.topic.partition("/")
@@ -69,7 +76,7 @@ class S3Source:
         now_us = self._config.clock.monotonic_us()
         self._next_us = now_us + max(POLL_INTERVAL_US, POLL_BACKOFF_FACTOR * (now_us - begun_us))
 
-    async def read(self) -> Sequence[Came]:
+    async def read(self) -> Sequence[SourceMessage]:
         """Return the next batch of new S3 objects as messages."""
         if not self._fresh:
             if self._config.clock.monotonic_us() < self._next_us:
@@ -121,7 +128,7 @@ class S3Source:
             raise ConnectionError(page.findtext("{*}Message") or f"HTTP {response.status}")
         return page
 
-    def _source_message(self, entry: _Object) -> Came:
+    def _source_message(self, entry: _Object) -> SourceMessage:
         event_id = sha256(repr(entry).encode()).hexdigest()
         modified = rfc3339(entry.modified_us)
         event = {
@@ -138,7 +145,7 @@ class S3Source:
                 "modified": modified,
             },
         }
-        return Came(event_id, orjson.dumps(event), kind=STRUCTURED)
+        return SourceMessage(event_id, orjson.dumps(event), kind=STRUCTURED)
 
 
 def _objects(page: ElementTree.Element) -> Iterator[_Object]:
@@ -151,7 +158,7 @@ def _objects(page: ElementTree.Element) -> Iterator[_Object]:
 
 
 @sources.register("s3")
-async def open_s3(wanted: Wanted) -> S3Source:
+async def open_s3(wanted: SourceConfig) -> S3Source:
     """Return a message source for an S3 bucket, after checking that it can be listed."""
     if wanted.server.auth != "aws":
         raise ConnectionError("a bucket needs a connection with auth: aws")

@@ -8,7 +8,7 @@ from typing import Final
 from engine.core.clock import SECOND_US
 from engine.core.errors import ChronosError
 from engine.dispatch.credentials.grants import TokenRequest, fetch_token
-from engine.dispatch.vaults.calls import NoSecret
+from engine.dispatch.vaults.calls import SecretUnavailable
 from engine.dispatch.vaults.provider import ProviderContext
 from engine.model.connection import Connection
 
@@ -29,7 +29,7 @@ class BearerToken:
         """Return the Authorization header for a vault, fetching a new token if needed.
 
         Raises:
-            NoSecret: no token could be obtained.
+            SecretUnavailable: no token could be obtained.
         """
         async with self._lock:
             if self._tools.clock.monotonic_us() >= self._ends_us:
@@ -54,9 +54,9 @@ class BearerToken:
             token = await asyncio.to_thread(
                 fetch_token, server, self._tools.own, send, clock.now_us()
             )
-        except NoSecret:
+        except SecretUnavailable:
             raise
         except ChronosError as error:
-            raise NoSecret(str(error)) from None
+            raise SecretUnavailable(str(error)) from None
         self._text = token.text
         self._ends_us = begun_us + int(token.lasts_s * TOKEN_LIFETIME_FRACTION * SECOND_US)

@@ -9,8 +9,8 @@ from collections.abc import Callable
 from typing import Final
 
 from engine.core.clock import SECOND_US
-from engine.dispatch.vaults.calls import NoSecret, VaultUnreachable
-from engine.dispatch.vaults.provider import NOT_TEXT, Found
+from engine.dispatch.vaults.calls import SecretUnavailable, VaultUnreachable
+from engine.dispatch.vaults.provider import NOT_TEXT, FetchedSecret
 from engine.model.credentials.references import VaultReference
 from engine.model.credentials.vault import Vault
 
@@ -41,14 +41,14 @@ class CachedSecret:
 
     def __init__(self, vault: Vault):
         self.vault = vault
-        self.found: Found | None = None
+        self.found: FetchedSecret | None = None
         self.is_fetching = False
         self.needs_recheck = False
         self.waiting: list[Callable[[str], None]] = []
         self._since_us = 0
-        self._previous: Found | None = None
+        self._previous: FetchedSecret | None = None
         self._changed_us = 0
-        self._error: NoSecret | None = None
+        self._error: SecretUnavailable | None = None
         self._failed_us = 0
 
     def needs_fetch(self, now_us: int) -> bool:
@@ -59,11 +59,11 @@ class CachedSecret:
             now_us, int(self._fresh_for_us() * REFRESH_FRACTION)
         )
 
-    def usable(self, now_us: int) -> Found | None:
+    def usable(self, now_us: int) -> FetchedSecret | None:
         """Return the secret if it can be sent now, or None if the caller must wait for a fetch.
 
         Raises:
-            NoSecret: a recent request to the vault failed, and there is no usable value.
+            SecretUnavailable: a recent request to the vault failed, and there is no usable value.
         """
         if not self.needs_recheck and self._is_within(now_us, self._fresh_for_us()):
             return self.found
@@ -78,7 +78,9 @@ class CachedSecret:
         """Return why no secret is available after a fetch, or "" if one is."""
         return "" if self._error is None or self._is_usable_stale(now_us) else str(self._error)
 
-    def hear(self, found: Found | None, fault: NoSecret | None, now_us: int) -> None:
+    def hear(
+        self, found: FetchedSecret | None, fault: SecretUnavailable | None, now_us: int
+    ) -> None:
         """Record the result of a request to the vault."""
         self.is_fetching = False
         self._error, self._failed_us = fault, now_us
@@ -125,23 +127,25 @@ class CachedSecret:
         return self.found is not None and now_us - self._since_us < time_us
 
 
-def secret_field_value(secret: Found, reference: VaultReference) -> str:
+def secret_field_value(secret: FetchedSecret, reference: VaultReference) -> str:
     """Return the field of a fetched secret that a job refers to, or its whole text.
 
     Raises:
-        NoSecret: the field does not exist, or its value cannot be sent.
+        SecretUnavailable: the field does not exist, or its value cannot be sent.
     """
     value = secret.fields.get(reference.field) if reference.field else secret.text
     if value is None:
-        raise NoSecret(
+        raise SecretUnavailable(
             f"the vault {reference.vault}: {reference.path} has no field {reference.field}"
         )
     try:
         size = len(value.encode())
     except UnicodeEncodeError:
         reason = f"{reference.path}#{reference.field} {NOT_TEXT}"
-        raise NoSecret(f"the vault {reference.vault}: {reason}") from None
+        raise SecretUnavailable(f"the vault {reference.vault}: {reason}") from None
     if not value or "\x00" in value or size > VALUE_BYTES_MAX:
         reason = f"is empty, is longer than {VALUE_BYTES_MAX} bytes, or contains a NUL character"
-        raise NoSecret(f"the vault {reference.vault}: {reference.path}#{reference.field} {reason}")
+        raise SecretUnavailable(
+            f"the vault {reference.vault}: {reference.path}#{reference.field} {reason}"
+        )
     return value

@@ -20,11 +20,11 @@ CONNECTIONS_MAX: Final = 20
 ERROR_LENGTH_MAX: Final = 200
 
 
-class NoSecret(ChronosError):
+class SecretUnavailable(ChronosError):
     """A secret cannot be obtained from its vault. The message gives the reason."""
 
 
-class VaultUnreachable(NoSecret):
+class VaultUnreachable(SecretUnavailable):
     """The vault is unreachable or temporarily failing, so a cached value may still be used."""
 
 
@@ -119,3 +119,7 @@ class StoreHttpClient:
     async def close(self) -> None:
         """Close the HTTP connections to the secret store."""
         await self._client.aclose()
+
+
+# Names that extensions written for release 0.1.0 import.
+NoSecret = SecretUnavailable

@@ -19,7 +19,7 @@ import msgspec
 from engine.core.clock import Clock
 from engine.core.registry import Registry
 from engine.dispatch.credentials.grants import MetadataEndpoints
-from engine.dispatch.vaults.calls import NoSecret, StoreHttpClient, StoreResponse
+from engine.dispatch.vaults.calls import SecretUnavailable, StoreHttpClient, StoreResponse
 from engine.model.credentials.vault import VaultAccess
 
 ACCESS_DENIED_CODES: Final = (401, 403)
@@ -27,7 +27,7 @@ ACCESS_DENIED_CODES: Final = (401, 403)
 NOT_TEXT: Final = "is not UTF-8 text; store binary data in an encoding such as base64"
 
 
-class Found(NamedTuple):
+class FetchedSecret(NamedTuple):
     """A secret read from a vault: its whole text, and its fields if it has any.
 
     `lasts_s` limits how long it is valid, in seconds. `lease` is the id with which it can be
@@ -60,19 +60,19 @@ class Provider(ABC):
         self.tools = tools
 
     @abstractmethod
-    async def read(self, path: str) -> Found:
+    async def read(self, path: str) -> FetchedSecret:
         """Return the current secret at a path in the vault.
 
         Raises:
             VaultUnreachable: the vault is temporarily unavailable.
-            NoSecret: the secret does not exist, or access is denied.
+            SecretUnavailable: the secret does not exist, or access is denied.
         """
 
     @abstractmethod
     async def check(self) -> None:
         """Check that the vault responds and accepts the login. Raises the errors of `read`."""
 
-    async def renew(self, path: str, found: Found) -> Found:
+    async def renew(self, path: str, found: FetchedSecret) -> FetchedSecret:
         """Extend a secret's lease, or read its current value. Raises the errors of `read`."""
         return await self.read(path)
 
@@ -88,39 +88,39 @@ providers: Registry[MakeProvider] = Registry(
 """Registry of vault providers, by the name used in a vault's definition."""
 
 
-def secret_error(answer: StoreResponse, what: str) -> NoSecret:
+def secret_error(answer: StoreResponse, what: str) -> SecretUnavailable:
     """Return the error for an unsuccessful vault response. `what` names what was requested."""
     detail = f": {answer.reason}" if answer.reason else ""
     if answer.status == 404:
-        return NoSecret(f"there is no {what}{detail}")
+        return SecretUnavailable(f"there is no {what}{detail}")
     if answer.status in ACCESS_DENIED_CODES:
-        return NoSecret(f"{what} is refused{detail}")
-    return NoSecret(f"{what} cannot be read: HTTP {answer.status}{detail}")
+        return SecretUnavailable(f"{what} is refused{detail}")
+    return SecretUnavailable(f"{what} cannot be read: HTTP {answer.status}{detail}")
 
 
-def found_in(text: str) -> Found:
+def secret_from_text(text: str) -> FetchedSecret:
     """Return a secret with this text, and with its fields if the text is a JSON object.
 
-    >>> found_in('{"user": "ann", "port": 1}').fields
+    >>> secret_from_text('{"user": "ann", "port": 1}').fields
     {'user': 'ann', 'port': '1'}
     """
     try:
         value = msgspec.json.decode(text) if text.lstrip().startswith("{") else None
     except msgspec.DecodeError:
         value = None
-    return Found(text, stringify_fields(value) if isinstance(value, dict) else {})
+    return FetchedSecret(text, stringify_fields(value) if isinstance(value, dict) else {})
 
 
-def secret_from_base64(data: str, path: str) -> Found:
-    """Decode the base64-encoded secret at `path` and parse it as `found_in` does.
+def secret_from_base64(data: str, path: str) -> FetchedSecret:
+    """Decode the base64-encoded secret at `path` and parse it as `secret_from_text` does.
 
     Raises:
-        NoSecret: the secret is not UTF-8 text.
+        SecretUnavailable: the secret is not UTF-8 text.
     """
     try:
-        return found_in(b64decode(data).decode())
+        return secret_from_text(b64decode(data).decode())
     except UnicodeDecodeError:
-        raise NoSecret(f"{path} {NOT_TEXT}") from None
+        raise SecretUnavailable(f"{path} {NOT_TEXT}") from None
 
 
 def stringify_fields(value: Mapping[str, Any]) -> dict[str, str]:
@@ -136,3 +136,8 @@ def stringify_fields(value: Mapping[str, Any]) -> dict[str, str]:
 def fields_as_json(fields: Mapping[str, str]) -> str:
     """Serialize a secret's fields as a JSON object."""
     return json.dumps(fields, ensure_ascii=False)
+
+
+# Names that extensions written for release 0.1.0 import.
+Found = FetchedSecret
+found_in = secret_from_text

@@ -24,8 +24,8 @@ from engine.dispatch.http.outbound import HttpSettings
 from engine.dispatch.secrets.redactor import redact
 from engine.dispatch.secrets.substitution import Secret, SecretPending
 from engine.dispatch.vaults.cached_secret import CachedSecret, secret_field_value
-from engine.dispatch.vaults.calls import NoSecret, StoreHttpClient, VaultUnreachable
-from engine.dispatch.vaults.provider import Found, Provider, ProviderContext, providers
+from engine.dispatch.vaults.calls import SecretUnavailable, StoreHttpClient, VaultUnreachable
+from engine.dispatch.vaults.provider import FetchedSecret, Provider, ProviderContext, providers
 from engine.model.credentials.references import REFERENCE, parse_vault_reference
 from engine.model.credentials.vault import Vault, VaultAccess
 
@@ -213,7 +213,7 @@ class Vaults:
             callback(reason)
 
     @staticmethod
-    async def _read(path: str, cached: CachedSecret, provider: Provider) -> Found:
+    async def _read(path: str, cached: CachedSecret, provider: Provider) -> FetchedSecret:
         last = cached.found
         if last is not None and last.lease and not cached.needs_recheck:
             return await provider.renew(path, last)
@@ -232,9 +232,9 @@ class Vaults:
         access: VaultAccess,
         most_s: float,
         ask: Callable[[Provider], Awaitable[T]],
-    ) -> tuple[T | None, NoSecret | None]:
+    ) -> tuple[T | None, SecretUnavailable | None]:
         """Call a vault provider with a timeout, and return its result or its error."""
-        kind: type[NoSecret] = NoSecret
+        kind: type[SecretUnavailable] = SecretUnavailable
         try:
             async with asyncio.timeout(most_s):
                 return await ask(self._provider(vault, access)), None
@@ -242,7 +242,7 @@ class Vaults:
             kind, reason = VaultUnreachable, f"no answer within {most_s:.0f} s"
         except ChronosError as error:
             kind, reason = (
-                VaultUnreachable if isinstance(error, VaultUnreachable) else NoSecret,
+                VaultUnreachable if isinstance(error, VaultUnreachable) else SecretUnavailable,
                 str(error),
             )
         except Exception as error:  # its message may contain a secret

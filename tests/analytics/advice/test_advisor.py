@@ -13,14 +13,14 @@ from analytics.demo import facts
 from analytics.models.runs import Runs
 from engine.model.jobs.job import RetryPolicy
 from engine.timing.parse import Timing
-from tests.kit.past import DAY_US, HOUR_US, START, make_runs, noise, past_of_demo
+from tests.kit.past import DAY_US, HOUR_US, START, demo_job_runs, make_runs, noise
 
 POLICY = RetryPolicy()
 
 
 def test_best_demo_hour_is_found_and_worst_hour_is_dropped() -> None:
     advice = advise(
-        past_of_demo(facts.BEST_HOUR.name), Timing(text=facts.BEST_HOUR.schedule), POLICY
+        demo_job_runs(facts.BEST_HOUR.name), Timing(text=facts.BEST_HOUR.schedule), POLICY
     )
     assert advice.slots[0].hour == facts.GOOD_HOUR
     assert advice.slots[-1].hour == facts.BAD_HOUR
@@ -35,7 +35,7 @@ def test_best_demo_hour_is_found_and_worst_hour_is_dropped() -> None:
 
 def test_demo_weekend_pattern_is_reported() -> None:
     job = facts.WEEKEND
-    advice = advise(past_of_demo(job.name), Timing(text=job.schedule), POLICY)
+    advice = advise(demo_job_runs(job.name), Timing(text=job.schedule), POLICY)
     (insight,) = [text for text in advice.insights if "Saturdays and Sundays" in text]
     assert "0.34 times as long as on working days (624 runs)" in insight
 
@@ -52,7 +52,7 @@ def test_noise_produces_no_advice(first: int) -> None:
 
 @pytest.mark.parametrize("job", facts.NOISE, ids=lambda job: job.name)
 def test_demo_noise_jobs_produce_no_advice(job: facts.DemoJob) -> None:
-    advice = advise(past_of_demo(job.name), Timing(text=job.schedule), POLICY)
+    advice = advise(demo_job_runs(job.name), Timing(text=job.schedule), POLICY)
     assert (advice.schedule.schedule, advice.insights) == (None, (NO_HOUR_STANDS_OUT,))
 
 
@@ -132,7 +132,7 @@ def test_retry_advice_depends_on_which_attempts_succeeded(cured_at: int, attempt
 
 
 def test_preview_counts_removed_fire_times_and_keeps_the_rest() -> None:
-    runs = past_of_demo(facts.BEST_HOUR.name)
+    runs = demo_job_runs(facts.BEST_HOUR.name)
     preview = what_if(
         runs, Timing(text="0 * * * *"), Timing(text="0 0-13,15-23 * * *"), "job", START
     )

@@ -14,7 +14,7 @@ HOUR = 3600.0
 DAY = 24 * HOUR
 
 
-def coming(took_s: list[float], *minutes: int) -> UpcomingRuns:
+def upcoming_runs(took_s: list[float], *minutes: int) -> UpcomingRuns:
     """Return the upcoming runs of one job."""
     return UpcomingRuns(
         due_s=60.0 * np.array(minutes),
@@ -23,7 +23,7 @@ def coming(took_s: list[float], *minutes: int) -> UpcomingRuns:
     )
 
 
-def past(runs: list[tuple[int, float, float]]) -> PastRuns:
+def past_runs(runs: list[tuple[int, float, float]]) -> PastRuns:
     """Build scheduled runs from (job, due time, duration) tuples, in seconds."""
     job, due, took = zip(*sorted(runs, key=lambda run: run[1]), strict=True)
     is_known = np.ones(len(job), dtype=np.bool_)
@@ -33,25 +33,25 @@ def past(runs: list[tuple[int, float, float]]) -> PastRuns:
 
 
 def test_run_needs_a_slot_for_its_possible_duration() -> None:
-    needs = demand(coming([120.0, 240.0], 1), 6, 60)
+    needs = demand(upcoming_runs([120.0, 240.0], 1), 6, 60)
     assert needs.mean.tolist() == [0, 1, 1, 0.5, 0.5, 0]
     assert needs.deviation.tolist() == [0, 0, 0, 0.5, 0.5, 0]
     assert needs.most.tolist() == [0, 1, 1, 1, 1, 0]
 
 
 def test_run_started_before_the_first_minute_is_counted() -> None:
-    assert demand(coming([600.0], -8), 3, 60).mean.tolist() == [1, 1, 0]
+    assert demand(upcoming_runs([600.0], -8), 3, 60).mean.tolist() == [1, 1, 0]
 
 
 def test_short_runs_share_a_slot_within_the_allowed_wait() -> None:
-    many = coming([6.0], *[0] * 50)
+    many = upcoming_runs([6.0], *[0] * 50)
     assert demand(many, 1, 60).mean.tolist() == [pytest.approx(5)]
     assert demand(many, 5, 300).mean.tolist() == [pytest.approx(1)] * 5
 
 
 @pytest.mark.parametrize(("enough", "workers"), [(0.5, 0), (0.85, 0), (0.95, 1)])
 def test_rarely_needed_slot_is_planned_only_at_a_high_quantile(enough: float, workers: int) -> None:
-    needs = demand(coming([60.0] * 9 + [120.0], 0), 2, 60)
+    needs = demand(upcoming_runs([60.0] * 9 + [120.0], 0), 2, 60)
     assert plan_workers(needs, Bounds(enough=enough, startup_min=0)).workers.tolist() == [
         1,
         max(1, workers),
@@ -71,14 +71,14 @@ def test_demand_quantiles_follow_past_variation() -> None:
 
 
 def test_workers_start_in_time_and_stay_within_bounds() -> None:
-    needs = demand(coming([120.0], *[5] * 7), 12, 60)
+    needs = demand(upcoming_runs([120.0], *[5] * 7), 12, 60)
     bounds = Bounds(runs_per_worker=2, least=1, most=3, startup_min=2, cooldown_min=0)
     assert plan_workers(needs, bounds).workers.tolist() == [1] * 3 + [3] * 4 + [1] * 5
 
 
 def test_hour_with_enough_history_gets_its_own_duration_profile() -> None:
     runs = [(0, day * DAY + hour * HOUR, 60.0 * (1 + hour)) for day in range(12) for hour in (2, 9)]
-    habits = learn_duration_profiles(past([*runs, (1, 0.0, 30.0)]))
+    habits = learn_duration_profiles(past_runs([*runs, (1, 0.0, 30.0)]))
     at_two, at_nine, at_noon, other_job, nobody = habits.took_s[
         habits.of(np.array([0, 0, 0, 1, 7]), np.array([2, 9, 12, 2, 2]) * HOUR)
     ]
@@ -92,7 +92,7 @@ def test_hour_with_enough_history_gets_its_own_duration_profile() -> None:
 def test_predictive_plan_starts_workers_early_and_stops_them_afterwards() -> None:
     runs = [(job, hour * HOUR, 600.0) for hour in range(24 * 4) for job in range(5)]
     bounds = dict.fromkeys((Strategy.REACTIVE, Strategy.PREDICTIVE), Bounds())
-    days = [*backtest(past(runs), 7, bounds, 60)]
+    days = [*backtest(past_runs(runs), 7, bounds, 60)]
     assert [day.runs for day in days] == [120]
     reactive, predictive = (
         combine_simulations([(day.runs, day.by[strategy]) for day in days]) for strategy in bounds
@@ -105,7 +105,7 @@ def test_predictive_plan_starts_workers_early_and_stops_them_afterwards() -> Non
 def test_predictive_plan_reacts_to_unforeseen_demand() -> None:
     runs = [(0, hour * HOUR, 300.0) for hour in range(24 * 4)]
     surprise = [(job, 2 * DAY + 5.5 * HOUR, 900.0) for job in range(1, 9)]
-    history = past(runs + surprise)
+    history = past_runs(runs + surprise)
     history.is_known[np.isin(history.job, range(1, 9))] = False
     strategies = (Strategy.SCHEDULED, Strategy.PREDICTIVE)
     (day,) = backtest(history, 7, dict.fromkeys(strategies, Bounds()), 60)
@@ -113,7 +113,7 @@ def test_predictive_plan_reacts_to_unforeseen_demand() -> None:
 
 
 def test_no_history_gives_no_backtest_and_one_minute_per_run() -> None:
-    nothing = past([(0, 0.0, 1.0)]).only(slice(0, 0))
+    nothing = past_runs([(0, 0.0, 1.0)]).only(slice(0, 0))
     assert [*backtest(nothing, 7, {Strategy.REACTIVE: Bounds()}, 60)] == []
     habits = learn_habits_before(nothing, DAY, 60)
     assert habits.shares is ONE

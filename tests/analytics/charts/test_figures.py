@@ -33,14 +33,14 @@ def failure_rates(zone: str, *times: str) -> Figure:
     )
 
 
-def judged(zone: str, *at: str) -> Figure:
+def expected_range_figure(zone: str, *at: str) -> Figure:
     numbers = {"value": 2.0, "expected": 2.0, "low": 1.0, "high": 3.0, "flagged": False}
     runs = [{"scheduled_time": time, "execution_id": time, **numbers} for time in at]
     deploys = [{"version": 2, "scheduled_time": at[-1]}]
     return figures.runs_with_expected_range({"unit": "ms", "runs": runs, "deploys": deploys}, zone)
 
 
-def coming(zone: str, *times: str) -> Figure:
+def forecast_figure(zone: str, *times: str) -> Figure:
     return figures.duration_forecast([{"at": time, **EXPECTED} for time in times], zone)
 
 
@@ -49,7 +49,7 @@ def load(zone: str, *at: str) -> Figure:
     return figures.load({"unit": "runs", "history": [], "points": points}, zone)
 
 
-ALL = [durations, failure_rates, judged, coming, load]
+ALL = [durations, failure_rates, expected_range_figure, forecast_figure, load]
 Draw = Callable[..., Figure]
 
 
@@ -166,7 +166,7 @@ def test_crowded_minutes_are_drawn_at_their_time_of_day() -> None:
     assert figure["layout"]["xaxis"]["range"] == ["2026-12-18 00:00", "2026-12-19 00:00"]
 
 
-def reported(**overrides: Any) -> Figure:
+def report_figure(**overrides: Any) -> Figure:
     chart = {"shape": "bars", "unit": "count", "labels": ["a"], "series": {"runs": [2.0]}}
     figure = figures.report_chart(
         {**chart, "tones": ["calm"] * len(overrides.get("series", "a")), **overrides}
@@ -176,19 +176,19 @@ def reported(**overrides: Any) -> Figure:
 
 
 def test_report_chart_axes_match_its_values() -> None:
-    axes = reported(labels=["2026-11-01", "2026-11-02"], series={"runs": [1, 2]})["layout"]
+    axes = report_figure(labels=["2026-11-01", "2026-11-02"], series={"runs": [1, 2]})["layout"]
     assert (axes["xaxis"]["type"], axes["yaxis"]["dtick"]) == ("date", 1)
     assert (
-        reported(labels=["00", "01"], series={"runs": [1, 2]})["layout"]["xaxis"]["type"]
+        report_figure(labels=["00", "01"], series={"runs": [1, 2]})["layout"]["xaxis"]["type"]
         == "category"
     )
-    spent = reported(unit="share", shape="line")
+    spent = report_figure(unit="share", shape="line")
     assert (spent["data"][0]["type"], spent["layout"]["yaxis"]["tickformat"]) == ("scatter", ".0%")
-    took = reported(unit="ms", series={"p95": [300_000, None]}, labels=["a", "b"])
+    took = report_figure(unit="ms", series={"p95": [300_000, None]}, labels=["a", "b"])
     assert (took["data"][0]["y"], took["layout"]["yaxis"]["title"]["text"]) == ([5, None], "min")
 
 
 def test_html_in_labels_is_escaped() -> None:
     named = '<a href="http://127.0.0.1:9">load</a>'
-    (trace,) = reported(labels=[named], series={named: [1]})["data"]
+    (trace,) = report_figure(labels=[named], series={named: [1]})["data"]
     assert "<" not in trace["name"] + trace["x"][0]

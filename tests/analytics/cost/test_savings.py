@@ -14,7 +14,7 @@ from analytics.demo import facts
 from engine.history.queries.costs import CostSums
 from engine.model.jobs.job import RetryPolicy
 from engine.timing.parse import Timing
-from tests.kit.past import HOUR_US, START, make_runs, past_of_demo
+from tests.kit.past import HOUR_US, START, demo_job_runs, make_runs
 
 POLICY = RetryPolicy(max_attempts=3)
 COST = CostSums(runs=400, compute=900, retries=600)
@@ -45,7 +45,7 @@ def test_retries_that_never_help_are_reported_as_a_saving() -> None:
 def test_dropping_a_slow_hour_is_reported_as_a_saving() -> None:
     job = facts.BEST_HOUR
     timing = Timing(text=job.schedule, timezone="UTC")
-    saving = better_slot("a", past_of_demo(job.name), timing, COST, seed=1)
+    saving = better_slot("a", demo_job_runs(job.name), timing, COST, seed=1)
     assert saving is not None
     assert "14:00 is left out" in saving.words
     assert 0 < saving.amount < COST.compute / 4

@@ -39,7 +39,7 @@ def runs() -> pd.DataFrame:
     return table
 
 
-def of(runs: pd.DataFrame, name: str) -> pd.DataFrame:
+def runs_of_job(runs: pd.DataFrame, name: str) -> pd.DataFrame:
     return runs[runs["name"] == name]
 
 
@@ -62,14 +62,14 @@ def test_runs_match_the_job_schedule(runs: pd.DataFrame, job: facts.DemoJob) -> 
     fires, fire_us = [], START - 1
     while (fire_us := schedule.next_after(fire_us) or END) < START + 2 * DAY_US:
         fires.append(fire_us)
-    scheduled = sorted(of(runs, job.name)["scheduled"])
+    scheduled = sorted(runs_of_job(runs, job.name)["scheduled"])
     assert scheduled[: len(fires)] == fires
 
 
 def test_best_hour_is_fast_and_reliable_and_worst_is_slow_and_failing(
     runs: pd.DataFrame,
 ) -> None:
-    hours = of(runs, facts.BEST_HOUR.name).groupby("hour")
+    hours = runs_of_job(runs, facts.BEST_HOUR.name).groupby("hour")
     median, failed = hours["length_s"].median(), hours["failed"].mean()
     assert median.idxmin() == facts.GOOD_HOUR
     assert median.idxmax() == facts.BAD_HOUR == failed.idxmax()
@@ -81,7 +81,7 @@ def test_best_hour_is_fast_and_reliable_and_worst_is_slow_and_failing(
 
 def test_herd_jobs_are_slow_and_late_only_when_they_start_together(runs: pd.DataFrame) -> None:
     for number, job in enumerate(facts.HERD, 1):
-        job_runs = of(runs, job.name)
+        job_runs = runs_of_job(runs, job.name)
         at_herd = job_runs["hour"] == facts.HERD_HOUR
         together, alone = job_runs[at_herd], job_runs[~at_herd]
         ratio = together["length_s"].median() / alone["length_s"].median()
@@ -92,7 +92,7 @@ def test_herd_jobs_are_slow_and_late_only_when_they_start_together(runs: pd.Data
 
 
 def test_drift_begins_on_its_day_and_grows_one_percent_daily(runs: pd.DataFrame) -> None:
-    daily = of(runs, facts.DRIFT.name).groupby("day")["length_s"].median()
+    daily = runs_of_job(runs, facts.DRIFT.name).groupby("day")["length_s"].median()
     before = daily[daily.index <= facts.DRIFT_FROM_DAY]
     after = daily[daily.index > facts.DRIFT_FROM_DAY]
     assert abs(np.polyfit(before.index, np.log(before), 1)[0]) < 0.003
@@ -105,7 +105,7 @@ def test_both_jobs_fail_in_every_outage_and_rarely_otherwise(runs: pd.DataFrame)
         (facts.CAUSE, facts.CAUSE_ERROR),
         (facts.DEPENDENT, facts.DEPENDENT_ERROR),
     ):
-        job_runs = of(runs, job.name)
+        job_runs = runs_of_job(runs, job.name)
         minutes = job_runs["day"] * 1440 + job_runs["minute"]
         down = np.zeros(len(job_runs), dtype=bool)
         for day, since, length in facts.OUTAGES:
@@ -118,7 +118,7 @@ def test_both_jobs_fail_in_every_outage_and_rarely_otherwise(runs: pd.DataFrame)
 
 
 def test_weekends_are_three_times_as_fast(runs: pd.DataFrame) -> None:
-    job_runs = of(runs, facts.WEEKEND.name)
+    job_runs = runs_of_job(runs, facts.WEEKEND.name)
     weekend = job_runs["scheduled"].map(lambda time_us: to_datetime(time_us).weekday() >= 5)
     ratio = job_runs[weekend]["length_s"].median() / job_runs[~weekend]["length_s"].median()
     assert ratio == pytest.approx(facts.WEEKEND_FACTOR, rel=0.1)
@@ -126,7 +126,7 @@ def test_weekends_are_three_times_as_fast(runs: pd.DataFrame) -> None:
 
 def test_noise_jobs_have_no_pattern(runs: pd.DataFrame) -> None:
     for job in facts.NOISE:
-        job_runs = of(runs, job.name)
+        job_runs = runs_of_job(runs, job.name)
         by_hour = job_runs.groupby("hour")["length_s"].median() / job.duration_s
         assert by_hour.min() > 0.9
         assert by_hour.max() < 1.1

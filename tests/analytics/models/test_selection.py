@@ -9,7 +9,7 @@ from analytics.demo import facts
 from analytics.demo.generator import DAY_US
 from analytics.models.selection import SUSTAINED_DETECTORS, best_detector, regularity
 from tests.kit.demo import demo_runs
-from tests.kit.past import past_of_demo
+from tests.kit.past import demo_job_runs
 from tests.kit.runs import noise
 
 END = 20_783 * DAY_US  # 2026-11-26T00:00:00Z
@@ -36,7 +36,7 @@ def test_demo_weekends_are_not_a_sustained_change() -> None:
 
 def test_demo_drift_is_reported() -> None:
     job = facts.DRIFT.name
-    (anomaly,) = watch(job, past_of_demo(job, END), END)
+    (anomaly,) = watch(job, demo_job_runs(job, END), END)
     assert (anomaly.detector, anomaly.state) == ("lasting_change", "open")
     assert anomaly.evidence == "2.0 to 3.2 min, since 6 October"
     began = END - (facts.DAYS - facts.DRIFT_FROM_DAY) * DAY_US

@@ -7,12 +7,12 @@ from analytics.replay.recording import assemble, recording_of
 from tests.kit.recordings import attempt, execution, failed, retried, step, succeeded
 
 
-def compared(left: dict[str, Any], right: dict[str, Any]) -> Comparison:
+def compare_executions(left: dict[str, Any], right: dict[str, Any]) -> Comparison:
     return compare(recording_of(left), recording_of(right))
 
 
 def test_the_same_run_twice_has_no_difference() -> None:
-    comparison = compared(retried(), retried(id="exe_b"))
+    comparison = compare_executions(retried(), retried(id="exe_b"))
     assert comparison.first is None
     assert comparison.document()["differing"] == 0
     assert [row.kind for row in comparison.rows if row.attempt == 2][-1] == "outcome"
@@ -24,7 +24,7 @@ def test_timing_and_context_are_reported_but_are_not_differences() -> None:
     later["steps"][3] = step(
         "response", 500.0, status=200, headers={"Date": "Fri"} | {"Content-Type": "text/plain"}
     )
-    comparison = compared(execution(succeeded(1)), execution(later))
+    comparison = compare_executions(execution(succeeded(1)), execution(later))
     assert comparison.first is None
     assert comparison.rows[0].circumstances[0].field == "trigger"
     assert comparison.rows[3].slower_ms == 488.0
@@ -32,7 +32,7 @@ def test_timing_and_context_are_reported_but_are_not_differences() -> None:
 
 
 def test_the_first_difference_is_named_with_its_field() -> None:
-    first = compared(
+    first = compare_executions(
         execution(succeeded(1)), execution(succeeded(1, headers={"X-Team": "data"}))
     ).document()["first_difference"]
     assert (first["row"], first["kind"], first["field"]) == (2, "request", "headers")
@@ -41,7 +41,9 @@ def test_the_first_difference_is_named_with_its_field() -> None:
 
 def test_json_body_is_compared_by_value() -> None:
     changed = succeeded(1) | {"response": '{"rows": 5}'}
-    first = compared(execution(succeeded(1)), execution(changed)).document()["first_difference"]
+    first = compare_executions(execution(succeeded(1)), execution(changed)).document()[
+        "first_difference"
+    ]
     assert (first["kind"], first["field"], first["left"], first["right"]) == (
         *("response", "body.rows"),
         *(4, 5),
@@ -52,7 +54,7 @@ def test_one_sided_steps_do_not_misalign_the_others() -> None:
     plain = succeeded(1)
     with_auth = succeeded(1)
     with_auth["steps"].insert(2, step("auth", 0.1, type="bearer"))
-    comparison = compared(execution(with_auth), execution(plain))
+    comparison = compare_executions(execution(with_auth), execution(plain))
     pairs = [(row.kind, row.left is None, row.right is None) for row in comparison.rows[:-1]]
     assert pairs == [
         ("schedule", False, False),
@@ -68,13 +70,13 @@ def test_one_sided_steps_do_not_misalign_the_others() -> None:
 
 
 def test_one_sided_attempt_is_reported() -> None:
-    comparison = compared(execution(failed(1)), execution(failed(1), succeeded(2)))
+    comparison = compare_executions(execution(failed(1)), execution(failed(1), succeeded(2)))
     summary = comparison.document()["first_difference"]["words"]
     assert summary == "attempt 2 is on the right side only"
 
 
 def test_attempts_without_steps_are_compared_by_outcome() -> None:
-    comparison = compared(
+    comparison = compare_executions(
         execution(attempt(1, outcome="lost")), execution(attempt(1, outcome="timeout"))
     )
     first = comparison.document()["first_difference"]
@@ -82,8 +84,8 @@ def test_attempts_without_steps_are_compared_by_outcome() -> None:
 
 
 def test_comparison_with_an_empty_recording_is_all_one_sided() -> None:
-    assert compared(execution(), execution()).rows == ()
-    comparison = compared(execution(), execution(succeeded(1)))
+    assert compare_executions(execution(), execution()).rows == ()
+    comparison = compare_executions(execution(), execution(succeeded(1)))
     assert comparison.first == 0
     assert all(row.left is None for row in comparison.rows)
 

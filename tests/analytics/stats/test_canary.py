@@ -18,7 +18,7 @@ CANARY = Canary(
 )
 
 
-def dealt(
+def simulate_runs(
     canary: Canary,
     runs: int,
     *,
@@ -63,20 +63,22 @@ def test_worse_version_is_detected_after_few_runs(
     share: int, fail: tuple[float, float], take_ms: tuple[float, float], most: int
 ) -> None:
     canary = Canary(base=1, version=2, rule=CanaryRule(steps=(share,)), begun_us=(0,))
-    assert 0 < first_worse(canary, dealt(canary, 400, fail=fail, take_ms=take_ms)) <= most
+    assert 0 < first_worse(canary, simulate_runs(canary, 400, fail=fail, take_ms=take_ms)) <= most
 
 
 @pytest.mark.parametrize("seed", range(3))
 def test_equal_version_is_not_judged_worse_under_repeated_checks(
     seed: int,
 ) -> None:
-    assert first_worse(CANARY, dealt(CANARY, 300, fail=(0.2, 0.2), seed=seed)) == 0
+    assert first_worse(CANARY, simulate_runs(CANARY, 300, fail=(0.2, 0.2), seed=seed)) == 0
 
 
 def test_outage_of_both_versions_is_not_blamed_on_the_new_one() -> None:
     canary = Canary(base=1, version=2, rule=CANARY.rule, begun_us=(0, 10 * HOUR))
-    early = dealt(CANARY, 600)
-    late = dealt(Canary(base=1, version=2, rule=CanaryRule(steps=(50,)), begun_us=(0,)), 1_200)
+    early = simulate_runs(CANARY, 600)
+    late = simulate_runs(
+        Canary(base=1, version=2, rule=CanaryRule(steps=(50,)), begun_us=(0,)), 1_200
+    )
     both = pa.concat_tables([early, late.slice(600)])
     # An outage occurs after the new version's share has grown from a fifth to a half.
     well = both["started_us"].to_numpy() < 15 * HOUR
@@ -86,40 +88,42 @@ def test_outage_of_both_versions_is_not_blamed_on_the_new_one() -> None:
 
 
 def test_slower_version_is_worse_only_if_the_slowdown_matters() -> None:
-    long = dealt(CANARY, 400, take_ms=(1_000, 3_000))
+    long = simulate_runs(CANARY, 400, take_ms=(1_000, 3_000))
     assert "the median run takes 2.88 s, compared with 1.01 s before" in compare(CANARY, long).worse
     lets = Canary(base=1, version=2, rule=CanaryRule(steps=(20,), may_take=0), begun_us=(0,))
     assert not compare(lets, long).worse
-    assert not compare(CANARY, dealt(CANARY, 400, take_ms=(5, 50))).worse, "45 ms hurt nobody"
+    assert not compare(CANARY, simulate_runs(CANARY, 400, take_ms=(5, 50))).worse, (
+        "45 ms hurt nobody"
+    )
 
 
-def judged(table: pa.Table, canary: Canary = CANARY, at: int = HOUR) -> bool | None:
+def decision_for(table: pa.Table, canary: Canary = CANARY, at: int = HOUR) -> bool | None:
     decided = verdict(canary, compare(canary, table), at)
     return decided and decided[0]
 
 
 def test_step_ends_after_enough_successful_runs_in_that_step() -> None:
-    assert judged(dealt(CANARY, 40)) is None
-    assert judged(dealt(CANARY, 60)) is True
+    assert decision_for(simulate_runs(CANARY, 40)) is None
+    assert decision_for(simulate_runs(CANARY, 60)) is True
     next_step = Canary(base=1, version=2, rule=CANARY.rule, begun_us=(0, HOUR))
-    assert judged(dealt(CANARY, 60), next_step) is None
+    assert decision_for(simulate_runs(CANARY, 60), next_step) is None
 
 
 def test_elapsed_time_ends_a_successful_step_only_if_it_had_runs() -> None:
-    assert judged(dealt(CANARY, 9), at=23 * HOUR) is None
-    assert judged(dealt(CANARY, 9), at=24 * HOUR) is True
-    assert judged(dealt(CANARY, 0), at=24 * HOUR) is None
+    assert decision_for(simulate_runs(CANARY, 9), at=23 * HOUR) is None
+    assert decision_for(simulate_runs(CANARY, 9), at=24 * HOUR) is True
+    assert decision_for(simulate_runs(CANARY, 0), at=24 * HOUR) is None
 
 
 def test_no_automatic_rollback_if_the_rule_disables_it() -> None:
-    fails = dealt(CANARY, 60, fail=(0, 1))
-    assert judged(fails) is False
+    fails = simulate_runs(CANARY, 60, fail=(0, 1))
+    assert decision_for(fails) is False
     leaves = CanaryRule(steps=(20,), rolls_back=False)
-    assert judged(fails, Canary(base=1, version=2, rule=leaves, begun_us=(0,))) is None
+    assert decision_for(fails, Canary(base=1, version=2, rule=leaves, begun_us=(0,))) is None
 
 
 def test_few_runs_give_a_wide_interval_and_no_median() -> None:
-    side = compare(CANARY, dealt(CANARY, 12)).new
+    side = compare(CANARY, simulate_runs(CANARY, 12)).new
     assert side.success is not None
     assert (side.success.value, side.success.low < 0.5) == (1.0, True)
     assert side.median_ms is None

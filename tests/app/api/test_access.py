@@ -23,7 +23,7 @@ from engine.model.incident import AlertKind, Incident
 from engine.model.kinds import KINDS
 from engine.state.messages.incidents import RecordIncidents
 from engine.state.view import View
-from tests.kit.access import ADMIN, bearer, give_key, guarded
+from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.door import Door, open_door
 
 ROUTES = [route for route in describe_app().routes if isinstance(route, GuardedRoute)]
@@ -41,7 +41,7 @@ BLUE, RED = "canary-of-blue", "canary-of-red"
 
 @pytest.fixture
 async def pair(tmp_path: Path) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
-    async with open_door(tmp_path, guarded(str(tmp_path))) as opened:
+    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as opened:
         yield opened
 
 
@@ -58,7 +58,7 @@ async def test_every_route_needs_a_key_and_a_403_names_the_permission(
 ) -> None:
     role = "worker"  # test_roles.py calls every route with the other roles
     _, client = pair
-    headers = await give_key(client, role, [role], "default", "demo")
+    headers = await issue_key(client, role, [role], "default", "demo")
     access = Access([Grant(BUILT_IN[role].permissions)])
     for route in ROUTES:
         (method,) = route.methods - {"HEAD"}
@@ -209,7 +209,7 @@ async def test_tenants_never_see_each_others_data(
     door, client = pair
     blue = await plant(door, client, "blue", BLUE)
     await plant(door, client, "red", RED)
-    red = await give_key(client, "red", ["admin"], "red")
+    red = await issue_key(client, "red", ["admin"], "red")
     params = {"/api/v1/search": {"q": "canary"}, "/api/v1/auth/can-i": {"permission": "job:read"}}
     own_count = 0
     for path in paths(blue, BLUE, "blue"):
@@ -229,7 +229,7 @@ async def test_other_tenants_resources_cannot_be_changed_or_guessed(
 ) -> None:
     door, client = pair
     blue = await plant(door, client, "blue", BLUE)
-    red = await give_key(client, "red", ["admin"], "red")
+    red = await issue_key(client, "red", ["admin"], "red")
     job, location = f"/api/v1/jobs/{blue['job']}", {"namespace": "blue", "name": f"s-{BLUE}"}
     secret = {"kind": "secret", "value": BLUE, **location}
     for method, path, body in (
@@ -283,7 +283,7 @@ async def test_sql_does_not_expose_other_tenants(
     blue = await plant(door, client, "blue", BLUE)
     door.history.set_jobs_source(CurrentJobs(door.store.view))
     door.export()
-    red = await give_key(client, "red", ["viewer"], "red")
+    red = await issue_key(client, "red", ["viewer"], "red")
     visible, hidden = [
         (await client.post("/api/v1/sql", json={"sql": sql}, headers=headers)).text
         for headers in (bearer(ADMIN), red)

@@ -15,7 +15,7 @@ from app.writes.refused import Refused
 from engine.core.ids import ping_key
 from engine.model.jobs.document import parse_job
 from engine.state.messages.jobs import CreateJobs, NewJob
-from tests.kit.access import ADMIN, bearer, give_key, guarded
+from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.door import Door, open_door
 
 KEY = "5bf66975-d4c7-4bf5-bcc8-b8d8a82ea278"
@@ -25,7 +25,7 @@ JOB = "/api/v1/jobs/default/backup"
 
 @pytest.fixture
 async def pair(tmp_path: Path) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
-    async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
+    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
         client.headers.update(bearer(ADMIN))
         yield door, client
 
@@ -47,7 +47,7 @@ async def accepted(client: httpx.AsyncClient, *keys: str) -> list[bool]:
 
 async def reader(client: httpx.AsyncClient, *permissions: str) -> dict[str, str]:
     await data(client.post("/api/v1/roles", json={"name": "reader", "permissions": permissions}))
-    return await give_key(client, "reader", ["reader"])
+    return await issue_key(client, "reader", ["reader"])
 
 
 @pytest.mark.parametrize("options", [{}, {"key": KEY}], ids=["generated", "chosen"])
@@ -93,7 +93,7 @@ async def test_a_read_only_healthchecks_client_uses_the_unique_key(
     client: httpx.AsyncClient,
 ) -> None:
     await data(client.post("/api/v1/jobs", json=heartbeat()))
-    viewer = await give_key(client, "viewer", ["viewer"])
+    viewer = await issue_key(client, "viewer", ["viewer"])
     (check,) = (await client.get("/api/v3/checks/", headers=viewer)).json()["checks"]
     path = f"/api/v3/checks/{check['unique_key']}"
     assert (await client.get(path, headers=viewer)).json() == check

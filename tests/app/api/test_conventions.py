@@ -32,7 +32,7 @@ def routes(method: str = "") -> Iterator[Any]:
             yield route
 
 
-def filled(path: str) -> str:
+def fill_path(path: str) -> str:
     return re.sub(r"{[^}]+}", "1", path)
 
 
@@ -54,7 +54,7 @@ async def test_unknown_parameter_is_rejected_on_every_route(
 ) -> None:
     for route in routes():
         (method,) = route.methods
-        response = await client.request(method, filled(route.path), params={"tag.team": "x"})
+        response = await client.request(method, fill_path(route.path), params={"tag.team": "x"})
         assert response.status_code == 400, (method, route.path)
         assert response.json()["error"]["details"][0]["field"] == "tag.team"
 

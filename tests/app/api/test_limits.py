@@ -17,7 +17,7 @@ from engine.core.rates import Rate, parse_rate
 SECOND_US = 1_000_000
 
 
-class Time:
+class FakeClock:
     def __init__(self) -> None:
         self.us = 10 * SECOND_US
 
@@ -25,7 +25,7 @@ class Time:
         return self.us
 
 
-class Near(TokenBorrower):
+class InProcessBorrower(TokenBorrower):
     """Token borrower that calls other nodes in the same process."""
 
     def __init__(self, nodes: list[Limits], own: int):
@@ -39,17 +39,19 @@ class Near(TokenBorrower):
         return self.nodes[int(url)].lend(limit.name, key, wanted)
 
 
-def cluster(size: int, rate: str, time: Time) -> list[Limits]:
+def cluster(size: int, rate: str, time: FakeClock) -> list[Limits]:
     keys = [{"name": "ops", "key": "sixteen characters"}]
     limits = {"per_address": rate, "per_caller": "off"}
     flags = {"auth": {"type": "api_key", "keys": keys}, "server": {"http": {"limits": limits}}}
     nodes: list[Limits] = []
     config = load_config(None, flags)
-    nodes += [Limits(config, time, Near(nodes, number)) for number in range(size)]
+    nodes += [Limits(config, time, InProcessBorrower(nodes, number)) for number in range(size)]
     return nodes
 
 
-async def let_in(nodes: list[Limits], weights: list[int], time: Time, seed: int = 1) -> int:
+async def count_admitted(
+    nodes: list[Limits], weights: list[int], time: FakeClock, seed: int = 1
+) -> int:
     """Send 40 requests per second for 45 seconds, and return how many were admitted."""
     draw, passed = random.Random(seed), 0
     for _ in range(45 * 40):
@@ -63,13 +65,13 @@ async def let_in(nodes: list[Limits], weights: list[int], time: Time, seed: int 
 @settings(max_examples=10, deadline=None, derandomize=True)
 @given(st.lists(st.integers(0, 5), min_size=1, max_size=5).filter(any))
 async def test_limit_is_the_same_whichever_nodes_are_called(weights: list[int]) -> None:
-    time = Time()
+    time = FakeClock()
     nodes = cluster(len(weights), "600/m", time)
-    assert await let_in(nodes, weights, time) == pytest.approx(600 + 45 * 10, rel=0.05)
+    assert await count_admitted(nodes, weights, time) == pytest.approx(600 + 45 * 10, rel=0.05)
 
 
 async def test_full_burst_is_admitted_through_one_node() -> None:
-    time = Time()
+    time = FakeClock()
     nodes = cluster(3, "600/m", time)
     admitted = [(await nodes[0].take(nodes[0].address, "a"))[1] for _ in range(700)]
     assert 570 <= sum(admitted) <= 600
@@ -78,7 +80,7 @@ async def test_full_burst_is_admitted_through_one_node() -> None:
 
 
 def test_remaining_tokens_are_reported_and_refill() -> None:
-    time = Time()
+    time = FakeClock()
     limit = Limit("caller", Rate(60, 60), clock_us=time)
     bucket = limit.bucket("a")
     assert limit.left(bucket) == (60, 0)
@@ -91,7 +93,7 @@ def test_remaining_tokens_are_reported_and_refill() -> None:
 
 
 def test_least_recently_used_bucket_is_evicted_first() -> None:
-    limit = Limit("address", Rate(60, 3600), clock_us=Time(), kept_max=3)
+    limit = Limit("address", Rate(60, 3600), clock_us=FakeClock(), kept_max=3)
     for name in ("a", "b", "c", "a", "d"):
         limit.bucket(name).here -= 1
     assert limit.bucket("a").here == 58

@@ -16,7 +16,7 @@ from app.api.routing import GuardedRoute
 from app.config.load import load_config
 from app.features.notifications.phone_api import FILES
 from engine.state.messages import Committed
-from tests.kit.access import ADMIN, bearer, give_key
+from tests.kit.access import ADMIN, bearer, issue_key
 from tests.kit.door import Door, open_door
 
 NO_CHECK = "00000000-0000-0000-0000-000000000000"
@@ -46,8 +46,8 @@ async def test_every_request_passes_the_same_checks_in_the_same_order(
     pair: tuple[Door, httpx.AsyncClient],
 ) -> None:
     door, client = pair
-    nobody = await give_key(client, "nobody", [])
-    elsewhere = await give_key(client, "elsewhere", ["developer"], "red")
+    nobody = await issue_key(client, "nobody", [])
+    elsewhere = await issue_key(client, "elsewhere", ["developer"], "red")
     created = await client.post("/api/v1/policies", json=POLICY, headers=bearer(ADMIN))
     assert created.status_code == 201, created.text
     limits = door.app.state.limits

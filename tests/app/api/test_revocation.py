@@ -19,8 +19,8 @@ from websockets.exceptions import InvalidStatus
 from app.api.middleware import revocation
 from app.auth.callers import Callers
 from app.client.client import Client
-from tests.kit.access import ADMIN, bearer, give_key, guarded
-from tests.kit.served import Served
+from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
+from tests.kit.served import ServedNode
 
 Headers = dict[str, str]
 PASSWORD = "correct horse battery staple"
@@ -31,7 +31,7 @@ JOB = {"name": "backup", "schedule": "@daily", "webhook": {"url": "http://127.0.
 class Node:
     """A node with authentication, an administrator's client, and the callers it has checked."""
 
-    served: Served
+    served: ServedNode
     client: httpx.AsyncClient
     checks: list[str]
 
@@ -73,7 +73,7 @@ async def node(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator
     monkeypatch.setattr(Callers, "by_key", recording)
     monkeypatch.setattr(revocation, "CHECK_S", 0.02)
     monkeypatch.setattr(revocation, "GRACE_S", 0.0)
-    served = Served(tmp_path, guarded(str(tmp_path)), websockets=True)
+    served = ServedNode(tmp_path, config_with_auth(str(tmp_path)), websockets=True)
     async with httpx.AsyncClient(base_url=served.url, headers=bearer(ADMIN), timeout=60) as client:
         yield Node(served, client, checks)
     served.stop()
@@ -99,7 +99,7 @@ async def last_comment(lines: AsyncIterator[str]) -> str:
 async def test_an_event_stream_ends_with_its_key(
     node: Node, method: str, path: str, body: Any, reason: str
 ) -> None:
-    async with node.events(await give_key(node.client, "ci", ["viewer"], "default")) as lines:
+    async with node.events(await issue_key(node.client, "ci", ["viewer"], "default")) as lines:
         await node.call(method, path, body)
         assert reason in await last_comment(lines)
 
@@ -128,7 +128,7 @@ async def test_an_event_stream_ends_at_logout(node: Node, monkeypatch: pytest.Mo
 
 
 async def test_change_to_another_user_does_not_close_the_stream(node: Node) -> None:
-    key = await give_key(node.client, "ci", ["viewer"], "default")
+    key = await issue_key(node.client, "ci", ["viewer"], "default")
     await node.log_in()
     async with node.events(key) as lines:
         await node.call("PATCH", "users/ann", {"roles": ["operator"]})
@@ -141,7 +141,7 @@ async def test_change_to_another_user_does_not_close_the_stream(node: Node) -> N
 
 async def test_a_shared_draft_closes_with_its_key(node: Node) -> None:
     job = await node.call("POST", "jobs", JOB)
-    key = await give_key(node.client, "ci", ["developer"], "default")
+    key = await issue_key(node.client, "ci", ["developer"], "default")
     url = f"{node.served.url.replace('http', 'ws')}/api/v1/rooms/job/{job['id']}"
     async with connect(url, additional_headers=key, proxy=None) as socket:
         await node.call("DELETE", "keys/ci")
@@ -160,7 +160,7 @@ async def test_waiting_request_ends_on_losing_but_not_on_gaining_permissions(
     node: Node, change: Any, code: str
 ) -> None:
     await node.call("POST", "jobs", JOB)
-    key = await give_key(node.client, "ci", ["developer"], "default")
+    key = await issue_key(node.client, "ci", ["developer"], "default")
     path = "/api/v1/jobs/default/backup/trigger?wait=10m"
     waiting = asyncio.create_task(node.client.post(path, headers=key))
     await node.checked("key:ci")
@@ -179,7 +179,7 @@ async def test_new_streaming_route_is_aborted_with_a_visible_error(node: Node) -
     router = node.served.door.app.router
     router.routes.append(Route("/download", lambda _: StreamingResponse(rows())))
     router.middleware_stack = router.app
-    key = await give_key(node.client, "ci", ["viewer"])
+    key = await issue_key(node.client, "ci", ["viewer"])
     async with node.client.stream("GET", "/download", headers=key) as response:
         await node.call("DELETE", "keys/ci")
         with pytest.raises(httpx.RemoteProtocolError):
@@ -190,7 +190,7 @@ async def test_the_client_reconnects_with_new_permissions_and_reports_a_deleted_
     node: Node, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("app.sdk.chronos_client.events.RECONNECT_S", 0.0)
-    key = await give_key(node.client, "ci", ["viewer"], "other")
+    key = await issue_key(node.client, "ci", ["viewer"], "other")
     with closing(Client(node.served.url, key["Authorization"].removeprefix("Bearer "))) as client:
         events = client.follow_events("0-0", kind="job_created")
         following = asyncio.create_task(asyncio.to_thread(next, events))

@@ -9,7 +9,7 @@ import httpx
 import pytest
 
 from engine.state.messages.resources import ApplyResources, Draft
-from tests.kit.access import ADMIN, bearer, give_key, guarded
+from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.door import Door, open_door
 
 ROOT = bearer(ADMIN)
@@ -27,29 +27,36 @@ EXCEPTION = {
 
 @pytest.fixture
 async def pair(tmp_path: Path) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
-    async with open_door(tmp_path, guarded(str(tmp_path))) as opened:
+    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as opened:
         yield opened
 
 
-async def made(client: httpx.AsyncClient, plural: str, **body: object) -> dict[str, object]:
+async def create_resource(
+    client: httpx.AsyncClient, plural: str, **body: object
+) -> dict[str, object]:
     response = await client.post(f"/api/v1/{plural}", json=body, headers=ROOT)
     assert response.is_success, response.text
     data: dict[str, object] = response.json()["data"]
     return data
 
 
-async def person(client: httpx.AsyncClient, name: str, **teams: str) -> list[dict[str, str]]:
+async def create_user_with_keys(
+    client: httpx.AsyncClient, name: str, **teams: str
+) -> list[dict[str, str]]:
     """Create a user with a role in each given namespace, and return two keys of theirs."""
-    await made(client, "users", name=name)
+    await create_resource(client, "users", name=name)
     for namespace, role in teams.items():
-        await made(
+        await create_resource(
             client,
             "teams",
             name=f"{name}-{namespace}",
             namespaces=[namespace],
             members={name: role},
         )
-    keys = [await made(client, "keys", name=f"{name}-{suffix}", owner=name) for suffix in "ab"]
+    keys = [
+        await create_resource(client, "keys", name=f"{name}-{suffix}", owner=name)
+        for suffix in "ab"
+    ]
     return [bearer(str(key["secret"])) for key in keys]
 
 
@@ -57,12 +64,12 @@ async def test_exception_approval_needs_permission_and_a_different_user(
     pair: tuple[Door, httpx.AsyncClient],
 ) -> None:
     _, client = pair
-    await made(client, "policies", id="p", rules=[{}], action="warn")
+    await create_resource(client, "policies", id="p", rules=[{}], action="warn")
     permissions = ["exception:create", "exception:read", "exception:update", "job:read"]
-    await made(client, "roles", name="asks", permissions=permissions)
-    await made(client, "roles", name="approves", permissions=["exception:*", "job:read"])
-    ann, ann_second_key = await person(client, "ann", red="approves", blue="asks")
-    bob, _ = await person(client, "bob", red="approves", blue="approves")
+    await create_resource(client, "roles", name="asks", permissions=permissions)
+    await create_resource(client, "roles", name="approves", permissions=["exception:*", "job:read"])
+    ann, ann_second_key = await create_user_with_keys(client, "ann", red="approves", blue="asks")
+    bob, _ = await create_user_with_keys(client, "bob", red="approves", blue="approves")
     for namespace in ("red", "blue"):
         document = EXCEPTION | {"namespace": namespace}
         assert (await client.post("/api/v1/exceptions", json=document, headers=ann)).is_success
@@ -85,9 +92,9 @@ async def test_own_keys_do_not_bypass_separation_of_duties(
 ) -> None:
     _, client = pair
     four = {"permissions": ["job:*"], "not_own": ["job:enable"]}
-    await made(client, "roles", name="four-eyes", **four)
-    ann, ann_second_key = await person(client, "ann", default="four-eyes")
-    bob, _ = await person(client, "bob", default="four-eyes")
+    await create_resource(client, "roles", name="four-eyes", **four)
+    ann, ann_second_key = await create_user_with_keys(client, "ann", default="four-eyes")
+    bob, _ = await create_user_with_keys(client, "bob", default="four-eyes")
     job = (await client.post("/api/v1/jobs", json=JOB, headers=ann)).json()["data"]["id"]
     enable = f"/api/v1/jobs/{job}/enable"
     assert (await client.post(enable, headers=ann_second_key)).status_code == 403
@@ -109,10 +116,12 @@ async def test_compliance_report_lists_users_who_can_enable_their_own_changes(
     pair: tuple[Door, httpx.AsyncClient],
 ) -> None:
     _, client = pair
-    await made(client, "roles", name="four-eyes", permissions=["job:*"], not_own=["job:enable"])
+    await create_resource(
+        client, "roles", name="four-eyes", permissions=["job:*"], not_own=["job:enable"]
+    )
     changes = ["job:create", "job:update", "job:enable"]
-    await made(client, "roles", name="two-eyes", permissions=changes, tags=["team:data"])
-    await person(client, "bob", blue="four-eyes")
+    await create_resource(client, "roles", name="two-eyes", permissions=changes, tags=["team:data"])
+    await create_user_with_keys(client, "bob", blue="four-eyes")
 
     async def evidence() -> str:
         report = (await client.get("/api/v1/compliance/soc2", headers=ROOT)).json()["data"]
@@ -123,7 +132,7 @@ async def test_compliance_report_lists_users_who_can_enable_their_own_changes(
         )
 
     assert "bob" not in await evidence()
-    await person(client, "ann", blue="four-eyes", red="two-eyes")
+    await create_user_with_keys(client, "ann", blue="four-eyes", red="two-eyes")
     assert "own changes: ann, root (settings file)." in await evidence()
 
 
@@ -132,8 +141,8 @@ async def test_tag_scoped_role_is_limited_to_its_tags(
 ) -> None:
     _, client = pair
     permissions = ["job:create", "job:update"]
-    await made(client, "roles", name="data", permissions=permissions, tags=["team:data"])
-    headers = await give_key(client, "a", ["data", "viewer"], "default")
+    await create_resource(client, "roles", name="data", permissions=permissions, tags=["team:data"])
+    headers = await issue_key(client, "a", ["data", "viewer"], "default")
     tagged = JOB | {"tags": {"team": "data"}}
     job = (await client.post("/api/v1/jobs", json=tagged, headers=headers)).json()["data"]["id"]
     for change, status in (
@@ -149,7 +158,7 @@ async def test_ordinary_user_cannot_bind_a_key_to_a_certificate(
     pair: tuple[Door, httpx.AsyncClient],
 ) -> None:
     _, client = pair
-    ann, _ = await person(client, "ann", red="viewer")
+    ann, _ = await create_user_with_keys(client, "ann", red="viewer")
     key = {"name": "mine", "owner": "ann", "certificate": "root.example.com"}
     assert (await client.post("/api/v1/keys", json=key, headers=ann)).status_code == 403
 
@@ -158,9 +167,11 @@ async def test_errors_do_not_reveal_other_tenants_resources(
     pair: tuple[Door, httpx.AsyncClient],
 ) -> None:
     _, client = pair
-    red = await give_key(client, "red", ["operator"], "red")
-    await made(client, "channels", name="ops", namespace="blue", address="https://blue.test/")
-    job = await made(client, "jobs", **JOB | {"namespace": "blue"})
+    red = await issue_key(client, "red", ["operator"], "red")
+    await create_resource(
+        client, "channels", name="ops", namespace="blue", address="https://blue.test/"
+    )
+    job = await create_resource(client, "jobs", **JOB | {"namespace": "blue"})
     rule = {"kind": "rule", "name": "r", "namespace": "red", "jobs": ["red/*"]}
     responses = []
     for name in ("ops", "other"):
@@ -177,16 +188,18 @@ async def test_errors_do_not_reveal_other_tenants_resources(
     brought = {"label": "l", "executions": [run], "dry_run": True}
     response = await client.post("/api/v1/history/import", json=brought, headers=red)
     assert "execution:create" in response.text, response.text
-    await made(client, "secrets", name="s", namespace="red", value="v")
+    await create_resource(client, "secrets", name="s", namespace="red", value="v")
     hook = HOOK | {"body": "${secret:red/s}"}
-    await made(client, "jobs", **JOB | {"namespace": "blue", "name": "names-it", "webhook": hook})
-    await made(client, "roles", name="keeper", permissions=["secret:*"])
-    keeper = await give_key(client, "keeper", ["keeper"], "red")
+    await create_resource(
+        client, "jobs", **JOB | {"namespace": "blue", "name": "names-it", "webhook": hook}
+    )
+    await create_resource(client, "roles", name="keeper", permissions=["secret:*"])
+    keeper = await issue_key(client, "keeper", ["keeper"], "red")
     response = await client.delete("/api/v1/secrets/red/s", headers=keeper)
     assert response.status_code == 409
     assert "blue" not in response.text
     assert "blue/names-it" in (await client.delete("/api/v1/secrets/red/s", headers=ROOT)).text
-    viewer = await give_key(client, "viewer", ["viewer"], "red")
+    viewer = await issue_key(client, "viewer", ["viewer"], "red")
     texts = [
         (await client.get("/api/v1/events/recent", headers=headers)).text
         for headers in (viewer, keeper)
@@ -198,7 +211,7 @@ async def test_compliance_needs_cluster_access_and_checks_need_job_access(
     pair: tuple[Door, httpx.AsyncClient],
 ) -> None:
     _, client = pair
-    red = await give_key(client, "red", ["admin"], "red")
+    red = await issue_key(client, "red", ["admin"], "red")
     assert (await client.get("/api/v1/compliance", headers=red)).status_code == 403
     assert (await client.get("/api/v1/compliance", headers=ROOT)).status_code == 200
     answer = await client.post("/api/v3/checks", json={"name": "nightly"}, headers=ROOT)
@@ -214,7 +227,7 @@ async def test_role_from_a_later_release_grants_its_known_permissions(
     body = {"permissions": ["widget:read", "job:read"], "since": "2.0"}
     later = Draft(kind="role", namespace="", name="later", body=body)
     door.store.apply(ApplyResources(save=(later,)))
-    headers = await give_key(client, "a", ["later"], "red")
+    headers = await issue_key(client, "a", ["later"], "red")
     assert (await client.get("/api/v1/jobs", headers=headers)).status_code == 200
     assert (await client.get("/api/v1/executions", headers=headers)).status_code == 403
 
@@ -223,10 +236,10 @@ async def test_visible_jobs_are_updated_after_each_edit(
     pair: tuple[Door, httpx.AsyncClient],
 ) -> None:
     _, client = pair
-    red, same = [await give_key(client, name, ["viewer"], "red") for name in ("a", "b")]
+    red, same = [await issue_key(client, name, ["viewer"], "red") for name in ("a", "b")]
     for number, headers in enumerate((red, same, red), 1):
-        await made(client, "jobs", **JOB | {"namespace": "blue", "name": f"j{number}"})
-        await made(client, "jobs", **JOB | {"namespace": "red", "name": f"j{number}"})
+        await create_resource(client, "jobs", **JOB | {"namespace": "blue", "name": f"j{number}"})
+        await create_resource(client, "jobs", **JOB | {"namespace": "red", "name": f"j{number}"})
         data = (await client.get("/api/v1/jobs", headers=headers)).json()["data"]
         assert [job["name"] for job in data["jobs"]] == [f"j{n}" for n in range(1, number + 1)]
         assert {job["namespace"] for job in data["jobs"]} == {"red"}

@@ -18,7 +18,7 @@ from engine.guard.directory import PASSWORD
 from engine.guard.roles import BUILT_IN
 from engine.model.permission import covers
 from engine.model.resource import key_of
-from tests.kit.access import ADMIN, bearer, guarded
+from tests.kit.access import ADMIN, bearer, config_with_auth
 from tests.kit.door import Door, open_door
 from tests.kit.routes.cases import CASES, WITHOUT_INPUT, Case
 from tests.kit.routes.data import Data
@@ -156,7 +156,7 @@ class Api:
 async def test_a_role_gets_the_administrators_status_or_a_refusal(
     tmp_path: Path, target: str
 ) -> None:
-    config = guarded(str(tmp_path))
+    config = config_with_auth(str(tmp_path))
     async with open_door(tmp_path, config) as (door, _):
         transport = httpx.ASGITransport(door.app, raise_app_exceptions=False)
         async with httpx.AsyncClient(

@@ -15,9 +15,9 @@ from engine.dispatch.commands import Order, run
 from engine.model.jobs.job import JobSpec, Webhook
 from engine.state.messages.cluster import RegisterNode
 from engine.state.messages.jobs import CreateJobs, NewJob
-from tests.features.triggers.test_api import made, send, start
+from tests.features.triggers.test_api import post_ok, send, start_due_batches
 from tests.features.workers.test_api import W1, claim
-from tests.features.workflows.test_api import Leader
+from tests.features.workflows.test_api import FakeLeader
 from tests.kit.commands import ALL
 from tests.kit.door import Door, open_door
 from tests.kit.sent_values import SECRET, resolve
@@ -58,22 +58,24 @@ def add_old_node(door: Door) -> None:
 
 
 async def start_by_event(door: Door, client: httpx.AsyncClient, *, is_mixed: bool = False) -> str:
-    await made(client, "secrets", TOKEN)
-    await made(client, "jobs", job("http", **webhook("event.data.t")))
-    await made(client, "triggers", {"name": "t", "job": "a", "event_types": ["x"]})
+    await post_ok(client, "secrets", TOKEN)
+    await post_ok(client, "jobs", job("http", **webhook("event.data.t")))
+    await post_ok(client, "triggers", {"name": "t", "job": "a", "event_types": ["x"]})
     (event,) = await send(client, {"type": "x", "source": "/s", "data": {"t": REFERENCE}})
     if is_mixed:
         add_old_node(door)
-    start(door)
+    start_due_batches(door)
     return str(event["results"][0]["execution_id"])
 
 
 async def start_workflow(client: httpx.AsyncClient) -> str:
-    await made(client, "secrets", TOKEN)
-    await made(client, "jobs", job("http", **webhook("inputs.t")))
+    await post_ok(client, "secrets", TOKEN)
+    await post_ok(client, "jobs", job("http", **webhook("inputs.t")))
     step = {"type": "job", "config": {"job": "a", "inputs": {"t": "${{ inputs.t }}"}}}
-    await made(client, "workflows", {"name": "w", "inputs": {"t": ""}, "nodes": {"s": step}})
-    return str((await made(client, "jobs/default/w/trigger", {"inputs": {"t": REFERENCE}}))["id"])
+    await post_ok(client, "workflows", {"name": "w", "inputs": {"t": ""}, "nodes": {"s": step}})
+    return str(
+        (await post_ok(client, "jobs/default/w/trigger", {"inputs": {"t": REFERENCE}}))["id"]
+    )
 
 
 async def test_an_event_cannot_name_a_secret(door: Door, client: httpx.AsyncClient) -> None:
@@ -82,7 +84,7 @@ async def test_an_event_cannot_name_a_secret(door: Door, client: httpx.AsyncClie
 
 
 async def test_a_step_input_cannot_name_a_secret(door: Door, client: httpx.AsyncClient) -> None:
-    leader = Leader(door)
+    leader = FakeLeader(door)
     await start_workflow(client)
     leader.advance()
     assert_text_is_literal(door)
@@ -99,7 +101,7 @@ async def test_a_run_fails_rather_than_reach_an_old_node(
 async def test_steps_and_manual_runs_fail_rather_than_reach_an_old_node(
     door: Door, client: httpx.AsyncClient
 ) -> None:
-    leader = Leader(door)
+    leader = FakeLeader(door)
     execution_id = await start_workflow(client)
     add_old_node(door)
     leader.finish()
@@ -107,19 +109,19 @@ async def test_steps_and_manual_runs_fail_rather_than_reach_an_old_node(
     assert "upgrade all nodes" in (await client.get(f"/api/v1/executions/{execution_id}")).text
     refused = await client.post("/api/v1/jobs/default/a/trigger", json={"inputs": {"t": REFERENCE}})
     assert refused.status_code == 409
-    await made(client, "jobs/default/a/trigger", {"inputs": {"t": "$5 ${HOME} ${{ x }}"}})
+    await post_ok(client, "jobs/default/a/trigger", {"inputs": {"t": "$5 ${HOME} ${{ x }}"}})
 
 
 @pytest.mark.parametrize("version", ["0.1.0", "0.1.2"])
 async def test_worker_gets_the_literal_value_or_no_order_if_outdated(
     door: Door, client: httpx.AsyncClient, version: str
 ) -> None:
-    await made(client, "secrets", TOKEN | {"value": "canary-1"})
+    await post_ok(client, "secrets", TOKEN | {"value": "canary-1"})
     env = {"OWN": REFERENCE, "TEXT": "${{ inputs.t }}"}
     line = 'printf "%s %s " "${#OWN}" "$TEXT"; cat'
     options = {"run": line, "env": env, "input": "${{ inputs.t }}", "labels": {"host": "db1"}}
-    await made(client, "jobs", job("command", **options))
-    execution_id = (await made(client, "jobs/default/a/trigger", {"inputs": {"t": REFERENCE}}))[
+    await post_ok(client, "jobs", job("command", **options))
+    execution_id = (await post_ok(client, "jobs/default/a/trigger", {"inputs": {"t": REFERENCE}}))[
         "id"
     ]
     door.begin(execution_id)
@@ -143,15 +145,15 @@ async def test_eventbridge_input_is_delivered_unchanged(tmp_path: Path) -> None:
     targets = {"a": target_with_group, "b": target | {"DeadLetterConfig": {"Arn": queue}}}
     schedule = {"ScheduleExpression": "rate(1 day)", "FlexibleTimeWindow": {"Mode": "OFF"}}
     async with open_door(tmp_path, config) as (door, client):
-        leader = Leader(door)
-        await made(client, "secrets", TOKEN)
-        await made(client, "connections", {"name": "aws", "url": "http://127.0.0.1:9"})
+        leader = FakeLeader(door)
+        await post_ok(client, "secrets", TOKEN)
+        await post_ok(client, "connections", {"name": "aws", "url": "http://127.0.0.1:9"})
         for name, written in targets.items():
             path = f"/aws/schedules/{name}"
             created = await client.post(path, json=schedule | {"Target": written})
             assert created.is_success, created.text
             assert (await client.get(path)).json()["Target"].items() >= written.items()
-            await made(client, f"jobs/default/{name}/trigger", {})
+            await post_ok(client, f"jobs/default/{name}/trigger", {})
             leader.advance()
             request = sent_by_last_run(door)
             assert (request.options.body, request.secrets) == (text, {})
@@ -163,10 +165,10 @@ async def test_eventbridge_input_is_delivered_unchanged(tmp_path: Path) -> None:
 async def test_a_secret_that_rds_manages_is_resolved(
     door: Door, client: httpx.AsyncClient, path: str
 ) -> None:
-    await made(client, "vaults", VAULT)
+    await post_ok(client, "vaults", VAULT)
     auth = {"type": "bearer", "token": f"${{secret:sm/{path}#password}}"}
-    await made(client, "jobs", job("http", url="http://127.0.0.1:9/", auth=auth))
-    await made(client, "jobs/default/a/trigger", {})
+    await post_ok(client, "jobs", job("http", url="http://127.0.0.1:9/", auth=auth))
+    await post_ok(client, "jobs/default/a/trigger", {})
     sent = sent_by_last_run(door).job.spec
     assert (sent.secrets, sent.webhook.auth.token) == ((f"sm/{path}#password",), SECRET)
 
@@ -205,13 +207,13 @@ async def test_scripts_keep_their_own_syntax(client: httpx.AsyncClient) -> None:
         job("container", image="i", command=arguments),
     ]
     for index, document in enumerate(documents):
-        await made(client, "jobs", document | {"name": f"j{index}"})
+        await post_ok(client, "jobs", document | {"name": f"j{index}"})
 
 
 async def test_stored_job_loads_and_only_changed_text_is_validated(
     door: Door, client: httpx.AsyncClient
 ) -> None:
-    await made(client, "vaults", VAULT)
+    await post_ok(client, "vaults", VAULT)
     headers = {"X-Key": f"${{secret:sm/{RDS}#password}}"}
     stored = Webhook(url="http://127.0.0.1:9/", headers=headers, body="${secret:a b}")
     spec = JobSpec(name="a", schedule="@daily", webhook=stored)
@@ -219,7 +221,7 @@ async def test_stored_job_loads_and_only_changed_text_is_validated(
     assert (await client.get("/api/v1/jobs/default/a")).json()["data"]["webhook"][
         "body"
     ] == stored.body
-    execution_id = (await made(client, "jobs/default/a/trigger", {}))["id"]
+    execution_id = (await post_ok(client, "jobs/default/a/trigger", {}))["id"]
     replay = f"/api/v1/jobs/job_a/executions/{execution_id}/replay"
     for change, status in (({"timeout": "5s"}, 200), ({"body": "${secret:c d}"}, 400)):
         response = await client.post(replay, json={"change": change}, params={"dry_run": True})

@@ -15,18 +15,18 @@ from app.auth.passwords import Passwords
 from app.auth.throttle import FREE_FAILURES, LoginThrottle
 from app.config.load import load_config
 from app.features.access.first_admin import FirstAdministrator
-from tests.kit.access import ADMIN, bearer, guarded
+from tests.kit.access import ADMIN, bearer, config_with_auth
 from tests.kit.door import Door, open_door
 
 ROOT = bearer(ADMIN)
-WORDS = "four plain words here"
-OTHERS = "and now four others"
+PASSWORD = "four plain words here"
+OTHER_PASSWORD = "and now four others"
 Pair = tuple[Door, httpx.AsyncClient]
 
 
 @pytest.fixture
 async def pair(tmp_path: Path) -> AsyncIterator[Pair]:
-    async with open_door(tmp_path, guarded(str(tmp_path))) as opened:
+    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as opened:
         yield opened
 
 
@@ -34,20 +34,20 @@ async def account(client: httpx.AsyncClient, name: str = "ann", **fields: Any) -
     body = {"name": name, "roles": ["viewer"]} | fields
     assert (await client.post("/api/v1/users", json=body, headers=ROOT)).status_code == 201
     path = f"/api/v1/users/{name}/-/password"
-    response = await client.put(path, json={"password": WORDS}, headers=ROOT)
+    response = await client.put(path, json={"password": PASSWORD}, headers=ROOT)
     assert response.status_code == 200, response.text
     assert response.json()["data"]["token"] is None
 
 
-async def log_in(client: httpx.AsyncClient, password: str = WORDS, user: str = "ann") -> Any:
+async def log_in(client: httpx.AsyncClient, password: str = PASSWORD, user: str = "ann") -> Any:
     return await client.post("/api/v1/auth/login", json={"user": user, "password": password})
 
 
-async def session(client: httpx.AsyncClient, password: str = WORDS) -> dict[str, str]:
+async def session(client: httpx.AsyncClient, password: str = PASSWORD) -> dict[str, str]:
     return bearer((await log_in(client, password)).json()["data"]["token"])
 
 
-async def works(client: httpx.AsyncClient, headers: dict[str, str]) -> bool:
+async def is_authorized(client: httpx.AsyncClient, headers: dict[str, str]) -> bool:
     return (await client.get("/api/v1/jobs", headers=headers)).status_code == 200
 
 
@@ -55,20 +55,23 @@ async def test_session_ends_on_logout_or_password_change(pair: Pair) -> None:
     _, client = pair
     await account(client)
     first, second = await session(client), await session(client)
-    assert await works(client, first)
+    assert await is_authorized(client, first)
     assert (await client.post("/api/v1/auth/logout", headers=first)).status_code == 200
-    assert (await works(client, first), await works(client, second)) == (False, True)
+    assert (await is_authorized(client, first), await is_authorized(client, second)) == (
+        False,
+        True,
+    )
     everywhere = {"everywhere": "true"}
     await client.post("/api/v1/auth/logout", params=everywhere, headers=second)
-    assert not await works(client, second)
+    assert not await is_authorized(client, second)
 
     third, path = await session(client), "/api/v1/users/ann/-/password"
-    wrong = {"password": OTHERS, "old_password": OTHERS}
+    wrong = {"password": OTHER_PASSWORD, "old_password": OTHER_PASSWORD}
     assert (await client.put(path, json=wrong, headers=third)).status_code == 400
-    right = {"password": OTHERS, "old_password": WORDS}
+    right = {"password": OTHER_PASSWORD, "old_password": PASSWORD}
     response = await client.put(path, json=right, headers=third)
-    assert not await works(client, third)
-    assert await works(client, bearer(response.json()["data"]["token"]))
+    assert not await is_authorized(client, third)
+    assert await is_authorized(client, bearer(response.json()["data"]["token"]))
     assert (await log_in(client)).status_code == 401
 
 
@@ -88,7 +91,7 @@ async def test_password_is_never_shown_and_survives_edits(pair: Pair) -> None:
 async def test_unknown_user_and_wrong_password_get_the_same_response(pair: Pair) -> None:
     _, client = pair
     await account(client)
-    responses = [await log_in(client, OTHERS), await log_in(client, WORDS, "nobody")]
+    responses = [await log_in(client, OTHER_PASSWORD), await log_in(client, PASSWORD, "nobody")]
     assert {response.status_code for response in responses} == {401}
     assert responses[0].text == responses[1].text
 
@@ -97,13 +100,13 @@ async def test_login_is_throttled_after_repeated_failures(pair: Pair) -> None:
     _, client = pair
     await account(client)
     for _ in range(FREE_FAILURES):
-        assert (await log_in(client, OTHERS)).status_code == 401
+        assert (await log_in(client, OTHER_PASSWORD)).status_code == 401
     paused = await log_in(client)
     assert paused.status_code == 429
     assert int(paused.headers["Retry-After"]) >= 1
 
 
-class Hands:
+class ManualClock:
     def __init__(self) -> None:
         self.us = 10**12
 
@@ -112,7 +115,7 @@ class Hands:
 
 
 def test_login_delay_grows_expires_and_applies_per_name_and_address() -> None:
-    clock = Hands()
+    clock = ManualClock()
     attempts = LoginThrottle(clock)
     waits = []
     for _ in range(FREE_FAILURES + 12):
@@ -199,7 +202,7 @@ async def test_user_cannot_grant_or_acquire_permissions_they_lack(pair: Pair) ->
     for method, path, body in (
         ("POST", "users", {"name": "me", "roles": ["admin"]}),
         ("PATCH", "users/ann", {"roles": ["desk", "operator"]}),
-        ("PUT", "users/boss/-/password", {"password": OTHERS}),
+        ("PUT", "users/boss/-/password", {"password": OTHER_PASSWORD}),
         ("POST", "keys", {"name": "k", "roles": ["operator"]}),
         ("POST", "keys", {"name": "k", "owner": "boss"}),
         ("POST", "teams", team),
@@ -210,4 +213,6 @@ async def test_user_cannot_grant_or_acquire_permissions_they_lack(pair: Pair) ->
     small = {"name": "bob", "roles": ["desk"]}
     assert (await client.post("/api/v1/users", json=small, headers=ann)).status_code == 201
     path = "/api/v1/users/bob/-/password"
-    assert (await client.put(path, json={"password": OTHERS}, headers=ann)).status_code == 200
+    assert (
+        await client.put(path, json={"password": OTHER_PASSWORD}, headers=ann)
+    ).status_code == 200

@@ -18,7 +18,7 @@ from app.auth.oidc_tokens import client_or_user
 from app.config.load import Config, OidcSettings, load_config
 from engine.guard.need import Need
 from engine.state.messages.cluster import RegisterNode
-from tests.kit.access import ADMIN, bearer, give_key
+from tests.kit.access import ADMIN, bearer, issue_key
 from tests.kit.door import Door, open_door
 from tests.kit.provider import Signer
 
@@ -174,7 +174,7 @@ async def test_an_administrator_binds_in_advance_and_resets(api: Api) -> None:
     await api.refusal(ANN)
 
     await api.admin("POST", "roles", name="helpdesk", permissions=["admin:users"])
-    helpdesk = await give_key(api.client, "helpdesk", ["helpdesk"])
+    helpdesk = await issue_key(api.client, "helpdesk", ["helpdesk"])
     for change in ({"sso_subject": "id-3"}, {"sso_binding_version": 2}):
         response = await api.client.patch("/api/v1/users/ann", json=change, headers=helpdesk)
         assert response.status_code == 403, "it would hand over roles that the caller lacks"

@@ -14,7 +14,7 @@ from app.auth.jwks import CACHE_TTL_US, PAUSE_US, REFRESH_US, Issuer, IssuerUnav
 from tests.kit.provider import Signer
 
 CLOCK = SimpleNamespace(at=10**12, monotonic_us=lambda: CLOCK.at)
-ASKED_ONCE = 2
+REQUESTS_PER_FETCH = 2
 """One request for the discovery document and one for the keys."""
 
 
@@ -68,7 +68,7 @@ async def test_only_asymmetric_algorithms_are_accepted(signer: Signer, issuer: I
     for algorithm, key in (("HS256", "a-secret-that-nobody-else-should-know"), ("none", None)):
         token = jwt.encode(claims, key, algorithm, headers={"kid": signer.name})
         assert "not accepted" in await read(issuer, token)
-    assert signer.asked == ASKED_ONCE
+    assert signer.asked == REQUESTS_PER_FETCH
 
 
 async def test_new_key_is_fetched_and_bad_tokens_do_not_cause_repeated_fetches(
@@ -78,10 +78,10 @@ async def test_new_key_is_fetched_and_bad_tokens_do_not_cause_repeated_fetches(
     assert await read(issuer, old) == "ann"
     signer.rotate()
     assert await read(issuer, signer.token()) == "ann"
-    assert signer.asked == 2 * ASKED_ONCE
+    assert signer.asked == 2 * REQUESTS_PER_FETCH
     for _ in range(20):
         assert "does not identify a signing key" in await read(issuer, old)
-    assert signer.asked == 3 * ASKED_ONCE
+    assert signer.asked == 3 * REQUESTS_PER_FETCH
     signer.rotate()
     assert "does not identify a signing key" in await read(issuer, signer.token())
     CLOCK.at += PAUSE_US

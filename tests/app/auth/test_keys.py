@@ -11,7 +11,7 @@ import httpx
 import pytest
 
 from engine.core.clock import rfc3339
-from tests.kit.access import ADMIN, bearer, guarded
+from tests.kit.access import ADMIN, bearer, config_with_auth
 from tests.kit.door import Door, open_door
 
 ROOT = bearer(ADMIN)
@@ -20,11 +20,11 @@ Pair = tuple[Door, httpx.AsyncClient]
 
 @pytest.fixture
 async def pair(tmp_path: Path) -> AsyncIterator[Pair]:
-    async with open_door(tmp_path, guarded(str(tmp_path))) as opened:
+    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as opened:
         yield opened
 
 
-async def made(client: httpx.AsyncClient, who: dict[str, str] = ROOT, **fields: Any) -> str:
+async def create_key(client: httpx.AsyncClient, who: dict[str, str] = ROOT, **fields: Any) -> str:
     response = await client.post("/api/v1/keys", json={"name": "ci"} | fields, headers=who)
     assert response.status_code == 201, response.text
     return str(response.json()["data"]["secret"])
@@ -49,7 +49,7 @@ async def status(client: httpx.AsyncClient, text: str) -> int:
 
 async def test_key_is_shown_once_and_stored_as_a_hash(pair: Pair) -> None:
     door, client = pair
-    text = await made(client, roles=["viewer"])
+    text = await create_key(client, roles=["viewer"])
     assert text.startswith("chr_")
     assert len(text) > 40
     listing = (await client.get("/api/v1/keys", headers=ROOT)).text
@@ -75,7 +75,7 @@ async def test_old_and_new_secrets_work_during_the_overlap(
     pair: Pair, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     door, client = pair
-    old = await made(client, roles=["viewer"])
+    old = await create_key(client, roles=["viewer"])
     path = "/api/v1/keys/ci/-/rotate"
     new = (await client.post(path, params={"overlap": "1h"}, headers=ROOT)).json()["data"]["secret"]
     assert [await status(client, secret) for secret in (old, new)] == [200, 200]
@@ -96,7 +96,7 @@ async def test_key_stops_working_when_expired_disabled_or_deleted(
     no_time = {"name": "old", "expires_at": "tomorrow"}
     assert (await client.post("/api/v1/keys", json=no_time, headers=ROOT)).status_code == 400
     soon = rfc3339(door.clock.now_us() + 1_800_000_000)
-    text = await made(client, roles=["viewer"], expires_at=soon)
+    text = await create_key(client, roles=["viewer"], expires_at=soon)
     path = "/api/v1/keys/ci"
     for enabled, expected in ((False, 401), (True, 200)):
         await client.patch(path, json={"enabled": enabled}, headers=ROOT)
@@ -114,7 +114,7 @@ async def test_personal_key_has_the_permissions_of_its_owner(pair: Pair) -> None
     door, client = pair
     ann = await session(door, client, "ann", roles=["viewer"])
     bob = await session(door, client, "bob", roles=["viewer"])
-    text = await made(client, ann)
+    text = await create_key(client, ann)
     assert await status(client, text) == 200
     keys = (await client.get("/api/v1/keys", headers=ann)).json()["data"]["keys"]
     assert [(key["name"], key["owner"]) for key in keys] == [("ci", "ann")]
@@ -137,7 +137,7 @@ async def test_personal_key_has_the_permissions_of_its_owner(pair: Pair) -> None
 
 async def test_last_use_of_all_keys_is_one_log_entry_and_no_new_version(pair: Pair) -> None:
     door, client = pair
-    texts = [await made(client, name=name, roles=["viewer"]) for name in ("a", "b")]
+    texts = [await create_key(client, name=name, roles=["viewer"]) for name in ("a", "b")]
     for text in texts:
         await status(client, text)
     index = door.store.index

@@ -8,11 +8,11 @@ from pathlib import Path
 import pytest
 
 from tests.kit.fixtures.cli import Run, server
-from tests.kit.served import Served
+from tests.kit.served import ServedNode
 
 
 @pytest.fixture(scope="module")
-def served(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Served]:
+def served(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ServedNode]:
     """One server for all tests, since bad input leaves no state behind."""
     with server(tmp_path_factory.mktemp("bad") / "node") as served:
         yield served

@@ -37,53 +37,53 @@ webhook: {url: "http://127.0.0.1:9/beat"}
 """
 
 
-def printed(result: Result) -> Any:
+def json_output(result: Result) -> Any:
     assert result.exit_code == 0, result.output
     return json.loads(result.stdout)
 
 
-def written(tmp_path: Path, text: str) -> str:
+def write_jobs_file(tmp_path: Path, text: str) -> str:
     path = tmp_path / "jobs.yaml"
     path.write_text(text, encoding="utf-8")
     return str(path)
 
 
 def test_create_reads_several_jobs_from_one_file(run: Run, tmp_path: Path) -> None:
-    result = run("job", "create", "-f", written(tmp_path, TWO))
+    result = run("job", "create", "-f", write_jobs_file(tmp_path, TWO))
     assert result.exit_code == 0, result.output
     assert "default/nightly created" in result.stdout
-    jobs = printed(run("job", "list", "-o", "json"))
+    jobs = json_output(run("job", "list", "-o", "json"))
     assert [job["name"] for job in jobs] == ["beat", "nightly"]
     assert "nightly" in run("job", "list", "--enabled").stdout
     assert run("job", "create", "-f", "-", stdin=TWO).exit_code == 1
 
 
 def test_apply_creates_updates_and_skips_unchanged_jobs(run: Run, tmp_path: Path) -> None:
-    first = run("job", "apply", "-f", written(tmp_path, TWO))
+    first = run("job", "apply", "-f", write_jobs_file(tmp_path, TWO))
     assert first.stdout.split() == ["default/nightly", "created", "ops/beat", "created"]
-    second = run("job", "apply", "-f", written(tmp_path, f"kind: job\n{TWO}"))
+    second = run("job", "apply", "-f", write_jobs_file(tmp_path, f"kind: job\n{TWO}"))
     assert second.stdout.split() == ["default/nightly", "unchanged", "ops/beat", "unchanged"]
-    assert run("job", "diff", "-f", written(tmp_path, TWO)).exit_code == 0
+    assert run("job", "diff", "-f", write_jobs_file(tmp_path, TWO)).exit_code == 0
     changed = TWO.replace("@every 90s", "@every 30s")
-    difference = run("job", "diff", "-f", written(tmp_path, changed))
+    difference = run("job", "diff", "-f", write_jobs_file(tmp_path, changed))
     assert difference.exit_code == 1
     assert "+schedule: '@every 30s'" in difference.stdout
-    dry = run("job", "apply", "--dry-run", "-f", written(tmp_path, changed))
+    dry = run("job", "apply", "--dry-run", "-f", write_jobs_file(tmp_path, changed))
     assert "ops/beat would be updated" in dry.stdout
-    third = run("job", "apply", "-f", written(tmp_path, changed))
+    third = run("job", "apply", "-f", write_jobs_file(tmp_path, changed))
     assert third.stdout.split() == ["default/nightly", "unchanged", "ops/beat", "updated"]
-    assert len(printed(run("job", "history", "ops/beat", "-o", "json"))) == 2
+    assert len(json_output(run("job", "history", "ops/beat", "-o", "json"))) == 2
     assert "version 3" in run("job", "rollback", "ops/beat", "1").stdout
 
 
 def test_job_set_changes_only_the_given_fields(run: Run, tmp_path: Path) -> None:
-    run("job", "create", "-f", written(tmp_path, TWO))
+    run("job", "create", "-f", write_jobs_file(tmp_path, TWO))
     tried = run("job", "set", "ops/beat", "timeout=2m", "tags.team=data", "--dry-run")
     assert "+timeout: 2m" in tried.stdout
     assert "+  team: data" in tried.stdout
-    assert len(printed(run("job", "history", "ops/beat", "-o", "json"))) == 1
+    assert len(json_output(run("job", "history", "ops/beat", "-o", "json"))) == 1
     assert run("job", "set", "ops/beat", "timeout=2m", "enabled=true").exit_code == 0
-    job = printed(run("job", "get", "ops/beat", "-o", "json"))
+    job = json_output(run("job", "get", "ops/beat", "-o", "json"))
     assert (job["timeout"], job["enabled"], job["schedule"]) == ("2m", True, "@every 90s")
     assert "unchanged" in run("job", "set", "ops/beat", "timeout=2m").stdout
     refused = run("job", "set", "ops/beat", "timeuot=2m")
@@ -102,14 +102,14 @@ def test_apply_batches_many_jobs_into_few_requests(
 
     monkeypatch.setattr(Client, "apply_jobs", counted)
     text = "".join(f"---\n{TWO.split('---')[0]}".replace("nightly", f"n{n}") for n in range(501))
-    result = run("job", "apply", "-f", written(tmp_path, text))
+    result = run("job", "apply", "-f", write_jobs_file(tmp_path, text))
     assert result.stdout.count("created") == 501
     assert "500 of 501 jobs written" in result.stderr
     assert sent == [500, 1] * 2
 
 
 def test_output_of_get_can_be_applied(run: Run, tmp_path: Path) -> None:
-    run("job", "create", "-f", written(tmp_path, TWO))
+    run("job", "create", "-f", write_jobs_file(tmp_path, TWO))
     text = run("job", "get", "default/nightly").stdout
     assert yaml.safe_load(text)["name"] == "nightly"
     result = run("job", "apply", "-f", "-", stdin=text)
@@ -119,9 +119,9 @@ def test_output_of_get_can_be_applied(run: Run, tmp_path: Path) -> None:
 def test_confirmed_read_goes_through_the_leader(
     run: Run, served_door: Door, tmp_path: Path
 ) -> None:
-    run("job", "create", "-f", written(tmp_path, TWO))
+    run("job", "create", "-f", write_jobs_file(tmp_path, TWO))
     before = served_door.store.index
-    assert len(printed(run("--confirmed", "job", "list", "-o", "json"))) == 2
+    assert len(json_output(run("--confirmed", "job", "list", "-o", "json"))) == 2
     assert served_door.store.index == before + 1
     served_door.store.is_ready = False
     assert run("job", "list").exit_code == 0
@@ -133,14 +133,14 @@ def test_confirmed_read_goes_through_the_leader(
 def test_job_is_enabled_disabled_triggered_and_deleted(
     run: Run, served_door: Door, tmp_path: Path
 ) -> None:
-    run("job", "create", "-f", written(tmp_path, TWO))
+    run("job", "create", "-f", write_jobs_file(tmp_path, TWO))
     assert "enabled" in run("job", "enable", "ops/beat").stdout
     assert "disabled" in run("job", "disable", "ops/beat").stdout
     assert run("job", "next", "ops/beat", "--count", "3").stdout.count("Z") == 3
-    execution = printed(run("job", "trigger", "ops/beat", "-o", "json"))
+    execution = json_output(run("job", "trigger", "ops/beat", "-o", "json"))
     served_door.begin(execution["id"])
     served_door.finish(execution["id"], AttemptOutcome.SUCCESS)
-    listed = printed(run("execution", "list", "--job", "ops/beat", "-o", "json"))
+    listed = json_output(run("execution", "list", "--job", "ops/beat", "-o", "json"))
     assert [row["id"] for row in listed] in ([execution["id"]], [])
     details = run("execution", "get", execution["id"])
     assert "attempt 1: success" in details.stdout
@@ -171,7 +171,7 @@ def test_sql_output_format_follows_the_file_extension(
 
 
 def test_batch_forecast_reports_missing_history(run: Run, tmp_path: Path) -> None:
-    run("job", "create", "-f", written(tmp_path, TWO))
+    run("job", "create", "-f", write_jobs_file(tmp_path, TWO))
     assert "not enough data" in run("batch").stdout
     assert "tag" in run("batch", "--tag", "team").stderr
 
@@ -181,7 +181,7 @@ def test_explain_sql_cluster_and_demo_commands_work(run: Run, served_door: Door)
     window = ("job", "explain", "@daily", "--window", "1h", "--window-start")
     assert run(*window, "fixed").exit_code == 0
     assert "window_start" in run(*window, "late").output
-    assert printed(run("sql", "SELECT 42 AS answer", "-o", "json")) == [{"answer": 42}]
+    assert json_output(run("sql", "SELECT 42 AS answer", "-o", "json")) == [{"answer": 42}]
     status = run("cluster", "status")
     assert "chronos-1" in status.stdout
     assert run("cluster", "transfer").exit_code == 0
@@ -235,15 +235,15 @@ def test_a_crontab_is_reported_and_imported_line_by_line(run: Run) -> None:
     assert dry.exit_code == 0
     assert "@reboot" in dry.stdout
     assert "nothing was created" in dry.output
-    assert printed(run("job", "list", "-o", "json")) == []
+    assert json_output(run("job", "list", "-o", "json")) == []
     assert run(*args).exit_code == 0
-    jobs = printed(run("job", "list", "-o", "json"))
+    jobs = json_output(run("job", "list", "-o", "json"))
     assert len(jobs) == 18
     assert not any(job["enabled"] for job in jobs)
     repeated = run(*args, "-o", "json")
     lines = json.loads(repeated.stdout)
     assert {line["outcome"] for line in lines} == {"noted", "known"}
-    assert len(printed(run("job", "list", "-o", "json"))) == 18
+    assert len(json_output(run("job", "list", "-o", "json"))) == 18
 
 
 def test_crontab_directory_is_imported_as_command_jobs(run: Run, tmp_path: Path) -> None:
@@ -256,9 +256,9 @@ def test_crontab_directory_is_imported_as_command_jobs(run: Run, tmp_path: Path)
     for name, text in lines.items():
         (tmp_path / name).write_text(text)
     args = ("import", "crontab", str(tmp_path), "--host", "db1", "--timezone", "UTC")
-    report = printed(run(*args, "-o", "json"))
+    report = json_output(run(*args, "-o", "json"))
     assert [Path(line["file"]).name for line in report] == ["one", "two", "two"]
-    jobs = printed(run("job", "list", "-o", "json"))
+    jobs = json_output(run("job", "list", "-o", "json"))
     assert [job["name"] for job in jobs] == ["a.sh-1", "a.sh-1-2", "b.sh-2"]
     command = jobs[0]["dispatch"]["command"]
     assert (command["run"], command["labels"], command["user"]) == (
@@ -302,8 +302,8 @@ schedule: "@daily"
 dispatch: {type: command, command: {run: pg_dumpall}}
 retry_policy: {max_attempts: 1}
 """
-    assert run("job", "create", "-f", written(tmp_path, job)).exit_code == 0
-    execution = printed(run("job", "trigger", "default/dump", "-o", "json"))["id"]
+    assert run("job", "create", "-f", write_jobs_file(tmp_path, job)).exit_code == 0
+    execution = json_output(run("job", "trigger", "default/dump", "-o", "json"))["id"]
     served_door.begin(execution)
     served_door.services.outputs.put(execution, 1, "dumping\n")
     assert run("execution", "output", execution).stdout == "dumping\n"
@@ -360,10 +360,10 @@ BAD_FILES = [
 def test_bad_file_is_reported_and_nothing_is_written(
     run: Run, tmp_path: Path, text: str, word: str
 ) -> None:
-    result = run("job", "apply", "-f", written(tmp_path, text))
+    result = run("job", "apply", "-f", write_jobs_file(tmp_path, text))
     assert result.exit_code in (1, 2)
     assert word in result.output
-    assert printed(run("job", "list", "-o", "json")) == []
+    assert json_output(run("job", "list", "-o", "json")) == []
 
 
 @pytest.mark.parametrize(
@@ -401,9 +401,9 @@ def test_unreachable_server_gives_exit_code_3() -> None:
 def test_events_are_listed_oldest_first_and_followed_until_interrupted(
     run: Run, served_door: Door, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    run("job", "create", "-f", written(tmp_path, TWO))
+    run("job", "create", "-f", write_jobs_file(tmp_path, TWO))
     wait_for(lambda: served_door.live.newest.entry == served_door.store.index)
-    listed = printed(run("events", "--kind", "job_created", "-o", "json"))
+    listed = json_output(run("events", "--kind", "job_created", "-o", "json"))
     assert [event["job_name"] for event in listed] == ["nightly", "beat"]
     assert "ops/beat" in run("events", "-n", "ops").stdout
     assert run("events", "--kind", "nothing").exit_code == 1
@@ -425,23 +425,23 @@ def test_events_are_listed_oldest_first_and_followed_until_interrupted(
 def test_timeline_and_calendar_are_printed_as_rows(
     run: Run, served_door: Door, tmp_path: Path
 ) -> None:
-    run("job", "create", "-f", written(tmp_path, TWO))
+    run("job", "create", "-f", write_jobs_file(tmp_path, TWO))
     run("job", "trigger", "ops/beat")
     identity = served_door.store.view.open_executions()[0].id
     served_door.begin(identity)
     assert "ops/beat  1     0       1     0" in run("timeline").stdout
     run("execution", "cancel", identity)
     assert served_door.history.wait_for(served_door.store.index, 120)
-    (day,) = printed(run("calendar", "-o", "json"))["days"]
+    (day,) = json_output(run("calendar", "-o", "json"))["days"]
     assert day["date"] in run("calendar", "--job", "ops/beat").stdout
     assert run("calendar", "--zone", "Mars").exit_code == 1
     assert run("timeline", "--by", "colour").exit_code == 1
 
 
 def test_why_accepts_informal_times(run: Run, tmp_path: Path) -> None:
-    assert run("job", "create", "-f", written(tmp_path, TWO)).exit_code == 0
+    assert run("job", "create", "-f", write_jobs_file(tmp_path, TWO)).exit_code == 0
     for time_text in ("02:00", "yesterday 02:00", "2026-12-18 02:00", "2 h ago"):
-        explanation = printed(run("why", "default/nightly", time_text, "-o", "json"))
+        explanation = json_output(run("why", "default/nightly", time_text, "-o", "json"))
         assert explanation["verdict"] == "not_created"
     refused = run("why", "default/nightly", "at noon")
     assert refused.exit_code == 2
@@ -450,24 +450,24 @@ def test_why_accepts_informal_times(run: Run, tmp_path: Path) -> None:
 
 def test_job_groups_lists_tags_and_namespaces(run: Run, tmp_path: Path) -> None:
     tagged = TWO.replace("enabled: true", "tags: {team: data}")
-    assert run("job", "create", "-f", written(tmp_path, tagged)).exit_code == 0
-    groups = printed(run("job", "groups", "-o", "json"))
+    assert run("job", "create", "-f", write_jobs_file(tmp_path, tagged)).exit_code == 0
+    groups = json_output(run("job", "groups", "-o", "json"))
     assert groups["tags"] == [{"name": "team:data", "jobs": 1}]
     assert [group["name"] for group in groups["namespaces"]] == ["default", "ops"]
 
 
 def test_bulk_change_is_applied_and_undone(run: Run, tmp_path: Path) -> None:
-    assert run("job", "create", "-f", written(tmp_path, TWO)).exit_code == 0
+    assert run("job", "create", "-f", write_jobs_file(tmp_path, TWO)).exit_code == 0
     change = ("bulk", "change", "-q", "nightly", "--set", "timezone=Asia/Tokyo")
     assert "would change: 1 jobs" in run(*change, "--dry-run").stdout
-    done = printed(run(*change, "--set", "tags.tier=1", "-o", "json"))
-    job = printed(run("job", "get", "default/nightly", "-o", "json"))
+    done = json_output(run(*change, "--set", "tags.tier=1", "-o", "json"))
+    job = json_output(run("job", "get", "default/nightly", "-o", "json"))
     assert (job["timezone"], job["tags"]) == ("Asia/Tokyo", {"tier": "1"})
     undo = ("bulk", "undo", done["undo"]["batch"])
     assert "would be taken back: 1 jobs" in run(*undo, "--dry-run").stdout
-    assert printed(run("job", "get", "default/nightly", "-o", "json")) == job
+    assert json_output(run("job", "get", "default/nightly", "-o", "json")) == job
     assert run(*undo).exit_code == 0
-    assert printed(run("job", "get", "default/nightly", "-o", "json"))["tags"] == {}
+    assert json_output(run("job", "get", "default/nightly", "-o", "json"))["tags"] == {}
     assert run("bulk", "do", "delete").exit_code == 2
     for pair in (("tags=null", "tags.a=b"), ("tags.a=b", "tags=null"), ("timezone",)):
         refused = run(*change[:4], *(arg for assignment in pair for arg in ("--set", assignment)))
@@ -475,12 +475,12 @@ def test_bulk_change_is_applied_and_undone(run: Run, tmp_path: Path) -> None:
 
 
 def test_canary_is_started_compared_and_rolled_back(run: Run, tmp_path: Path) -> None:
-    run("job", "create", "-f", written(tmp_path, TWO))
-    new = written(tmp_path, "timeout: 9s")
+    run("job", "create", "-f", write_jobs_file(tmp_path, TWO))
+    new = write_jobs_file(tmp_path, "timeout: 9s")
     begun = run("canary", "start", "default/nightly", "-f", new, "--steps", "20,50")
     assert "version 2 takes 20 % of the runs" in begun.stdout, begun.output
     assert "both versions must have runs" in run("canary", "get", "default/nightly").stdout
     assert run("job", "set", "default/nightly", "timeout=8s").exit_code == 1
     taken_back = run("canary", "rollback", "default/nightly", "--reason", "too short")
     assert "as version 3" in taken_back.stdout
-    assert printed(run("job", "get", "default/nightly", "-o", "json"))["timeout"] == "5m"
+    assert json_output(run("job", "get", "default/nightly", "-o", "json"))["timeout"] == "5m"

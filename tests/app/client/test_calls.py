@@ -45,12 +45,12 @@ CALLS = [
 ]
 
 
-def some(parameter: inspect.Parameter) -> Any:
+def sample_argument(parameter: inspect.Parameter) -> Any:
     kind = str(parameter.annotation).split("|")[0].strip().split("[")[0]
     return BY_NAME.get(parameter.name, BY_TYPE.get(kind, {"name": "a", "sql": "SELECT 1"}))
 
 
-def is_free(parameter: inspect.Parameter) -> bool:
+def is_var_keyword(parameter: inspect.Parameter) -> bool:
     """Return whether the parameter is `**kwargs`, whose names the caller chooses."""
     return parameter.kind is parameter.VAR_KEYWORD
 
@@ -72,9 +72,9 @@ def test_client_call_matches_an_api_route(name: str, monkeypatch: pytest.MonkeyP
     with contextlib.suppress(KeyError, TypeError, ValueError, AttributeError):
         result = call(
             **{
-                parameter.name: some(parameter)
+                parameter.name: sample_argument(parameter)
                 for parameter in parameters
-                if not is_free(parameter)
+                if not is_var_keyword(parameter)
             }
         )
         if inspect.isgenerator(result):

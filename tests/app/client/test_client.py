@@ -60,12 +60,12 @@ def client(script: Script) -> Iterator[Client]:
     server.server_close()
 
 
-def well(data: Any) -> tuple[int, Any]:
+def ok_response(data: Any) -> tuple[int, Any]:
     return 200, {"success": True, "data": data, "error": None}
 
 
 def test_result_is_the_data_of_the_envelope(client: Client, script: Script) -> None:
-    script.answers = [well({"jobs": [], "total": 0})]
+    script.answers = [ok_response({"jobs": [], "total": 0})]
     assert client.jobs(q="a b", namespace=None) == {"jobs": [], "total": 0}
     method, path, headers, _ = script.asked[0]
     assert (method, path) == ("GET", "/api/v1/jobs?q=a+b")
@@ -98,7 +98,7 @@ def test_response_that_is_not_from_chronos_is_reported(
 
 
 def test_read_is_retried_when_the_connection_breaks(client: Client, script: Script) -> None:
-    script.answers = [None, well({"status": "healthy"})]
+    script.answers = [None, ok_response({"status": "healthy"})]
     assert client.health() == {"status": "healthy"}
 
 
@@ -110,20 +110,20 @@ def test_write_without_an_idempotency_key_is_sent_once(client: Client, script: S
 
 
 def test_write_is_retried_with_the_same_idempotency_key(client: Client, script: Script) -> None:
-    script.answers = [None, well({"id": "exe_a"})]
+    script.answers = [None, ok_response({"id": "exe_a"})]
     client.trigger_job("default/a", wait="30s", idempotency_key="k")
     assert [request[2]["Idempotency-Key"] for request in script.asked] == ["k", "k"]
     assert script.asked[0][1] == "/api/v1/jobs/default/a/trigger?wait=30s"
 
 
 def test_reference_is_escaped_in_the_path(client: Client, script: Script) -> None:
-    script.answers = [well({})]
+    script.answers = [ok_response({})]
     client.job("a b?limit=1#x")
     assert script.asked[0][1] == "/api/v1/jobs/a%20b%3Flimit%3D1%23x"
 
 
 def test_update_sends_if_match(client: Client, script: Script) -> None:
-    script.answers = [well({})]
+    script.answers = [ok_response({})]
     client.update_job("job_a", {"name": "a"}, if_match='"2"', comment="why", idempotency_key="k")
     method, path, headers, body = script.asked[0]
     assert (method, path) == ("PUT", "/api/v1/jobs/job_a?comment=why")
@@ -138,7 +138,7 @@ def test_query_result_can_be_fetched_as_bytes(client: Client, script: Script) ->
 
 
 def test_address_without_a_scheme_is_accepted(client: Client, script: Script) -> None:
-    script.answers = [well({"status": "healthy"})]
+    script.answers = [ok_response({"status": "healthy"})]
     schemeless = Client(client.url.removeprefix("http://"))
     assert schemeless.health() == {"status": "healthy"}
     schemeless.close()

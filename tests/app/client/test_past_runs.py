@@ -30,7 +30,7 @@ def document(values: dict[str, Any], how: Plan = FULL, **reading: Any) -> dict[s
     return to_document(row | values, how, Reading(**reading))
 
 
-def faults(values: dict[str, Any], how: Plan = FULL, **reading: Any) -> list[str]:
+def invalid_fields(values: dict[str, Any], how: Plan = FULL, **reading: Any) -> list[str]:
     with pytest.raises(InvalidDocument) as caught:
         document(values, how, **reading)
     return [problem.field for problem in caught.value.problems]
@@ -139,7 +139,7 @@ def test_date_means_midnight_in_the_zone() -> None:
     ["yesterday", "31.13.2026", "20261331", 5, -1, "1e40", True, "2026-02-30", [1], 10**20],
 )
 def test_invalid_time_is_reported_with_its_column(value: Any) -> None:
-    assert faults({"start": value}) == ["start"]
+    assert invalid_fields({"start": value}) == ["start"]
 
 
 def test_time_in_a_dst_gap_is_rejected() -> None:
@@ -174,7 +174,7 @@ def test_missing_time_is_derived_from_the_duration(field: str, value: Any, secon
 @pytest.mark.parametrize("value", ["-1", "long", -3.0, "1 fortnight", "1e30"])
 def test_invalid_duration_is_reported(value: Any) -> None:
     mapping = plan(job_name="job", started_at="start", status="state", duration="took")
-    assert faults({"took": value}, mapping) == ["took"]
+    assert invalid_fields({"took": value}, mapping) == ["took"]
 
 
 @pytest.mark.parametrize(
@@ -194,7 +194,7 @@ def test_status_words_of_other_systems_are_mapped(word: Any, status: str) -> Non
 
 @pytest.mark.parametrize("word", ["running", "queued", "", "7"])
 def test_unknown_or_unfinished_status_is_rejected(word: str) -> None:
-    assert faults({"state": word}) in (["state"], ["status"])
+    assert invalid_fields({"state": word}) in (["state"], ["status"])
 
 
 @pytest.mark.parametrize(
@@ -212,7 +212,7 @@ def test_status_is_derived_from_the_exit_code(field: str, value: Any, status: st
 
 
 def test_all_errors_in_a_row_are_reported_together() -> None:
-    assert faults({"start": "x", "end": "y", "state": "z"}) == ["start", "end", "state"]
+    assert invalid_fields({"start": "x", "end": "y", "state": "z"}) == ["start", "end", "state"]
 
 
 def test_unknown_time_zone_is_rejected() -> None:

@@ -19,18 +19,18 @@ from app.console.cookie import HEADER, PATH, session
 from app.console.session import shared_client
 from engine.state.messages.cluster import RegisterNode
 from tests.kit.cluster import ROOT, wait_for
-from tests.kit.served import Served
+from tests.kit.served import ServedNode
 
 SCRIPT = ROOT / "app" / "console_script.py"
-WORDS = "four plain words here"
+PASSWORD = "four plain words here"
 
 
 @pytest.fixture
-def guarded(tmp_path: Path) -> Iterator[Served]:
+def guarded(tmp_path: Path) -> Iterator[ServedNode]:
     """A node that requires an API key."""
     keys = [{"name": "ci", "key": "k" * 32}]
     flags = {"cluster": {"data_dir": str(tmp_path)}, "auth": {"type": "api_key", "keys": keys}}
-    served = Served(tmp_path, load_config(None, flags))
+    served = ServedNode(tmp_path, load_config(None, flags))
     yield served
     shared_client.clear()
     served.stop()
@@ -39,7 +39,7 @@ def guarded(tmp_path: Path) -> Iterator[Served]:
 async def test_node_event_is_forwarded_as_a_change(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    served = Served(tmp_path)
+    served = ServedNode(tmp_path)
     monkeypatch.setenv("CHRONOS_URL", served.url)
     stream = change_frames("kind=node")
     assert (await anext(stream)).startswith(b"retry:")
@@ -60,16 +60,16 @@ async def test_stream_ends_when_the_node_is_unreachable(monkeypatch: pytest.Monk
 
 
 def test_user_logs_in_and_out_of_a_console_without_a_key(
-    guarded: Served, monkeypatch: pytest.MonkeyPatch
+    guarded: ServedNode, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("CHRONOS_URL", guarded.url)
     monkeypatch.delenv("CHRONOS_API_KEY", raising=False)
     root = Client(guarded.url, "k" * 32)
     root.save_resource("users", {"name": "ann", "roles": ["viewer"]})
-    root.set_password("ann", WORDS)
+    root.set_password("ann", PASSWORD)
     page = AppTest.from_file(str(SCRIPT), default_timeout=60).run()
     assert not page.sidebar.markdown
-    for password, expected in (("wrong", "the name or the password is wrong"), (WORDS, "")):
+    for password, expected in (("wrong", "the name or the password is wrong"), (PASSWORD, "")):
         page.text_input[0].set_value("ann")
         page.text_input[1].set_value(password)
         page.button[0].click().run()
@@ -82,7 +82,7 @@ def test_user_logs_in_and_out_of_a_console_without_a_key(
 
 
 def test_console_with_a_wrong_key_explains_how_to_set_another(
-    guarded: Served, monkeypatch: pytest.MonkeyPatch
+    guarded: ServedNode, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("CHRONOS_URL", guarded.url)
     monkeypatch.setenv("CHRONOS_API_KEY", "w" * 32)

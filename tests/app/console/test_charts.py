@@ -60,12 +60,12 @@ ALL = [timeline, board]
 Draw = Callable[[str], Spec]
 
 
-def everything(spec: object) -> list[Any]:
+def flatten_spec(spec: object) -> list[Any]:
     """Return every dictionary and scalar nested in a chart specification."""
     if isinstance(spec, dict):
-        return [spec, *(node for value in spec.values() for node in everything(value))]
+        return [spec, *(node for value in spec.values() for node in flatten_spec(value))]
     if isinstance(spec, list):
-        return [node for value in spec for node in everything(value)]
+        return [node for value in spec for node in flatten_spec(value)]
     return [spec]
 
 
@@ -73,7 +73,7 @@ def moments(spec: Spec, x_field: str, text_field: str) -> list[tuple[float, str]
     """Return the position and tooltip text of each data row, from left to right."""
     rows = (
         node
-        for node in everything(spec)
+        for node in flatten_spec(spec)
         if isinstance(node, dict) and {x_field, text_field} <= {*node}
     )
     return sorted({(row[x_field], row[text_field]) for row in rows})
@@ -83,7 +83,7 @@ def moments(spec: Spec, x_field: str, text_field: str) -> list[tuple[float, str]
 @pytest.mark.parametrize("zone", ["UTC", ZONE])
 def test_no_chart_lets_the_browser_interpret_times(draw: Draw, zone: str) -> None:
     spec = draw(zone)
-    nodes = everything(spec)
+    nodes = flatten_spec(spec)
     assert not {"temporal", "utc", SUMMER, WINTER} & {
         node for node in nodes if isinstance(node, str)
     }
@@ -94,7 +94,7 @@ def test_every_axis_shows_round_times_in_the_zone(draw: Draw) -> None:
     for zone, expected in (("UTC", "06:00"), (ZONE, "01:00")):
         (expression,) = {
             node["labelExpr"]
-            for node in everything(draw(zone))
+            for node in flatten_spec(draw(zone))
             if isinstance(node, dict)
             and "datum.value]" in node.get("labelExpr", "")
             and "floor" not in node["labelExpr"]

@@ -32,7 +32,7 @@ def mark(begin: float | None, end: float | None, **fields: Any) -> dict[str, Any
     }
 
 
-def drawn(*marks: dict[str, Any], label: str = "ns/a", **lane: Any) -> dict[str, Any]:
+def draw_gantt(*marks: dict[str, Any], label: str = "ns/a", **lane: Any) -> dict[str, Any]:
     row = {"label": label, "cell_s": 0.0, "planned_more": False, "marks": list(marks), **lane}
     board = {"since": at(0), "until": at(60), "now": at(50), "lanes": [row]}
     return gantt(board, "UTC")
@@ -47,44 +47,46 @@ LEADS, BARS, MORE, PLANNED, NOW = range(5)
 
 
 def test_only_overlapping_bars_are_stacked() -> None:
-    apart = values(drawn(mark(1, 5), mark(6, 9)), BARS)
+    apart = values(draw_gantt(mark(1, 5), mark(6, 9)), BARS)
     assert apart[0]["y"] == apart[1]["y"]
-    over = values(drawn(mark(1, 5), mark(3, 9), mark(6, 7)), BARS)
+    over = values(draw_gantt(mark(1, 5), mark(3, 9), mark(6, 7)), BARS)
     first, second, third = over
     assert first["y2"] <= second["y"]
     assert third["y"] == first["y"]
 
 
 def test_many_overlapping_bars_fit_in_the_lane() -> None:
-    bars = values(drawn(*(mark(1, 30) for _ in range(20))), BARS)
+    bars = values(draw_gantt(*(mark(1, 30) for _ in range(20))), BARS)
     assert len({bar["y"] for bar in bars}) == LEVELS_MAX
     assert all(0 < bar["y"] < bar["y2"] < 1 for bar in bars)
 
 
 def test_very_short_bar_gets_a_minimum_width() -> None:
-    (bar,) = values(drawn(mark(10, 10)), BARS)
+    (bar,) = values(draw_gantt(mark(10, 10)), BARS)
     assert bar["end"] - bar["begin"] > HOUR_MS / 1000
 
 
 def test_running_bar_extends_to_now_and_pending_run_has_a_lead_in() -> None:
     running = mark(20, None, kind="open", status="running")
-    (bar,) = values(drawn(running), BARS)
+    (bar,) = values(draw_gantt(running), BARS)
     assert (bar["begin"], bar["end"]) == (20 * 60_000, 50 * 60_000)
     waiting = mark(None, None, kind="open", status="pending", fire=at(30))
-    (lead,) = values(drawn(waiting), LEADS)
+    (lead,) = values(draw_gantt(waiting), LEADS)
     assert (lead["begin"], lead["end"]) == (30 * 60_000, 50 * 60_000)
 
 
 def test_a_late_start_has_a_lead_in_from_its_fire_time() -> None:
-    (lead,) = values(drawn(mark(11, 12, fire=at(10))), LEADS)
+    (lead,) = values(draw_gantt(mark(11, 12, fire=at(10))), LEADS)
     assert (lead["begin"], lead["end"]) == (10 * 60_000, 11 * 60_000)
-    assert values(drawn(mark(10, 12, fire=at(10))), LEADS) == []
-    assert values(drawn(mark(-5, 12, fire=at(-6))), LEADS) == []
+    assert values(draw_gantt(mark(10, 12, fire=at(10))), LEADS) == []
+    assert values(draw_gantt(mark(-5, 12, fire=at(-6))), LEADS) == []
 
 
 def test_merged_bar_shows_each_outcome_and_links_to_a_zoom() -> None:
     counts = {"success": 998, "failed": 2, "skipped": 0}
-    bars = values(drawn(mark(10, 12, runs=1000, status="failed", counts=counts), cell_s=60.0), BARS)
+    bars = values(
+        draw_gantt(mark(10, 12, runs=1000, status="failed", counts=counts), cell_s=60.0), BARS
+    )
     assert [bar["status"] for bar in bars] == ["failed", "success"]
     assert bars[0]["y2"] - bars[0]["y"] > 0.05
     assert bars[0]["end"] == 11 * 60_000
@@ -94,26 +96,28 @@ def test_merged_bar_shows_each_outcome_and_links_to_a_zoom() -> None:
 
 def test_planned_fire_times_are_rings_unless_there_are_too_many() -> None:
     fires = [mark(minute, minute, kind="planned", fire=at(minute)) for minute in (51, 53, 55)]
-    spec = drawn(*fires)
+    spec = draw_gantt(*fires)
     assert [ring["go"] for ring in values(spec, PLANNED)] == ["job:job_a"] * 3
     assert values(spec, MORE) == []
-    spec = drawn(*fires, planned_more=True)
+    spec = draw_gantt(*fires, planned_more=True)
     assert values(spec, MORE)[0]["end"] == HOUR_MS
     dense = [mark(minute, minute, kind="planned", fire=at(minute)) for minute in (51, 51.1, 51.2)]
-    spec = drawn(*dense)
+    spec = draw_gantt(*dense)
     assert len(values(spec, PLANNED)) == 1
     assert values(spec, MORE)[0]["end"] == 51.2 * 60_000
 
 
 def test_now_marker_is_drawn_only_inside_the_window() -> None:
-    assert len(drawn(mark(1, 2))["layer"]) == 5
+    assert len(draw_gantt(mark(1, 2))["layer"]) == 5
     past = {"since": at(0), "until": at(60), "now": at(90), "lanes": []}
     assert len(gantt(past, "UTC")["layer"]) == 4
 
 
 def test_lane_label_is_escaped() -> None:
     evil = "'] + alert(1) + ['\"\u2028"
-    axis = drawn(mark(1, 2), label=evil)["encoding"]["y"]["axis"]
+    axis = draw_gantt(mark(1, 2), label=evil)["encoding"]["y"]["axis"]
     assert axis["labelExpr"].isascii()
     assert '\\"\\u2028"' in axis["labelExpr"]
-    assert drawn(mark(1, 2), label="")["encoding"]["y"]["axis"]["labelExpr"].startswith('["none"]')
+    assert draw_gantt(mark(1, 2), label="")["encoding"]["y"]["axis"]["labelExpr"].startswith(
+        '["none"]'
+    )

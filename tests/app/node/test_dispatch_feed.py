@@ -20,7 +20,7 @@ from engine.state.messages.workflows import AdvanceWorkflows, Going
 from tests.kit.jobs import SECOND, new_job, spec
 
 
-class Hands:
+class FakeDispatcher:
     """Dispatcher that records the calls it receives."""
 
     def __init__(self) -> None:
@@ -43,11 +43,11 @@ class Hands:
         self.told.append("forget")
 
 
-class Led:
+class LeaderHarness:
     """A replica and a fake dispatcher whose first log entry claims leadership."""
 
     def __init__(self) -> None:
-        self.hands = Hands()
+        self.hands = FakeDispatcher()
         self.replica = Replica(watermark=lambda: 1 << 60, on_gap=lambda _held, _through: None)
         hands: Any = self.hands
         self.feed = DispatchFeed(self.replica.view, hands, lambda: 1)
@@ -63,7 +63,7 @@ class Led:
 
 
 def test_run_replaced_in_the_entry_that_started_it_is_not_sent() -> None:
-    led = Led()
+    led = LeaderHarness()
     led.do(CreateJobs(jobs=(new_job(next_us=10 * SECOND, concurrency="replace"),)))
     fires = tuple(
         Fire("job_backup", 1, seconds * SECOND, (seconds + 10) * SECOND) for seconds in (10, 20, 30)
@@ -74,14 +74,14 @@ def test_run_replaced_in_the_entry_that_started_it_is_not_sent() -> None:
 
 
 def test_queued_attempts_are_dropped_when_leadership_changes() -> None:
-    led = Led()
+    led = LeaderHarness()
     led.hands.told.clear()
     led.do(ClaimLeadership(node="n2", nonce="2"))
     assert led.hands.told == ["forget"]
 
 
 def test_each_canary_version_sends_its_own_runs() -> None:
-    led = Led()
+    led = LeaderHarness()
     led.do(CreateJobs(jobs=(new_job(next_us=10 * SECOND, concurrency="allow"),)))
     new = spec(concurrency="allow", webhook={"url": "http://127.0.0.1:9/new"})
     half = CanaryRule(steps=(50,))
@@ -93,7 +93,7 @@ def test_each_canary_version_sends_its_own_runs() -> None:
 
 
 def test_step_uses_the_definition_from_when_its_run_started() -> None:
-    led = Led()
+    led = LeaderHarness()
 
     def workflow(place: str) -> JobSpec:
         step = {"type": "http", "config": {"url": f"http://h/{place}"}}
@@ -116,7 +116,7 @@ def test_jobs_without_a_dispatcher_are_not_prepared_for_dispatch():
     )
     specs = [parse_job(document)[0] for document in documents]
     jobs = [NewJob(id=f"job_{job.name}", spec=job, enabled=True, next_us=None) for job in specs]
-    led = Led()
+    led = LeaderHarness()
     led.do(CreateJobs(jobs=(*jobs, new_job())))
     led.feed.expect(["job_beat", "job_flow", "job_backup"])
     assert led.hands.expected == ["backup"]

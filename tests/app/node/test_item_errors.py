@@ -23,16 +23,16 @@ from engine.scheduler import events as event_runs
 from engine.scheduler import inputs
 from engine.state.messages.resources import ApplyResources, Draft
 from tests.engine.scheduler.test_item_errors import running
-from tests.features.autoscaling.test_telling import telling, told
+from tests.features.autoscaling.test_scale_applier import make_applier, wait_for_status
 from tests.features.canaries.test_api import NEW
-from tests.features.notifications.test_planning import HOUR, OPENED, Story
+from tests.features.notifications.test_planning import HOUR, OPENED, NotifierScenario
 from tests.features.subscriptions.test_deliveries import until
-from tests.features.triggers.test_api import JOB, ORDER, TRIGGER, made, send
+from tests.features.triggers.test_api import JOB, ORDER, TRIGGER, post_ok, send
 from tests.kit.door import open_door
+from tests.kit.event_receiver import EventReceiver
 from tests.kit.item_failures import REASON, Injector
 from tests.kit.jobs import DAY
 from tests.kit.paid_runs import PaidRuns, Run
-from tests.kit.program import Program
 
 NAMES = ("bad", "good")
 
@@ -45,12 +45,12 @@ def injector(monkeypatch):
 @pytest.fixture
 async def node(tmp_path):
     async with open_door(tmp_path / "node") as (door, client):
-        await made(client, "jobs", JOB)
+        await post_ok(client, "jobs", JOB)
         yield door, client
 
 
 def test_a_failing_budget_keeps_its_incident_and_others_still_alert(injector):
-    story = Story("a", schedule="0 0 * * *")
+    story = NotifierScenario("a", schedule="0 0 * * *")
     story.define("rate", "all", "", call=1)
     story.define("budget", "bad", "", amount=1)
     past = PaidRuns([Run("a", day * DAY + HOUR) for day in range(20)])
@@ -71,7 +71,7 @@ def test_a_failing_budget_keeps_its_incident_and_others_still_alert(injector):
 
 
 def test_failing_alert_rules_and_incidents_do_not_suppress_notifications(injector):
-    story = Story("bad", "good")
+    story = NotifierScenario("bad", "good")
     invalid = Draft(kind="rule", namespace="default", name="a", body={"after": "never"})
     story.log.ok(ApplyResources(save=(invalid,)))
     story.define("rule", "b", longer_than="1h")
@@ -94,7 +94,7 @@ def test_failing_alert_rules_and_incidents_do_not_suppress_notifications(injecto
 async def test_failing_trigger_does_not_block_an_event_for_others(node, injector):
     _, client = node
     for name in NAMES:
-        await made(client, "triggers", TRIGGER | {"name": name})
+        await post_ok(client, "triggers", TRIGGER | {"name": name})
     injector.fail(events, "_ask", lambda trigger, *_: trigger.name == "default/bad")
     ((bad, good),) = (event["results"] for event in await send(client, ORDER))
     assert REASON in bad["reason"]
@@ -103,7 +103,7 @@ async def test_failing_trigger_does_not_block_an_event_for_others(node, injector
 
 async def test_an_oversized_internal_event_does_not_block_its_batch(node):
     door, client = node
-    await made(client, "triggers", TRIGGER)
+    await post_ok(client, "triggers", TRIGGER)
     unfit = []
     huge = ORDER | {"id": "huge", "data": "x" * events.EVENT_BYTES_MAX}
     bad, (good,) = await door.gate.events.take(
@@ -115,7 +115,7 @@ async def test_an_oversized_internal_event_does_not_block_its_batch(node):
 
 async def test_an_event_run_that_cannot_be_prepared_fails_with_the_cause(node, injector):
     door, client = node
-    await made(client, "triggers", TRIGGER)
+    await post_ok(client, "triggers", TRIGGER)
     injector.fail(inputs, "with_values", lambda _, known: known["event"]["id"] == "bad")
     sent = await send(client, [ORDER | {"id": name} for name in NAMES])
     bad, good = (event["results"][0]["execution_id"] for event in sent)
@@ -132,7 +132,9 @@ async def test_an_event_run_that_cannot_be_prepared_fails_with_the_cause(node, i
 async def test_a_failing_file_trigger_does_not_stop_others(node, injector, tmp_path):
     door, client = node
     for name in NAMES:
-        await made(client, "triggers", {"name": name, "job": "invoice", "files": f"{tmp_path}/*.a"})
+        await post_ok(
+            client, "triggers", {"name": name, "job": "invoice", "files": f"{tmp_path}/*.a"}
+        )
     injector.fail(FileWatcher, "_find", lambda _, trigger: trigger.name == "bad")
     (tmp_path / "new.a").write_text("1")
     watcher = FileWatcher(
@@ -151,12 +153,12 @@ async def test_a_failing_file_trigger_does_not_stop_others(node, injector, tmp_p
 async def test_a_failing_autoscaler_does_not_stop_others(node, injector):
     door, client = node
     injector.fail(door.services.decider, "decide", lambda scaler, _: scaler.name == "bad")
-    with closing(Program()) as program:
+    with closing(EventReceiver()) as program:
         for name in NAMES:
-            await made(client, "scalers", {"name": name, "min_workers": 2, "url": program.url})
-        applier = telling(door)
+            await post_ok(client, "scalers", {"name": name, "min_workers": 2, "url": program.url})
+        applier = make_applier(door)
         async with running(applier.run()):
-            await told(applier, "scaler/default/good", workers=2)
+            await wait_for_status(applier, "scaler/default/good", workers=2)
     assert applier.told["scaler/default/bad"]["fault"] == REASON
 
 
@@ -164,8 +166,10 @@ async def test_a_failing_canary_does_not_stop_others(node, injector):
     door, client = node
     ids = []
     for name in NAMES:
-        ids.append((await made(client, "jobs", JOB | {"name": name, "schedule": "@hourly"}))["id"])
-        await made(client, f"jobs/{ids[-1]}/canary", NEW)
+        ids.append(
+            (await post_ok(client, "jobs", JOB | {"name": name, "schedule": "@hourly"}))["id"]
+        )
+        await post_ok(client, f"jobs/{ids[-1]}/canary", NEW)
     judged = []
     injector.fail(controller, "tried_runs", lambda _, job, __: judged.append(job) or job == ids[0])
     await controller.CanaryController("n1", door.store, door.history, door.clock).look()

@@ -11,7 +11,7 @@ from app.node.keyring import Keyring, KeyringError
 from engine.core.errors import CorruptData, NotReady
 
 
-async def made(path: Path, **how: object) -> Keyring:
+async def open_keyring(path: Path, **how: object) -> Keyring:
     ring = Keyring(path, **how)
     await ring.ready()
     return ring
@@ -19,21 +19,21 @@ async def made(path: Path, **how: object) -> Keyring:
 
 async def test_decryption_needs_the_key_and_the_same_purpose(tmp_path: Path) -> None:
     path = tmp_path / "secrets.key"
-    sealed = (await made(path)).seal("s3cret", "secret/default/a.value")
+    sealed = (await open_keyring(path)).seal("s3cret", "secret/default/a.value")
     assert "s3cret" not in sealed
     assert stat.S_IMODE(path.stat().st_mode) == 0o600
     reopened = Keyring(path)
     assert reopened.open(sealed, "secret/default/a.value") == "s3cret"
     with pytest.raises(KeyringError, match="was encrypted for another purpose"):
         reopened.open(sealed, "secret/default/b.value")
-    stranger = await made(tmp_path / "other.key")
+    stranger = await open_keyring(tmp_path / "other.key")
     assert stranger.lacks([sealed])
     with pytest.raises(KeyringError, match="not on this node"):
         stranger.open(sealed, "secret/default/a.value")
 
 
 async def test_keys_are_exchanged_between_nodes_that_share_a_secret(tmp_path: Path) -> None:
-    sender = await made(tmp_path / "1.key", secrets=("new", "old"))
+    sender = await open_keyring(tmp_path / "1.key", secrets=("new", "old"))
     sealed = sender.seal("s3cret", "a")
     receiver = Keyring(tmp_path / "2.key", secrets=("newer", "new"))
     assert receiver.export_keys() == b""
@@ -57,10 +57,10 @@ def test_corrupt_key_file_is_named_in_the_error(tmp_path: Path) -> None:
 
 
 async def test_key_restored_late_is_merged_with_the_one_created_meanwhile(tmp_path):
-    original = await made(tmp_path / "backup.key")
+    original = await open_keyring(tmp_path / "backup.key")
     before = original.seal("old", "a")
     path = tmp_path / "secrets.key"
-    ring = await made(path)
+    ring = await open_keyring(path)
     meanwhile = ring.seal("new", "a")
     await ring.find_missing([meanwhile], presented=[before])
     assert not list(ring.alarms("n1"))

@@ -37,7 +37,7 @@ def created(index: int, count: int = 1) -> Committed:
     return committed(index, "CreateJobs", *facts)
 
 
-def told(hub: LiveHub, index: int) -> bool:
+def has_published(hub: LiveHub, index: int) -> bool:
     return hub.newest.entry == index
 
 
@@ -73,7 +73,7 @@ def test_run_of_a_deleted_job_is_described_by_job_id() -> None:
 def test_buffer_keeps_the_newest_events_and_reports_the_gap(hub: LiveHub) -> None:
     for index in range(1, 10):
         hub.take(created(index))
-    wait_for(lambda: told(hub, 9))
+    wait_for(lambda: has_published(hub, 9))
     happenings, missed = hub.after(EventPosition(2, 0))
     assert [event.place.entry for event in happenings] == [5, 6, 7, 8, 9]
     assert missed
@@ -86,7 +86,7 @@ def test_buffer_keeps_the_newest_events_and_reports_the_gap(hub: LiveHub) -> Non
 def test_entry_larger_than_the_buffer_causes_a_gap(hub: LiveHub) -> None:
     hub.take(created(1))
     hub.take(created(2, 8))
-    wait_for(lambda: told(hub, 2))
+    wait_for(lambda: has_published(hub, 2))
     happenings, missed = hub.after(EventPosition(1, 0))
     assert [str(event.place) for event in happenings] == [f"2-{number}" for number in range(3, 8)]
     assert missed
@@ -98,7 +98,7 @@ def test_snapshot_restore_is_reported_as_a_gap_once(hub: LiveHub) -> None:
     assert hub.newest == hub.horizon
     assert hub.after(hub.horizon) == ([], False)
     hub.take(created(41))
-    wait_for(lambda: told(hub, 41))
+    wait_for(lambda: has_published(hub, 41))
     happenings, missed = hub.after(hub.horizon)
     assert [event.place.entry for event in happenings] == [41]
     assert not missed
@@ -108,7 +108,7 @@ def test_snapshot_restore_is_reported_as_a_gap_once(hub: LiveHub) -> None:
 def test_entries_without_changes_produce_no_events(hub: LiveHub) -> None:
     hub.take(committed(1, "Barrier"))
     hub.take(created(2))
-    wait_for(lambda: told(hub, 2))
+    wait_for(lambda: has_published(hub, 2))
     assert [event.place.entry for event in hub.after(EventPosition(0, 0))[0]] == [2]
 
 

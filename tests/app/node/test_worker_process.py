@@ -24,16 +24,16 @@ THIS = "tests.app.node.test_worker_process"
 LARGE = "x" * BATCH_BYTES_MAX
 
 
-class Said(msgspec.Struct):
+class EchoResponse(msgspec.Struct):
     pid: int
     text: str
 
 
-class Wish(msgspec.Struct):
+class EchoRequest(msgspec.Struct):
     texts: list[str]
 
 
-def echo(folder: Path, wish: Wish) -> Iterator[Said]:
+def echo(folder: Path, wish: EchoRequest) -> Iterator[EchoResponse]:
     """Handle a request in the worker process: echo each text, or fail or hang on demand."""
     for text in wish.texts:
         if text == "refuse":
@@ -43,31 +43,33 @@ def echo(folder: Path, wish: Wish) -> Iterator[Said]:
         if text == "hang":
             (folder / "pid").write_text(str(os.getpid()), encoding="utf-8")
             time.sleep(600)
-        yield Said(os.getpid(), text)
+        yield EchoResponse(os.getpid(), text)
 
 
-async def answers(worker: WorkerProcess[Said], *texts: str) -> list[list[Said]]:
-    return [batch async for batch in worker.ask(Wish(list(texts)))]
+async def collect_batches(
+    worker: WorkerProcess[EchoResponse], *texts: str
+) -> list[list[EchoResponse]]:
+    return [batch async for batch in worker.ask(EchoRequest(list(texts)))]
 
 
 async def test_process_is_reused_even_after_a_rejected_request(tmp_path: Path) -> None:
-    async with WorkerProcess(f"{THIS}:echo", Said, tmp_path) as worker:
-        [[first, two]] = await answers(worker, "one", "two")
+    async with WorkerProcess(f"{THIS}:echo", EchoResponse, tmp_path) as worker:
+        [[first, two]] = await collect_batches(worker, "one", "two")
         with pytest.raises(InvalidDocument, match="texts: was refused"):
-            await answers(worker, "one", "refuse")
-        large = await answers(worker, LARGE, LARGE)
-        assert await answers(worker) == []
+            await collect_batches(worker, "one", "refuse")
+        large = await collect_batches(worker, LARGE, LARGE)
+        assert await collect_batches(worker) == []
     assert [first.text, two.text] == ["one", "two"]
     assert [[response.text for response in batch] for batch in large] == [[LARGE], [LARGE]]
     assert {response.pid for batch in large for response in batch} == {first.pid}
 
 
 async def test_crashed_process_reports_its_last_error(tmp_path: Path) -> None:
-    async with WorkerProcess(f"{THIS}:echo", Said, tmp_path) as worker:
+    async with WorkerProcess(f"{THIS}:echo", EchoResponse, tmp_path) as worker:
         with pytest.raises(WorkerFailed, match="its last words"):
-            await answers(worker, "one", "break")
+            await collect_batches(worker, "one", "break")
         with pytest.raises(WorkerFailed):
-            await answers(worker, "one")
+            await collect_batches(worker, "one")
 
 
 @pytest.mark.parametrize("iterations", range(1, 9))
@@ -75,7 +77,7 @@ def test_event_loop_ending_at_any_point_leaves_no_process(tmp_path: Path, iterat
     """`asyncio.run` cancels the task while the process starts or exits, then closes the loop."""
 
     async def start_and_stop() -> None:
-        async with WorkerProcess(f"{THIS}:echo", Said, tmp_path):
+        async with WorkerProcess(f"{THIS}:echo", EchoResponse, tmp_path):
             pass
 
     async def main() -> asyncio.Task[None]:
@@ -109,8 +111,8 @@ def _is_running(pid: int) -> bool:
 
 
 async def _hang(folder: Path) -> None:
-    async with WorkerProcess(f"{THIS}:echo", Said, folder) as worker:
-        await answers(worker, "hang")
+    async with WorkerProcess(f"{THIS}:echo", EchoResponse, folder) as worker:
+        await collect_batches(worker, "hang")
 
 
 if __name__ == "__main__":

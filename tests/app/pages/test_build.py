@@ -15,8 +15,8 @@ PREVIEW = {
     "next": [{"utc": f"2026-11-25T14:{minute:02}:00Z"} for minute in range(0, 50, 5)],
     "clock_change": None,
 }
-FAULT = {"field": "webhook.url", "reason": "is no URL", "hint": "start with https://"}
-ANSWER = {
+URL_ERROR = {"field": "webhook.url", "reason": "is no URL", "hint": "start with https://"}
+SQL_RESULT = {
     "columns": [{"name": "job_name", "type": "VARCHAR"}, {"name": "runs", "type": "BIGINT"}],
     "rows": [["nightly", 3], ["hourly", 24]],
     "row_count": 2,
@@ -62,7 +62,7 @@ class FakeClient:
         self.asked.append(sql)
         if self.refusal:
             raise self.refusal
-        return ANSWER
+        return SQL_RESULT
 
     def protocols(self) -> dict[str, Any]:
         return {"protocols": []}
@@ -94,7 +94,7 @@ def press(app: AppTest, label: str) -> AppTest:
     return next(button for button in app.button if button.label == label).click().run()
 
 
-def told(app: AppTest) -> str:
+def page_text(app: AppTest) -> str:
     texts = [*app.caption, *app.markdown, *app.error]
     return "\n".join(str(element.value) for element in texts)
 
@@ -102,7 +102,7 @@ def told(app: AppTest) -> str:
 def test_new_job_shows_a_schedule_preview() -> None:
     app = draw("pages.jobs.editor", FakeClient())
     assert not app.exception
-    assert "every five minutes" in told(app)
+    assert "every five minutes" in page_text(app)
 
 
 def test_a_bad_schedule_is_explained_before_it_is_saved() -> None:
@@ -110,13 +110,13 @@ def test_a_bad_schedule_is_explained_before_it_is_saved() -> None:
     app = draw("pages.jobs.editor", client)
     field(app, "Schedule").set_value("never").run()
     assert not app.exception
-    assert "is no schedule" in told(app)
-    assert "try @daily" in told(app)
+    assert "is no schedule" in page_text(app)
+    assert "try @daily" in page_text(app)
     assert client.created == []
 
 
 def test_rejected_job_keeps_the_input_and_shows_reason_and_hint() -> None:
-    client = FakeClient(ApiError("VALIDATION_ERROR", "Not valid", [FAULT], 400))
+    client = FakeClient(ApiError("VALIDATION_ERROR", "Not valid", [URL_ERROR], 400))
     app = draw("pages.jobs.editor", client)
     field(app, "Name").set_value("nightly")
     field(app, "URL").set_value("nowhere").run()
@@ -126,8 +126,8 @@ def test_rejected_job_keeps_the_input_and_shows_reason_and_hint() -> None:
     assert client.created[0]["webhook"]["url"] == "nowhere"
     assert field(app, "Name").value == "nightly"
     assert field(app, "URL").value == "nowhere"
-    assert "is no URL" in told(app)
-    assert plain("start with https://") in told(app)  # drawn as text, not as Markdown
+    assert "is no URL" in page_text(app)
+    assert plain("start with https://") in page_text(app)  # drawn as text, not as Markdown
 
 
 def test_query_result_is_kept_until_the_next_query() -> None:
@@ -145,17 +145,17 @@ def test_rejected_query_shows_the_reason_and_no_rows() -> None:
     app = draw("pages.sql.sql", FakeClient(ApiError("SQL_REFUSED", "Only reading", [], 400)))
     press(app, "Run")
     assert not app.exception
-    assert "Only reading" in told(app)
+    assert "Only reading" in page_text(app)
     assert len(app.dataframe) == 0
 
 
 def test_two_errors_in_one_field_are_both_shown() -> None:
-    second = {**FAULT, "reason": "names no host"}
-    client = FakeClient(ApiError("VALIDATION_ERROR", "Not valid", [FAULT, second], 400))
+    second = {**URL_ERROR, "reason": "names no host"}
+    client = FakeClient(ApiError("VALIDATION_ERROR", "Not valid", [URL_ERROR, second], 400))
     app = draw("pages.jobs.editor", client)
     press(app, "Save")
-    assert "is no URL" in told(app)
-    assert "names no host" in told(app)
+    assert "is no URL" in page_text(app)
+    assert "names no host" in page_text(app)
 
 
 def test_report_job_is_saved_with_its_report_options() -> None:

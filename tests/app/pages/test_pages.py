@@ -15,7 +15,7 @@ from pages.jobs.bulk import ACTIONS
 from pages.jobs.jobs import SORTS
 from tests.kit.fixtures.responses.findings import ANOMALIES
 from tests.kit.fixtures.responses.jobs import EXECUTION, JOB
-from tests.kit.fixtures.responses.moments import AT
+from tests.kit.fixtures.responses.timestamps import AT
 
 pytestmark = pytest.mark.slow
 
@@ -39,7 +39,7 @@ def texts(app: AppTest) -> str:
     return "\n".join(str(block.value) for block in blocks)
 
 
-def plainly(app: AppTest) -> str:
+def unescaped_texts(app: AppTest) -> str:
     """Return the page's text without the backslashes that escape Markdown."""
     return texts(app).replace("\\", "")
 
@@ -84,7 +84,7 @@ def test_report_names_its_own_time_zone(pages: Any, recorder: Any) -> None:
     app = pages.open("understand.reports")
     assert (
         "2026-11-25 23:30:00 to 2026-11-25 23:30:01, with days and hours in Asia/Tokyo"
-        in plainly(app)
+        in unescaped_texts(app)
     )
 
 
@@ -584,7 +584,7 @@ def test_running_command_shows_its_output(pages: Any, recorder: Any) -> None:
     recorder.answers["execution_output"] = {"text": "42 % of <b>all</b>", "node_id": "chronos-1"}
     app = pages.open("operate.execution", id="exe_a")
     assert "42 % of <b>all</b>" in [block.value for block in app.code]
-    assert "exit status 3" in plainly(app)
+    assert "exit status 3" in unescaped_texts(app)
 
 
 def test_crontab_encoding_can_be_selected(pages: Any, recorder: Any) -> None:
@@ -801,7 +801,7 @@ def test_a_draft_survives_a_visit_to_another_page_until_it_is_discarded(pages: A
     app = press(app, "Discard")
     assert field(app, "Description").value == ""
     assert DRAFT not in texts(app)
-    assert "half a thought" not in _held(app)
+    assert "half a thought" not in _session_dump(app)
 
 
 def test_draft_is_cleared_after_saving(pages: Any, recorder: Any) -> None:
@@ -854,10 +854,10 @@ def test_typed_secret_is_discarded_with_its_draft(pages: Any) -> None:
     app = pages.come_back(pages.leave(app))
     app = press(app, "Discard")
     assert field(app, "Token").value == "***"
-    assert "hunter2" not in _held(app)
+    assert "hunter2" not in _session_dump(app)
 
 
-def _held(app: AppTest) -> str:
+def _session_dump(app: AppTest) -> str:
     return repr(app.session_state._state._state)  # the whole session state, including hidden fields
 
 

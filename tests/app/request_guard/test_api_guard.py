@@ -12,7 +12,7 @@ from engine.core.errors import InvalidDocument
 from engine.state.messages.cluster import NodeRegistered
 from tests.kit.cluster import free_ports
 from tests.kit.door import open_door
-from tests.kit.served import Served
+from tests.kit.served import ServedNode
 
 JOBS = "/api/v1/jobs"
 JOB = '{"name": "a", "schedule": "@daily", "webhook": {"url": "http://127.0.0.1/"}}'
@@ -169,7 +169,7 @@ async def test_an_ssh_connection_restricts_other_users(tmp_path, call_as):
 async def test_commands_on_other_cluster_members_restrict_other_users(tmp_path, call_as, peer):
     (tmp_path / "peer").mkdir()
     settings = {"dispatcher": COMMANDS} if peer == "runs commands" else {}
-    peer_node = Served(tmp_path / "peer", load_config(None, settings))
+    peer_node = ServedNode(tmp_path / "peer", load_config(None, settings))
     address = peer_node.url.removeprefix("http://")
     if peer == "is down":
         address = f"127.0.0.1:{free_ports(1)[0]}"

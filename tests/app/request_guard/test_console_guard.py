@@ -10,7 +10,7 @@ from app.console.guard_policy import ConsolePolicy
 from app.request_guard.middleware import RequestGuard
 from app.request_guard.rules import Request, check_request
 from tests.kit.cluster import free_ports
-from tests.kit.served import Served
+from tests.kit.served import ServedNode
 
 OTHER_UID = os.geteuid() + 1
 TRUSTED_UID = os.geteuid() + 2
@@ -27,7 +27,7 @@ SETTINGS = {
 @pytest.fixture(scope="module")
 def urls(tmp_path_factory):
     nodes = {
-        name: Served(tmp_path_factory.mktemp(name), load_config(None, settings))
+        name: ServedNode(tmp_path_factory.mktemp(name), load_config(None, settings))
         for name, settings in SETTINGS.items()
     }
     down = f"http://127.0.0.1:{free_ports(1)[0]}"

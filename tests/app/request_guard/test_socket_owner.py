@@ -24,7 +24,7 @@ def connected(listen="127.0.0.1", connect="127.0.0.1"):
         pytest.skip("needs IPv6")
     with socket.socket(socket.AF_INET6 if ":" in listen else socket.AF_INET) as listener:
         listener.bind((listen, 0))
-        listener.check_silence()
+        listener.listen()
         client = socket.create_connection((connect, listener.getsockname()[1]))
         with client, listener.accept()[0] as accepted:
             yield client, accepted

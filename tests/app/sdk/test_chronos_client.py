@@ -30,11 +30,11 @@ def waits(monkeypatch: pytest.MonkeyPatch) -> list[float]:
     return delays
 
 
-def well(data: Any) -> httpx.Response:
+def ok_response(data: Any) -> httpx.Response:
     return httpx.Response(200, json={"success": True, "data": data, "error": None})
 
 
-def refusal(status: int, code: str, **headers: str) -> httpx.Response:
+def error_response(status: int, code: str, **headers: str) -> httpx.Response:
     error = {"code": code, "message": "no", "details": [{"field": "a", "hint": "b"}]}
     return httpx.Response(status, json={"data": None, "error": error}, headers=headers)
 
@@ -52,7 +52,9 @@ def test_write_fails_over_to_the_next_node_with_the_same_idempotency_key(
         requests.append(request)
         if request.url.host == "one":
             raise httpx.ReadError("cut off")
-        return well({"id": "exe_1"}) if len(requests) > 2 else refusal(503, "NO_LEADER")
+        return (
+            ok_response({"id": "exe_1"}) if len(requests) > 2 else error_response(503, "NO_LEADER")
+        )
 
     chronos = client(answer)
     assert chronos.jobs.trigger("a/b") == {"id": "exe_1"}
@@ -63,7 +65,7 @@ def test_write_fails_over_to_the_next_node_with_the_same_idempotency_key(
 
 
 def test_leaderless_cluster_is_retried_a_limited_number_of_times(waits: list[float]) -> None:
-    chronos = client(lambda _: refusal(503, "NO_LEADER", **{"Retry-After": "1"}), retries=3)
+    chronos = client(lambda _: error_response(503, "NO_LEADER", **{"Retry-After": "1"}), retries=3)
     with pytest.raises(NoLeader):
         chronos.jobs.list().first()
     assert waits == [1, 1, 1]
@@ -89,7 +91,7 @@ def test_error_response_raises_the_matching_exception(
 
     def answer(request: httpx.Request) -> httpx.Response:
         requests.append(request)
-        return refusal(status, code)
+        return error_response(status, code)
 
     with pytest.raises(kind) as raised:
         client(answer).secrets.delete("a")
@@ -109,7 +111,7 @@ def paged(request: httpx.Request) -> httpx.Response:
     assert request.url.params["enabled"] == "true"
     rows = [{"name": str(number)} for number in range(start, min(start + 2, 5))]
     next_cursor = str(start + 2) if start + 2 < 5 else None
-    return well({"jobs": rows, "total": 5, "next_cursor": next_cursor})
+    return ok_response({"jobs": rows, "total": 5, "next_cursor": next_cursor})
 
 
 def test_pages_are_read_as_one_list() -> None:
@@ -126,7 +128,7 @@ def test_async_client_pages_and_retries_too(waits: list[float]) -> None:
             listing = chronos.jobs.list(enabled=True)
             assert [job["name"] async for job in listing] == list("01234")
             assert (await listing.first())["total"] == 5
-        unsure = iter([refusal(503, "NO_LEADER"), well({"status": "healthy"})])
+        unsure = iter([error_response(503, "NO_LEADER"), ok_response({"status": "healthy"})])
         http = httpx.AsyncClient(transport=httpx.MockTransport(lambda _: next(unsure)))
         async with AsyncClient(NODES[0], http=http) as chronos:
             assert (await chronos.health())["status"] == "healthy"
@@ -140,7 +142,7 @@ def test_request_options_set_if_match_timeout_and_consistency() -> None:
 
     def answer(request: httpx.Request) -> httpx.Response:
         requests.append(request)
-        return well({})
+        return ok_response({})
 
     chronos = client(answer, timeout_s=5, api_key="k", is_confirmed=True)
     chronos.jobs.patch("a", {"timeout": "5m"}, if_match=3)

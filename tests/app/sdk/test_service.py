@@ -41,7 +41,7 @@ def signed(run: str = "exe_1", key: str = SECRET, body: bytes = b"", age_s: int 
     return dict(line.split(": ", 1) for line in webhook_lines((key,), run, now_us, body))
 
 
-def done(service: Service, path: str = "/chronos/pay", **options: Any) -> Answer:
+def run_to_completion(service: Service, path: str = "/chronos/pay", **options: Any) -> Answer:
     """Send a request to the service, wait for its run to end, and return the response."""
     met = service.receive(path, signed(**options), options.get("body", b""))
     if isinstance(met, Run):
@@ -72,10 +72,10 @@ def test_run_takes_effect_once_and_is_retried_after_a_failure(store: Store) -> N
 
     is_broken.insert(0, False)
     body = b'{"sum": 3}'
-    assert done(service, body=body)[:2] == (500, "OSError: no line")
-    assert [done(service, body=body)[:2] for _ in range(3)] == [(200, "paid")] * 3
+    assert run_to_completion(service, body=body)[:2] == (500, "OSError: no line")
+    assert [run_to_completion(service, body=body)[:2] for _ in range(3)] == [(200, "paid")] * 3
     assert paid == [("exe_1", 3)]
-    done(service, run="exe_2", body=body)
+    run_to_completion(service, run="exe_2", body=body)
     assert len(paid) == 2
 
 
@@ -116,11 +116,11 @@ def test_public_key_is_enough_to_verify_requests() -> None:
     async def pay() -> str:
         return "well"
 
-    assert done(service, key=PRIVATE)[:2] == (200, "well")
+    assert run_to_completion(service, key=PRIVATE)[:2] == (200, "well")
 
 
 def test_unknown_function_gets_503_since_another_replica_may_have_it() -> None:
-    response = done(Service("bank", key=SECRET), "/chronos/gone")
+    response = run_to_completion(Service("bank", key=SECRET), "/chronos/gone")
     assert (response.status, response.body) == (503, "bank has no function gone")
 
 

@@ -17,7 +17,7 @@ from tests.kit.door import LogStore
 JOB = {"name": "a", "schedule": "@yearly", "webhook": {"url": "http://127.0.0.1:9/"}}
 
 
-class Busy(LogStore):
+class DeletingStore(LogStore):
     """Store that deletes each job right after it is edited, enabled or disabled."""
 
     async def propose(self, command: Command, *, actor: str, request_id: str = "") -> Result:
@@ -27,7 +27,7 @@ class Busy(LogStore):
         return result
 
 
-class Behind(LogStore):
+class LaggingStore(LogStore):
     """Store that applies another node's write only when the next command is proposed."""
 
     elsewhere: Command | None = None
@@ -56,7 +56,7 @@ def gate(own: LogStore) -> Gate:
 
 
 async def test_applied_edit_succeeds_even_if_the_job_is_then_deleted() -> None:
-    writes = gate(store(Busy))
+    writes = gate(store(DeletingStore))
     (job,) = await writes.jobs.create([JOB], actor="a", request_id="1")
     edited = await writes.jobs.update(
         job.id, JOB | {"description": "again"}, actor="a", request_id="2"
@@ -65,14 +65,16 @@ async def test_applied_edit_succeeds_even_if_the_job_is_then_deleted() -> None:
 
 
 async def test_applied_enable_succeeds_even_if_the_job_is_then_deleted() -> None:
-    writes = gate(store(Busy))
+    writes = gate(store(DeletingStore))
     (job,) = await writes.jobs.create([JOB], actor="a", request_id="1")
     switched = await writes.jobs.set_enabled(job.id, True, actor="a", request_id="2")
     assert switched.enabled
 
 
 async def test_pause_not_yet_replicated_to_this_node_can_be_ended() -> None:
-    lagging = Behind(Replica(watermark=lambda: 1 << 60, on_gap=lambda *_: None), SystemClock())
+    lagging = LaggingStore(
+        Replica(watermark=lambda: 1 << 60, on_gap=lambda *_: None), SystemClock()
+    )
     scope = Scope(kind=ScopeKind.ALL)
     pause = Pause(id="pau_1", scope=scope, from_us=0, until_us=None, note="", by="alice")
     lagging.elsewhere = PauseJobs(pause=pause)

@@ -22,7 +22,7 @@ from tests.cluster.two_teams.users import User
 from tests.kit import chats
 from tests.kit.access import ADMIN
 from tests.kit.cluster import PATIENCE_S, Cluster, wait_for
-from tests.kit.modules import answering
+from tests.kit.modules import constant_plugin
 from tests.kit.servers.clouds import Clouds
 
 Document = dict[str, Any]
@@ -173,7 +173,9 @@ class Team:
     def _create_plugin(self) -> None:
         """A plugin that adds a header to the requests of the team's jobs."""
         change = {"request": {"headers": {"X-Plugin": self.canary("plugin", is_secret=False)}}}
-        module = self._root.post("plugins/-/modules", answering(json.dumps(change), "request"))
+        module = self._root.post(
+            "plugins/-/modules", constant_plugin(json.dumps(change), "request")
+        )
         name = f"{self.name}-known"
         self.ids["module"] = module["module"]
         self._root.post(

@@ -162,7 +162,9 @@ class Sweep:
                     sender = {"from": {"id": "29:x", "name": name, "aadObjectId": name}}
                     response = await chats.from_teams(client, command, **sender)
                 else:
-                    response = await chats.from_slack(client, chats.typed(command, name))
+                    response = await chats.from_slack(
+                        client, chats.slash_command_body(command, name)
+                    )
             assert response.is_success, response.text
             return self.check(command, response.content)
 

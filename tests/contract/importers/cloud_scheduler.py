@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import json
 
-PLACE = "projects/shop/locations/europe-west1/jobs"
+JOBS_PATH = "projects/shop/locations/europe-west1/jobs"
 SAMPLE = "cloud-scheduler.json"
 OUTCOMES = {
-    f"{PLACE}/report": "equal",
-    f"{PLACE}/topic": "differs",
-    f"{PLACE}/plain": "equal",
-    f"{PLACE}/app": "refused",
+    f"{JOBS_PATH}/report": "equal",
+    f"{JOBS_PATH}/topic": "differs",
+    f"{JOBS_PATH}/plain": "equal",
+    f"{JOBS_PATH}/app": "refused",
 }
 CONNECTIONS = tuple(
     {"name": name, "url": url, "auth": "google", "password": "{}"}
@@ -25,7 +25,11 @@ def many(count: int) -> str:
     """Return an export of `count` jobs."""
     target = {"uri": "https://example.org/run", "httpMethod": "POST"}
     rows = [
-        {"name": f"{PLACE}/j{number}", "schedule": f"{number % 60} 1 * * *", "httpTarget": target}
+        {
+            "name": f"{JOBS_PATH}/j{number}",
+            "schedule": f"{number % 60} 1 * * *",
+            "httpTarget": target,
+        }
         for number in range(count)
     ]
     return json.dumps(rows, indent=2)

@@ -20,7 +20,7 @@ from engine.dispatch.dispatcher import MakeDispatcher, dispatchers
 SECRET = "s3cr3t-of-the-job"
 """The value of every secret that a job references."""
 LARGE = 64 << 10
-KEPT = 1000
+RESPONSE_LIMIT = 1000
 """Number of response bytes that are stored."""
 
 
@@ -67,7 +67,7 @@ class Target(Protocol):
         """Restart the server at the same address."""
 
 
-class Arrived(list[str]):
+class ReceivedIds(list[str]):
     """The run IDs that a server has recorded. `clear` also resets the server's record."""
 
     def __init__(self, run_ids: Iterable[str], forget: Callable[[], object]):
@@ -79,7 +79,7 @@ class Arrived(list[str]):
         super().clear()
 
 
-def peers() -> list[str]:
+def target_names() -> list[str]:
     """Return the names of all protocols and of their additional servers."""
     return sorted({*dispatchers.names(), *(module.name for module in iter_modules(__path__))})
 
@@ -101,6 +101,6 @@ def has_method(protocol: str, method: str) -> bool:
     return hasattr(target, method)
 
 
-def settled(seconds: float = 0.2) -> None:
+def wait_for_stray_results(seconds: float = 0.2) -> None:
     """Sleep long enough for an erroneous second result to arrive."""
     time.sleep(seconds)

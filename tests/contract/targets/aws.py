@@ -8,15 +8,15 @@ from pathlib import Path
 from typing import Any
 
 from engine.model.connection import Connection
-from tests.contract.targets import Arrived
+from tests.contract.targets import ReceivedIds
 from tests.kit.certificates import Authority
 from tests.kit.cluster import free_ports
 from tests.kit.loop import Loop
 from tests.kit.relay import Relay
 from tests.kit.servers.ministack import ACCOUNT, KEY, REGION, ROLE, SECRET, Ministack
 
-AT = f"arn:aws:{{}}:{REGION}:{ACCOUNT}:"
-QUEUE = AT.format("sqs")
+ARN_PREFIX = f"arn:aws:{{}}:{REGION}:{ACCOUNT}:"
+QUEUE = ARN_PREFIX.format("sqs")
 STEPS = '{"StartAt": "a", "States": {"a": {"Type": "Pass", "End": true}}}'
 
 
@@ -29,10 +29,10 @@ class AwsTarget:
         self._mute = Relay(self._loop, self.server.port, mute=True)
 
     @property
-    def seen(self) -> Arrived:
+    def seen(self) -> ReceivedIds:
         attributes = [message["MessageAttributes"] for message in self.server.messages("work")]
         ids = [entry["Idempotency-Key"]["StringValue"] for entry in attributes]
-        return Arrived(ids, lambda: self.server.client("sqs").purge_queue(QueueUrl=self._queue))
+        return ReceivedIds(ids, lambda: self.server.client("sqs").purge_queue(QueueUrl=self._queue))
 
     def kill(self) -> None:
         self.server.stop()
@@ -81,12 +81,15 @@ class AwsTarget:
         return [
             (self.job(arn=topic, body="a & b", headers={"Tenant": "a"}), ""),
             (self.job(arn=f"{topic}s"), "NotFound"),
-            (self.job(arn=f"{AT.format('events')}event-bus/default", parameters=event), ""),
+            (self.job(arn=f"{ARN_PREFIX.format('events')}event-bus/default", parameters=event), ""),
             (
-                self.job(arn=f"{AT.format('kinesis')}stream/log", parameters={"PartitionKey": "a"}),
+                self.job(
+                    arn=f"{ARN_PREFIX.format('kinesis')}stream/log",
+                    parameters={"PartitionKey": "a"},
+                ),
                 "",
             ),
-            (self.job(arn=f"{AT.format('lambda')}function:count", body="{}"), ""),
+            (self.job(arn=f"{ARN_PREFIX.format('lambda')}function:count", body="{}"), ""),
             (self.job(arn=machine, body="{}"), ""),
             (self.job("work", headers={"Tenant": "a"}), ""),
             (self.job("work", max_age="1m"), "started more than 1m ago"),

@@ -11,10 +11,10 @@ from unittest.mock import patch
 from engine.dispatch import remote_work
 from engine.dispatch.credentials.grants import GOOGLE_SCOPE
 from engine.model.connection import Connection
-from tests.contract.targets import SECRET, Arrived
+from tests.contract.targets import SECRET, ReceivedIds
 from tests.kit.certificates import Authority
 from tests.kit.cluster import free_ports
-from tests.kit.servers.cloudrun import PLACE, CloudRun
+from tests.kit.servers.cloudrun import LOCATION, CloudRun
 from tests.kit.servers.clouds import Clouds
 
 
@@ -29,14 +29,14 @@ class CloudRunTarget:
         return token == SECRET or token in self.clouds.tokens
 
     @property
-    def seen(self) -> Arrived:
+    def seen(self) -> ReceivedIds:
         servers = self.server, self._secured
         run_ids = [
             server.variables(execution)["CHRONOS_EXECUTION_ID"]
             for server in servers
             for execution in list(server.executions.values())
         ]
-        return Arrived(run_ids, lambda: [server.executions.clear() for server in servers])
+        return ReceivedIds(run_ids, lambda: [server.executions.clear() for server in servers])
 
     def kept(self) -> list[str]:
         return self.seen
@@ -92,7 +92,7 @@ class CloudRunTarget:
     def job(self, name: str, **more: Any) -> dict[str, Any]:
         """Return a partial job that runs the named Cloud Run job."""
         url = f"http://:${{secret:a}}@127.0.0.1:{self.server.port}"
-        options = {"url": url, "job": f"{PLACE}/jobs/{name}", **more}
+        options = {"url": url, "job": f"{LOCATION}/jobs/{name}", **more}
         return {"webhook": None, "dispatch": {"type": "cloudrun", "cloudrun": options}}
 
 

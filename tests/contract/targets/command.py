@@ -12,7 +12,7 @@ from typing import Any
 
 from engine.dispatch.commands import CommandSettings
 from engine.dispatch.protocols.command import CommandDispatcher
-from tests.contract.targets import KEPT, LARGE
+from tests.contract.targets import LARGE, RESPONSE_LIMIT
 
 PROGRAM = '#!/bin/sh\necho "$CHRONOS_EXECUTION_ID" > {pipe}\n'
 
@@ -57,7 +57,7 @@ class CommandTarget:
         return self._job("; sleep 60")
 
     def talkative(self) -> dict[str, Any]:
-        return self._job(f"; head -c {LARGE} /dev/zero | tr '\\0' x", output=KEPT)
+        return self._job(f"; head -c {LARGE} /dev/zero | tr '\\0' x", output=RESPONSE_LIMIT)
 
     def warning(self) -> dict[str, Any]:
         return self._job("; echo 1.10; echo deprecated >&2")

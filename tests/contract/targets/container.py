@@ -12,7 +12,7 @@ import pytest
 
 from engine.dispatch import remote_work
 from engine.model.connection import Connection
-from tests.contract.targets import SECRET, Arrived
+from tests.contract.targets import SECRET, ReceivedIds
 from tests.contract.targets.command import CommandTarget
 from tests.kit.certificates import Authority
 from tests.kit.cluster import free_ports
@@ -38,7 +38,7 @@ class ContainerTarget(CommandTarget):
         self._secured = Relay(self._loop, self._podman.port, context=context)
         super().__init__(folder)
         # Clearing removes the containers, since a later attempt would reattach to them.
-        self.seen = Arrived([], self._podman.clear)
+        self.seen = ReceivedIds([], self._podman.clear)
 
     def revive(self) -> None:
         super().revive()

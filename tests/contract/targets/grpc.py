@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from tests.contract.targets import Arrived
+from tests.contract.targets import ReceivedIds
 from tests.kit.certificates import Authority
 from tests.kit.cluster import free_ports
 from tests.kit.servers.grpc import SERVICE, GrpcServer
@@ -19,9 +19,9 @@ class GrpcTarget:
         self.revive()
 
     @property
-    def seen(self) -> Arrived:
+    def seen(self) -> ReceivedIds:
         file = self.server.seen
-        return Arrived(
+        return ReceivedIds(
             file.read_text().split() if file.exists() else (), lambda: file.write_text("")
         )
 

@@ -16,7 +16,7 @@ from engine.dispatch import remote_work
 from engine.dispatch.dispatcher import Dispatcher, WorkerLimits
 from engine.dispatch.protocols.kubernetes import KubernetesDispatcher
 from engine.model.connection import Connection
-from tests.contract.targets import KEPT, LARGE, SECRET, Arrived
+from tests.contract.targets import LARGE, RESPONSE_LIMIT, SECRET, ReceivedIds
 from tests.kit.cluster import ROOT, free_ports, wait_for
 from tests.kit.servers.kubernetes import CRONJOBS, JOBS, Cluster
 
@@ -55,9 +55,11 @@ class KubernetesTarget:
         )
 
     @property
-    def seen(self) -> Arrived:
+    def seen(self) -> ReceivedIds:
         began = self.cluster.kubelet.began
-        return Arrived((environment["CHRONOS_EXECUTION_ID"] for environment in began), self._forget)
+        return ReceivedIds(
+            (environment["CHRONOS_EXECUTION_ID"] for environment in began), self._forget
+        )
 
     def _forget(self) -> None:
         self.cluster.ask("DELETE", JOBS, propagationPolicy="Background")
@@ -83,7 +85,7 @@ class KubernetesTarget:
         return self.job("sleep", "60")
 
     def talkative(self) -> dict[str, Any]:
-        return self.job("printf", f"%0{LARGE}d", "0", output=KEPT)
+        return self.job("printf", f"%0{LARGE}d", "0", output=RESPONSE_LIMIT)
 
     def absent(self) -> dict[str, Any]:
         return self.job("true", url=f"https://127.0.0.1:{free_ports(1)[0]}")

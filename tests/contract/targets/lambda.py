@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from engine.model.connection import Connection
-from tests.contract.targets import LARGE, Arrived
+from tests.contract.targets import LARGE, ReceivedIds
 from tests.kit.certificates import Authority
 from tests.kit.cluster import free_ports
 from tests.kit.servers.ministack import ARN, KEY, REGION, SECRET, Ministack
@@ -58,9 +58,9 @@ class LambdaTarget:
         self.revive()
 
     @property
-    def seen(self) -> Arrived:
+    def seen(self) -> ReceivedIds:
         run_ids = self._file.read_text().split() if self._file.exists() else ()
-        return Arrived(run_ids, lambda: self._file.write_text(""))
+        return ReceivedIds(run_ids, lambda: self._file.write_text(""))
 
     def kill(self) -> None:
         self.server.stop()

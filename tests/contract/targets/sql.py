@@ -11,7 +11,7 @@ from typing import Any
 
 import psycopg
 
-from tests.contract.targets import LARGE, SECRET, Arrived
+from tests.contract.targets import LARGE, SECRET, ReceivedIds
 from tests.kit.certificates import Authority
 from tests.kit.cluster import free_ports
 from tests.kit.servers import Server
@@ -38,8 +38,8 @@ class Database(ABC):
         """Run a statement, and return the first column of its result."""
 
     @property
-    def seen(self) -> Arrived:
-        return Arrived(self.ask("SELECT id FROM runs"), lambda: self.ask("DELETE FROM runs"))
+    def seen(self) -> ReceivedIds:
+        return ReceivedIds(self.ask("SELECT id FROM runs"), lambda: self.ask("DELETE FROM runs"))
 
     def kill(self) -> None:
         self.server.stop()

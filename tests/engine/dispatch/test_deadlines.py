@@ -7,7 +7,7 @@ from engine.dispatch.deadlines import HORIZON_US, SLOT_US, Deadlines
 from engine.dispatch.reactor import Reactor
 
 
-class Hand:
+class ManualClock:
     """A clock and timer that the test advances."""
 
     def __init__(self) -> None:
@@ -31,14 +31,14 @@ class Hand:
         self.at_us = at_us
 
 
-def made() -> tuple[Hand, Deadlines[str], list[tuple[int, str]]]:
-    hand, expired = Hand(), cast("list[tuple[int, str]]", [])
+def make_deadlines() -> tuple[ManualClock, Deadlines[str], list[tuple[int, str]]]:
+    hand, expired = ManualClock(), cast("list[tuple[int, str]]", [])
     reactor = cast(Reactor, cast(Any, hand))
     return hand, Deadlines(reactor, hand, lambda item: expired.append((hand.at_us, item))), expired
 
 
 def test_each_item_expires_once_and_never_early() -> None:
-    hand, deadlines, expired = made()
+    hand, deadlines, expired = make_deadlines()
     due_us = {f"item {k}": k * 7_001 for k in range(100)}
     for item, at_us in reversed(due_us.items()):
         deadlines.add(item, 0, at_us)
@@ -48,7 +48,7 @@ def test_each_item_expires_once_and_never_early() -> None:
 
 
 def test_a_removed_item_does_not_expire() -> None:
-    hand, deadlines, expired = made()
+    hand, deadlines, expired = make_deadlines()
     slots = {item: deadlines.add(item, 0, 50_000) for item in "abc"}
     deadlines.remove("b", slots["b"])
     hand.go_to(100_000)
@@ -56,7 +56,7 @@ def test_a_removed_item_does_not_expire() -> None:
 
 
 def test_an_item_beyond_the_horizon_is_returned_for_rescheduling() -> None:
-    hand, deadlines, expired = made()
+    hand, deadlines, expired = make_deadlines()
     deadlines.add("far", 0, 1 << 60)
     hand.go_to(HORIZON_US + SLOT_US)
     assert [item for _, item in expired] == ["far"]

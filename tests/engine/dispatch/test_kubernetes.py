@@ -20,7 +20,7 @@ from tests.kit.jobs import known, spec
 POD = {"spec": {"containers": [{"name": "it", "image": "etl:2"}]}}
 
 
-def made(template: dict[str, Any] = EMPTY, **options: Any) -> dict[str, Any]:
+def build_manifest(template: dict[str, Any] = EMPTY, **options: Any) -> dict[str, Any]:
     """Return the Job manifest for a run."""
     options = {"connection": "cluster", **options}
     dispatch = {"type": "kubernetes", "kubernetes": options}
@@ -45,7 +45,7 @@ def first(job: dict[str, Any]) -> dict[str, Any]:
 
 
 def test_an_image_becomes_a_job_that_is_tried_once() -> None:
-    job = made(image="etl:2", args=["-v"], env={"A": "b"}, service_account="etl")
+    job = build_manifest(image="etl:2", args=["-v"], env={"A": "b"}, service_account="etl")
     assert job["metadata"]["name"] == "chronos-exe-1-1"
     assert job["metadata"]["labels"]["chronos/execution-id"] == "exe_1"
     assert job["spec"]["backoffLimit"] == 0
@@ -73,7 +73,7 @@ def test_a_manifest_is_preserved_except_for_the_job_overrides() -> None:
     }
     spec = {"backoffLimit": 3, "selector": {"matchLabels": labels}, "template": template}
     manifest = {"kind": "Job", "metadata": {"name": "etl"}, "spec": spec}
-    job = made(template_in(manifest), manifest=manifest, env={"A": "2"})
+    job = build_manifest(template_in(manifest), manifest=manifest, env={"A": "2"})
     assert (job["spec"]["backoffLimit"], "selector" in job["spec"]) == (3, False)
     assert job["spec"]["template"]["spec"]["restartPolicy"] == "OnFailure"
     about = job["spec"]["template"]["metadata"]
@@ -89,10 +89,10 @@ def test_a_manifest_is_preserved_except_for_the_job_overrides() -> None:
 def test_ttl_and_deadline_come_from_the_manifest_or_the_job() -> None:
     spec = {"template": POD, "ttlSecondsAfterFinished": 60, "activeDeadlineSeconds": 30}
     manifest = {"kind": "Job", "spec": spec}
-    assert made(image="etl")["spec"]["ttlSecondsAfterFinished"] == 3600
-    job_spec = made(template_in(manifest), manifest=manifest)["spec"]
+    assert build_manifest(image="etl")["spec"]["ttlSecondsAfterFinished"] == 3600
+    job_spec = build_manifest(template_in(manifest), manifest=manifest)["spec"]
     assert (job_spec["ttlSecondsAfterFinished"], job_spec["activeDeadlineSeconds"]) == (60, 30)
-    longer = made(template_in(manifest), manifest=manifest, keep="1d")["spec"]
+    longer = build_manifest(template_in(manifest), manifest=manifest, keep="1d")["spec"]
     assert longer["ttlSecondsAfterFinished"] == 86_400
 
 
@@ -114,7 +114,12 @@ def pod(phase: str, state: dict[str, Any] | None = None, **status: Any) -> dict[
 
 
 ENDED = {"name": "init", "restartCount": 0, "state": {"terminated": {"exitCode": 1}}}
-NO_ROOM = {"type": "PodScheduled", "status": "False", "reason": "Unschedulable", "message": "0/3"}
+UNSCHEDULABLE = {
+    "type": "PodScheduled",
+    "status": "False",
+    "reason": "Unschedulable",
+    "message": "0/3",
+}
 
 
 @pytest.mark.parametrize(
@@ -126,7 +131,10 @@ NO_ROOM = {"type": "PodScheduled", "status": "False", "reason": "Unschedulable",
             pod("Pending", {"waiting": {"reason": "ErrImagePull", "message": "no\nsuch"}}),
             Pod("p", "it", waits_for="ErrImagePull: no such"),
         ),
-        (pod("Pending", conditions=[NO_ROOM]), Pod("p", "it", waits_for="Unschedulable: 0/3")),
+        (
+            pod("Pending", conditions=[UNSCHEDULABLE]),
+            Pod("p", "it", waits_for="Unschedulable: 0/3"),
+        ),
         (
             pod("Failed", {"terminated": {"exitCode": 137, "reason": "OOMKilled"}}),
             Pod("p", "it", 1, 137, "exit status 137, OOMKilled"),

@@ -12,7 +12,7 @@ from paho.mqtt.properties import Properties
 
 from engine.dispatch.protocols import mqtt
 
-ANSWERS = st.tuples(
+ACKNOWLEDGEMENTS = st.tuples(
     st.sampled_from([Kind.PUBACK, Kind.PUBREC, Kind.PUBCOMP]),
     st.integers(1, 65_535),
     st.sampled_from([None, 0, 16, 0x87, 0x97]),
@@ -20,7 +20,7 @@ ANSWERS = st.tuples(
 )
 
 
-def written(kind: int, about: int, reason: int | None, reason_text: str) -> bytes:
+def encode_packet(kind: int, about: int, reason: int | None, reason_text: str) -> bytes:
     """Encode a packet as a server may, omitting the reason code if it is None."""
     payload = about.to_bytes(2, "big")
     if reason is not None:
@@ -48,11 +48,11 @@ async def read(data: bytes, piece: int, count: int) -> list[mqtt.Packet]:
 
 
 @settings(max_examples=100, derandomize=True, deadline=None)
-@given(st.lists(ANSWERS, min_size=1, max_size=5), st.integers(1, 50))
+@given(st.lists(ACKNOWLEDGEMENTS, min_size=1, max_size=5), st.integers(1, 50))
 def test_acknowledgements_are_parsed_however_they_are_split(
     answers: list[tuple[int, int, int | None, str]], piece: int
 ) -> None:
-    data = b"".join(written(*fields) for fields in answers)
+    data = b"".join(encode_packet(*fields) for fields in answers)
     packets = asyncio.run(read(data, piece, len(answers)))
     assert [(parsed.kind, parsed.about, parsed.reason) for parsed in packets] == [
         (kind, about, reason or 0) for kind, about, reason, _ in answers

@@ -22,8 +22,8 @@ from engine.dispatch.secrets.redactor import (
     redact_data,
     redact_result,
 )
-from tests.engine.dispatch.test_contained import request
 from tests.engine.dispatch.test_secrets import report
+from tests.engine.dispatch.test_worker_isolation import request
 
 KEY_BODY = encodebytes(random.Random(0).randbytes(240)).decode()
 PEM = f"-----BEGIN MADE UP KEY-----\n{KEY_BODY}-----END MADE UP KEY-----"

@@ -22,7 +22,7 @@ from engine.dispatch.secrets.substitution import (
 )
 from engine.model.connection import Connection
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
-from tests.engine.dispatch.test_contained import request
+from tests.engine.dispatch.test_worker_isolation import request
 from tests.kit.jobs import known, spec
 
 VALUE = 'xoxb-17"ü/+s3cret'

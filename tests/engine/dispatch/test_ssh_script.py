@@ -15,7 +15,7 @@ from engine.dispatch.protocols.ssh.script import START, build_ssh_script
 from engine.model.targets.ssh import Ssh
 from tests.kit.cluster import wait_for
 
-ODD = 'it\'s "$HOME" `id` \\n 100%\n\n\ttwo ü\n'
+SPECIAL_CHARACTERS = 'it\'s "$HOME" `id` \\n 100%\n\n\ttwo ü\n'
 
 pytestmark = pytest.mark.parametrize("shell", ["/bin/sh", "/bin/bash"])
 
@@ -38,9 +38,12 @@ class Host(subprocess.Popen[bytes]):
 
 def test_command_input_and_environment_are_passed_verbatim(shell: str, tmp_path: Path) -> None:
     run = "pwd; echo $CHRONOS_ATTEMPT\nprintf %s \"$ODD\" 'it''s'; cat; echo end >&2; exit 7"
-    env = {"ODD": ODD, "IFS": "7"}
-    with Host(shell, run=run, env=env, input=ODD, directory=str(tmp_path)) as host:
-        assert host.stdout.read().decode() == f"{tmp_path}\n1\n{ODD}its{ODD}end\n"
+    env = {"ODD": SPECIAL_CHARACTERS, "IFS": "7"}
+    with Host(shell, run=run, env=env, input=SPECIAL_CHARACTERS, directory=str(tmp_path)) as host:
+        assert (
+            host.stdout.read().decode()
+            == f"{tmp_path}\n1\n{SPECIAL_CHARACTERS}its{SPECIAL_CHARACTERS}end\n"
+        )
         assert host.wait() == 7
 
 

@@ -19,7 +19,7 @@ from engine.model.credentials.vault import Vault, VaultAccess
 from tests.kit.cluster import wait_for
 from tests.kit.servers.clouds import Clouds
 
-SILENT, WELL = "silent", "well"
+SILENT, HEALTHY = "silent", "well"
 
 
 @pytest.fixture
@@ -53,7 +53,7 @@ def test_a_hanging_dns_lookup_does_not_block_other_vaults(vaults: Vaults) -> Non
     for number in range(50):
         with pytest.raises(SecretPending):
             vaults.open(f"{SILENT}/default/db{number}#password")
-    secret = asyncio.run(await_secrets(lambda: vaults.open(f"{WELL}/default/db#password")))
+    secret = asyncio.run(await_secrets(lambda: vaults.open(f"{HEALTHY}/default/db#password")))
     assert secret.value == "canary"
 
 
@@ -73,7 +73,7 @@ def test_logins_are_renewed_despite_an_unresponsive_vault(
     monkeypatch.setattr(vaults_module, "SWEEP_S", 0.05)
     monkeypatch.setattr(vaults_module, "CHECK_TIMEOUT_S", 0.05)
     monkeypatch.setattr(vaults_module, "FETCH_TIMEOUT_S", 3600.0)
-    for name in (SILENT, WELL):
+    for name in (SILENT, HEALTHY):
         asyncio.run(vaults.check(name))
     both_are_known.set()
-    wait_for(lambda: renewed == {f"http://{SILENT}", f"http://{WELL}"})
+    wait_for(lambda: renewed == {f"http://{SILENT}", f"http://{HEALTHY}"})

@@ -18,7 +18,7 @@ from tests.kit.jobs import Log, new_job
 
 
 @dataclass
-class Hands:
+class HeldAttempts:
     """The attempts that the worker and the outbox hold."""
 
     worker: set[tuple[str, int]] = field(default_factory=set)
@@ -37,7 +37,7 @@ class LogStore:
 
     def __init__(self, log: Log):
         self.log = log
-        self.view = View(log.state, lock=_Free())  # type: ignore[arg-type]
+        self.view = View(log.state, lock=_NoLock())  # type: ignore[arg-type]
         self.proposed: list[Command] = []
 
     def subscribe(self, sink: Any) -> None: ...
@@ -47,7 +47,7 @@ class LogStore:
         return self.log.do(command).result
 
 
-class _Free:
+class _NoLock:
     def __enter__(self) -> None: ...
 
     def __exit__(self, *_: object) -> None: ...
@@ -58,10 +58,12 @@ def log() -> Log:
     return Log().with_jobs(new_job(retry_policy={"max_attempts": 3}))
 
 
-def looks(log: Log, hands: list[Hands], level: int = LEVEL, moves: bool = True) -> LogStore:
+def run_checks(
+    log: Log, hands: list[HeldAttempts], level: int = LEVEL, moves: bool = True
+) -> LogStore:
     """Run one watchdog check for each set of held attempts."""
     store = LogStore(log)
-    now = Hands()
+    now = HeldAttempts()
     # fakes both holders
     dog = Watchdog("n1", store, now, now, lambda: level)  # type: ignore[arg-type]
 
@@ -77,7 +79,7 @@ def looks(log: Log, hands: list[Hands], level: int = LEVEL, moves: bool = True) 
 
 def test_an_attempt_orphaned_at_two_checks_is_marked_lost_once(log: Log) -> None:
     [execution] = fire(log, lead(log))
-    store = looks(log, [Hands(), Hands(), Hands()])
+    store = run_checks(log, [HeldAttempts(), HeldAttempts(), HeldAttempts()])
     assert len(store.proposed) == 1
     assert (log.state.executions[execution].attempt, log.state.executions[execution].status) == (
         2,
@@ -89,15 +91,17 @@ def test_an_attempt_orphaned_at_two_checks_is_marked_lost_once(log: Log) -> None
 @pytest.mark.parametrize("hand", ["worker", "outbox"])
 def test_an_attempt_in_transit_between_holders_is_not_lost(log: Log, hand: str) -> None:
     [execution] = fire(log, lead(log))
-    held = Hands(**{hand: {(execution, 1)}})
-    assert not looks(log, [Hands(), held, Hands(), held]).proposed
+    held = HeldAttempts(**{hand: {(execution, 1)}})
+    assert not run_checks(log, [HeldAttempts(), held, HeldAttempts(), held]).proposed
 
 
 def test_nothing_is_marked_lost_while_the_worker_is_stalled(log: Log) -> None:
     fire(log, lead(log))
-    assert not looks(log, [Hands(), Hands(), Hands()], moves=False).proposed
+    assert not run_checks(
+        log, [HeldAttempts(), HeldAttempts(), HeldAttempts()], moves=False
+    ).proposed
 
 
 def test_nothing_is_proposed_at_an_older_log_format_level(log: Log) -> None:
     fire(log, lead(log))
-    assert not looks(log, [Hands(), Hands()], level=1).proposed
+    assert not run_checks(log, [HeldAttempts(), HeldAttempts()], level=1).proposed

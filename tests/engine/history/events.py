@@ -203,7 +203,7 @@ def changed_replay(index: int) -> ExecutionAdded:
     )
 
 
-def kept() -> ResourceSaved:
+def saved_secret() -> ResourceSaved:
     """Return the event that saves the first version of a secret."""
     resource = Resource(
         kind="secret", namespace="ops", name="slack", body={}, sealed={"value": "k"}
@@ -218,7 +218,7 @@ def flow(job: Job) -> tuple[FlowPrepared, StepSettled]:
     return start, StepSettled(job=job, settled=step, started_us=NOON, at=NOON + SECOND)
 
 
-def left(job: Job) -> EventsLeft:
+def ignored_event(job: Job) -> EventsLeft:
     """Return an event that a trigger filtered out."""
     event = LeftEvent(0, EVENT, "filtered")
     return EventsLeft(trigger="trigger/ops/paid", job=job, events=(event,))
@@ -248,7 +248,13 @@ def story() -> list[Committed]:
         committed(
             1,
             "ClaimLeadership",
-            *(kept(), IncidentChanged(incident=incident()), left(job), published(), undelivered()),
+            *(
+                saved_secret(),
+                IncidentChanged(incident=incident()),
+                ignored_event(job),
+                published(),
+                undelivered(),
+            ),
         ),
         committed(2, "CreateJobs", JobCreated(job=job, next_us=NOON), target="job_1"),
         committed(3, "CreateJobs", JobCreated(job=second_job, next_us=NOON), target="job_2"),

@@ -17,7 +17,7 @@ from engine.state.messages.executions import AttemptEnded, ExecutionEnded, Retry
 from engine.state.messages.imports import ExecutionsImported
 from tests.engine.history.events import NOON, SECOND, begun, committed, ended, make_job, story
 from tests.kit.cluster import ROOT
-from tests.kit.runs_of_the_past import MORNING, batch, run
+from tests.kit.imported_runs import MORNING, batch, run
 
 
 def projected(*entries: object) -> rowing.Rows:

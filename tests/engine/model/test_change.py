@@ -20,7 +20,7 @@ WEBHOOK = Webhook(
 JOB = known("job_1", JobSpec(name="a", schedule="@daily", webhook=WEBHOOK))
 
 
-def faults(document: Any) -> set[str]:
+def invalid_fields(document: Any) -> set[str]:
     with pytest.raises(InvalidDocument) as raised:
         parse_change(document, JOB)
     return {problem.field for problem in raised.value.problems}
@@ -66,4 +66,4 @@ def test_redacted_placeholders_keep_the_stored_secrets() -> None:
     ],
 )
 def test_a_problem_names_its_field(document: Any, field: str) -> None:
-    assert faults(document) == {field}
+    assert invalid_fields(document) == {field}

@@ -18,7 +18,7 @@ from engine.model.expressions.expression import (
     url_pieces_of,
 )
 
-KNOWN = {
+CONTEXT = {
     "inputs": {"day": "2026-01-31", "n": 3, "list": [1, 2]},
     "steps": {"count-rows": {"output": {"rows": 2**70}}},
 }
@@ -43,7 +43,7 @@ plain = st.recursive(
     ],
 )
 def test_results_are_json_values(text, value):
-    assert evaluate(text, KNOWN) == value
+    assert evaluate(text, CONTEXT) == value
 
 
 @pytest.mark.parametrize(
@@ -63,7 +63,7 @@ def test_results_are_json_values(text, value):
 )
 def test_an_error_is_one_line_that_names_the_cause(text, reason):
     with pytest.raises(ExpressionError, match=re.escape(reason)) as caught:
-        evaluate(text, KNOWN)
+        evaluate(text, CONTEXT)
     assert "\n" not in str(caught.value)
 
 
@@ -99,7 +99,7 @@ def test_a_large_value_is_passed_on_whole():
 def test_expressions_are_interpolated_into_strings():
     assert expressions_in("/${{ inputs.day }}/${secret:key}") == [" inputs.day "]
     assert (
-        interpolate("${{inputs.day}} ${HOME} ${{ inputs.list }}", KNOWN)
+        interpolate("${{inputs.day}} ${HOME} ${{ inputs.list }}", CONTEXT)
         == "2026-01-31 ${HOME} [1, 2]"
     )
     assert "".join(url_pieces_of("/runs/${{ item }}", {"item": "../a?b"})) == "/runs/..%2Fa%3Fb"

@@ -12,7 +12,7 @@ from engine.model.runs.inputs import evaluate_request, expression_problems
 from engine.model.targets import options_of
 from tests.kit.jobs import known
 
-KNOWN = {"inputs": {"day": "2026-01-31", "odd": 'a"b&c d\n'}, "item": {"id": 7}}
+CONTEXT = {"inputs": {"day": "2026-01-31", "odd": 'a"b&c d\n'}, "item": {"id": 7}}
 
 
 def spec_of(**target):
@@ -20,7 +20,7 @@ def spec_of(**target):
 
 
 def sent(spec):
-    return job_with_change(known("job_a", spec), evaluate_request(spec, KNOWN)).spec
+    return job_with_change(known("job_a", spec), evaluate_request(spec, CONTEXT)).spec
 
 
 def test_inputs_are_escaped_for_each_part_of_a_webhook():
@@ -46,7 +46,7 @@ def test_inputs_are_inserted_into_the_options_of_other_protocols():
 
 
 def test_a_request_without_expressions_is_sent_as_it_is():
-    assert evaluate_request(spec_of(webhook={"url": "http://h/${secret:a}"}), KNOWN) is None
+    assert evaluate_request(spec_of(webhook={"url": "http://h/${secret:a}"}), CONTEXT) is None
 
 
 @pytest.mark.parametrize(

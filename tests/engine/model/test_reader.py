@@ -17,7 +17,7 @@ def job(webhook: dict[str, Any] | None = None, **fields: Any) -> JobSpec:
     return parse_job({"name": "nightly", "schedule": "@daily", "webhook": called, **fields})[0]
 
 
-def fault(**fields: Any) -> Problem:
+def single_problem(**fields: Any) -> Problem:
     with pytest.raises(InvalidDocument) as refused:
         job(**fields)
     [problem] = refused.value.problems
@@ -39,29 +39,29 @@ def test_method_and_auth_type_are_parsed_leniently() -> None:
 
 
 def test_a_typo_suggests_the_closest_value_in_any_case() -> None:
-    assert fault(missed_run_policy="IGNOR").hint == "did you mean ignore?"
+    assert single_problem(missed_run_policy="IGNOR").hint == "did you mean ignore?"
 
 
 def test_a_quoted_number_is_rejected_with_a_hint_about_quotes() -> None:
-    assert fault(retry_policy={"max_attempts": "3"}).hint == "write it without quotes"
-    assert fault(retry_policy={"max_attempts": 300}).hint == "a whole number from 1 to 200"
+    assert single_problem(retry_policy={"max_attempts": "3"}).hint == "write it without quotes"
+    assert single_problem(retry_policy={"max_attempts": 300}).hint == "a whole number from 1 to 200"
 
 
 @pytest.mark.parametrize(("typed", "is_enabled"), [("Yes", True), ("off", False), ("true", True)])
 def test_a_boolean_may_be_written_as_a_word(typed: str, is_enabled: bool) -> None:
     document = {"name": "a", "schedule": "@daily", "webhook": {"url": "http://127.0.0.1:9/"}}
     assert parse_job(document | {"enabled": typed})[1] is is_enabled
-    assert fault(enabled="maybe").hint == "true or false"
+    assert single_problem(enabled="maybe").hint == "true or false"
 
 
 def test_an_integer_may_be_written_with_a_zero_fraction() -> None:
     assert job(retry_policy={"max_attempts": 3.0}).retry_policy.max_attempts == 3
-    assert fault(retry_policy={"max_attempts": 3.5}).field == "retry_policy.max_attempts"
+    assert single_problem(retry_policy={"max_attempts": 3.5}).field == "retry_policy.max_attempts"
 
 
 @pytest.mark.parametrize("typed", ["europe/berlin", " Europe/Berlin", "EUROPE/BERLIN"])
 def test_a_miscapitalized_time_zone_suggests_the_right_name(typed: str) -> None:
-    assert fault(timezone=typed).hint == "did you mean Europe/Berlin?"
+    assert single_problem(timezone=typed).hint == "did you mean Europe/Berlin?"
 
 
 def test_a_null_channel_field_counts_as_omitted() -> None:

@@ -14,7 +14,7 @@ from tests.kit.jobs import known, spec
 MANY = {f"name-{k}": "x" for k in range(50_000)}
 
 
-def faults(stored: Job | None = None, **fields: Any) -> dict[str, str]:
+def problems_by_field(stored: Job | None = None, **fields: Any) -> dict[str, str]:
     webhook = {"url": "http://127.0.0.1:9/run", **fields.pop("webhook", {})}
     document = {"name": "a", "schedule": "@daily", "webhook": webhook, **fields}
     try:
@@ -45,11 +45,11 @@ def faults(stored: Job | None = None, **fields: Any) -> dict[str, str]:
     ],
 )
 def test_every_part_of_a_job_has_a_size_limit(fields: Any, fault: dict[str, str]) -> None:
-    assert faults(**fields) == fault
+    assert problems_by_field(**fields) == fault
 
 
 def test_many_unknown_fields_give_a_short_error() -> None:
-    problems = faults(**{f"field-{k}": 1 for k in range(50_000)})
+    problems = problems_by_field(**{f"field-{k}": 1 for k in range(50_000)})
     assert len(problems) == 21
     assert problems[""] == "has 50000 unknown fields"
 
@@ -58,9 +58,9 @@ def test_a_job_stored_before_a_limit_existed_can_be_edited() -> None:
     stored = spec("a")
     webhook = {"url": "http://127.0.0.1:9/run", "headers": {"Cookie": "x" * 70_000}}
     large = known("job_a", type(stored)(name="a", schedule="@daily", tags=MANY))
-    assert faults(large, tags=MANY) == {}
-    assert faults(large, tags=MANY | {"one": "more"}) == {"tags": "has 50001 entries"}
-    assert list(faults(large, webhook=webhook)) == ["webhook.headers"]
+    assert problems_by_field(large, tags=MANY) == {}
+    assert problems_by_field(large, tags=MANY | {"one": "more"}) == {"tags": "has 50001 entries"}
+    assert list(problems_by_field(large, webhook=webhook)) == ["webhook.headers"]
 
 
 @pytest.mark.parametrize(
@@ -72,6 +72,6 @@ def test_a_job_stored_before_a_limit_existed_can_be_edited() -> None:
     ],
 )
 def test_a_url_must_be_sendable(url: str, fault: str) -> None:
-    problems = faults(webhook={"url": url})
+    problems = problems_by_field(webhook={"url": url})
     assert ("webhook.url" in problems) == bool(fault)
     assert fault in problems.get("webhook.url", "")

@@ -10,12 +10,12 @@ from engine.dispatch import outbox
 from engine.model.runs.execution import AttemptOutcome, Execution, Status
 from engine.state.messages.executions import RecordExecutions
 from engine.state.messages.jobs import CreateJobs
-from tests.engine.scheduler.test_loop import START, Led, led
+from tests.engine.scheduler.test_loop import START, SchedulerHarness, running_scheduler
 from tests.engine.state.test_executions import result
 from tests.kit.jobs import SECOND, new_job
 
 
-async def claimed(leader: Led) -> tuple[str, Execution]:
+async def claimed(leader: SchedulerHarness) -> tuple[str, Execution]:
     """Start an upstream run and a run that waits for it."""
     for name, dependencies in (
         ("extract", None),
@@ -30,7 +30,7 @@ async def claimed(leader: Led) -> tuple[str, Execution]:
 
 
 async def test_run_starts_when_its_dependency_finishes() -> None:
-    async with led("ignore") as leader:
+    async with running_scheduler("ignore") as leader:
         upstream, waiting = await claimed(leader)
         assert waiting.status is Status.PENDING
         over = result(upstream, AttemptOutcome.SUCCESS)
@@ -43,7 +43,7 @@ async def test_result_is_not_batched_while_a_run_waits_for_it(
 ) -> None:
     monkeypatch.setattr(outbox, "BATCH_DELAY_S", outbox.BUSY_BATCH_DELAY_S)
     monkeypatch.setattr(outbox, "BUSY_BATCH_DELAY_S", 3_600)
-    async with led("ignore") as leader:
+    async with running_scheduler("ignore") as leader:
         upstream, waiting = await claimed(leader)
         results = outbox.Outbox("n1", leader.store)
         sending = asyncio.create_task(results.run(lambda: True))
@@ -54,7 +54,7 @@ async def test_result_is_not_batched_while_a_run_waits_for_it(
 
 
 async def test_run_is_skipped_when_its_dependency_times_out() -> None:
-    async with led("ignore") as leader:
+    async with running_scheduler("ignore") as leader:
         upstream, waiting = await claimed(leader)
         leader.clock.pass_(60 * SECOND)
         await leader.until(lambda: leader.store.view.execution(waiting.id) is None)

@@ -24,7 +24,7 @@ from engine.state.messages.executions import (
 from engine.state.messages.jobs import CreateJobs, NewJob
 from engine.state.messages.workflows import StepBegun
 from engine.state.rules.registry import EVOLVES
-from tests.engine.scheduler.test_loop import START, Led, led
+from tests.engine.scheduler.test_loop import START, SchedulerHarness, running_scheduler
 from tests.kit.flows import Flows
 from tests.kit.item_failures import REASON, Injector
 from tests.kit.jobs import SECOND, new_job
@@ -37,7 +37,7 @@ def injector(monkeypatch):
     return Injector(monkeypatch)
 
 
-def ended_runs(leader: Led) -> dict[str, ExecutionEnded]:
+def ended_runs(leader: SchedulerHarness) -> dict[str, ExecutionEnded]:
     """Return a live mapping of the runs that end from now on."""
     ended = {}
     leader.store.subscribe(
@@ -72,7 +72,7 @@ def test_a_step_that_cannot_be_planned_fails_with_the_cause(injector):
 
 async def test_a_fire_that_the_state_machine_cannot_apply_suspends_only_its_job(injector):
     injector.fail(EVOLVES, AttemptBegun, lambda _, event: event.execution.job_id == "job_bad")
-    async with led("ignore") as leader:
+    async with running_scheduler("ignore") as leader:
         bad = new_job("bad", next_us=START + SECOND, schedule="* * * * * *")
         later = new_job("later", next_us=START + SECOND, schedule="* * * * * *")
         leader.store.apply(CreateJobs(jobs=(bad, later)))
@@ -89,7 +89,7 @@ async def test_a_fire_that_the_state_machine_cannot_apply_suspends_only_its_job(
 
 async def test_a_run_that_the_state_machine_cannot_start_ends_with_the_cause(injector):
     injector.fail(EVOLVES, AttemptBegun, lambda _, event: event.execution.id == "exe_bad")
-    async with led("ignore") as leader:
+    async with running_scheduler("ignore") as leader:
         ended = ended_runs(leader)
         for run in ("exe_bad", "exe_good"):
             leader.store.apply(TriggerJob(job_id="job_backup", execution_id=run))
@@ -101,7 +101,7 @@ async def test_a_step_that_the_state_machine_cannot_start_fails_alone(injector):
     injector.fail(EVOLVES, StepBegun, lambda _, event: event.part.node == "bad")
     document = {"kind": "workflow", "name": "w", "nodes": {"bad": HTTP, "good": HTTP}}
     spec, _ = parse_job({"schedule": "@manually", **as_job(document)})
-    async with led("ignore") as leader:
+    async with running_scheduler("ignore") as leader:
         view = leader.store.view
         job = NewJob(id="job_w", spec=spec, enabled=True, next_us=None)
         leader.store.apply(CreateJobs(jobs=(job,)))
@@ -113,7 +113,7 @@ async def test_a_step_that_the_state_machine_cannot_start_fails_alone(injector):
 
 
 async def test_a_result_that_cannot_be_encoded_fails_only_its_run(injector):
-    async with led("ignore") as leader:
+    async with running_scheduler("ignore") as leader:
         ended, outbox = ended_runs(leader), Outbox("n1", leader.store)
         for run in ("exe_bad", "exe_good"):
             leader.store.apply(TriggerJob(job_id="job_backup", execution_id=run))
@@ -135,7 +135,7 @@ async def test_a_result_that_cannot_be_encoded_fails_only_its_run(injector):
 
 
 async def test_no_item_is_blamed_if_the_command_fails_without_items(injector):
-    store = Led("ignore").store
+    store = SchedulerHarness("ignore").store
     injector.fail(store, "apply", lambda *_: True)
     command = StartExecutions(epoch=store.view.epoch, fires=(Fire("job_backup", 1, START, None),))
     with pytest.raises(RuntimeError, match="injected"):
@@ -146,7 +146,7 @@ def test_only_a_subscriber_that_opts_in_has_its_errors_contained(injector):
     def broken(_entry):
         raise RuntimeError("injected")
 
-    store, seen = Led("ignore").store, []
+    store, seen = SchedulerHarness("ignore").store, []
     store.replica.subscribe(broken, contain_errors=True)
     store.replica.subscribe(seen.append)
     store.apply(TriggerJob(job_id="job_backup", execution_id="exe_1"))

@@ -17,7 +17,7 @@ from tests.kit.door import Door
 from tests.kit.jobs import new_job
 
 
-class Hands:
+class LeaseHarness:
     """Lease monitor with a manual clock and a record of the runs that it polled."""
 
     def __init__(self, door: Door):
@@ -61,7 +61,7 @@ def accept(door: Door, **lease: int | str) -> None:
 
 
 async def test_status_is_polled_once_when_due(door: Door) -> None:
-    hands = Hands(door)
+    hands = LeaseHarness(door)
     await hands.leases.look()
     assert hands.asked == [], "its dispatcher has it"
     accept(door, status_url="sealed", ask_us=door.store.now_us() + 3600 * SECOND_US)
@@ -81,7 +81,7 @@ async def test_status_is_polled_once_when_due(door: Door) -> None:
 
 async def test_attempt_with_an_expired_lease_is_ended(door: Door) -> None:
     accept(door, until_us=1)
-    await Hands(door).leases.look()
+    await LeaseHarness(door).leases.look()
     assert door.store.view.execution("exe_1") is None
 
 
@@ -94,6 +94,6 @@ async def test_heartbeat_run_without_a_final_ping_is_ended(door: Door) -> None:
             job_id="job_b", execution_id=name, run=name, signal=Signal.START, at_us=now - ago_us
         )
         door.store.apply(RecordPings(pings=(start,)))
-    await Hands(door).leases.look()
+    await LeaseHarness(door).leases.look()
     view = door.store.view
     assert [execution.id for execution in view.open_executions("job_b")] == ["exe_2"]

@@ -29,7 +29,7 @@ START = EPOCH
 HOUR = 3_600 * SECOND
 
 
-class Led:
+class SchedulerHarness:
     """A scheduler with a manual clock, and a record of what it planned, fired and skipped."""
 
     def __init__(self, policy: str):
@@ -76,8 +76,8 @@ class Led:
 
 
 @asynccontextmanager
-async def led(policy: str) -> AsyncIterator[Led]:
-    leader = Led(policy)
+async def running_scheduler(policy: str) -> AsyncIterator[SchedulerHarness]:
+    leader = SchedulerHarness(policy)
     task = asyncio.create_task(leader.scheduler.run(leader.store.view.epoch))
     try:
         await asyncio.sleep(0.01)
@@ -92,7 +92,7 @@ async def led(policy: str) -> AsyncIterator[Led]:
 async def test_fire_times_skipped_by_a_clock_jump_follow_the_missed_run_policy(
     policy: str, made_up: int
 ) -> None:
-    async with led(policy) as leader:
+    async with running_scheduler(policy) as leader:
         leader.clock.pass_(2 * SECOND)
         await leader.until(lambda: len(leader.fired) == 2)
         leader.clock.step(HOUR)
@@ -107,14 +107,14 @@ async def test_fire_times_skipped_by_a_clock_jump_follow_the_missed_run_policy(
 
 
 async def test_fire_times_in_elapsed_time_are_late_but_not_missed() -> None:
-    async with led("ignore") as leader:
+    async with running_scheduler("ignore") as leader:
         leader.clock.pass_(HOUR // 60)
         await leader.until(lambda: len(leader.fired) == 60)
         assert (leader.skipped, len(leader.scheduler.steps)) == (0, 0)
 
 
 async def test_a_restart_within_an_epoch_neither_skips_nor_repeats_fires() -> None:
-    leader = Led("ignore")
+    leader = SchedulerHarness("ignore")
     for fires in (60, 120):
         work = asyncio.create_task(leader.scheduler.run(leader.store.view.epoch))
         await asyncio.sleep(0)
@@ -128,7 +128,7 @@ async def test_a_restart_within_an_epoch_neither_skips_nor_repeats_fires() -> No
 
 
 async def test_a_clock_that_is_set_back_repeats_nothing() -> None:
-    async with led("execute_all") as leader:
+    async with running_scheduler("execute_all") as leader:
         leader.clock.pass_(30 * SECOND)
         await leader.until(lambda: len(leader.fired) == 30)
         leader.clock.step(-20 * SECOND)
@@ -139,7 +139,7 @@ async def test_a_clock_that_is_set_back_repeats_nothing() -> None:
 
 
 async def test_upcoming_fire_is_planned_in_advance_and_claimed_on_time() -> None:
-    async with led("ignore") as leader:
+    async with running_scheduler("ignore") as leader:
         leader.clock.pass_(700_000)
         await leader.until(lambda: leader.planned == ["job_backup"])
         await asyncio.sleep(0.05)
@@ -154,7 +154,7 @@ async def test_upcoming_fire_is_planned_in_advance_and_claimed_on_time() -> None
 async def test_the_first_runs_of_a_burst_are_sent_before_others_are_claimed(
     is_planned_ahead: bool,
 ) -> None:
-    async with led("ignore") as leader:
+    async with running_scheduler("ignore") as leader:
         names = [f"b{number}" for number in range(FIRST_BATCH_MAX)]
         leader.store.apply(
             CreateJobs(
@@ -177,7 +177,7 @@ async def test_the_first_runs_of_a_burst_are_sent_before_others_are_claimed(
 
 
 async def test_a_job_that_is_disabled_after_it_was_planned_does_not_fire() -> None:
-    async with led("ignore") as leader:
+    async with running_scheduler("ignore") as leader:
         leader.clock.pass_(700_000)
         await leader.until(lambda: bool(leader.planned))
         leader.store.apply(DisableJob(id="job_backup"))
@@ -191,7 +191,7 @@ async def test_a_job_that_is_disabled_after_it_was_planned_does_not_fire() -> No
 
 
 async def test_edit_after_planning_replaces_the_plan() -> None:
-    async with led("ignore") as leader:
+    async with running_scheduler("ignore") as leader:
         leader.clock.pass_(700_000)
         await leader.until(lambda: bool(leader.planned))
         job = leader.store.view.job("job_backup")
@@ -205,7 +205,7 @@ async def test_edit_after_planning_replaces_the_plan() -> None:
 
 
 async def test_a_pause_after_a_job_was_planned_skips_its_fire() -> None:
-    async with led("ignore") as leader:
+    async with running_scheduler("ignore") as leader:
         leader.clock.pass_(700_000)
         await leader.until(lambda: bool(leader.planned))
         scope, now = Scope(kind=ScopeKind.ALL), leader.clock.wall
@@ -217,7 +217,7 @@ async def test_a_pause_after_a_job_was_planned_skips_its_fire() -> None:
 
 
 async def test_clock_jump_after_planning_applies_the_missed_run_policy() -> None:
-    async with led("ignore") as leader:
+    async with running_scheduler("ignore") as leader:
         leader.clock.pass_(700_000)
         await leader.until(lambda: bool(leader.planned))
         leader.clock.step(HOUR)
@@ -227,7 +227,7 @@ async def test_clock_jump_after_planning_applies_the_missed_run_policy() -> None
 
 
 async def test_paused_job_is_rescheduled_when_its_advance_plan_is_dropped() -> None:
-    async with led("execute_all") as leader:
+    async with running_scheduler("execute_all") as leader:
         scope = Scope(kind=ScopeKind.ALL)
         pause = Pause(id="p", scope=scope, from_us=START, until_us=None, note="", by="alice")
         leader.store.apply(PauseJobs(pause=pause))
@@ -244,7 +244,7 @@ async def test_paused_job_is_rescheduled_when_its_advance_plan_is_dropped() -> N
 
 
 async def test_idle_leader_stops_when_another_node_claims_leadership() -> None:
-    leader = Led("ignore")
+    leader = SchedulerHarness("ignore")
     leader.store.apply(DisableJob(id="job_backup"))
     work = asyncio.create_task(leader.scheduler.run(leader.store.view.epoch))
     await asyncio.sleep(0.01)
@@ -255,7 +255,7 @@ async def test_idle_leader_stops_when_another_node_claims_leadership() -> None:
 
 
 async def test_setting_the_clock_back_does_not_delay_manual_runs() -> None:
-    async with led("execute_all") as leader:
+    async with running_scheduler("execute_all") as leader:
         leader.clock.pass_(5 * SECOND)
         await leader.until(lambda: len(leader.fired) == 5)
         leader.clock.step(-HOUR)

@@ -37,7 +37,7 @@ def planned(log: Log, now: Instant, since: Instant = 0) -> Plan:
     )
 
 
-def pausing(log: Log, start: Instant, until: Instant | None = None, scope: str = "all") -> None:
+def add_pause(log: Log, start: Instant, until: Instant | None = None, scope: str = "all") -> None:
     pause = Pause(
         id="pau_1", scope=parse_scope(scope), from_us=start, until_us=until, note="", by="ann"
     )
@@ -72,7 +72,7 @@ def test_job_with_only_missed_fire_times_is_planned(policy: str) -> None:
 
 
 def test_pause_skips_the_first_fire_immediately_and_the_rest_in_batches(log: Log) -> None:
-    pausing(log, 10 * SECOND)
+    add_pause(log, 10 * SECOND)
     first = planned(log, 10 * SECOND)
     [skip] = first.command.skips
     assert (skip.first_us, skip.last_us, skip.fires) == (10 * SECOND, 10 * SECOND, 1)
@@ -87,7 +87,7 @@ def test_pause_skips_the_first_fire_immediately_and_the_rest_in_batches(log: Log
 
 def test_paused_fire_times_are_skipped_individually_if_jobs_depend_on_them(log: Log) -> None:
     log.with_jobs(new_job("report", dependencies="backup"))
-    pausing(log, 10 * SECOND)
+    add_pause(log, 10 * SECOND)
     for second in (10, 11, 12):
         command = planned(log, second * SECOND).command
         assert [skip.fires for skip in command.skips] == [1]
@@ -95,7 +95,7 @@ def test_paused_fire_times_are_skipped_individually_if_jobs_depend_on_them(log: 
 
 
 def test_resuming_skips_the_paused_fire_times_and_runs_later_ones(log: Log) -> None:
-    pausing(log, 10 * SECOND)
+    add_pause(log, 10 * SECOND)
     log.ok(planned(log, 10 * SECOND).command)
     log.now = 15 * SECOND + 1
     log.ok(ResumeJobs(id="pau_1"))
@@ -108,7 +108,7 @@ def test_resuming_skips_the_paused_fire_times_and_runs_later_ones(log: Log) -> N
 
 
 def test_late_fires_before_a_pause_run(log: Log) -> None:
-    pausing(log, 12 * SECOND, 14 * SECOND)
+    add_pause(log, 12 * SECOND, 14 * SECOND)
     command = planned(log, 13 * SECOND).command
     assert [fire.fire_us for fire in command.fires] == [10 * SECOND, 11 * SECOND]
     assert command.fires[-1].next_us == 12 * SECOND
@@ -118,7 +118,7 @@ def test_late_fires_before_a_pause_run(log: Log) -> None:
 def test_only_fire_times_missed_after_a_pause_are_caught_up(
     log: Log,
 ) -> None:
-    pausing(log, 20 * SECOND, 30 * SECOND)
+    add_pause(log, 20 * SECOND, 30 * SECOND)
     now = 3_600 * SECOND
     log.ok(planned(log, now, since=now).command)
     log.ok(planned(log, now, since=now).command)
@@ -137,7 +137,7 @@ def test_only_fire_times_missed_after_a_pause_are_caught_up(
 def test_a_claim_that_was_proposed_before_a_pause_was_known_is_skipped(log: Log) -> None:
     command = planned(log, 10 * SECOND).command
     assert len(command.fires) == 1
-    pausing(log, 10 * SECOND, scope="namespace:default")
+    add_pause(log, 10 * SECOND, scope="namespace:default")
     committed = log.do(command)
     [event] = committed.events
     assert isinstance(event, FiresSkipped)
@@ -220,7 +220,7 @@ def test_the_catch_up_window_reaches_back_from_now_not_from_a_pause() -> None:
     hour = 3_600 * SECOND
     log = Log().with_jobs(new_job(next_us=hour, catch_up_window="2h", **hourly))
     lead(log)
-    pausing(log, 4 * hour, 5 * hour)
+    add_pause(log, 4 * hour, 5 * hour)
     now = 10 * hour + MINUTE
     for _ in range(4):
         log.ok(planned(log, now, since=now).command)
@@ -296,6 +296,6 @@ def test_a_failover_at_the_deadline_does_not_hide_a_missed_ping() -> None:
 
 def test_a_ping_is_not_missed_when_a_pause_begins_within_its_grace() -> None:
     log = heartbeat("0 * * * *", "5m")
-    pausing(log, 62 * MINUTE)
+    add_pause(log, 62 * MINUTE)
     (skip,) = planned(log, 65 * MINUTE).command.skips
     assert skip.reason.startswith("paused")

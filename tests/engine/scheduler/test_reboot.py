@@ -15,7 +15,7 @@ from engine.state.messages.time import SetTimeBack
 from engine.state.snapshot import decode_state, encode_state
 from engine.state.view import View
 from engine.timing.explain import explain
-from tests.engine.scheduler.test_planner import JOB, pausing, planned
+from tests.engine.scheduler.test_planner import JOB, add_pause, planned
 from tests.engine.state.test_executions import lead
 from tests.kit.jobs import DAY, SECOND, Log, new_job, spec
 
@@ -79,7 +79,7 @@ def test_a_pause_and_an_open_run_skip_the_start():
     decide(log)
     report(log, started_s=20, joined_s=22)
     (overlap,) = decide(log)
-    pausing(log, 25 * SECOND)
+    add_pause(log, 25 * SECOND)
     report(log, started_s=30, joined_s=32)
     (paused,) = decide(log)
     assert {type(overlap), type(paused)} == {FiresSkipped}

@@ -25,7 +25,7 @@ from engine.scheduler import workflows
 from engine.state.features import level_needed_by
 from engine.state.messages.executions import ExecutionAdded, TriggerJob
 from engine.state.messages.jobs import CreateJobs, NewJob
-from tests.engine.scheduler.test_loop import led
+from tests.engine.scheduler.test_loop import running_scheduler
 from tests.kit.flows import Flows
 from tests.kit.jobs import SECOND
 
@@ -147,7 +147,7 @@ async def test_jobs_fire_while_an_expression_is_being_evaluated(monkeypatch):
 
     monkeypatch.setattr(workflows, "evaluate", slow_expression)
     spec = workflow_spec({"slow": {"type": "condition", "config": {"expression": "true"}}})
-    async with led("ignore") as leader:
+    async with running_scheduler("ignore") as leader:
         job = NewJob(id="job_w", spec=spec, enabled=True, next_us=None)
         leader.store.apply(CreateJobs(jobs=(job,)))
         leader.store.apply(TriggerJob(job_id="job_w", execution_id="exe_1"))

@@ -29,7 +29,7 @@ NOW = 100 * SECOND
 EACH = {"schedule": "*/10 * * * * *", "retry_policy": {"max_attempts": 1}}
 
 
-def asked(parallel: int = 1) -> Backfill:
+def make_backfill(parallel: int = 1) -> Backfill:
     """Return a backfill of the fire times from 20 s to 60 s, excluding 40 s."""
     spans = ((20 * SECOND, 40 * SECOND), (50 * SECOND, 60 * SECOND + 1))
     return Backfill(
@@ -46,7 +46,7 @@ def log_of(concurrency: str = "allow", parallel: int = 1) -> Log:
     log = Log().with_jobs(new_job(next_us=NOW, concurrency=concurrency, **EACH))
     lead(log)
     log.now = NOW
-    log.ok(StartBackfill(backfill=asked(parallel)))
+    log.ok(StartBackfill(backfill=make_backfill(parallel)))
     return log
 
 
@@ -155,7 +155,7 @@ def test_deleting_the_job_ends_its_backfill() -> None:
     begin_all(log)
     log.ok(DeleteJob(id="job_backup"))
     assert log.state.backfills["bfl_1"].reason == "the job was deleted"
-    assert log.refused(StartBackfill(backfill=asked())).code == "NOT_FOUND"
+    assert log.refused(StartBackfill(backfill=make_backfill())).code == "NOT_FOUND"
 
 
 def test_pause_delays_a_backfill() -> None:
@@ -173,7 +173,7 @@ def test_a_backfill_that_cannot_be_planned_does_not_stop_the_others(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     log = log_of().with_jobs(new_job("other", next_us=NOW, **EACH))
-    log.ok(StartBackfill(backfill=replace(asked(), id="bfl_2", job_id="job_other")))
+    log.ok(StartBackfill(backfill=replace(make_backfill(), id="bfl_2", job_id="job_other")))
     original_fires = View.fires
 
     def broken(view: View, job: Job) -> Schedule:
@@ -192,6 +192,6 @@ def test_backfill_planned_from_an_outdated_schedule_is_rejected() -> None:
     log = log_of()
     edited = spec(**EACH | {"schedule": "*/7 * * * * *"})
     log.ok(UpdateJob(id="job_backup", spec=edited, enabled=True, next_us=NOW + SECOND))
-    second = replace(asked(), id="bfl_2")
+    second = replace(make_backfill(), id="bfl_2")
     assert log.refused(StartBackfill(backfill=second, generation=1)).code == "CONFLICT"
     log.ok(StartBackfill(backfill=second, generation=2))

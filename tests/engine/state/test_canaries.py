@@ -14,11 +14,11 @@ from engine.state.messages.jobs import DeleteJob, UpdateJob
 from tests.kit.jobs import SECOND, Log, new_job, spec
 
 JOB = "job_backup"
-ELSEWHERE = {"url": "http://127.0.0.1:9/new"}
+NEW_WEBHOOK = {"url": "http://127.0.0.1:9/new"}
 
 
-def trying(*steps: int, **fields: Any) -> UpdateJob:
-    job_fields: dict[str, Any] = {"concurrency": "allow", "webhook": ELSEWHERE, **fields}
+def canary_update(*steps: int, **fields: Any) -> UpdateJob:
+    job_fields: dict[str, Any] = {"concurrency": "allow", "webhook": NEW_WEBHOOK, **fields}
     changed = spec(**job_fields)
     return UpdateJob(
         id=JOB, spec=changed, enabled=True, next_us=None, canary=CanaryRule(steps=steps or (50,))
@@ -47,7 +47,7 @@ def fire(log: Log, times: int) -> None:
 
 
 def test_only_scheduled_runs_are_split_between_versions(log: Log) -> None:
-    log.ok(trying())
+    log.ok(canary_update())
     fire(log, 6)
     assert urls(log) == ["new", "run", "new", "run", "new", "new"]
     log.ok(TriggerJob(job_id=JOB, execution_id="exe_1"))
@@ -56,7 +56,7 @@ def test_only_scheduled_runs_are_split_between_versions(log: Log) -> None:
 
 
 def test_duplicate_request_raises_the_share_only_once(log: Log) -> None:
-    log.ok(trying(1, 99))
+    log.ok(canary_update(1, 99))
     fire(log, 4)
     assert urls(log) == ["new", "run", "run", "run"]
     raised = RaiseCanary(job_id=JOB, version=2, step=1, reason="all went well")
@@ -68,7 +68,7 @@ def test_duplicate_request_raises_the_share_only_once(log: Log) -> None:
 
 
 def test_a_promoted_version_takes_all_runs(log: Log) -> None:
-    log.ok(trying())
+    log.ok(canary_update())
     log.ok(EndCanary(job_id=JOB, version=2, is_promoted=True))
     fire(log, 4)
     assert set(urls(log)) == {"new"}
@@ -77,7 +77,7 @@ def test_a_promoted_version_takes_all_runs(log: Log) -> None:
 
 
 def test_rollback_creates_a_new_version_equal_to_the_old_one(log: Log) -> None:
-    log.ok(trying())
+    log.ok(canary_update())
     fire(log, 1)
     ended = log.do(EndCanary(job_id=JOB, version=2, is_promoted=False, reason="it fails"))
     assert isinstance(ended.events[0], CanaryEnded)
@@ -100,21 +100,21 @@ def test_rollback_creates_a_new_version_equal_to_the_old_one(log: Log) -> None:
 def test_canary_cannot_change_fields_that_both_versions_share(
     log: Log, fields: dict[str, object], named: str
 ) -> None:
-    refusal = log.refused(trying(**fields))
+    refusal = log.refused(canary_update(**fields))
     assert refusal.field == named
     assert not log.state.canaries
 
 
 def test_job_has_one_canary_and_only_its_version_can_be_ended(log: Log) -> None:
-    log.ok(trying())
-    assert log.refused(trying(timeout="7s")).field == "canary"
+    log.ok(canary_update())
+    assert log.refused(canary_update(timeout="7s")).field == "canary"
     assert log.refused(EndCanary(job_id=JOB, version=1, is_promoted=True)).field == "version"
     log.ok(EndCanary(job_id=JOB, version=2, is_promoted=True))
     assert log.refused(EndCanary(job_id=JOB, version=2, is_promoted=True)).code == "CONFLICT"
 
 
 def test_a_deleted_job_leaves_no_version_behind(log: Log) -> None:
-    log.ok(trying())
+    log.ok(canary_update())
     fire(log, 3)
     log.ok(DeleteJob(id=JOB))
     assert not log.state.canaries

@@ -32,12 +32,12 @@ def begun(guarantee: str) -> tuple[Log, str]:
     return log, execution
 
 
-def the_open_one(log: Log) -> Execution:
+def only_open_run(log: Log) -> Execution:
     [execution] = log.state.executions.values()
     return execution
 
 
-def the_end(log: Log) -> ExecutionEnded:
+def only_end_event(log: Log) -> ExecutionEnded:
     [event] = [e for entry in log.committed for e in entry.events if isinstance(e, ExecutionEnded)]
     return event
 
@@ -52,13 +52,13 @@ def test_lost_attempt_is_retried_and_effect_once_checks_the_status_first(
 ) -> None:
     log, _ = begun(guarantee)
     log.ok(RecoverExecutions(epoch=lead(log, "n2")))
-    assert (the_open_one(log).attempt, the_open_one(log).asks_first) == (2, asks)
+    assert (only_open_run(log).attempt, only_open_run(log).asks_first) == (2, asks)
 
 
 def test_at_most_once_does_not_retry_a_lost_attempt() -> None:
     log, _ = begun("at_most_once")
     log.ok(RecoverExecutions(epoch=lead(log, "n2")))
-    end = the_end(log)
+    end = only_end_event(log)
     assert end.status == "unknown"
     assert "sent at most once" in end.reason
     assert not log.state.open_by_job, "nothing blocks the next fire"
@@ -71,7 +71,7 @@ def test_attempt_lost_by_a_live_dispatcher_is_retried_once() -> None:
     [execution] = fire(log, epoch)
     lost = [Lost(execution, 2), Lost("exe_other", 1), Lost(execution, 1), Lost(execution, 1)]
     assert log.ok(LoseAttempts(epoch=epoch, attempts=tuple(lost))) == 1
-    assert (the_open_one(log).attempt, the_open_one(log).status) == (2, "pending")
+    assert (only_open_run(log).attempt, only_open_run(log).status) == (2, "pending")
     assert log.ok(RecordExecutions(results=(timed_out(execution),))) == 0, "it comes too late"
 
 
@@ -81,7 +81,7 @@ def test_former_leader_cannot_mark_attempts_as_lost() -> None:
     lead(log, "n2")
     refusal = log.refused(LoseAttempts(epoch=former, attempts=(Lost(execution, 1),)))
     assert refusal.code == "NO_LEADER"
-    assert the_open_one(log).status == "running"
+    assert only_open_run(log).status == "running"
 
 
 @pytest.mark.parametrize(
@@ -92,9 +92,9 @@ def test_timeout_leaves_the_outcome_in_doubt(guarantee: str, fate: tuple[int, bo
     log, execution = begun(guarantee)
     log.ok(RecordExecutions(results=(timed_out(execution),)))
     if fate is None:
-        assert the_end(log).status == "unknown"
+        assert only_end_event(log).status == "unknown"
     else:
-        assert (the_open_one(log).attempt, the_open_one(log).asks_first) == fate
+        assert (only_open_run(log).attempt, only_open_run(log).asks_first) == fate
 
 
 @pytest.mark.parametrize("guarantee", ["at_least_once", "effect_once", "at_most_once"])
@@ -105,7 +105,7 @@ def test_definite_failure_is_retried_under_every_guarantee(
     log, execution = begun(guarantee)
     failed = structs.replace(result(execution, AttemptOutcome.FAILED), **known)
     log.ok(RecordExecutions(results=(failed,)))
-    assert (the_open_one(log).attempt, the_open_one(log).asks_first) == (2, False)
+    assert (only_open_run(log).attempt, only_open_run(log).asks_first) == (2, False)
 
 
 def test_attempt_stays_in_doubt_until_a_status_check_succeeds() -> None:
@@ -115,7 +115,7 @@ def test_attempt_stays_in_doubt_until_a_status_check_succeeds() -> None:
     log.ok(StartExecutions(epoch=log.state.epoch, begins=(begin,)))
     could_not_say = structs.replace(result(execution, AttemptOutcome.FAILED, 2), status_code=503)
     log.ok(RecordExecutions(results=(could_not_say,)))
-    assert the_open_one(log).asks_first
+    assert only_open_run(log).asks_first
 
 
 @pytest.mark.parametrize(
@@ -148,9 +148,9 @@ def test_an_ambiguous_response_is_not_simply_sent_again(response) -> None:
         log.ok(RecordExecutions(results=(failed,)))
         return log
 
-    assert the_end(after("at_most_once")).status == "unknown"
-    assert the_open_one(after("effect_once")).asks_first
-    assert the_open_one(after("at_least_once")).attempt == 2
+    assert only_end_event(after("at_most_once")).status == "unknown"
+    assert only_open_run(after("effect_once")).asks_first
+    assert only_open_run(after("at_least_once")).attempt == 2
 
 
 def test_a_gateway_error_in_an_old_log_entry_is_still_retried() -> None:
@@ -159,4 +159,4 @@ def test_a_gateway_error_in_an_old_log_entry_is_still_retried() -> None:
     command = RecordExecutions(results=(failed,))
     entry = Entry(at=log.now, actor="n1", request_id="", command=command, level=3)
     apply(log.state, log.index + 1, entry)
-    assert the_open_one(log).attempt == 2
+    assert only_open_run(log).attempt == 2

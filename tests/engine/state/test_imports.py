@@ -10,8 +10,8 @@ from engine.state.entry import Entry, encode
 from engine.state.messages import Committed
 from engine.state.messages.imports import ExecutionsImported, ImportedRun, ImportExecutions
 from engine.state.state import IMPORT_LABELS_MAX
+from tests.kit.imported_runs import batch, run
 from tests.kit.jobs import SECOND, Log
-from tests.kit.runs_of_the_past import batch, run
 
 
 def test_import_is_one_event_and_returns_the_run_count() -> None:

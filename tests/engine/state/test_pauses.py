@@ -30,7 +30,7 @@ def log() -> Log:
     return Log().with_jobs(new_job("backup", tags={"team": "data"}), new_job("mail"))
 
 
-def held_by(log: Log, name: str, at_us: Instant = 5 * SECOND) -> str | None:
+def active_pause_id(log: Log, name: str, at_us: Instant = 5 * SECOND) -> str | None:
     view = View(log.state, threading.Lock())
     job = view.job(f"default/{name}")
     assert job is not None
@@ -51,14 +51,14 @@ def held_by(log: Log, name: str, at_us: Instant = 5 * SECOND) -> str | None:
 )
 def test_scope_pauses_the_matching_jobs(log: Log, scope: str, held: list[str]) -> None:
     log.ok(pause(scope=scope))
-    assert [name for name in ("backup", "mail") if held_by(log, name)] == held
+    assert [name for name in ("backup", "mail") if active_pause_id(log, name)] == held
 
 
 def test_pause_that_ends_last_is_reported(log: Log) -> None:
     log.ok(pause("pau_1", until=10 * SECOND))
     log.ok(pause("pau_2", scope="job:job_mail"))
-    assert held_by(log, "backup") == "pau_1"
-    assert held_by(log, "mail") == "pau_2"
+    assert active_pause_id(log, "backup") == "pau_1"
+    assert active_pause_id(log, "mail") == "pau_2"
 
 
 def test_resuming_ends_an_active_pause_and_deletes_a_future_one(log: Log) -> None:
@@ -67,8 +67,8 @@ def test_resuming_ends_an_active_pause_and_deletes_a_future_one(log: Log) -> Non
     log.now = 7 * SECOND
     assert log.ok(ResumeJobs(id="pau_1")) == log.ok(ResumeJobs(id="pau_1"))
     log.ok(ResumeJobs(id="pau_2"))
-    assert held_by(log, "mail", 6 * SECOND) == "pau_1"
-    assert held_by(log, "mail", 7 * SECOND) is None
+    assert active_pause_id(log, "mail", 6 * SECOND) == "pau_1"
+    assert active_pause_id(log, "mail", 7 * SECOND) is None
     assert list(log.state.pauses) == ["pau_1"]
     assert log.refused(ResumeJobs(id="pau_2")).code == "NOT_FOUND"
 

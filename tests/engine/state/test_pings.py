@@ -21,7 +21,7 @@ HOUR = 3_600 * SECOND
 MINUTE = 60 * SECOND
 
 
-def elsewhere(schedule: str = "0 * * * *", next_us: Instant = HOUR, **options: Any) -> Log:
+def heartbeat_log(schedule: str = "0 * * * *", next_us: Instant = HOUR, **options: Any) -> Log:
     dispatch = {"type": "heartbeat", "heartbeat": options}
     job = new_job("a", next_us=next_us, schedule=schedule, webhook=None, dispatch=dispatch)
     log = Log().with_jobs(job)
@@ -40,7 +40,7 @@ def ping(log: Log, signal: Signal, at_us: Instant, **fields: Any) -> list[Execut
 
 
 def test_start_log_and_success_pings_make_one_run() -> None:
-    log = elsewhere()
+    log = heartbeat_log()
     assert ping(log, Signal.START, HOUR + 3 * SECOND, source="10.0.0.7") == []
     assert log.state.next_us["job_a"] == 2 * HOUR
     ping(log, Signal.LOG, HOUR + 4 * SECOND, text="half")
@@ -55,7 +55,7 @@ def test_start_log_and_success_pings_make_one_run() -> None:
 
 
 def test_end_ping_without_a_start_is_a_run_of_unknown_duration() -> None:
-    log = elsewhere()
+    log = heartbeat_log()
     (ended,) = ping(log, Signal.FAIL, HOUR + MINUTE, exit_status=2)
     assert (ended.status, ended.execution.started_us) == (Status.FAILED, 0)
     assert ended.result is not None
@@ -73,7 +73,7 @@ def test_end_ping_without_a_start_is_a_run_of_unknown_duration() -> None:
     ],
 )
 def test_ping_is_matched_to_a_fire_time(at: Instant, fire: Instant | None) -> None:
-    log = elsewhere()
+    log = heartbeat_log()
     (ended,) = ping(log, Signal.SUCCESS, at)
     run = ended.execution
     expected = (Trigger.SCHEDULE, fire) if fire else (Trigger.EVENT, at)
@@ -82,14 +82,14 @@ def test_ping_is_matched_to_a_fire_time(at: Instant, fire: Instant | None) -> No
 
 
 def test_interval_counts_from_the_previous_run() -> None:
-    log = elsewhere("@every 1h")
+    log = heartbeat_log("@every 1h")
     (ended,) = ping(log, Signal.SUCCESS, 40 * MINUTE)
     assert ended.execution.scheduled_us == 40 * MINUTE
     assert log.state.next_us["job_a"] == 100 * MINUTE
 
 
 def test_overlapping_runs_are_distinguished_by_name() -> None:
-    log = elsewhere("* * * * *", MINUTE)
+    log = heartbeat_log("* * * * *", MINUTE)
     ping(log, Signal.START, MINUTE, run="x")
     ping(log, Signal.START, 2 * MINUTE, run="y")
     ping(log, Signal.START, 2 * MINUTE, run="y")  # duplicate
@@ -99,7 +99,7 @@ def test_overlapping_runs_are_distinguished_by_name() -> None:
 
 
 def test_unfinished_run_fails_when_the_next_one_starts() -> None:
-    log = elsewhere("* * * * *", MINUTE)
+    log = heartbeat_log("* * * * *", MINUTE)
     ping(log, Signal.START, MINUTE)
     (ended,) = ping(log, Signal.START, 2 * MINUTE)
     assert ended.status is Status.FAILED
@@ -109,7 +109,7 @@ def test_unfinished_run_fails_when_the_next_one_starts() -> None:
 
 @pytest.mark.parametrize("schedule", ["0 * * * *", "@every 1h", "@manually"])
 def test_a_repeated_start_belongs_to_the_same_run(schedule: str) -> None:
-    log = elsewhere(schedule)
+    log = heartbeat_log(schedule)
     ping(log, Signal.START, HOUR)
     assert ping(log, Signal.START, HOUR + 2 * SECOND) == []
     (ended,) = ping(log, Signal.SUCCESS, HOUR + 3 * SECOND)
@@ -118,14 +118,14 @@ def test_a_repeated_start_belongs_to_the_same_run(schedule: str) -> None:
 
 
 def test_a_start_shortly_before_the_next_period_is_a_new_run() -> None:
-    log = elsewhere("@every 1h")
+    log = heartbeat_log("@every 1h")
     ping(log, Signal.START, HOUR)
     (ended,) = ping(log, Signal.START, 2 * HOUR - MINUTE)
     assert ended.status is Status.FAILED
 
 
 def test_a_run_that_ends_too_soon_has_failed() -> None:
-    log = elsewhere(shortest="10s")
+    log = heartbeat_log(shortest="10s")
     ping(log, Signal.START, HOUR)
     (ended,) = ping(log, Signal.SUCCESS, HOUR + 2 * SECOND)
     assert ended.result is not None
@@ -136,7 +136,7 @@ def test_a_run_that_ends_too_soon_has_failed() -> None:
 
 
 def test_leader_change_does_not_lose_heartbeat_runs() -> None:
-    log = elsewhere()
+    log = heartbeat_log()
     ping(log, Signal.START, HOUR)
     lead(log)
     assert log.ok(RecoverExecutions(epoch=log.state.epoch)) == 0
@@ -153,7 +153,7 @@ def test_pings_for_missing_or_non_heartbeat_jobs_are_ignored() -> None:
 
 
 def test_open_heartbeat_run_does_not_block_a_job_changed_to_a_webhook() -> None:
-    log = elsewhere()
+    log = heartbeat_log()
     ping(log, Signal.START, HOUR)
     (run,) = log.state.executions.values()
     webhook_spec = spec("a", schedule="0 * * * *")
@@ -165,7 +165,7 @@ def test_open_heartbeat_run_does_not_block_a_job_changed_to_a_webhook() -> None:
 
 
 def test_end_ping_before_the_start_time_gives_a_zero_duration() -> None:
-    log = elsewhere()
+    log = heartbeat_log()
     ping(log, Signal.START, 2 * HOUR)
     end = Ping(job_id="job_a", execution_id="exe_1", signal=Signal.SUCCESS, at_us=HOUR)
     log.ok(RecordPings(pings=(end,)))

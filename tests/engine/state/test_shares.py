@@ -215,7 +215,7 @@ def test_random_workloads_respect_limits_and_starve_no_run() -> None:
                 log.ok(CancelExecution(id=rng.choice(running)))
             log.now += 1
             begin_next(log, epoch)
-            _holds(log, permits, most)
+            _assert_within_limits(log, permits, most)
         while log.state.executions:
             running = [k for k, run in log.state.executions.items() if run.started_us]
             assert running, f"seed {seed}: {waiting(log)} wait for ever"
@@ -224,7 +224,7 @@ def test_random_workloads_respect_limits_and_starve_no_run() -> None:
         assert decode_state(encode_state(log.state)) == log.state
 
 
-def _holds(log: Log, permits: dict[str, int], most: int) -> None:
+def _assert_within_limits(log: Log, permits: dict[str, int], most: int) -> None:
     runs = [run for run in log.state.executions.values() if run.started_us]
     assert len(runs) <= most
     for name, count in permits.items():

@@ -34,7 +34,7 @@ def replica(*commands: Command) -> Replica:
     return node
 
 
-def held(node: Replica, ref: str) -> Job:
+def get_job(node: Replica, ref: str) -> Job:
     job = node.view.job(ref)
     assert job is not None
     return job
@@ -51,7 +51,7 @@ def test_level_1_snapshot_can_be_restored() -> None:
     opened.restore([OLD.read_bytes()], 5)
     view = opened.view
     assert [job.name for job in view.jobs()] == ["backup", "mail", "copy"]
-    mail, copy = held(opened, "default/mail"), held(opened, "ops/copy")
+    mail, copy = get_job(opened, "default/mail"), get_job(opened, "ops/copy")
     assert mail.spec.retry_policy.max_attempts == 5
     assert mail.spec.webhook.auth == WebhookAuth(type="bearer", token="t")
     assert not copy.enabled
@@ -118,7 +118,7 @@ def test_jobs_share_equal_values_in_memory() -> None:
     restored = replica()
     restored.restore(original.snapshot(), 2)
     for node in (original, restored):
-        job_a, job_b = (held(node, f"job_{name}") for name in "ab")
+        job_a, job_b = (get_job(node, f"job_{name}") for name in "ab")
         assert job_a.spec.tags is job_b.spec.tags
         assert job_a.spec.schedule is job_b.spec.schedule
         assert job_a.spec.retry_policy is job_b.spec.retry_policy
@@ -138,14 +138,14 @@ def test_explicit_default_encodes_like_an_omitted_one() -> None:
     assert b"300000000" in full
     first, second = replica(), replica(CreateJobs(jobs=(new_job(),)))
     first.apply(1, full)
-    explicit, implicit = (held(node, "job_backup") for node in (first, second))
+    explicit, implicit = (get_job(node, "job_backup") for node in (first, second))
     assert msgspec.json.encode(explicit) == msgspec.json.encode(implicit)
 
 
 def test_an_edit_keeps_the_policy_that_others_share() -> None:
     edit = UpdateJob(id="job_a", spec=spec("a", timeout="9s"), enabled=True, next_us=None)
     node = replica(CreateJobs(jobs=(new_job("a"), new_job("b"))), edit)
-    job_a, job_b = (held(node, f"job_{name}") for name in "ab")
+    job_a, job_b = (get_job(node, f"job_{name}") for name in "ab")
     assert job_a.spec.retry_policy is job_b.spec.retry_policy
     assert job_a.spec.timeout_us == 9_000_000
 

@@ -26,7 +26,7 @@ from tests.kit.jobs import SECOND, Log, new_job
 UNTIL = 3600 * SECOND
 
 
-def put_off(log: Log, epoch: int, key: str, attempt: int = 1) -> int:
+def defer_attempt(log: Log, epoch: int, key: str, attempt: int = 1) -> int:
     begun = log.state.executions[key].attempt_started_us
     deferral = PutOff(key, attempt, begun, "api:80", "api:80 to recover", UNTIL)
     return int(log.ok(PutOffAttempts(epoch=epoch, attempts=(deferral,))))
@@ -40,7 +40,7 @@ def test_a_run_that_was_not_sent_gives_its_semaphore_to_others() -> None:
     epoch = lead(log)
     log.now = 10 * SECOND
     (first,) = fire(log, epoch, job="job_a")
-    assert put_off(log, epoch, first) == 1
+    assert defer_attempt(log, epoch, first) == 1
     waits = log.state.executions[first]
     assert (waits.status, waits.awaits, waits.started_us) == ("pending", "api:80", 0)
     (second,) = fire(log, epoch, job="job_b")
@@ -80,7 +80,7 @@ def held_retry(limit, outcome):
     log.now += 60 * SECOND
     log.ok(StartExecutions(epoch=epoch, begins=(Begin("exe_a", 2),)))
     assert not startable_queued_runs(log.state, 9)
-    assert put_off(log, epoch, "exe_a", attempt=2) == 1
+    assert defer_attempt(log, epoch, "exe_a", attempt=2) == 1
     return log, epoch
 
 
@@ -129,7 +129,7 @@ def test_a_scheduled_run_that_was_never_sent_is_no_failure_of_its_job() -> None:
     epoch = lead(log)
     log.now = 10 * SECOND
     (key,) = fire(log, epoch)
-    put_off(log, epoch, key)
+    defer_attempt(log, epoch, key)
     assert log.ok(GiveUpRuns(epoch=epoch, executions=(key,))) == 0
     log.now = UNTIL
     assert log.ok(GiveUpRuns(epoch=epoch, executions=(key,))) == 1
@@ -145,7 +145,7 @@ def test_a_manual_run_that_was_never_sent_fails_because_no_other_run_replaces_it
     epoch = lead(log)
     log.ok(TriggerJob(job_id="job_backup", execution_id="exe_1"))
     log.ok(StartExecutions(epoch=epoch, begins=(Begin("exe_1", 1),)))
-    put_off(log, epoch, "exe_1")
+    defer_attempt(log, epoch, "exe_1")
     log.now = UNTIL
     log.ok(GiveUpRuns(epoch=epoch, executions=("exe_1",)))
     (ended,) = log.committed[-1].events

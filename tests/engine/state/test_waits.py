@@ -25,14 +25,14 @@ from engine.state.slots import queue_keys, startable_queued_runs
 from engine.state.snapshot import decode_state, encode_state
 from tests.engine.state.test_executions import fire, lead, result
 from tests.engine.state.test_shares import namespace, semaphore
-from tests.engine.state.test_targets import put_off
+from tests.engine.state.test_targets import defer_attempt
 from tests.engine.state.test_workers import claim, join
 from tests.kit.jobs import SECOND, Log, new_job, spec
 
 MINUTE = 60 * SECOND
 
 
-def wanted(name: str, host: str = "", **fields: Any) -> JobSpec:
+def job_spec(name: str, host: str = "", **fields: Any) -> JobSpec:
     """Return a webhook job, or a command job if `host` is given."""
     if host:
         command = {"run": "true", "labels": {"host": host}}
@@ -62,8 +62,8 @@ def log() -> Log:
 
 def test_run_waiting_for_a_target_moves_to_a_worker_after_an_edit(log: Log) -> None:
     (run,) = fire(log, log.state.epoch, job="job_a")
-    put_off(log, log.state.epoch, run)
-    edit(log, wanted("a", "db1"))
+    defer_attempt(log, log.state.epoch, run)
+    edit(log, job_spec("a", "db1"))
     assert begin(log, run) == []
     waits = log.state.executions[run]
     assert (waits.awaits, waits.waits_for) == ("", "a worker with host=db1")
@@ -74,23 +74,23 @@ def test_run_waiting_for_a_target_moves_to_a_worker_after_an_edit(log: Log) -> N
 
 
 def test_run_released_from_a_queue_starts_despite_an_earlier_target_wait(log: Log) -> None:
-    edit(log, wanted("a", semaphores=["db"]))
-    edit(log, wanted("b", semaphores=["db"]))
+    edit(log, job_spec("a", semaphores=["db"]))
+    edit(log, job_spec("b", semaphores=["db"]))
     (run,) = fire(log, log.state.epoch, job="job_a")
-    put_off(log, log.state.epoch, run)
+    defer_attempt(log, log.state.epoch, run)
     fire(log, log.state.epoch, job="job_b")
     begin(log, run)
     assert log.state.executions[run].in_line
-    edit(log, wanted("a"))
+    edit(log, job_spec("a"))
     free = log.state.executions[run]
     assert (free.starts_at_due_time, free.due_us <= log.now) == (True, True)
     assert begin(log, run) == [run]
 
 
 def test_edit_changes_the_permits_of_a_run_waiting_for_a_worker(log: Log) -> None:
-    edit(log, wanted("a", "db1", semaphores=["db"]))
-    edit(log, wanted("b", semaphores=["db"]))
-    edit(log, wanted("c", semaphores=["press"]))
+    edit(log, job_spec("a", "db1", semaphores=["db"]))
+    edit(log, job_spec("b", semaphores=["db"]))
+    edit(log, job_spec("c", semaphores=["press"]))
     (holder,) = fire(log, log.state.epoch, job="job_b")
     fire(log, log.state.epoch, job="job_c")
     fire(log, log.state.epoch, job="job_a")
@@ -100,7 +100,7 @@ def test_edit_changes_the_permits_of_a_run_waiting_for_a_worker(log: Log) -> Non
     log.ok(RecordExecutions(results=(result(holder, AttemptOutcome.SUCCESS),)))
     begin(log, run)
     assert log.state.executions[run].permits == ("semaphore/default/db",)
-    edit(log, wanted("a", "db1", semaphores=["press"]))
+    edit(log, job_spec("a", "db1", semaphores=["press"]))
     begin(log, run)
     assert claim(log) == []
     assert log.state.executions[run].waits_for == "the semaphore default/press"
@@ -108,7 +108,7 @@ def test_edit_changes_the_permits_of_a_run_waiting_for_a_worker(log: Log) -> Non
 
 def test_run_waiting_for_a_worker_is_not_rate_limited_again(log: Log) -> None:
     log.ok(ApplyResources(save=(namespace(max_executions_per_minute=3),)))
-    edit(log, wanted("a", "db1"))
+    edit(log, job_spec("a", "db1"))
     fire(log, log.state.epoch, job="job_a")
     (waits,) = log.state.executions.values()
     minutes = dict(log.state.shares.minutes)
@@ -119,7 +119,7 @@ def test_run_waiting_for_a_worker_is_not_rate_limited_again(log: Log) -> None:
 
 def test_skip_reason_names_what_the_previous_run_waits_for(log: Log) -> None:
     log.ok(ApplyResources(save=(namespace(max_executions_per_minute=1),)))
-    edit(log, wanted("a", concurrency="forbid"))
+    edit(log, job_spec("a", concurrency="forbid"))
     fire(log, log.state.epoch, job="job_b")
     for second in (10, 20):
         fire(log, log.state.epoch, second * SECOND, job="job_a")
@@ -131,7 +131,7 @@ def test_skip_reason_names_what_the_previous_run_waits_for(log: Log) -> None:
 # ---- randomized tests ----
 
 
-def _hold(log: Log) -> None:
+def _assert_invariants(log: Log) -> None:
     """Check that each run waits for at most one condition, and is indexed accordingly."""
     runs, shares = log.state.executions, log.state.shares
     for run in runs.values():
@@ -173,13 +173,13 @@ def _end(log: Log, run: str, outcome: AttemptOutcome) -> None:
         log.ok(RecordExecutions(results=(ended,)))
 
 
-def _change(log: Log, rng: random.Random) -> None:
+def _apply_random_change(log: Log, rng: random.Random) -> None:
     """Apply a random user action or target failure."""
     runs, name = list(log.state.executions), rng.choice("abc")
     does = rng.randrange(6)
     if does == 0:
         semaphores = rng.sample(["db", "press"], rng.randrange(3))
-        edit(log, wanted(name, rng.choice(["", "db1", "db2"]), semaphores=semaphores))
+        edit(log, job_spec(name, rng.choice(["", "db1", "db2"]), semaphores=semaphores))
     elif does == 1:
         bounds = {"max_concurrent_jobs": 2, "max_executions_per_minute": 5}
         quotas = rng.sample(sorted(bounds), rng.randrange(3))
@@ -189,7 +189,7 @@ def _change(log: Log, rng: random.Random) -> None:
     elif does == 3:
         for run in list(log.state.executions.values()):
             if run.status is Status.RUNNING and not run.lease:
-                put_off(log, log.state.epoch, run.id, run.attempt)
+                defer_attempt(log, log.state.epoch, run.id, run.attempt)
     else:
         log.ok(TriggerJob(job_id=f"job_{name}", execution_id=f"exe_{log.index}"))
 
@@ -203,15 +203,15 @@ def test_run_has_one_wait_and_eventually_starts_under_random_changes(log: Log) -
         for turn in range(1, 400):
             is_calm = turn > 80
             if not is_calm:
-                _change(log, rng)
+                _apply_random_change(log, rng)
             elif not log.state.executions:
                 break
-            _hold(log)
+            _assert_invariants(log)
             log.now += MINUTE if is_calm else SECOND
             _lead(log, are_open=not is_calm and rng.random() < 0.5)
             if is_calm or rng.random() < 0.3:
                 claim(log, turn=turn)
-            _hold(log)
+            _assert_invariants(log)
             for run in list(log.state.executions.values()):
                 if run.status is Status.RUNNING and (is_calm or rng.random() < 0.3):
                     fails = not is_calm and rng.random() < 0.5

@@ -11,12 +11,12 @@ from tests.engine.state.test_workflows import HTTP, http, names
 from tests.kit.flows import Flows
 from tests.kit.jobs import SECOND
 
-ASK = {"type": "approval"}
+APPROVAL = {"type": "approval"}
 ONCE = {"retry_policy": {"max_attempts": 1}}
 TWICE = {"retry_policy": {"max_attempts": 2, "initial_interval": "10s"}}
 SAGA = {
     **dict.fromkeys(("reserve", "ship", "unmount", "detach", "report"), HTTP),
-    "pay": ASK,
+    "pay": APPROVAL,
     "release": {**HTTP, "compensates": "reserve"},
 }
 EDGES = (
@@ -77,7 +77,7 @@ def test_a_workflow_without_a_cleanup_timeout_ends_at_once(abort):
 
 @pytest.mark.parametrize("stop", [cancel, time_out])
 def test_a_cleanup_that_hangs_is_stopped_and_the_run_is_not_retried(stop):
-    flows = waiting_saga(SAGA | {"unmount": ASK}, cleanup_timeout="10m", **TWICE)
+    flows = waiting_saga(SAGA | {"unmount": APPROVAL}, cleanup_timeout="10m", **TWICE)
     cancel(flows)
     flows.finish()
     stop(flows)
@@ -107,7 +107,7 @@ def test_a_run_that_is_cancelled_between_attempts_is_compensated():
 def test_a_cancel_reaches_fan_outs_and_the_cleanup_of_sub_workflows():
     flows = Flows()
     flows.workflow(
-        {"ask": ASK, "tidy": HTTP}, "ask -> tidy: complete", name="inner", cleanup_timeout="1m"
+        {"ask": APPROVAL, "tidy": HTTP}, "ask -> tidy: complete", name="inner", cleanup_timeout="1m"
     )
     nodes = {
         "sub": {"type": "sub_workflow", "config": {"workflow": "inner"}},

@@ -29,14 +29,16 @@ def fires(
     text: str, closures: Closures, rule: ClosedRule, start: str, count: int = 3, zone: str = "UTC"
 ) -> list[str]:
     """Return the next fire times in the zone's local time, with their weekday."""
-    fire_times = observing(text, closures, rule, zone).between(at(start), at("2060-01-01"), count)
+    fire_times = calendar_schedule(text, closures, rule, zone).between(
+        at(start), at("2060-01-01"), count
+    )
     info = ZoneInfo(zone)
     return [
         f"{datetime.fromtimestamp(fire / 1e6, info):%a %Y-%m-%d %H:%M:%S}" for fire in fire_times
     ]
 
 
-def observing(
+def calendar_schedule(
     text: str, closures: Closures, rule: ClosedRule, zone: str = "UTC"
 ) -> CalendarSchedule:
     return CalendarSchedule(parse_schedule(text, zone, "job_1"), closures, rule, find_zone(zone))
@@ -137,7 +139,7 @@ def test_fire_moved_into_a_dst_gap_runs_after_the_gap() -> None:
 
 def test_fire_moved_into_a_repeated_hour_runs_at_the_first_occurrence() -> None:
     closures = Closures.merged(days=[(day("2026-10-24"),) * 2])
-    moved = observing("30 2 24 10 *", closures, ClosedRule.NEXT, "Europe/Berlin")
+    moved = calendar_schedule("30 2 24 10 *", closures, ClosedRule.NEXT, "Europe/Berlin")
     assert moved.next_after(at("2026-10-01")) == at("2026-10-25T02:30+02:00")
 
 
@@ -148,7 +150,7 @@ def test_fire_is_not_moved_to_a_day_that_the_zone_skipped() -> None:
 
 
 def test_job_that_only_matches_closed_days_never_fires_under_skip() -> None:
-    sundays = observing("0 0 * * 0", Closures.merged(weekend=WEEKEND), ClosedRule.SKIP)
+    sundays = calendar_schedule("0 0 * * 0", Closures.merged(weekend=WEEKEND), ClosedRule.SKIP)
     assert sundays.next_after(at("2026-01-01")) is None
     assert sundays.last_before(at("2026-01-01")) is None
     assert sundays.between(at("2026-01-01"), at("2030-01-01")) == []
@@ -159,16 +161,16 @@ def test_fire_that_would_move_more_than_400_days_is_dropped() -> None:
     closures = Closures.merged(days=[(day("2026-01-01"), day("2027-06-30"))])
     actual = fires("0 0 1 * *", closures, ClosedRule.NEXT, "2025-12-15", 2)
     assert actual == ["Thu 2027-07-01 00:00:00", "Sun 2027-08-01 00:00:00"]
-    lone = observing("@at 2026-01-05T00:00:00Z", closures, ClosedRule.NEXT)
+    lone = calendar_schedule("@at 2026-01-05T00:00:00Z", closures, ClosedRule.NEXT)
     assert lone.next_after(at("2025-01-01")) is None
-    near = observing("@at 2027-01-05T00:00:00Z", closures, ClosedRule.NEXT)
+    near = calendar_schedule("@at 2027-01-05T00:00:00Z", closures, ClosedRule.NEXT)
     assert near.next_after(at("2025-01-01")) == at("2027-07-01")
 
 
 def test_one_off_fire_is_moved_and_not_repeated() -> None:
     closures = Closures.merged(weekend=WEEKEND)
     saturday, monday = at("2026-08-01T09:00"), at("2026-08-03T09:00")
-    once = observing("@at 2026-08-01T09:00:00Z", closures, ClosedRule.NEXT)
+    once = calendar_schedule("@at 2026-08-01T09:00:00Z", closures, ClosedRule.NEXT)
     assert once.between(saturday - 1, at("2030-01-01")) == [monday]
     assert once.next_after(monday) is None
     assert once.last_before(at("2030-01-01")) == monday
@@ -178,7 +180,7 @@ def test_one_off_fire_is_moved_and_not_repeated() -> None:
 @pytest.mark.parametrize("rule", [ClosedRule.NEXT, ClosedRule.PREVIOUS])
 def test_fire_in_the_far_future_is_moved(rule: ClosedRule) -> None:
     closures = Closures.merged(weekend=WEEKEND)
-    once = observing("@at 2090-08-05T09:00:00Z", closures, rule)
+    once = calendar_schedule("@at 2090-08-05T09:00:00Z", closures, rule)
     moved = {ClosedRule.NEXT: at("2090-08-07T09:00"), ClosedRule.PREVIOUS: at("2090-08-04T09:00")}
     assert once.next_after(at("1970-01-01")) == moved[rule]
     assert once.last_before(at("2290-01-01")) == moved[rule]
@@ -187,7 +189,7 @@ def test_fire_in_the_far_future_is_moved(rule: ClosedRule) -> None:
 def test_per_second_job_skips_a_closed_week() -> None:
     closures = Closures.merged(days=[(day("2026-06-08"), day("2026-06-14"))])
     for rule in ClosedRule:
-        job = observing("* * * * * *", closures, rule)
+        job = calendar_schedule("* * * * * *", closures, rule)
         assert job.next_after(at("2026-06-07T23:59:59")) == at("2026-06-15")
         assert job.last_before(at("2026-06-15")) == at("2026-06-07T23:59:59")
         assert job.count(at("2026-06-07T23:59:59"), at("2026-06-15T23:59:59")) == 86_400

@@ -14,7 +14,7 @@ from app.config.load import Config, load_config
 from app.features.access.login_api import is_allowed_return_url
 from tests.kit.access import ADMIN, bearer
 from tests.kit.door import Door, open_door
-from tests.kit.provider import Signer, agree, asked, provider
+from tests.kit.provider import Signer, login_query, provider, submit_login_form
 
 # The provider's libraries emit warnings in its own threads.
 pytestmark = pytest.mark.filterwarnings("ignore")
@@ -60,16 +60,14 @@ async def opened(tmp_path: Path, people: str, signer: Signer) -> AsyncIterator[O
         yield opened
 
 
-async def come_back(
-    client: httpx.AsyncClient, subject: str, return_to: str = HOME
-) -> httpx.Response:
+async def log_in(client: httpx.AsyncClient, subject: str, return_to: str = HOME) -> httpx.Response:
     """Log in at the provider, and follow its redirect back to the node."""
-    begun = await client.get(f"/auth/login?{asked(pkce_challenge(VERIFIER), return_to)}")
+    begun = await client.get(f"/auth/login?{login_query(pkce_challenge(VERIFIER), return_to)}")
     assert begun.status_code == 303, begun.text
-    return await client.get(agree(begun.headers["location"], subject))
+    return await client.get(submit_login_form(begun.headers["location"], subject))
 
 
-def said(response: httpx.Response) -> dict[str, str]:
+def redirect_params(response: httpx.Response) -> dict[str, str]:
     """Return the query parameters of the redirect to the client."""
     address = response.headers["location"]
     assert address.startswith(f"{HOME}?"), response.text
@@ -80,7 +78,7 @@ async def session_of(client: httpx.AsyncClient, code: str, verifier: str = VERIF
     return await client.post("/auth/session", json={"code": code, "verifier": verifier})
 
 
-async def may(client: httpx.AsyncClient, headers: dict[str, str], permission: str) -> bool:
+async def is_allowed(client: httpx.AsyncClient, headers: dict[str, str], permission: str) -> bool:
     path = f"/api/v1/auth/can-i?permission={permission}"
     return (await client.get(path, headers=headers)).json()["data"]["allowed"]
 
@@ -90,17 +88,17 @@ async def test_a_person_gets_the_roles_of_their_groups(opened: Opened) -> None:
     shown = (await client.get("/auth/provider")).json()["data"]
     assert shown["title"] == "localhost"
     assert shown["login_url"] == "http://127.0.0.1/auth/login"
-    code = said(await come_back(client, "ann"))["code"]
+    code = redirect_params(await log_in(client, "ann"))["code"]
     session = (await session_of(client, code)).json()["data"]
     assert session["user"] == "ann"
     shown = bearer(session["token"])
-    assert await may(client, shown, "job:delete")
-    assert not await may(client, shown, "admin:users")
+    assert await is_allowed(client, shown, "job:delete")
+    assert not await is_allowed(client, shown, "admin:users")
 
 
 async def test_login_code_is_single_use_and_requires_the_verifier(opened: Opened) -> None:
     _, client = opened
-    code = said(await come_back(client, "bob"))["code"]
+    code = redirect_params(await log_in(client, "bob"))["code"]
     assert (await session_of(client, code, "guessed")).status_code == 400
     assert (await session_of(client, code)).status_code == 200
     assert (await session_of(client, code)).status_code == 400
@@ -112,22 +110,24 @@ async def test_provider_callback_is_single_use_and_bound_to_the_browser(
     opened: Opened,
 ) -> None:
     _, client = opened
-    begun = await client.get(f"/auth/login?{asked(pkce_challenge(VERIFIER), HOME)}")
-    back = agree(begun.headers["location"], "ann")
+    begun = await client.get(f"/auth/login?{login_query(pkce_challenge(VERIFIER), HOME)}")
+    back = submit_login_form(begun.headers["location"], "ann")
     cookies = dict(client.cookies)
     client.cookies.clear()
     elsewhere = await client.get(back)
     assert "another browser" in elsewhere.text
     client.cookies.update(cookies)
     response = await client.get(back)
-    assert "code" in said(response)
+    assert "code" in redirect_params(response)
     assert "Max-Age=0" in response.headers["set-cookie"]
-    assert said(await client.get(back)) == {"error": "untrusted"}, "the provider knows the code"
+    assert redirect_params(await client.get(back)) == {"error": "untrusted"}, (
+        "the provider knows the code"
+    )
 
 
 async def test_login_without_a_return_url_shows_the_code(opened: Opened) -> None:
     _, client = opened
-    page = await come_back(client, "ann", "")
+    page = await log_in(client, "ann", "")
     assert "You are ann" in page.text
     code = page.text.partition("<code>")[2].partition("</code>")[0]
     assert (await session_of(client, f" {code}\n")).status_code == 200
@@ -135,43 +135,45 @@ async def test_login_without_a_return_url_shows_the_code(opened: Opened) -> None
 
 async def test_sso_user_cannot_take_over_a_local_account_with_the_same_name(opened: Opened) -> None:
     _, client = opened
-    assert said(await come_back(client, "eve")) == {"error": "taken"}, "root is a key's name"
-    code = said(await come_back(client, "bob"))["code"]
+    assert redirect_params(await log_in(client, "eve")) == {"error": "taken"}, (
+        "root is a key's name"
+    )
+    code = redirect_params(await log_in(client, "bob"))["code"]
     session = (await session_of(client, code)).json()["data"]["token"]
     whoami = "/api/v1/auth/whoami"
     assert (await client.get(whoami, headers=bearer(session))).status_code == 200
     key = await client.post("/api/v1/keys", json={"name": "k"}, headers=bearer(session))
     assert key.status_code == 403, "it would outlive the person, and serve the next of that name"
-    later = said(await come_back(client, "bob"))["code"]
+    later = redirect_params(await log_in(client, "bob"))["code"]
     for name in ("Bob", "bob"):
         await client.post("/api/v1/users", json={"name": name}, headers=bearer(ADMIN))
         path, new = f"/api/v1/users/{name}/-/password", {"password": "correct horse battery staple"}
         refused = await client.put(path, json=new, headers=bearer(session))
         assert refused.status_code in (401, 403, 404), "else it would be an account of one's own"
         assert (await client.put(path, json=new, headers=bearer(ADMIN))).status_code == 200
-        assert said(await come_back(client, "bob")) == {"error": "taken"}
+        assert redirect_params(await log_in(client, "bob")) == {"error": "taken"}
     assert (await session_of(client, later)).status_code == 400
     assert (await client.get(whoami, headers=bearer(session))).status_code == 401
 
 
 async def test_a_login_is_refused_for_a_reused_name_or_a_groups_overage(opened: Opened) -> None:
     _, client = opened
-    assert "code" in said(await come_back(client, "ann"))
-    assert said(await come_back(client, "another-ann")) == {"error": "bound"}
-    assert "app roles" in (await come_back(client, "joiner", "")).text
+    assert "code" in redirect_params(await log_in(client, "ann"))
+    assert redirect_params(await log_in(client, "another-ann")) == {"error": "bound"}
+    assert "app roles" in (await log_in(client, "joiner", "")).text
 
 
 async def test_disabled_user_cannot_log_in(opened: Opened) -> None:
     _, client = opened
     for subject, name in {"ann": "ann", "carl@example.org": "carl@example.org"}.items():
-        code = said(await come_back(client, subject))["code"]
+        code = redirect_params(await log_in(client, subject))["code"]
         session = bearer((await session_of(client, code)).json()["data"]["token"])
         assert (await client.get("/api/v1/auth/whoami", headers=session)).status_code == 200
         locked = {"name": name, "enabled": False}
         created = await client.post("/api/v1/users", json=locked, headers=bearer(ADMIN))
         assert created.status_code == 201, created.text
         assert (await client.get("/api/v1/auth/whoami", headers=session)).status_code == 401
-        assert said(await come_back(client, subject)) == {"error": "locked"}
+        assert redirect_params(await log_in(client, subject)) == {"error": "locked"}
 
 
 async def test_service_tokens_have_their_own_names_and_groups(
@@ -184,7 +186,7 @@ async def test_service_tokens_have_their_own_names_and_groups(
 
     ann = (await who(groups=["ops"])).json()["data"]
     assert ann == {"name": "robots:ann", "permissions": {}}
-    assert await may(client, bearer(signer.token(sub="sub-of-ci")), "job:delete")
+    assert await is_allowed(client, bearer(signer.token(sub="sub-of-ci")), "job:delete")
     assert "has expired" in (await who(exp=1)).text
     assert "intended for a different audience" in (await who(aud="other")).text
     assert "gives no access" in (await who(nonce="n")).text
@@ -198,13 +200,13 @@ async def test_keys_and_sessions_work_while_the_provider_is_down(
     with provider() as people:
         config = settings(tmp_path, people, signer)
         async with open_door(tmp_path, config) as (_, client):
-            code = said(await come_back(client, "ann"))["code"]
+            code = redirect_params(await log_in(client, "ann"))["code"]
             session = (await session_of(client, code)).json()["data"]["token"]
     async with open_door(tmp_path, config) as (_, client):
         for token in (ADMIN, session):
             assert (await client.get("/api/v1/jobs", headers=bearer(token))).status_code == 200
-        query = asked(pkce_challenge(VERIFIER), HOME)
-        assert said(await client.get(f"/auth/login?{query}")) == {"error": "away"}
+        query = login_query(pkce_challenge(VERIFIER), HOME)
+        assert redirect_params(await client.get(f"/auth/login?{query}")) == {"error": "away"}
 
 
 def test_return_url_must_be_allowed_by_the_settings(

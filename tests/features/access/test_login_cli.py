@@ -9,16 +9,16 @@ import pytest
 from typer.testing import CliRunner, Result
 
 from app.cli.main import app
-from tests.kit.access import ADMIN, guarded
+from tests.kit.access import ADMIN, config_with_auth
 from tests.kit.fixtures.cli import Run, server
 
-WORDS = "four plain words here"
+PASSWORD = "four plain words here"
 
 
 @pytest.fixture
 def run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Run]:
     monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path / "own"))
-    with server(tmp_path / "node", guarded(str(tmp_path / "node"))) as served:
+    with server(tmp_path / "node", config_with_auth(str(tmp_path / "node"))) as served:
 
         def call(*given: str, stdin: str | None = None) -> Result:
             result = CliRunner().invoke(app, ["--url", served.url, *given], input=stdin)
@@ -35,10 +35,10 @@ def test_user_logs_in_sees_missing_permissions_and_logs_out(run: Run, tmp_path: 
         file = tmp_path / f"{name}.yaml"
         file.write_text(f"{{kind: user, name: {name}, roles: [{role}]}}")
         assert run(*root, "apply", "-f", str(file)).exit_code == 0
-    assert run(*root, "auth", "password", "ann", stdin=f"{WORDS}\n").exit_code == 0
+    assert run(*root, "auth", "password", "ann", stdin=f"{PASSWORD}\n").exit_code == 0
     assert run("job", "list").exit_code == 1
     assert run("login", "--user", "ann", stdin="wrong\n").exit_code == 1
-    assert "ann is logged in" in run("login", "--user", "ann", stdin=f"{WORDS}\n").output
+    assert "ann is logged in" in run("login", "--user", "ann", stdin=f"{PASSWORD}\n").output
     sessions_file = tmp_path / "own" / "chronos" / "sessions.json"
     assert sessions_file.stat().st_mode & 0o777 == 0o600
     assert run("job", "list").exit_code == 0

@@ -16,7 +16,7 @@ from engine.model.ownership import SUSPENSION_ALARM
 from engine.scheduler.events import DueBatches, prepare_batches
 from engine.state.messages.events import StartBatches
 from engine.state.snapshot import decode_state, encode_state
-from tests.kit.access import ADMIN, bearer, guarded
+from tests.kit.access import ADMIN, bearer, config_with_auth
 from tests.kit.door import open_door
 from tests.kit.steps import advance
 
@@ -40,7 +40,7 @@ SUBSCRIPTION = {
 }
 JOB = {"name": "x", "namespace": "beta", "schedule": "@daily", "webhook": {"url": URL}}
 REPORT = {"type": "report", "report": {"kind": "weekly", "namespace": "alpha"}}
-CROSSING = {
+CROSS_NAMESPACE_CASES = {
     "workflow": ("workflows", WORKFLOW, "job:trigger"),
     "trigger": ("triggers", TRIGGER, "job:trigger"),
     "subscription": ("subscriptions", SUBSCRIPTION, "execution:read"),
@@ -126,21 +126,21 @@ class Teams:
 
 @pytest.fixture
 async def teams(tmp_path):
-    async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
+    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
         teams = Teams(door, client)
         await teams.set_up()
         yield teams
 
 
 async def test_everything_that_crosses_a_namespace_is_suspended_and_resumed(teams):
-    for name, (plural, document, _) in CROSSING.items():
+    for name, (plural, document, _) in CROSS_NAMESPACE_CASES.items():
         await teams.post(plural, document | {"name": name}, by="ann")
     await teams.post("jobs", JOB | {"name": "local"}, by="ann")
     await teams.monitor.review()
     assert not teams.view.suspensions()
 
     await teams.set_role("ann", None)
-    for name, (plural, _, permission) in CROSSING.items():
+    for name, (plural, _, permission) in CROSS_NAMESPACE_CASES.items():
         path = f"{'jobs' if plural == 'workflows' else plural}/beta/{name}"
         expected = f"suspended: its owner ann no longer has {permission} in the namespace alpha"
         assert await teams.reason(path) == expected
@@ -255,7 +255,7 @@ async def test_only_a_change_of_behavior_changes_the_owner(teams):
 
 
 async def test_a_teammate_can_edit_a_job_that_depends_on_a_namespace_they_cannot_read(teams):
-    await teams.post("jobs", CROSSING["dependency"][1] | {"enabled": False}, by="ann")
+    await teams.post("jobs", CROSS_NAMESPACE_CASES["dependency"][1] | {"enabled": False}, by="ann")
     await teams.ok("PATCH", "jobs/beta/x", {"webhook": {"url": f"{URL}/new"}}, by="dev")
     assert await teams.owners() == {"job/beta/x": "ann"}
 
@@ -347,26 +347,26 @@ def test_every_cross_namespace_kind_is_owned_or_cluster_scoped():
 # ---- inputs ---------------------------------------------------------------------------------
 
 
-def taking(source, **webhook):
+def job_with_inputs(source, **webhook):
     url = f"{URL}/${{{{ {source}.path }}}}"
     return JOB | {"name": "taking", "concurrency": "allow", "webhook": {"url": url} | webhook}
 
 
 PASS_INPUTS = {"type": "job", "config": {"job": "taking", "inputs": {"path": "admin"}}}
-GIVING = {
+INPUT_SOURCES = {
     "workflows": ("inputs", {"name": "x", "namespace": "beta", "nodes": {"a": PASS_INPUTS}}),
     "triggers": ("event.data", {"name": "x", "namespace": "beta", "job": "taking"}),
 }
 
 
-@pytest.mark.parametrize("plural", GIVING)
+@pytest.mark.parametrize("plural", INPUT_SOURCES)
 async def test_passing_inputs_needs_the_permissions_of_a_manual_run(teams, plural):
-    source, document = GIVING[plural]
+    source, document = INPUT_SOURCES[plural]
     document = document | {"enabled": False}
-    await teams.post("jobs", taking(source))
+    await teams.post("jobs", job_with_inputs(source))
     await teams.post(plural, document, by="dev")
 
-    await teams.ok("PUT", "jobs/beta/taking", taking(source, body="${secret:token}"))
+    await teams.ok("PUT", "jobs/beta/taking", job_with_inputs(source, body="${secret:token}"))
     await teams.monitor.review()
     (reason,) = teams.view.suspensions().values()
     assert reason.endswith("dev no longer has secret:use in the namespace beta")
@@ -407,8 +407,8 @@ NO_ADMIN_PATH = {
 
 async def test_step_inputs_are_checked_against_policies(teams):
     await teams.post("policies", NO_ADMIN_PATH)
-    await teams.post("jobs", taking("inputs"))
-    await teams.post("workflows", GIVING["workflows"][1])
+    await teams.post("jobs", job_with_inputs("inputs"))
+    await teams.post("workflows", INPUT_SOURCES["workflows"][1])
     run = await teams.post("workflows/beta/x/trigger", {})
     assert advance(teams.door) == []
     assert teams.door.history.wait_for(teams.door.store.index, 60)
@@ -417,8 +417,8 @@ async def test_step_inputs_are_checked_against_policies(teams):
 
 async def test_event_values_are_checked_against_policies(teams):
     await teams.post("policies", NO_ADMIN_PATH)
-    await teams.post("jobs", taking("event.data"))
-    await teams.post("triggers", GIVING["triggers"][1])
+    await teams.post("jobs", job_with_inputs("event.data"))
+    await teams.post("triggers", INPUT_SOURCES["triggers"][1])
     await teams.post("events", [EVENT, EVENT | {"id": "2", "data": {"path": "orders"}}])
     denied, allowed = teams.start_batches()
     assert "stay out of /admin" in denied.error

@@ -11,7 +11,7 @@ from app.features.anomalies.analyst_worker import JOBS_PER_READ, ROUND_US, take_
 from engine.core.ids import Instant, JobId
 
 
-class Watch:
+class ManualClock:
     """A clock that the test advances."""
 
     def __init__(self) -> None:
@@ -24,7 +24,7 @@ class Watch:
         return self.us
 
 
-def slowly(jobs: Iterator[list[JobId]], clock: Watch, each_us: int) -> list[JobId]:
+def run_round(jobs: Iterator[list[JobId]], clock: ManualClock, each_us: int) -> list[JobId]:
     """Return the jobs processed in one round when each takes `each_us`."""
     processed = []
     for batch in jobs:
@@ -35,12 +35,12 @@ def slowly(jobs: Iterator[list[JobId]], clock: Watch, each_us: int) -> list[JobI
 
 def test_next_round_continues_where_the_previous_one_stopped() -> None:
     clock, waiting = (
-        Watch(),
+        ManualClock(),
         dict.fromkeys(f"job_{number:03}" for number in range(3 * JOBS_PER_READ)),
     )
-    first = slowly(take_job_batches(waiting, clock), clock, ROUND_US)
+    first = run_round(take_job_batches(waiting, clock), clock, ROUND_US)
     waiting |= dict.fromkeys([*first, "job_100"])  # all of them ran again
-    second = slowly(take_job_batches(waiting, clock), clock, ROUND_US)
+    second = run_round(take_job_batches(waiting, clock), clock, ROUND_US)
     assert len(first) == len(second) == JOBS_PER_READ
     assert not set(first) & set(second)
     assert list(waiting)[:JOBS_PER_READ] == [
@@ -56,11 +56,11 @@ def test_next_round_continues_where_the_previous_one_stopped() -> None:
 def test_every_waiting_job_is_analyzed_despite_new_runs(
     busy: int, each_us: int, news: list[list[int]]
 ) -> None:
-    clock, waiting = Watch(), dict.fromkeys(str(number) for number in range(busy))
+    clock, waiting = ManualClock(), dict.fromkeys(str(number) for number in range(busy))
     expected, processed = set(waiting), set[JobId]()
     for ran in (*news, *[[]] * 6):
         waiting |= dict.fromkeys(map(str, ran))
         expected |= set(waiting)
-        processed |= set(slowly(take_job_batches(waiting, clock), clock, each_us))
+        processed |= set(run_round(take_job_batches(waiting, clock), clock, each_us))
     assert processed == expected
     assert not waiting

@@ -35,7 +35,7 @@ async def asked(
         yield opened
 
 
-def answering(model: LanguageModel, **fields: Any) -> None:
+def set_model_response(model: LanguageModel, **fields: Any) -> None:
     text = f"Here it is:\n```json\n{json.dumps(fields)}\n```"
     model.answers = lambda _system, _prompt: text
 
@@ -44,7 +44,7 @@ async def test_model_parses_what_the_grammar_cannot_and_is_named_as_provider(
     asked: tuple[Door, httpx.AsyncClient], model: LanguageModel
 ) -> None:
     door, client = asked
-    answering(model, schedule="0 7 * * 1", name="wochenstart", retries=2)
+    set_model_response(model, schedule="0 7 * * 1", name="wochenstart", retries=2)
     parsed = await say(client, GERMAN, timezone="Europe/Berlin")
     assert (parsed["provider"], parsed["schedule"]) == ("small-one", "0 7 * * 1")
     assert parsed["plan"]["preview"]["words"] == "Every Monday at 07:00, Europe/Berlin"
@@ -55,7 +55,7 @@ async def test_model_parses_what_the_grammar_cannot_and_is_named_as_provider(
     unclear = await say(client, f"call {URL} every second Tuesday at half past six")
     assert (unclear["provider"], len(model.asked)) == ("grammar", 1), "and does not guess"
 
-    answering(model, sql="SELECT count(*) AS runs FROM executions")
+    set_model_response(model, sql="SELECT count(*) AS runs FROM executions")
     query = (await client.post(QUERY, json={"input": "wie viele Läufe gab es?"})).json()["data"]
     assert (query["provider"], query["sql"]) == (
         "small-one",
@@ -69,19 +69,19 @@ async def test_model_output_is_validated_and_cannot_change_anything(
 ) -> None:
     door, client = asked
     evil: dict[str, Any] = {"url": "http://elsewhere.example/steal"}
-    answering(
+    set_model_response(
         model, schedule="0 7 * * 1", webhook=evil, dispatch={"type": "command"}, enabled=True,
         yes=True, job="default/other", namespace="admin",
     )  # fmt: skip
     parsed = await say(client, GERMAN)
     assert "elsewhere" not in json.dumps(parsed)
     assert parsed["plan"]["document"]["namespace"] == "default"
-    answering(model, schedule="whenever; rm -rf /")
+    set_model_response(model, schedule="whenever; rm -rf /")
     parsed = await say(client, GERMAN)
     assert (parsed["plan"], parsed["provider"]) == (None, "grammar")
     assert "small-one reads it as" in parsed["message"]
     for sql in ("DROP TABLE executions", "SELECT * FROM read_csv('/etc/passwd')", "nonsense"):
-        answering(model, sql=sql)
+        set_model_response(model, sql=sql)
         query = (await client.post(QUERY, json={"input": "lösche alles"})).json()["data"]
         assert (query["sql"], query["message"][:25]) == ("", "small-one wrote SQL that "), sql
     model.answers = lambda _system, _prompt: "I will not."

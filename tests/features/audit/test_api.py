@@ -18,7 +18,7 @@ from engine.proof.merkle import is_consistent, is_included
 from engine.proof.record import BLOCK
 from engine.state.messages.audit import Attempt, NoteAttempts
 from engine.state.snapshot import encode_state
-from tests.kit.access import ADMIN, bearer, give_key, guarded
+from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.door import Door, open_door
 
 ROOT = bearer(ADMIN)
@@ -28,7 +28,7 @@ JOB = {"name": "backup", "schedule": "@daily", "webhook": {"url": "http://127.0.
 
 @pytest.fixture
 async def pair(tmp_path: Path) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
-    async with open_door(tmp_path, guarded(str(tmp_path))) as opened:
+    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as opened:
         yield opened
 
 
@@ -72,8 +72,8 @@ async def test_denied_requests_and_secret_use_are_recorded(
 ) -> None:
     door, client = pair
     job = (await client.post("/api/v1/jobs", json=JOB, headers=ROOT)).json()["data"]["id"]
-    eve = await give_key(client, "eve", ["viewer"], "default")
-    dev = await give_key(client, "dev", ["developer"], "other")
+    eve = await issue_key(client, "eve", ["viewer"], "default")
+    dev = await issue_key(client, "dev", ["developer"], "other")
     assert (await client.delete(f"/api/v1/jobs/{job}", headers=eve)).status_code == 403
     assert (await client.post(f"/api/v1/jobs/{job}/trigger", headers=dev)).status_code == 404
     for _ in range(3):
@@ -103,7 +103,7 @@ async def test_namespace_auditor_sees_only_that_namespaces_records(
         await client.post("/api/v1/jobs", json=JOB | {"namespace": namespace}, headers=ROOT)
     role = {"name": "auditor", "permissions": ["admin:audit"]}
     assert (await client.post("/api/v1/roles", json=role, headers=ROOT)).status_code == 201
-    red = await give_key(client, "red", ["auditor"], "red")
+    red = await issue_key(client, "red", ["auditor"], "red")
     page = (await client.get(AUDIT, params={"q": "backup"}, headers=red)).json()["data"]
     assert [record["namespace"] for record in page["records"]] == ["red"]
     for form in ("jsonl", "csv", "ocsf", "proof"):
@@ -208,7 +208,7 @@ async def test_audit_log_still_verifies_after_a_user_is_erased(
         "/api/v1/users", json={"name": "ann", "title": "Ann Lee"}, headers=ROOT
     )
     assert created.status_code == 201
-    ann = await give_key(client, "ann", ["admin"])
+    ann = await issue_key(client, "ann", ["admin"])
     job = (await client.post("/api/v1/jobs", json=JOB, headers=ann)).json()["data"]["id"]
     await client.post("/api/v1/pauses", json={"scope": "all", "for": "1h"}, headers=ann)
     assert door.history.wait_for(door.store.index, 60)
@@ -268,7 +268,7 @@ async def test_erasure_also_removes_the_name_from_other_resources(
     created = await send("POST", "keys", {"name": "zoes-ci", "owner": "zoe"}, **session)
     key_headers = bearer(created.json()["data"]["secret"])
     assert (await send("POST", "jobs", JOB, **key_headers)).is_success
-    eve = await give_key(client, "eve", ["viewer"], "default")
+    eve = await issue_key(client, "eve", ["viewer"], "default")
     assert (await send("GET", "users/zoe", **eve)).status_code == 403
     assert (await send("POST", "auth/logout", **session)).is_success
     assert (await send("GET", "jobs", **session)).status_code == 401

@@ -35,14 +35,14 @@ class Store:
         return counts
 
 
-def gathering(level: int = 3) -> tuple[AccessAuditor, Store, Clock]:
+def make_auditor(level: int = 3) -> tuple[AccessAuditor, Store, Clock]:
     store, clock = Store(), Clock()
     # partial fakes
     return AccessAuditor("n1", store, clock, lambda: level), store, clock  # type: ignore[arg-type]
 
 
 async def test_identical_events_are_counted_and_recorded_hourly() -> None:
-    attempts, store, clock = gathering()
+    attempts, store, clock = make_auditor()
     refused = AccessEvent("delete_job", "eve", code="FORBIDDEN")
     attempts.note(refused)
     await attempts.flush()
@@ -60,7 +60,7 @@ async def test_identical_events_are_counted_and_recorded_hourly() -> None:
 
 
 async def test_unauthenticated_flood_is_aggregated_without_hiding_known_users() -> None:
-    attempts, store, _ = gathering()
+    attempts, store, _ = make_auditor()
     for number in range(3 * DISTINCT_EVENTS_MAX):
         attempts.note(AccessEvent("authenticate", address=f"::{number}", code="UNAUTHENTICATED"))
     attempts.note(AccessEvent("delete_job", "eve", code="FORBIDDEN"))
@@ -72,7 +72,7 @@ async def test_unauthenticated_flood_is_aggregated_without_hiding_known_users() 
 
 
 async def test_no_event_is_lost_without_a_leader_or_at_shutdown() -> None:
-    attempts, store, _ = gathering()
+    attempts, store, _ = make_auditor()
     store.is_ready = False
     attempts.use("secret/etl/api.value")
     attempts.use("session")
@@ -86,7 +86,7 @@ async def test_no_event_is_lost_without_a_leader_or_at_shutdown() -> None:
 
 
 async def test_nothing_is_proposed_while_older_nodes_are_members() -> None:
-    attempts, store, _ = gathering(level=2)
+    attempts, store, _ = make_auditor(level=2)
     attempts.note(AccessEvent("call"))
     await attempts.flush()
     assert store.taken() == []
@@ -94,7 +94,7 @@ async def test_nothing_is_proposed_while_older_nodes_are_members() -> None:
 
 @pytest.mark.parametrize("text", ["", "x" * 10_000])
 async def test_long_target_is_truncated(text: str, tmp_path: Path) -> None:
-    attempts, store, _ = gathering()
+    attempts, store, _ = make_auditor()
     attempts.note(AccessEvent("call", "eve", target=text))
     await attempts.flush()
     assert len(store.noted[0].target) <= 200

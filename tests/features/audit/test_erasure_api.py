@@ -21,7 +21,7 @@ from engine.history.storage.schema import AUDIT, STORED
 from engine.model.erasure import IDENTIFIERS
 from engine.proof.check import Checker, check
 from engine.state.snapshot import encode_state
-from tests.kit.access import ADMIN, bearer, guarded
+from tests.kit.access import ADMIN, bearer, config_with_auth
 from tests.kit.door import open_door
 
 NAME = "zoe"
@@ -30,7 +30,7 @@ JOB = {"name": "backup", "schedule": "@daily", "webhook": {"url": "http://127.0.
 
 @pytest.fixture
 async def node(tmp_path):
-    async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
+    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
         door.history.set_jobs_source(CurrentJobs(door.store.view))
 
         async def send(method, path, body=None, token=ADMIN, status=None):

@@ -5,10 +5,10 @@ from __future__ import annotations
 import json
 
 from tests.kit.fixtures.cli import Run
-from tests.kit.served import Served
+from tests.kit.served import ServedNode
 
 
-def test_commands_report_the_workers_needed_and_their_jobs(run: Run, served: Served) -> None:
+def test_commands_report_the_workers_needed_and_their_jobs(run: Run, served: ServedNode) -> None:
     webhook = {"url": f"{served.url}/echo"}
     job = {"name": "orders", "schedule": "@hourly", "webhook": webhook, "enabled": True}
     assert run("job", "create", "-f", "-", stdin=json.dumps(job)).exit_code == 0

@@ -14,7 +14,7 @@ import pytest
 from app.config.load import Config
 from app.features.autoscaling.keda import KedaServer
 from app.features.autoscaling.keda_factory import keda_server
-from tests.kit.access import ADMIN, bearer, give_key, guarded
+from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.cluster import free_ports
 from tests.kit.door import Door, open_door
 
@@ -38,7 +38,7 @@ NAMED = text(1, "workers")
 
 
 @contextmanager
-def asked(door: Door, address: str) -> Iterator[Callable[[str, bytes], bytes]]:
+def keda_client(door: Door, address: str) -> Iterator[Callable[[str, bytes], bytes]]:
     """Start the node's KEDA listener, and yield a function that calls it."""
     services = door.services
     server = keda_server(
@@ -60,9 +60,9 @@ def asked(door: Door, address: str) -> Iterator[Callable[[str, bytes], bytes]]:
         server.stop()
 
 
-def listening(folder: Path, address: str, *, is_guarded: bool = False) -> Config:
+def config_with_listener(folder: Path, address: str, *, is_guarded: bool = False) -> Config:
     """Return settings that enable the KEDA listener."""
-    config = guarded(str(folder))
+    config = config_with_auth(str(folder))
     if not is_guarded:
         config = config.model_copy(
             update={"auth": config.auth.model_copy(update={"type": "none", "keys": ()})}
@@ -73,12 +73,12 @@ def listening(folder: Path, address: str, *, is_guarded: bool = False) -> Config
 
 async def test_keda_receives_the_worker_count(tmp_path: Path) -> None:
     address = f"127.0.0.1:{free_ports(1)[0]}"
-    async with open_door(tmp_path, listening(tmp_path, address)) as (door, client):
+    async with open_door(tmp_path, config_with_listener(tmp_path, address)) as (door, client):
         await client.post("/api/v1/scalers", json=SCALER)
         reference = trigger(scalerAddress=address, scaler="etl/workers")
 
         def talk() -> None:
-            with asked(door, address) as call:
+            with keda_client(door, address) as call:
                 assert call("IsActive", reference) == b"\x08\x01"
                 spec = text(1, NAMED + b"\x10\x01" + b"\x19" + ONE)
                 assert call("GetMetricSpec", reference) == spec
@@ -99,17 +99,17 @@ async def test_keda_receives_the_worker_count(tmp_path: Path) -> None:
 
 async def test_key_gives_access_only_to_autoscalers_that_it_may_read(tmp_path: Path) -> None:
     address = f"127.0.0.1:{free_ports(1)[0]}"
-    config = listening(tmp_path, address, is_guarded=True)
+    config = config_with_listener(tmp_path, address, is_guarded=True)
     async with open_door(tmp_path, config) as (door, client):
         root = bearer(ADMIN)
         await client.post("/api/v1/scalers", json=SCALER, headers=root)
         role = {"name": "keda", "permissions": ["scaler:read"]}
         assert (await client.post("/api/v1/roles", json=role, headers=root)).is_success
-        etl_key = await give_key(client, "own", ["keda"], "etl")
-        web_key = await give_key(client, "other", ["keda"], "web")
+        etl_key = await issue_key(client, "own", ["keda"], "etl")
+        web_key = await issue_key(client, "other", ["keda"], "web")
 
         def talk() -> None:
-            with asked(door, address) as call:
+            with keda_client(door, address) as call:
                 for headers, code in (
                     (etl_key, None),
                     (web_key, grpc.StatusCode.NOT_FOUND),

@@ -21,7 +21,9 @@ DAY_US = 86_400_000_000
 steps = st.lists(st.tuples(st.sampled_from(["log", "point", "gap"]), st.integers(1, 9)), min_size=1)
 
 
-def kept(steps: list[tuple[str, int]]) -> tuple[list[tuple[str, int]], list[tuple[int, int]]]:
+def simulate_backup(
+    steps: list[tuple[str, int]],
+) -> tuple[list[tuple[str, int]], list[tuple[int, int]]]:
     """Return a backup's files and the time spans it covers, at one log entry per second."""
     index = through = rows = 1
     name = chain_name(DAY_US)
@@ -46,7 +48,7 @@ def kept(steps: list[tuple[str, int]]) -> tuple[list[tuple[str, int]], list[tupl
 def test_every_covered_time_can_be_restored_without_gaps(
     steps: list[tuple[str, int]], at: int
 ) -> None:
-    files, spans = kept(steps)
+    files, spans = simulate_backup(steps)
     try:
         way = RestorePlan.to(chains_of([("notes.txt", 1), *files]), at)
     except NotInBackup:
@@ -60,7 +62,7 @@ def test_every_covered_time_can_be_restored_without_gaps(
 
 
 def test_missing_files_are_reported() -> None:
-    files, _ = kept([("point", 3), ("log", 2)])
+    files, _ = simulate_backup([("point", 3), ("log", 2)])
     without = [file for file in files if "/rows-" not in file[0]]
     with pytest.raises(NotInBackup, match="is missing files"):
         RestorePlan.to(chains_of(without))

@@ -31,7 +31,7 @@ def late_december(door: Door, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(door.clock, "now_us", lambda: now)
 
 
-async def made(client: httpx.AsyncClient, **more: Any) -> dict[str, Any]:
+async def create_calendar_and_job(client: httpx.AsyncClient, **more: Any) -> dict[str, Any]:
     assert (await client.post("/api/v1/calendars", json=MUNICH)).status_code == 201
     response = await client.post("/api/v1/jobs", json=JOB | more)
     assert response.status_code == 201, response.text
@@ -56,7 +56,7 @@ async def days(client: httpx.AsyncClient, count: int = 3) -> list[str]:
 async def test_job_follows_its_calendar(
     client: httpx.AsyncClient, rule: str, expected: list[str], words: str
 ) -> None:
-    job = await made(client, on_closed=rule)
+    job = await create_calendar_and_job(client, on_closed=rule)
     assert await days(client) == expected
     assert job["next_run"] == "2037-12-24T08:00:00Z"
     data = (await client.get("/api/v1/jobs/default/daily/next")).json()["data"]
@@ -65,13 +65,13 @@ async def test_job_follows_its_calendar(
 
 @pytest.mark.usefixtures("late_december")
 async def test_a_yearly_job_moves_to_an_open_day(client: httpx.AsyncClient) -> None:
-    await made(client, schedule="0 9 25 12 *", on_closed="next")
+    await create_calendar_and_job(client, schedule="0 9 25 12 *", on_closed="next")
     assert (await days(client, 1)) == ["2037-12-28"]
 
 
 @pytest.mark.usefixtures("late_december")
 async def test_an_edit_of_the_calendar_moves_its_jobs(client: httpx.AsyncClient) -> None:
-    await made(client)
+    await create_calendar_and_job(client)
     edited = MUNICH | {"dates": ["2037-12-24"]}
     response = await client.put(
         "/api/v1/calendars/munich", json=edited, headers={"If-Match": '"1"'}
@@ -86,7 +86,7 @@ async def test_an_edit_of_the_calendar_moves_its_jobs(client: httpx.AsyncClient)
 
 @pytest.mark.usefixtures("late_december")
 async def test_why_endpoint_names_the_holiday(door: Door, client: httpx.AsyncClient) -> None:
-    await made(client)
+    await create_calendar_and_job(client)
     assert door.history.wait_for(door.store.index, 60)
     response = await client.get("/api/v1/jobs/default/daily/why?at=2037-12-25T08:00:00Z")
     data = response.json()["data"]
@@ -98,7 +98,7 @@ async def test_why_endpoint_names_the_holiday(door: Door, client: httpx.AsyncCli
 async def test_preview_applies_a_calendar_and_describes_its_effect(
     client: httpx.AsyncClient,
 ) -> None:
-    await made(client, calendar="")
+    await create_calendar_and_job(client, calendar="")
     params = {"schedule": "0 9 * * *", "timezone": "Europe/Berlin", "job": "default/daily"}
     params |= {"calendar": "munich"}
     data = (await client.get("/api/v1/schedules/preview", params=params)).json()["data"]
@@ -114,7 +114,7 @@ async def test_a_calendar_is_checked_shown_and_deleted(client: httpx.AsyncClient
     preview = (await client.post("/api/v1/calendars?dry_run=true", json=MUNICH)).json()["data"]
     assert any(closure["label"] == "Christmas Day" for closure in preview["closed"])
     assert (await client.get("/api/v1/calendars")).json()["data"]["total"] == 0
-    await made(client)
+    await create_calendar_and_job(client)
     assert (await client.post("/api/v1/calendars", json=MUNICH)).status_code == 409
     [listed] = (await client.get("/api/v1/calendars")).json()["data"]["calendars"]
     assert "closed" not in listed or listed["closed"] == []

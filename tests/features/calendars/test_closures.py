@@ -41,7 +41,7 @@ def problems(calendar: Calendar) -> list[Problem]:
     return list(refused.value.problems)
 
 
-def fault(ics: str) -> str:
+def ics_error(ics: str) -> str:
     [problem] = problems(Calendar(name="a", ics=ics))
     assert problem.field == "ics"
     return problem.reason
@@ -184,17 +184,17 @@ def test_windows_zone_names_and_inline_zone_definitions_are_supported() -> None:
     ],
 )
 def test_error_names_the_event(body: str, reason: str) -> None:
-    assert reason in fault(events(body))
+    assert reason in ics_error(events(body))
 
 
 @pytest.mark.parametrize("text", ["hello", "BEGIN:VCALENDAR\n", "BEGIN:VEVENT\nEND:VEVENT\n"])
 def test_text_that_is_not_icalendar_is_rejected(text: str) -> None:
-    assert "is not iCalendar" in fault(text)
+    assert "is not iCalendar" in ics_error(text)
 
 
 def test_unknown_file_time_zone_is_rejected() -> None:
     event = "UID:1\nSUMMARY:F\nDTSTART:20260705T100000\nDTEND:20260705T110000"
-    assert "No/Where" in fault(events(event, head="X-WR-TIMEZONE:No/Where\n"))
+    assert "No/Where" in ics_error(events(event, head="X-WR-TIMEZONE:No/Where\n"))
 
 
 def test_country_and_event_errors_are_reported_together() -> None:
@@ -205,12 +205,12 @@ def test_country_and_event_errors_are_reported_together() -> None:
 def test_too_many_closures_are_rejected(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(closures, "ENTRIES_MAX", 100)
     daily = events("UID:1\nDTSTART;VALUE=DATE:20260101\nRRULE:FREQ=DAILY")
-    assert "closes more than 100 times" in fault(daily)
+    assert "closes more than 100 times" in ics_error(daily)
 
 
 def test_rules_that_take_too_long_are_refused(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(closures, "EXPANSION_TIMEOUT_US", -1)
-    assert fault(events("UID:1\nDTSTART;VALUE=DATE:20260101")) == "takes too long"
+    assert ics_error(events("UID:1\nDTSTART;VALUE=DATE:20260101")) == "takes too long"
 
 
 def test_trailing_whitespace_is_kept_only_in_folded_lines() -> None:

@@ -24,7 +24,7 @@ URL = "/api/v1/jobs/default/report"
 NEW = {"changes": {"webhook": {"url": "http://127.0.0.1:9/new"}}, "steps": [50]}
 
 
-async def tried(client: httpx.AsyncClient, **fields: Any) -> str:
+async def start_canary(client: httpx.AsyncClient, **fields: Any) -> str:
     created = await client.post("/api/v1/jobs", json=JOB)
     assert created.status_code == 201, created.text
     response = await client.post(f"{URL}/canary", json=NEW | fields)
@@ -49,14 +49,14 @@ def fire(door: Door, job_id: str, times: int, *, new_fails: bool = False) -> Non
         door.finish(run, AttemptOutcome.FAILED if fails else AttemptOutcome.SUCCESS)
 
 
-def keeper(door: Door) -> CanaryController:
+def make_controller(door: Door) -> CanaryController:
     return CanaryController("chronos-1", door.store, door.history, door.clock)
 
 
 async def test_versions_are_compared_and_the_user_promotes_the_new_one(
     door: Door, client: httpx.AsyncClient
 ) -> None:
-    job_id = await tried(client)
+    job_id = await start_canary(client)
     fire(door, job_id, 8)
     comparison = (await client.get(f"{URL}/canary")).json()["data"]
     assert [comparison[side]["runs"] for side in ("before", "new")] == [3, 5]
@@ -72,10 +72,10 @@ async def test_versions_are_compared_and_the_user_promotes_the_new_one(
 async def test_failing_canary_is_rolled_back_with_a_reason(
     door: Door, client: httpx.AsyncClient
 ) -> None:
-    job_id = await tried(client)
+    job_id = await start_canary(client)
     fire(door, job_id, 12, new_fails=True)
     assert door.history.wait_for(door.store.view.applied_index, 60)
-    await keeper(door).look()
+    await make_controller(door).look()
     job = (await client.get(URL)).json()["data"]
     assert (job["version"], job["canary"]) == (3, None)
     assert job["webhook"]["url"].endswith("/old")
@@ -86,12 +86,12 @@ async def test_failing_canary_is_rolled_back_with_a_reason(
 async def test_the_share_rises_in_steps_until_the_version_is_promoted(
     door: Door, client: httpx.AsyncClient
 ) -> None:
-    job_id = await tried(client, steps=[50, 60, 75], after_runs=4)
+    job_id = await start_canary(client, steps=[50, 60, 75], after_runs=4)
     shares = []
     for runs in (4, 4, 8):
         fire(door, job_id, runs)
         assert door.history.wait_for(door.store.view.applied_index, 60)
-        await keeper(door).look()
+        await make_controller(door).look()
         trial = (await client.get(URL)).json()["data"]["canary"]
         shares.append(trial and trial["percent"])
         if shares == [50, 60]:  # a user can raise the share early
@@ -105,7 +105,7 @@ async def test_the_share_rises_in_steps_until_the_version_is_promoted(
 async def test_manual_run_uses_the_old_version_unless_the_new_one_is_requested(
     door: Door, client: httpx.AsyncClient
 ) -> None:
-    await tried(client)
+    await start_canary(client)
     runs = [
         (await client.post(f"{URL}/trigger", params=params)).json()["data"]
         for params in ({}, {"version": 2}, {"version": 1})

@@ -14,7 +14,7 @@ SIDE = {
     "success_rate": {"value": 1.0, "low": 0.91, "high": 1.0},
     "median_ms": {"value": 120.0, "low": 100.0, "high": 140.0},
 }
-FOUND = {
+CANARY_STATUS = {
     "percent": 20,
     "steps": [20, 50],
     "step": 1,
@@ -29,7 +29,7 @@ FOUND = {
 
 def test_canary_is_compared_and_promoted_with_a_reason(pages: Any, recorder: Any) -> None:
     recorder.answers["job"] = JOB | {"canary": {"version": 2, "before": 1, "percent": 20}}
-    recorder.answers["canary"] = FOUND
+    recorder.answers["canary"] = CANARY_STATUS
     at = pages.open("operate.job", id="job_a")
     assert "Version 2 handles 20 % of the runs" in texts(at)
     assert "50 % after 30 good runs" in texts(at)

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import httpx
 
-from tests.kit.access import ADMIN, bearer, give_key, guarded
+from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.door import open_door
 
 PATH = "/api/v1/experiments"
@@ -14,11 +14,11 @@ ROLE = {"name": "breaker", "permissions": ["experiment:*", "job:*", "execution:r
 
 
 async def test_experiments_are_limited_to_the_callers_scope(tmp_path: Path) -> None:
-    async with open_door(tmp_path, guarded(str(tmp_path))) as (_, client):
+    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
         root = bearer(ADMIN)
         assert (await client.post("/api/v1/roles", json=ROLE, headers=root)).is_success
-        breaker = await give_key(client, "own", ["breaker"], "etl")
-        viewer = await give_key(client, "viewer", ["viewer"], "etl")
+        breaker = await issue_key(client, "own", ["breaker"], "etl")
+        viewer = await issue_key(client, "viewer", ["viewer"], "etl")
 
         async def status(path: str, headers: dict[str, str], **document: object) -> int:
             response: httpx.Response = await client.post(path, json=document, headers=headers)

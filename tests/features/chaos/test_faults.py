@@ -68,8 +68,8 @@ class Node:
         }
 
 
-WELL = {"links": None, "silence": None, "clock": 0, "disk": None}
-LASTING = {
+HEALTHY = {"links": None, "silence": None, "clock": 0, "disk": None}
+FAULT_EFFECTS = {
     "partition": {"links": LinkFault(frozenset(PEERS))},
     "latency": {"links": LinkFault(frozenset(PEERS), 1.0)},
     "silence": {"links": LinkFault(frozenset(PEERS)), "silence": True},
@@ -79,21 +79,21 @@ LASTING = {
 }
 
 
-@pytest.mark.parametrize("fault", LASTING)
+@pytest.mark.parametrize("fault", FAULT_EFFECTS)
 def test_fault_lasts_as_long_as_it_is_renewed(fault: str) -> None:
     node = Node()
     for _ in range(10):
         node.order(fault)
-        assert node.state() == WELL | LASTING[fault]
+        assert node.state() == HEALTHY | FAULT_EFFECTS[fault]
         assert "default/e injects a fault into this node" in node.disturbed.alarms()[0]
         node.machine.pass_(FAULT_TTL_US - 1)
-        assert node.state() == WELL | LASTING[fault]
+        assert node.state() == HEALTHY | FAULT_EFFECTS[fault]
     node.machine.pass_(1)
-    assert node.state() == WELL
+    assert node.state() == HEALTHY
     assert not node.disturbed.alarms()
     node.order(fault)
     node.order(fault, ends=True)
-    assert node.state() == WELL, "at once, where somebody says so"
+    assert node.state() == HEALTHY, "at once, where somebody says so"
 
 
 def test_delayed_order_expires_sooner() -> None:
@@ -101,16 +101,16 @@ def test_delayed_order_expires_sooner() -> None:
     node.order("clock", given_us=node.machine.now_us() - FAULT_TTL_US + 1)
     assert node.state()["clock"]
     node.machine.pass_(1)
-    assert node.state() == WELL
+    assert node.state() == HEALTHY
     node.order("clock", given_us=node.machine.now_us() - FAULT_TTL_US)
-    assert node.state() == WELL
+    assert node.state() == HEALTHY
 
 
 def test_new_fault_replaces_the_previous_one() -> None:
     node = Node()
     node.order("silence")
     node.order("clock")
-    assert node.state() == WELL | LASTING["clock"]
+    assert node.state() == HEALTHY | FAULT_EFFECTS["clock"]
 
 
 def test_every_valid_node_fault_has_a_handler() -> None:

@@ -38,13 +38,13 @@ def fire(door, *attempts):
     return key
 
 
-def written(door):
+def wait_for_history(door):
     assert door.history.wait_for(door.store.index, 60)
 
 
 async def test_runs_and_attempts_show_the_label(door, client):
     async def labels(key):
-        written(door)
+        wait_for_history(door)
         run = (await client.get(f"/api/v1/executions/{key}")).json()["data"]
         return run["injected"], [attempt["injected"] for attempt in run["attempts_detail"]]
 
@@ -70,7 +70,7 @@ async def test_models_and_objectives_exclude_injected_faults(door):
     for outcome in ("fails", "slow") * 5:
         fire(door, outcome)
     real += [fire(door, 200), fire(door, 500)]
-    written(door)
+    wait_for_history(door)
     Exporter(door.history, clock=door.clock).run_once()
     reader = SegmentReader(door.history.export_dir)
     for table in (door.queries.job_runs("job_a", 100), reader.runs(["job_a"], 100)):

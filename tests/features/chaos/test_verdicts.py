@@ -28,7 +28,7 @@ from engine.state.messages.executions import Fire, StartExecutions
 from tests.kit import door as doors
 from tests.kit.clocks import EPOCH
 from tests.kit.cluster import free_ports, job
-from tests.kit.served import Served
+from tests.kit.served import ServedNode
 
 PATH = "/api/v1/experiments/e"
 SUCCESS, FAILED = AttemptOutcome.SUCCESS, AttemptOutcome.FAILED
@@ -50,7 +50,7 @@ class Leader:
     Raft reports `n2` and `n3` as connected, but nothing listens on their API ports.
     """
 
-    def __init__(self, served: Served, client: httpx.AsyncClient):
+    def __init__(self, served: ServedNode, client: httpx.AsyncClient):
         self.url, self.door, self.client = served.url, served.door, client
         self.clock: Any = self.door.clock
         self.view = self.door.store.view
@@ -140,16 +140,16 @@ class Leader:
 
 
 @pytest.fixture(scope="module")
-def served(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Served]:
+def served(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ServedNode]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(doors, "SystemClock", WallClock)
-        node = Served(tmp_path_factory.mktemp("verdicts"))
+        node = ServedNode(tmp_path_factory.mktemp("verdicts"))
     yield node
     node.stop()
 
 
 @pytest.fixture
-async def leader(served: Served, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Leader]:
+async def leader(served: ServedNode, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Leader]:
     monkeypatch.setattr(experiments, "HISTORY_WAIT_S", 240)
     monkeypatch.setattr("app.features.chaos.cli.POLL_S", 0.05)
     async with httpx.AsyncClient(

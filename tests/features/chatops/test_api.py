@@ -21,16 +21,16 @@ from app.features.chatops import slack
 from engine.model.incident import NotificationReason
 from engine.state.messages.incidents import RecordIncidents
 from tests.features.notifications.test_channels import receiver
-from tests.features.workflows.test_api import Leader
-from tests.kit.access import ADMIN, bearer, give_key, guarded
+from tests.features.workflows.test_api import FakeLeader
+from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.chats import (
     SECRET,
     TOKEN,
+    button_click_body,
     from_slack,
     from_teams,
-    pressed,
-    typed,
-    words,
+    reply_text,
+    slash_command_body,
 )
 from tests.kit.door import Door, open_door
 from tests.kit.incidents import incident
@@ -39,7 +39,7 @@ ROOT = bearer(ADMIN)
 Pair = tuple[Door, httpx.AsyncClient]
 
 
-async def made(client: httpx.AsyncClient, plural: str, **body: Any) -> dict[str, Any]:
+async def create_resource(client: httpx.AsyncClient, plural: str, **body: Any) -> dict[str, Any]:
     response = await client.post(f"/api/v1/{plural}", json=body, headers=ROOT)
     assert response.status_code == 201, response.text
     return response.json()["data"]
@@ -49,12 +49,12 @@ async def made(client: httpx.AsyncClient, plural: str, **body: Any) -> dict[str,
 async def pair(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Pair]:
     """A node with Slack and Teams, a job, and an operator with an account in each chat."""
     monkeypatch.setattr("app.features.chatops.commands.run.FIRST_REPLY_WAIT_US", 0)
-    async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
-        await made(client, "chats", name="slack", service="slack", secret=SECRET)
-        await made(client, "chats", name="teams", service="teams", secret=TOKEN)
+    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+        await create_resource(client, "chats", name="slack", service="slack", secret=SECRET)
+        await create_resource(client, "chats", name="teams", service="teams", secret=TOKEN)
         accounts = ["slack:T1/U1", "teams:t-1/o-1"]
         access = {"roles": ["operator"], "namespaces": ["default"]}
-        await made(client, "users", name="ann", chat=accounts, **access)
+        await create_resource(client, "users", name="ann", chat=accounts, **access)
         await job(client, "nightly-load")
         yield door, client
 
@@ -62,25 +62,27 @@ async def pair(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator
 async def job(client: httpx.AsyncClient, name: str, namespace: str = "default") -> dict[str, Any]:
     hook = {"url": "http://127.0.0.1:9/"}
     fields = {"namespace": namespace, "enabled": True}
-    return await made(client, "jobs", name=name, schedule="@daily", webhook=hook, **fields)
+    return await create_resource(
+        client, "jobs", name=name, schedule="@daily", webhook=hook, **fields
+    )
 
 
-async def said(client: httpx.AsyncClient, text: str) -> str:
-    response = await from_slack(client, typed(text))
+async def slack_reply(client: httpx.AsyncClient, text: str) -> str:
+    response = await from_slack(client, slash_command_body(text))
     assert response.status_code == 200, response.text
-    return words(response)
+    return reply_text(response)
 
 
 async def test_run_command_triggers_the_job_and_audits_the_user_and_channel(pair: Pair) -> None:
     door, client = pair
-    assert await said(client, "run nightly-load") == "nightly-load: pending"
+    assert await slack_reply(client, "run nightly-load") == "nightly-load: pending"
     (run,) = door.store.view.open_executions()
     door.begin(run.id)
     door.finish(run.id)
     audit = await client.get("/api/v1/audit", params={"user_id": "ann"}, headers=ROOT)
     (record,) = audit.json()["data"]["records"]
     assert (record["action"], record["ip_address"]) == ("trigger_job", "slack:T1/C1")
-    history = await said(client, "history default/nightly-load")
+    history = await slack_reply(client, "history default/nightly-load")
     assert re.fullmatch(r"nightly-load\n\w.* UTC: success after 1.5 ms", history)
 
 
@@ -92,11 +94,11 @@ def hook(monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[str, list[Any]]]:
         yield f"http://{host}/hook", received
 
 
-async def next_of(received: list[Any]) -> str:
+async def next_reply(received: list[Any]) -> str:
     async with asyncio.timeout(10):
         while not received:  # noqa: ASYNC110  # filled by a server thread
             await asyncio.sleep(0.01)
-    return words(json.loads(received.pop()[2]))
+    return reply_text(json.loads(received.pop()[2]))
 
 
 async def test_slow_result_is_sent_as_a_follow_up(
@@ -104,15 +106,15 @@ async def test_slow_result_is_sent_as_a_follow_up(
 ) -> None:
     door, client = pair
     url, received = hook
-    await from_slack(client, typed("run nightly-load", hook=url))
+    await from_slack(client, slash_command_body("run nightly-load", hook=url))
     (run,) = door.store.view.open_executions()
     door.begin(run.id)
     door.finish(run.id)
-    assert await next_of(received) == "nightly-load: success after 1.5 ms"
+    assert await next_reply(received) == "nightly-load: success after 1.5 ms"
     monkeypatch.setattr(slack, "REPLY_TIMEOUT_S", 0)
-    response = await from_slack(client, typed("history nightly-load", hook=url))
-    assert words(response) == "This takes a while; the result will follow"
-    assert "success after 1.5 ms" in await next_of(received)
+    response = await from_slack(client, slash_command_body("history nightly-load", hook=url))
+    assert reply_text(response) == "This takes a while; the result will follow"
+    assert "success after 1.5 ms" in await next_reply(received)
 
 
 async def test_a_job_is_paused_and_resumed_by_buttons(
@@ -121,17 +123,17 @@ async def test_a_job_is_paused_and_resumed_by_buttons(
     door, client = pair
     url, received = hook
     for label, state in (("Pause", "paused by ann"), ("Resume", "enabled"), ("Pause", "paused")):
-        reply = (await from_slack(client, typed("status nightly-load"))).json()
+        reply = (await from_slack(client, slash_command_body("status nightly-load"))).json()
         (button,) = reply["blocks"][1]["elements"]
         assert button["text"]["text"] == label
         for _ in range(2):  # a second click changes nothing
-            response = await from_slack(client, pressed(button["value"], url))
+            response = await from_slack(client, button_click_body(button["value"], url))
             assert (response.status_code, response.content) == (200, b"")
-            assert f"nightly-load: {state}" in await next_of(received)
+            assert f"nightly-load: {state}" in await next_reply(received)
     assert len(door.store.view.pauses()) == 2
-    assert await said(client, "resume nightly-load") == "nightly-load: enabled"
+    assert await slack_reply(client, "resume nightly-load") == "nightly-load: enabled"
     assert re.search(
-        r"paused by ann .* until \w+ \d", await said(client, "pause nightly-load for 1h 30m")
+        r"paused by ann .* until \w+ \d", await slack_reply(client, "pause nightly-load for 1h 30m")
     )
 
 
@@ -140,14 +142,14 @@ async def test_incident_is_shown_and_acknowledged(pair: Pair) -> None:
     (job_id,) = (stored.id for stored in door.store.view.jobs())
     failed = incident(title="<!channel> *a* failed", jobs=(job_id,), jobs_total=1)
     door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=(failed,)))
-    reply = (await from_slack(client, typed("status"))).json()
-    assert "Jobs: 1, 1 enabled, 0 failing\nOpen runs: 0\n<!channel> *a* failed" in words(reply)
+    reply = (await from_slack(client, slash_command_body("status"))).json()
+    assert "Jobs: 1, 1 enabled, 0 failing\nOpen runs: 0\n<!channel> *a* failed" in reply_text(reply)
     assert "&lt;\u200b!channel&gt; \\*a\\*" in reply["text"], "it would notify everybody"
     (button,) = reply["blocks"][1]["elements"]
     assert button["value"] == "ack inc_1"
-    assert "nobody else will be paged" in await said(client, "ack inc_")
-    assert "ann at" in await said(client, "ack inc_1")
-    assert "there is no incident" in await said(client, "ack inc_2")
+    assert "nobody else will be paged" in await slack_reply(client, "ack inc_")
+    assert "ann at" in await slack_reply(client, "ack inc_1")
+    assert "there is no incident" in await slack_reply(client, "ack inc_2")
 
 
 async def test_paged_user_acknowledges_with_a_slack_button(
@@ -155,15 +157,15 @@ async def test_paged_user_acknowledges_with_a_slack_button(
 ) -> None:
     door, client = pair
     url, received = hook
-    await made(client, "channels", name="ops", address=f"slack+{url}")
+    await create_resource(client, "channels", name="ops", address=f"slack+{url}")
     (job_id,) = (stored.id for stored in door.store.view.jobs())
     failed = incident(jobs=(job_id,), jobs_total=1)
     door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=(failed,)))
     message = failed.message("channel/default/ops", NotificationReason.OPENED, 1)
     await asyncio.to_thread(door.services.sender.send, failed, message)
     (button,) = json.loads(received.pop()[2])["blocks"][-1]["elements"]
-    await from_slack(client, pressed(button["value"], url))
-    assert "acknowledged by you" in await next_of(received)
+    await from_slack(client, button_click_body(button["value"], url))
+    assert "acknowledged by you" in await next_reply(received)
     (now,) = door.store.view.incidents()
     assert (now.by, now.state) == ("ann", "acknowledged")
 
@@ -174,27 +176,27 @@ async def test_workflow_step_is_approved_from_chat(pair: Pair) -> None:
         "sign": {"type": "approval", "config": {"message": "Publish it?"}},
         "check": {"type": "approval", "config": {"approvers": ["bob"]}},
     }
-    await made(client, "workflows", name="weekly", nodes=nodes)
-    leader = Leader(door)
-    await said(client, "run weekly")
+    await create_resource(client, "workflows", name="weekly", nodes=nodes)
+    leader = FakeLeader(door)
+    await slack_reply(client, "run weekly")
     leader.finish()
-    reply = (await from_slack(client, typed("status weekly"))).json()
+    reply = (await from_slack(client, slash_command_body("status weekly"))).json()
     (run,) = door.store.view.flows()
-    assert f"Publish it? (approve {run[:10]} sign)" in words(reply)
+    assert f"Publish it? (approve {run[:10]} sign)" in reply_text(reply)
     labels = [button["text"]["text"] for button in reply["blocks"][1]["elements"]]
     assert labels == ["Pause", "Approve sign", "Reject sign", "Approve check", "Reject check"]
-    assert await said(client, f"approve {run[:10]} sign") == "weekly: sign approved"
-    assert "approved by bob, and not by ann" in await said(client, f"reject {run} check")
-    assert "is not waiting for approval" in await said(client, f"reject {run} sign")
-    assert "there is no open run" in await said(client, "approve exe_x sign")
+    assert await slack_reply(client, f"approve {run[:10]} sign") == "weekly: sign approved"
+    assert "approved by bob, and not by ann" in await slack_reply(client, f"reject {run} check")
+    assert "is not waiting for approval" in await slack_reply(client, f"reject {run} sign")
+    assert "there is no open run" in await slack_reply(client, "approve exe_x sign")
 
 
 async def test_rate_limited_user_gets_an_explanation(tmp_path: Path) -> None:
     limits = {"server": {"http": {"limits": {"per_caller": "3/m"}}}}
-    async with open_door(tmp_path, guarded(str(tmp_path), **limits)) as (_, client):
-        await made(client, "chats", name="slack", service="slack", secret=SECRET)
-        await made(client, "users", name="ann", chat=["slack:T1/U1"], roles=["viewer"])
-        replies = [await said(client, "status") for _ in range(4)]
+    async with open_door(tmp_path, config_with_auth(str(tmp_path), **limits)) as (_, client):
+        await create_resource(client, "chats", name="slack", service="slack", secret=SECRET)
+        await create_resource(client, "users", name="ann", chat=["slack:T1/U1"], roles=["viewer"])
+        replies = [await slack_reply(client, "status") for _ in range(4)]
     assert replies[2].startswith("Jobs: 0")
     assert replies[3].startswith("this caller sent more than 3 requests in 60 s")
 
@@ -203,10 +205,12 @@ async def test_commands_respect_the_users_permissions(pair: Pair) -> None:
     door, client = pair
     await job(client, "nightly-load", "red")
     await job(client, "secret", "red")
-    await made(client, "users", name="bob", chat=["slack:T1/U2"], roles=["viewer"])
-    await made(client, "users", name="eve", chat=["slack:T1/U3"], roles=["admin"], enabled=False)
-    assert "there is no job 'secret'" in await said(client, "run secret")
-    assert await said(client, "history nightly-load") == "nightly-load has not run"
+    await create_resource(client, "users", name="bob", chat=["slack:T1/U2"], roles=["viewer"])
+    await create_resource(
+        client, "users", name="eve", chat=["slack:T1/U3"], roles=["admin"], enabled=False
+    )
+    assert "there is no job 'secret'" in await slack_reply(client, "run secret")
+    assert await slack_reply(client, "history nightly-load") == "nightly-load has not run"
     for user, text, expected in (
         ("U2", "run secret", "bob may not do this: it needs job:trigger in the namespace red"),
         ("U2", "pause secret", "it needs pause:create"),
@@ -214,12 +218,12 @@ async def test_commands_respect_the_users_permissions(pair: Pair) -> None:
         ("U3", "run secret", "slack:T1/U3 is locked"),
         ("U4", "run secret", "can add slack:T1/U4 to your user, under chat"),
     ):
-        response = await from_slack(client, typed(text, user))
+        response = await from_slack(client, slash_command_body(text, user))
         assert response.status_code == 200
-        assert expected in words(response), (user, text)
+        assert expected in reply_text(response), (user, text)
     assert not door.store.view.open_executions()
-    pause = await made(client, "pauses", scope="namespace:default")
-    assert f"chronosctl resume {pause['id']}" in await said(client, "resume nightly-load")
+    pause = await create_resource(client, "pauses", scope="namespace:default")
+    assert f"chronosctl resume {pause['id']}" in await slack_reply(client, "resume nightly-load")
     await door.attempts.flush(whole=True)
     audit = (await client.get("/api/v1/audit", params={"success": False}, headers=ROOT)).text
     assert "slack:T1/U4" in audit
@@ -235,15 +239,16 @@ async def test_mistyped_command_gets_a_suggestion(pair: Pair) -> None:
         ("", "ack INCIDENT: "),
         ("pause nightly-load for ever", "is not a duration"),
     ):
-        assert expected in await said(client, text), text
+        assert expected in await slack_reply(client, text), text
 
 
 async def test_teams_gets_an_immediate_reply_in_the_users_time_zone(pair: Pair) -> None:
     door, client = pair
-    assert words(await from_teams(client, "run nightly-load")) == "nightly-load: pending"
+    assert reply_text(await from_teams(client, "run nightly-load")) == "nightly-load: pending"
     assert len(door.store.view.open_executions()) == 1
     assert re.search(
-        r"Next run: \w+ \d+ \w+ 05:30 IST", words(await from_teams(client, "status nightly-load"))
+        r"Next run: \w+ \d+ \w+ 05:30 IST",
+        reply_text(await from_teams(client, "status nightly-load")),
     )
     old = await from_teams(client, "run nightly-load", timestamp="2026-01-01T00:00:00.123Z")
     assert (old.status_code, "five minutes" in old.text) == (401, True)
@@ -253,7 +258,7 @@ async def test_teams_gets_an_immediate_reply_in_the_users_time_zone(pair: Pair) 
 
 async def test_unsigned_stale_and_replayed_requests_are_rejected(pair: Pair) -> None:
     door, client = pair
-    now, body = int(time.time()), typed("run nightly-load")
+    now, body = int(time.time()), slash_command_body("run nightly-load")
     for sent_at, secret, status, reason in (
         (now - 301, SECRET, 401, "was not sent within the last five minutes"),
         (now, "another", 401, "is not signed with the secret of any configured slack chat"),
@@ -270,12 +275,14 @@ async def test_unsigned_stale_and_replayed_requests_are_rejected(pair: Pair) -> 
 
 async def test_old_and_new_secrets_both_work_during_rotation(pair: Pair) -> None:
     _, client = pair
-    created = await made(client, "chats", name="slack-2", service="slack", secret="new")
+    created = await create_resource(client, "chats", name="slack-2", service="slack", secret="new")
     assert created["secret"] == "***"
     for secret in (SECRET, "new"):
-        assert (await from_slack(client, typed("status"), secret=secret)).status_code == 200
+        assert (
+            await from_slack(client, slash_command_body("status"), secret=secret)
+        ).status_code == 200
     assert (await client.delete("/api/v1/chats/slack", headers=ROOT)).status_code == 200
-    assert (await from_slack(client, typed("status"))).status_code == 401
+    assert (await from_slack(client, slash_command_body("status"))).status_code == 401
     bad = {"name": "t", "service": "teams", "secret": "not a Teams security token"}
     response = await client.post("/api/v1/chats", json=bad, headers=ROOT)
     assert "is not a Teams security token" in response.text
@@ -283,9 +290,9 @@ async def test_old_and_new_secrets_both_work_during_rotation(pair: Pair) -> None
 
 async def test_user_cannot_impersonate_others_by_linking_a_chat_account(pair: Pair) -> None:
     _, client = pair
-    await made(client, "roles", name="people", permissions=["admin:users"])
-    await made(client, "users", name="root", roles=["admin"])
-    people = await give_key(client, "people", ["people"])
+    await create_resource(client, "roles", name="people", permissions=["admin:users"])
+    await create_resource(client, "users", name="root", roles=["admin"])
+    people = await issue_key(client, "people", ["people"])
     linked = {"name": "root", "roles": ["admin"], "chat": ["slack:T1/U9"]}
     assert (await client.put("/api/v1/users/root", json=linked, headers=people)).status_code == 403
     chat = {"name": "mine", "service": "slack", "secret": "mine"}

@@ -29,7 +29,7 @@ from app.features.collaboration.wire import (
     decode_awareness,
     sync,
 )
-from tests.kit.access import ADMIN, bearer, give_key, guarded
+from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.cluster import free_ports
 from tests.kit.door import open_door
 from tests.kit.editors import Editor
@@ -41,7 +41,7 @@ ROOT = bearer(ADMIN)
 @pytest.fixture
 async def served(tmp_path: Path) -> AsyncIterator[tuple[str, httpx.AsyncClient, str]]:
     """The URL of a node that requires API keys, a client for it, and a job's room name."""
-    async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
+    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
         (port,) = free_ports(1)
         config = uvicorn.Config(
             door.app,
@@ -62,7 +62,7 @@ async def served(tmp_path: Path) -> AsyncIterator[tuple[str, httpx.AsyncClient, 
         await serving
 
 
-async def _heard(editor: Editor, text: str) -> bool:
+async def _wait_for_text(editor: Editor, text: str) -> bool:
     for _ in range(100):
         if text in editor.text:
             return True
@@ -74,13 +74,13 @@ async def test_read_only_user_can_join_but_not_edit(
     served: tuple[str, httpx.AsyncClient, str],
 ) -> None:
     url, client, room = served
-    viewer = await give_key(client, "viewer", ["viewer"], "default")
+    viewer = await issue_key(client, "viewer", ["viewer"], "default")
     writer, reader = Editor(url, room, **ROOT), Editor(url, room, **viewer)
     for editor in (writer, reader):
         await asyncio.wait_for(editor.synced.wait(), 30)
     await reader.edit(0, 0, "mine")
     await writer.edit(0, 0, "ours")
-    assert await _heard(reader, "ours")
+    assert await _wait_for_text(reader, "ours")
     assert "mine" not in writer.text
     for editor in (writer, reader):
         await editor.close()
@@ -90,7 +90,7 @@ async def test_user_without_access_to_a_job_cannot_join_its_room(
     served: tuple[str, httpx.AsyncClient, str],
 ) -> None:
     url, client, room = served
-    stranger = await give_key(client, "stranger", ["developer"], "elsewhere")
+    stranger = await issue_key(client, "stranger", ["developer"], "elsewhere")
     rooms = f"{url.replace('http', 'ws')}/api/v1/rooms"
     for headers, name, status in (
         ({}, room, 401),
@@ -121,7 +121,7 @@ async def test_presence_cannot_impersonate_another_user(
     served: tuple[str, httpx.AsyncClient, str],
 ) -> None:
     url, client, room = served
-    viewer = await give_key(client, "viewer", ["viewer"], "default")
+    viewer = await issue_key(client, "viewer", ["viewer"], "default")
     room_url = f"{url.replace('http', 'ws')}/api/v1/rooms/{room}"
     async with (
         connect(room_url, additional_headers=ROOT, proxy=None) as admin_socket,
@@ -138,7 +138,7 @@ async def test_presence_cannot_impersonate_another_user(
         assert (departed.client, departed.text) == (7, "null")
 
 
-async def _ended(socket: ClientConnection) -> int | None:
+async def _wait_for_close(socket: ClientConnection) -> int | None:
     """Wait until the node closes the connection, and return the close code."""
     async with asyncio.timeout(30):
         with contextlib.suppress(ConnectionClosed):
@@ -162,9 +162,9 @@ async def test_malformed_frame_closes_only_its_own_connection(
     for frame in frames:
         async with connect(room_url, additional_headers=ROOT, proxy=None) as socket:
             await socket.send(frame)
-            assert await _ended(socket) == 1007, frame
+            assert await _wait_for_close(socket) == 1007, frame
     late = Editor(url, room, **ROOT)
-    assert await _heard(late, "still here")
+    assert await _wait_for_text(late, "still here")
     for editor in (author, late):
         await editor.close()
 
@@ -177,7 +177,7 @@ async def test_draft_size_is_limited(served: tuple[str, httpx.AsyncClient, str])
     update = doc.get_update()
     async with connect(room_url, additional_headers=ROOT, proxy=None) as socket:
         await socket.send(sync(UPDATE, update))
-        await _ended(socket)
+        await _wait_for_close(socket)
     assert "no more than" in str(socket.close_reason)
 
 

@@ -11,14 +11,14 @@ from typing import Any
 import httpx
 import pytest
 
-from app.features.compliance.frameworks import frameworks
 from app.features.compliance.checks import CHECKS
+from app.features.compliance.frameworks import frameworks
 from engine.model.targets import PROTOCOLS
 from engine.model.targets.server import Server
-from tests.kit.access import give_key
+from tests.kit.access import issue_key
 from tests.kit.compliance import (
     AUTH,
-    LASTING,
+    IRREVERSIBLE_VIOLATIONS,
     PLAIN,
     RETENTION,
     SECURE,
@@ -84,7 +84,7 @@ async def test_a_violation_fails_every_control_that_covers_it(
     violated = {check for check, violations in VIOLATIONS.items() if violation in violations}
     expected = [key for key, checks in CONTROLS.items() if violated.intersection(checks)]
     async with AsyncExitStack() as stack:
-        if violation.name in LASTING:
+        if violation.name in IRREVERSIBLE_VIOLATIONS:
             door = stack.enter_context(node(tmp_path))
         cluster = await stack.enter_async_context(empty_cluster(door, **violation.settings))
         await make_compliant(cluster)
@@ -167,7 +167,7 @@ async def test_an_error_makes_only_its_own_check_unknown(cluster: Cluster) -> No
 async def test_an_auditor_who_cannot_read_jobs_gets_the_same_result(cluster: Cluster) -> None:
     await cluster.job(webhook=PLAIN)
     await cluster.create("roles", name="auditor", permissions=["admin:audit"])
-    cluster.client.headers.update(await give_key(cluster.client, "auditor", ["auditor"]))
+    cluster.client.headers.update(await issue_key(cluster.client, "auditor", ["auditor"]))
     assert (await control(cluster.client, "pci_dss", "4.2.1"))["status"] == "failed"
 
 
@@ -176,7 +176,7 @@ async def test_an_auditor_who_cannot_read_jobs_gets_the_same_result(cluster: Clu
 )
 async def test_the_review_control_agrees_with_the_api(cluster: Cluster, roles: list[str]) -> None:
     cluster.save("role", "tagged", permissions=["job:enable"], not_own=["job:enable"], tags=["a"])
-    key = await give_key(cluster.client, "ci", roles)
+    key = await issue_key(cluster.client, "ci", roles)
     job = {"name": "alone", "schedule": "@daily", "webhook": SECURE, "enabled": True}
     created = await cluster.client.post("/api/v1/jobs", json=job, headers=key)
     status = (await control(cluster.client, "soc2", "CC8.1"))["status"]
@@ -190,7 +190,7 @@ async def test_a_history_quota_can_remove_runs_early(cluster: Cluster) -> None:
     assert result["evidence"].endswith("namespaces: etl.")
 
 
-REACHED = {
+PROTOCOL_OPTIONS = {
     "redis": {"key": "k"},
     "rabbitmq": {"routing_key": "q"},
     "nats": {"subject": "a.b"},
@@ -222,7 +222,7 @@ async def test_each_protocol_decides_whether_it_is_encrypted(
         if protocol == "http":
             target = {"webhook": server | {"url": "/run" if server else url}}
         else:
-            options = REACHED[protocol] | (server or {"url": url})
+            options = PROTOCOL_OPTIONS[protocol] | (server or {"url": url})
             target = {"dispatch": {"type": protocol, protocol: options}}
         job = {"name": name, "schedule": "@daily", "enabled": True} | target
         response = await client.post("/api/v1/jobs", json=job)

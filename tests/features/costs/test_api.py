@@ -9,19 +9,19 @@ import pytest
 
 from app.features.costs.budget_monitor import BudgetMonitor
 from engine.state.messages.resources import ApplyResources, Draft
-from tests.kit.access import ADMIN, bearer, give_key, guarded
+from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.door import Door, open_door
 
 JOB = {"name": "orders", "schedule": "@hourly", "webhook": {"url": "http://127.0.0.1:9/run"}}
 
 
-async def asked(client: httpx.AsyncClient, path: str, **params: str) -> dict:
+async def get_cost(client: httpx.AsyncClient, path: str, **params: str) -> dict:
     response = await client.get(f"/api/v1/cost/{path}", params=params)
     assert response.is_success, response.text
     return response.json()["data"]
 
 
-async def saved(client: httpx.AsyncClient, path: str, body: dict) -> dict:
+async def post_ok(client: httpx.AsyncClient, path: str, body: dict) -> dict:
     response = await client.post(f"/api/v1/{path}", json=body)
     assert response.is_success, response.text
     return response.json()["data"]
@@ -30,21 +30,21 @@ async def saved(client: httpx.AsyncClient, path: str, body: dict) -> dict:
 async def test_runs_have_no_cost_until_a_price_covers_them(
     door: Door, client: httpx.AsyncClient
 ) -> None:
-    job = await saved(client, "jobs", JOB)
+    job = await post_ok(client, "jobs", JOB)
     for _ in range(3):
-        run = await saved(client, f"jobs/{job['id']}/trigger", {})
+        run = await post_ok(client, f"jobs/{job['id']}/trigger", {})
         door.begin(run["id"])
         door.finish(run["id"])
     assert door.history.wait_for(door.store.index, 60)
-    summary = await asked(client, "summary")
+    summary = await get_cost(client, "summary")
     assert (summary["total_cost"], summary["unpriced_jobs"], summary["unpriced_executions"]) == (
         0,
         1,
         3,
     )
 
-    await saved(client, "rates", {"name": "all", "call": 0.25})
-    summary = await asked(client, "summary")
+    await post_ok(client, "rates", {"name": "all", "call": 0.25})
+    summary = await get_cost(client, "summary")
     assert (summary["total_cost"], summary["execution_count"], summary["unpriced_jobs"]) == (
         0.75,
         3,
@@ -52,16 +52,16 @@ async def test_runs_have_no_cost_until_a_price_covers_them(
     )
     assert sum(day["cost"] for day in summary["trend"]["days"]) == 0.75
 
-    await saved(client, "namespaces", {"name": "default", "labels": {}})
+    await post_ok(client, "namespaces", {"name": "default", "labels": {}})
     for group, name in (("job", "default/orders"), ("target", "127.0.0.1:9"), ("team", "(none)")):
-        (entry,) = (await asked(client, "chargeback", group_by=group))["entries"]
+        (entry,) = (await get_cost(client, "chargeback", group_by=group))["entries"]
         assert (entry["name"], entry["cost"], entry["percentage"]) == (name, 0.75, 100)
 
-    (reason,) = (await asked(client, "reasons"))["reasons"]
+    (reason,) = (await get_cost(client, "reasons"))["reasons"]
     assert (reason["change"], reason["words"]) == (0.75, "ran 3 times, and not at all before")
 
-    await saved(client, "budgets", {"name": "tight", "amount": 0.5, "jobs": ["orders"]})
-    (budget,) = (await asked(client, "budgets"))["budgets"]
+    await post_ok(client, "budgets", {"name": "tight", "amount": 0.5, "jobs": ["orders"]})
+    (budget,) = (await get_cost(client, "budgets"))["budgets"]
     assert (budget["state"], budget["current_spend"], budget["percent_used"]) == (
         "exceeded",
         0.75,
@@ -72,16 +72,16 @@ async def test_runs_have_no_cost_until_a_price_covers_them(
         "The budget tight is exceeded",
         True,
     )
-    run_cost = await asked(client, f"executions/{run['id']}")
+    run_cost = await get_cost(client, f"executions/{run['id']}")
     assert (run_cost["total_cost"], run_cost["rate"], run_cost["breakdown"]["invocations"]) == (
         0.25,
         "all",
         0.25,
     )
 
-    report = await asked(client, f"jobs/{job['id']}/report")
+    report = await get_cost(client, f"jobs/{job['id']}/report")
     assert (report["total_cost"], report["breakdown"]["invocations"]) == (0.75, 0.75)
-    assert (await asked(client, "alerts"))["alerts"] == []
+    assert (await get_cost(client, "alerts"))["alerts"] == []
 
     seldom = {"jobs": [JOB | {"schedule": "@yearly", "enabled": True}]}
     plan = await client.post(
@@ -98,7 +98,7 @@ async def test_runs_have_no_cost_until_a_price_covers_them(
         True,
         True,
     )
-    assert (await asked(client, "savings"))["savings"] == []
+    assert (await get_cost(client, "savings"))["savings"] == []
 
 
 @pytest.mark.parametrize("wrong", [{"period": "soon"}, {"period": "2026-13"}, {"timezone": "Mars"}])
@@ -114,39 +114,39 @@ async def test_empty_negative_or_overlapping_price_is_rejected(client: httpx.Asy
 
 
 async def test_caller_sees_only_the_costs_of_runs_that_they_may_read(tmp_path: Path) -> None:
-    async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
+    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
         client.headers.update(bearer(ADMIN))
-        await saved(client, "rates", {"name": "all", "call": 1, "machine_hour": 0.5})
+        await post_ok(client, "rates", {"name": "all", "call": 1, "machine_hour": 0.5})
         for namespace in ("shop", "mine"):
-            job = await saved(client, "jobs", JOB | {"namespace": namespace})
-            run = await saved(client, f"jobs/{job['id']}/trigger", {})
+            job = await post_ok(client, "jobs", JOB | {"namespace": namespace})
+            run = await post_ok(client, f"jobs/{job['id']}/trigger", {})
             door.begin(run["id"])
             door.finish(run["id"])
         assert door.history.wait_for(door.store.index, 60)
-        chargeback = await asked(client, "chargeback", group_by="namespace")
+        chargeback = await get_cost(client, "chargeback", group_by="namespace")
         assert {row["name"] for row in chargeback["entries"]} == {
             *("shop", "mine", "machines without work: all")
         }
-        client.headers.update(await give_key(client, "ann", ["viewer"], "mine"))
-        (entry,) = (await asked(client, "chargeback", group_by="namespace"))["entries"]
+        client.headers.update(await issue_key(client, "ann", ["viewer"], "mine"))
+        (entry,) = (await get_cost(client, "chargeback", group_by="namespace"))["entries"]
         assert (entry["name"], entry["breakdown"]["invocations"]) == ("mine", 1)
         assert (await client.get("/api/v1/cost/budgets")).status_code == 403
 
 
 async def test_price_is_calibrated_against_a_bill(door: Door, client: httpx.AsyncClient) -> None:
-    await saved(
+    await post_ok(
         client, "rates", {"name": "cloud", "service": "aws/lambda", "egress": 1000, "discount": 10}
     )
-    job = await saved(client, "jobs", JOB)
-    run = await saved(client, f"jobs/{job['id']}/trigger", {})
+    job = await post_ok(client, "jobs", JOB)
+    run = await post_ok(client, f"jobs/{job['id']}/trigger", {})
     door.begin(run["id"])
     door.finish(run["id"])
     assert door.history.wait_for(door.store.index, 60)
-    computed = (await asked(client, "summary"))["total_cost"]
+    computed = (await get_cost(client, "summary"))["total_cost"]
     span = {"since": "2020-01-01T00:00:00Z", "until": "2100-01-01T00:00:00Z"}
 
     async def beside(billed: float, rate: str = "cloud") -> dict:
-        return await asked(client, "calibration", rate=rate, billed=str(billed), **span)
+        return await get_cost(client, "calibration", rate=rate, billed=str(billed), **span)
 
     calibration = await beside(computed * 1.5)
     assert calibration["words"].endswith("50 % too little")
@@ -155,7 +155,7 @@ async def test_price_is_calibrated_against_a_bill(door: Door, client: httpx.Asyn
     assert changed.is_success, changed.text
     assert (await beside(computed * 1.5))["suggested_discount"] is None
     assert (await beside(1e9))["suggested_discount"] is None, "it is about more than these runs"
-    await saved(client, "rates", {"name": "idle", "jobs": ["none"], "call": 1})
+    await post_ok(client, "rates", {"name": "idle", "jobs": ["none"], "call": 1})
     params = {"rate": "idle", "billed": "1", **span}
     refused = await client.get("/api/v1/cost/calibration", params=params)
     assert refused.status_code == 400
@@ -172,17 +172,17 @@ async def test_a_stored_budget_that_rounds_to_zero_is_still_evaluated(
 ) -> None:
     stored = Draft(kind="budget", namespace="", name="tiny", body={"amount": 1e-16, "jobs": ["x"]})
     door.store.apply(ApplyResources(save=(stored,)))
-    await saved(client, "rates", {"name": "all", "call": 1})
-    await saved(client, "budgets", {"name": "tight", "amount": 0.5})
-    job = await saved(client, "jobs", JOB)
-    run = await saved(client, f"jobs/{job['id']}/trigger", {})
+    await post_ok(client, "rates", {"name": "all", "call": 1})
+    await post_ok(client, "budgets", {"name": "tight", "amount": 0.5})
+    job = await post_ok(client, "jobs", JOB)
+    run = await post_ok(client, f"jobs/{job['id']}/trigger", {})
     door.begin(run["id"])
     door.finish(run["id"])
     assert door.history.wait_for(door.store.index, 60)
 
     (alert,) = BudgetMonitor(door.store.view, door.history, door.clock).look()
     assert alert.title == "The budget tight is exceeded"
-    budgets = (await asked(client, "budgets"))["budgets"]
+    budgets = (await get_cost(client, "budgets"))["budgets"]
     assert {b["name"]: b["state"] for b in budgets} == {"tiny": "kept", "tight": "exceeded"}
     assert (await client.get("/api/v1/budgets/tiny")).json()["data"]["amount"] == 1e-16
     assert (await client.delete("/api/v1/budgets/tiny")).is_success

@@ -6,13 +6,13 @@ from types import SimpleNamespace
 
 from app.features.costs.budget_monitor import BudgetMonitor
 from app.features.notifications.planning import GROUP_WAIT_US
-from tests.features.notifications.test_planning import HOUR, OPENED, RESOLVED, Story
+from tests.features.notifications.test_planning import HOUR, OPENED, RESOLVED, NotifierScenario
 from tests.kit.jobs import DAY
 from tests.kit.paid_runs import PaidRuns, Run
 
 
 def test_forecast_overrun_is_reported_once_across_a_leader_change() -> None:
-    story = Story("a", schedule="0 0 * * *")
+    story = NotifierScenario("a", schedule="0 0 * * *")
     story.define("rate", "all", "", call=1)
     story.define("budget", "data", "", amount=25, jobs=["a"])
     past = PaidRuns([Run("a", day * DAY + HOUR) for day in range(20)])

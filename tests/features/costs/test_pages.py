@@ -5,10 +5,10 @@ from __future__ import annotations
 from typing import Any
 
 from tests.app.formats.test_cloud_bills import FOCUS
-from tests.app.pages.test_pages import plainly, press
+from tests.app.pages.test_pages import press, unescaped_texts
 from tests.kit.fixtures.responses.costs import SUMMARY
 
-NOTHING = SUMMARY | {
+EMPTY_SUMMARY = SUMMARY | {
     "total_cost": 0.0,
     "execution_count": 0,
     "breakdown": dict.fromkeys(SUMMARY["breakdown"], 0.0),
@@ -17,9 +17,9 @@ NOTHING = SUMMARY | {
 
 
 def test_first_price_applies_to_all_jobs(pages: Any, recorder: Any) -> None:
-    recorder.answers["cost_summary"] = NOTHING
+    recorder.answers["cost_summary"] = EMPTY_SUMMARY
     at = pages.open("understand.costs")
-    assert "No prices are set yet" in plainly(at)
+    assert "No prices are set yet" in unescaped_texts(at)
     press(at, "Use these prices")
     ((kind, document), _), *_ = recorder.called("save_resource")
     assert (kind, document) == (
@@ -29,7 +29,10 @@ def test_first_price_applies_to_all_jobs(pages: Any, recorder: Any) -> None:
 
 
 def test_page_without_runs_offers_no_explanation(pages: Any, recorder: Any) -> None:
-    recorder.answers["cost_summary"] = NOTHING | {"unpriced_jobs": 0, "unpriced_executions": 0}
+    recorder.answers["cost_summary"] = EMPTY_SUMMARY | {
+        "unpriced_jobs": 0,
+        "unpriced_executions": 0,
+    }
     recorder.answers["chargeback"] = {"entries": []}
     recorder.answers["budget_states"] = []
     at = pages.open("understand.costs")
@@ -42,7 +45,7 @@ def test_price_is_calibrated_against_an_uploaded_bill(pages: Any, recorder: Any)
     at = at.file_uploader[0].set_value(("bill.csv", b"a,b\n1,2\n", "text/csv")).run(timeout=30)
     assert "does not have the columns of a bill" in at.error[0].value
     at = at.file_uploader[0].set_value(("bill.csv", FOCUS.encode(), "text/csv")).run(timeout=30)
-    assert "2026-10-01 to 2026-12-01: $7.00 were billed" in plainly(at).replace("\\", "")
+    assert "2026-10-01 to 2026-12-01: $7.00 were billed" in unescaped_texts(at).replace("\\", "")
     press(at, "Set a discount of 12.5 %")
     ((kind, name, changes), _), *_ = recorder.called("patch_resource")
     assert (kind, name, changes) == ("rates", "cloud", {"discount": 12.5})

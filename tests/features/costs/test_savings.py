@@ -16,11 +16,13 @@ from tests.kit.jobs import DAY, Log, new_job
 from tests.kit.paid_runs import PaidRuns, Run
 
 NOW = 100 * DAY
-GIVEN = {"type": "container", "container": {"image": "a", "memory": 1024}}
+CONTAINER_DISPATCH = {"type": "container", "container": {"image": "a", "memory": 1024}}
 
 
 def test_oversized_container_gets_a_smaller_memory_recommendation() -> None:
-    log = Log().with_jobs(new_job("a", webhook=None, dispatch=GIVEN, schedule="@yearly"))
+    log = Log().with_jobs(
+        new_job("a", webhook=None, dispatch=CONTAINER_DISPATCH, schedule="@yearly")
+    )
     view = View(log.state, threading.Lock())
     history = PaidRuns([Run("a", NOW - day * DAY // 2, (3_600_000.0,)) for day in range(1, 54)])
     config = orjson.dumps(job_document(log.state.jobs["job_a"])).decode()

@@ -26,10 +26,10 @@ from app.features.fleet import observer
 from app.features.fleet.enforcer import BaselineEnforcer
 from app.features.fleet.observer import FleetMonitor
 from engine.core.version import VERSION
-from tests.kit.access import ADMIN, guarded
+from tests.kit.access import ADMIN, config_with_auth
 from tests.kit.cluster import PATIENCE_S, ROOT
 from tests.kit.fixtures.cli import server
-from tests.kit.served import Served
+from tests.kit.served import ServedNode
 
 Json = dict[str, Any]
 NUMBERS = count()
@@ -40,7 +40,7 @@ class Member:
 
     def __init__(self, folder: Path):
         self.hook: Callable[[Scope], JSONResponse | None] = lambda _: None
-        self.served = Served(folder, seen=self._intercept)
+        self.served = ServedNode(folder, seen=self._intercept)
         self.url = self.served.url
         self.client = Client(self.url)
 
@@ -65,7 +65,7 @@ class Member:
 class Fleet:
     """The managing node. `name` is the name of the test's baseline and of its semaphore."""
 
-    def __init__(self, served: Served, client: Client):
+    def __init__(self, served: ServedNode, client: Client):
         self.served, self.door, self.client = served, served.door, client
         self.name = f"house{next(NUMBERS)}"
 
@@ -139,7 +139,7 @@ class Fleet:
 
 
 @pytest.fixture(scope="module")
-def nodes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Served, Member, Member]]:
+def nodes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[ServedNode, Member, Member]]:
     with (
         server(tmp_path_factory.mktemp("control")) as control,
         closing(Member(tmp_path_factory.mktemp("eu"))) as eu,
@@ -149,18 +149,18 @@ def nodes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Served, Me
 
 
 @pytest.fixture
-def eu(nodes: tuple[Served, Member, Member]) -> Member:
+def eu(nodes: tuple[ServedNode, Member, Member]) -> Member:
     return nodes[1]
 
 
 @pytest.fixture
-def us(nodes: tuple[Served, Member, Member]) -> Member:
+def us(nodes: tuple[ServedNode, Member, Member]) -> Member:
     return nodes[2]
 
 
 @pytest.fixture
 async def fleet(
-    nodes: tuple[Served, Member, Member], monkeypatch: pytest.MonkeyPatch
+    nodes: tuple[ServedNode, Member, Member], monkeypatch: pytest.MonkeyPatch
 ) -> AsyncIterator[Fleet]:
     """A fleet whose only member is `eu`."""
     control, *members = nodes
@@ -441,7 +441,11 @@ async def test_the_guide_works_as_written(
     fleet.client.delete_resource("clusters", "eu")
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("CHRONOS_API_KEY", ADMIN)
-    member, key, output = Served(tmp_path / "eu", guarded(str(tmp_path / "eu"))), "", {}
+    member, key, output = (
+        ServedNode(tmp_path / "eu", config_with_auth(str(tmp_path / "eu"))),
+        "",
+        {},
+    )
     try:
         for language, text in blocks:
             if language == "yaml":

@@ -11,9 +11,9 @@ from app.features.fleet.states import ClusterState
 from engine.core.clock import SECOND_US
 from engine.core.version import VERSION
 from tests.kit.fixtures.cli import Run
-from tests.kit.served import Served
+from tests.kit.served import ServedNode
 
-LOOK = ClusterHealth(
+HEALTH = ClusterHealth(
     version=VERSION,
     nodes=3,
     nodes_up=3,
@@ -25,27 +25,27 @@ LOOK = ClusterHealth(
     troubles=(),
     uptime_s=9.0,
 )
-HOUSE = """
+BASELINE_YAML = """
 name: house
 documents: [{kind: semaphore, name: disk, permits: 2}]
 """
 
 
 @pytest.fixture(autouse=True)
-def eu(run: Run, served: Served) -> None:
+def eu(run: Run, served: ServedNode) -> None:
     assert run("connection", "set", "eu", "--url", served.url).exit_code == 0
     options = ("--connection", "eu", "--label", "region=eu", "--wave", "3")
     assert run("fleet", "set", "eu", *options).output == "eu is part of the fleet\n"
 
 
-def test_fleet_next_reports_the_cluster_to_upgrade(run: Run, served: Served) -> None:
+def test_fleet_next_reports_the_cluster_to_upgrade(run: Run, served: ServedNode) -> None:
     assert "region=eu" in run("fleet", "list").output
     waits = run("fleet", "next")
     assert waits.exit_code == 1
     assert "it is new" in waits.output
     states, now = served.door.services.fleet, served.door.clock.now_us()
     states.known["eu"] = ClusterState(0, 0)
-    states.answered("eu", LOOK)
+    states.answered("eu", HEALTH)
     assert "3/3" in run("fleet", "status").output
     assert run("fleet", "next", "--version", "99").output == "eu\n"
     proving = run("fleet", "next")
@@ -59,7 +59,7 @@ def test_fleet_next_reports_the_cluster_to_upgrade(run: Run, served: Served) -> 
 
 def test_a_baseline_is_planned_and_pushed(run: Run, tmp_path: Path) -> None:
     file = tmp_path / "house.yaml"
-    file.write_text(HOUSE)
+    file.write_text(BASELINE_YAML)
     assert run("baseline", "apply", "-f", str(file)).exit_code == 0
     assert "semaphore/default/disk" in run("baseline", "plan", "house").output
     assert run("baseline", "push", "house", stdin="n\n").exit_code == 1

@@ -22,7 +22,7 @@ def cluster(name: str, wave: int, version: str, minutes: int, **more: Any) -> di
     return fields | {"proof": "1h", "well_since": since} | more
 
 
-def parts(*clusters: dict[str, Any]) -> dict[str, str]:
+def upgrade_states(*clusters: dict[str, Any]) -> dict[str, str]:
     return {entry["cluster"]: entry["state"] for entry in plan_upgrade_order(clusters, TARGET, NOW)}
 
 
@@ -36,9 +36,9 @@ def test_first_wave_is_next_and_the_others_wait() -> None:
 
 def test_upgraded_cluster_must_stay_healthy_for_its_soak_time() -> None:
     after = cluster("b", 2, OLD, 99)
-    assert parts(cluster("a", 1, NEW, 59), after) == {"a": "proving", "b": "waits"}
-    assert parts(cluster("a", 1, NEW, 60), after) == {"a": "done", "b": "next"}
-    assert parts(cluster("a", 1, NEW, 5, proof="5m"), after) == {"a": "done", "b": "next"}
+    assert upgrade_states(cluster("a", 1, NEW, 59), after) == {"a": "proving", "b": "waits"}
+    assert upgrade_states(cluster("a", 1, NEW, 60), after) == {"a": "done", "b": "next"}
+    assert upgrade_states(cluster("a", 1, NEW, 5, proof="5m"), after) == {"a": "done", "b": "next"}
 
 
 def test_unhealthy_cluster_is_not_upgraded_and_blocks_later_waves() -> None:
@@ -80,5 +80,5 @@ def test_long_list_of_blocking_clusters_is_truncated() -> None:
     ],
 )
 def test_versions_are_compared_as_numbers(version: str, first: str, second: str) -> None:
-    states = parts(cluster("a", 1, version, 99), cluster("b", 2, OLD, 99))
+    states = upgrade_states(cluster("a", 1, version, 99), cluster("b", 2, OLD, 99))
     assert states == {"a": first, "b": second}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from tests.app.pages.test_pages import plainly, press, texts
+from tests.app.pages.test_pages import press, texts, unescaped_texts
 from tests.kit.fixtures.pages import RecordingClient
 from tests.kit.fixtures.responses.operation import BASELINE_PLAN
 
@@ -20,14 +20,14 @@ def test_problems_come_first_and_links_lead_to_the_cluster(pages: Any) -> None:
 
 def test_empty_fleet_shows_an_empty_state(pages: Any, recorder: RecordingClient) -> None:
     recorder.answers["fleet"] = []
-    assert "manages no other clusters" in plainly(pages.open("platform.fleet"))
+    assert "manages no other clusters" in unescaped_texts(pages.open("platform.fleet"))
 
 
 def test_a_baseline_is_pushed_as_it_was_planned(pages: Any, recorder: RecordingClient) -> None:
     at = pages.open("platform.fleet", fleet_view="Baselines")
     assert not recorder.called("baseline_plan"), "clusters are asked once somebody wants to know"
     at = press(at, "Plan")
-    assert "created policy//no-nights" in plainly(at)
+    assert "created policy//no-nights" in unescaped_texts(at)
     recorder.answers["baseline_plan"] = BASELINE_PLAN | {"version": 4, "plan_id": "edited"}
     press(at, "Push now")
     (((name, version), options),) = recorder.called("push_baseline")
@@ -36,5 +36,5 @@ def test_a_baseline_is_pushed_as_it_was_planned(pages: Any, recorder: RecordingC
 
 def test_page_shows_the_next_cluster_to_upgrade(pages: Any, recorder: RecordingClient) -> None:
     at = pages.open("platform.fleet", fleet_view="Upgrades", version="0.2.0")
-    assert "next: **eu**" in plainly(at)
+    assert "next: **eu**" in unescaped_texts(at)
     assert recorder.called("upgrade_order") == [(("0.2.0",), {})]

@@ -13,7 +13,7 @@ from tests.kit.door import Door
 JOB = {"name": "a", "schedule": "@hourly", "webhook": {"url": "http://127.0.0.1:9/"}}
 
 
-async def created(client: httpx.AsyncClient) -> str:
+async def create_job(client: httpx.AsyncClient) -> str:
     return str(
         (await client.post("/api/v1/jobs", json=JOB | {"timezone": "Asia/Tokyo"})).json()["data"][
             "id"
@@ -24,7 +24,7 @@ async def created(client: httpx.AsyncClient) -> str:
 async def test_endpoints_report_insufficient_data_before_training(
     client: httpx.AsyncClient,
 ) -> None:
-    await created(client)
+    await create_job(client)
     load = (await client.get("/api/v1/forecasts/load")).json()["data"]
     assert [(measure["kind"], measure["card"]) for measure in load["measures"]] == [
         ("load_runs", None),
@@ -45,7 +45,7 @@ async def test_endpoints_report_insufficient_data_before_training(
 async def test_training_is_pending_until_its_model_card_is_recorded(
     door: Door, client: httpx.AsyncClient
 ) -> None:
-    identity = await created(client)
+    identity = await create_job(client)
     response = await client.post("/api/v1/models/train", json={"job": "default/a"})
     assert response.status_code == 202
     listed = (await client.get("/api/v1/models")).json()["data"]
@@ -60,7 +60,7 @@ async def test_training_is_pending_until_its_model_card_is_recorded(
 
 
 async def test_invalid_request_is_rejected_with_its_field(client: httpx.AsyncClient) -> None:
-    await created(client)
+    await create_job(client)
     for path, status, field in (
         ("/api/v1/forecasts/load?horizon=5m", 400, "horizon"),
         ("/api/v1/jobs/default/a/forecast?horizon=14d", 400, "horizon"),

@@ -12,7 +12,7 @@ from tests.kit.repositories import job
 
 pytestmark = pytest.mark.external
 
-THINGS = """
+RESOURCES_YAML = """
 kind: connection
 name: forge
 url: {url}
@@ -34,7 +34,7 @@ def test_a_branch_is_planned_and_merged(run: Run, tmp_path: Path) -> None:
         forge.git("checkout", "--quiet", "-b", "staging")
         forge.commit({"b.yaml": job("b", enabled="true")})
         file = tmp_path / "things.yaml"
-        file.write_text(THINGS.format(url=forge.url, user=USER, token=TOKEN))
+        file.write_text(RESOURCES_YAML.format(url=forge.url, user=USER, token=TOKEN))
         assert run("apply", "-f", str(file)).exit_code == 0
         result = run("repository", "plan", "production")
         assert (result.exit_code, result.stdout.splitlines()[0]) == (0, "1 created")

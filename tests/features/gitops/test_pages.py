@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from tests.app.pages.test_pages import plainly, press
+from tests.app.pages.test_pages import press, unescaped_texts
 from tests.features.resources.test_pages import field
 from tests.kit.fixtures.pages import RecordingClient
 
@@ -15,8 +15,8 @@ def test_a_branch_is_planned_and_promoted(pages: Any, recorder: RecordingClient)
     field(at, "text_input", "Branch").set_value("staging")
     press(at, "Show the plan")
     assert recorder.called("plan_repository") == [(("ops", "staging"), {})]
-    assert "1 changed" in plainly(at)
-    assert "Night: is at noon" in plainly(at)
+    assert "1 changed" in unescaped_texts(at)
+    assert "Night: is at noon" in unescaped_texts(at)
     press(at, "Open a pull request now")
     (((name, branch), options),) = recorder.called("promote_branch")
     assert (name, branch, options["merge"]) == ("ops", "staging", False)

@@ -11,13 +11,13 @@ import pytest
 
 from app.config.load import load_config
 from engine.core.clock import SECOND_US
-from tests.kit.access import give_key, guarded
+from tests.kit.access import config_with_auth, issue_key
 from tests.kit.door import Door, open_door
 
 KEY = "5bf66975-d4c7-4bf5-bcc8-b8d8a82ea278"
 
 
-async def watched(
+async def create_heartbeat(
     client: httpx.AsyncClient, name: str = "backup", schedule: str = "0 3 * * *", **options: Any
 ) -> Any:
     created = await client.post(
@@ -41,7 +41,7 @@ async def runs(door: Door, client: httpx.AsyncClient, job: Any) -> list[Any]:
 
 
 async def test_pings_to_the_jobs_url_record_runs(door: Door, client: httpx.AsyncClient) -> None:
-    job = await watched(client)
+    job = await create_heartbeat(client)
     assert job["dispatch"]["heartbeat"]["grace"] == "5m"
     assert (await client.get(f"{job['ping']}/start?rid=a&create=1")).text == "OK"
     (open_run,) = await runs(door, client, job)
@@ -62,7 +62,7 @@ async def test_pings_to_the_jobs_url_record_runs(door: Door, client: httpx.Async
 async def test_ping_key_from_another_service_can_be_reused(
     door: Door, client: httpx.AsyncClient
 ) -> None:
-    job = await watched(client, key=KEY.upper())
+    job = await create_heartbeat(client, key=KEY.upper())
     assert job["ping"] == f"/ping/{KEY}"
     for path in (f"/{KEY}", f"/ping/{KEY}/", f"/{KEY}/0", f"/ping/{KEY}/success"):
         assert (await client.get(path)).text == "OK", path
@@ -75,7 +75,7 @@ async def test_ping_key_from_another_service_can_be_reused(
 
 
 async def test_heartbeat_job_cannot_be_triggered(client: httpx.AsyncClient) -> None:
-    job = await watched(client)
+    job = await create_heartbeat(client)
     refused = await client.post(f"/api/v1/jobs/{job['id']}/trigger")
     assert refused.status_code == 409
     assert "runs elsewhere" in refused.json()["error"]["message"]
@@ -108,7 +108,7 @@ async def test_first_ping_of_an_interval_is_due_after_a_full_period(
     hour = 3600 * SECOND_US
     for number in range(5):  # each job has its own phase
         before = door.store.now_us()
-        job = await watched(client, f"j{number}", schedule="@every 1h")
+        job = await create_heartbeat(client, f"j{number}", schedule="@every 1h")
         assert (door.store.view.next_us(job["id"]) or 0) >= before + hour
     for action in ("disable", "enable"):
         assert (await client.post(f"/api/v1/jobs/{job['id']}/{action}")).status_code == 200
@@ -121,7 +121,7 @@ async def test_first_ping_of_an_interval_is_due_after_a_full_period(
 async def test_burst_of_pings_is_batched_into_few_log_entries(
     door: Door, client: httpx.AsyncClient
 ) -> None:
-    jobs = [await watched(client, f"j{number}") for number in range(20)]
+    jobs = [await create_heartbeat(client, f"j{number}") for number in range(20)]
     before = door.store.index
     responses = await asyncio.gather(*(client.get(job["ping"]) for job in jobs * 10))
     assert {response.text for response in responses} == {"OK"}
@@ -137,7 +137,7 @@ async def test_a_ping_needs_no_key(tmp_path: Path) -> None:
         assert (await client.get("/api/v1/jobs")).status_code == 401
         assert (await client.get(f"/ping/{KEY}")).text == "not found"
         client.headers["X-API-Key"] = "k" * 32
-        job = await watched(client)
+        job = await create_heartbeat(client)
         del client.headers["X-API-Key"]
         assert (await client.get(job["ping"])).text == "OK"
 
@@ -178,10 +178,10 @@ async def test_a_ping_by_name_leaves_other_kinds_of_jobs_alone(client: httpx.Asy
 
 
 async def test_a_ping_by_name_needs_permissions_in_the_namespace(tmp_path: Path) -> None:
-    async with open_door(tmp_path, guarded(str(tmp_path))) as (_, client):
-        viewer = await give_key(client, "viewer", ["viewer"], "ops")
-        stranger = await give_key(client, "stranger", ["operator"], "other")
-        operator = await give_key(client, "operator", ["operator"], "ops")
+    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
+        viewer = await issue_key(client, "viewer", ["viewer"], "ops")
+        stranger = await issue_key(client, "stranger", ["operator"], "other")
+        operator = await issue_key(client, "operator", ["operator"], "ops")
         callers = ({}, viewer, stranger, operator, viewer, stranger)
         responses = [await client.post(f"{BY_NAME}?create=1", headers=key) for key in callers]
         assert [reply.status_code for reply in responses] == [401, 403, 403, 201, 403, 403]

@@ -17,10 +17,10 @@ from tests.kit.door import Door, open_door
 
 CHECKS = "/api/v3/checks/"
 BACKUPS = {"name": "Backups", "tags": "prod www", "timeout": 3600, "grace": 60}
-NOBODY = "803f680d-e89b-492b-82ef-2be7b774a92d"
+UNUSED_UUID = "803f680d-e89b-492b-82ef-2be7b774a92d"
 
 
-async def made(client: httpx.AsyncClient, **asked: Any) -> Any:
+async def create_check(client: httpx.AsyncClient, **asked: Any) -> Any:
     response = await client.post(CHECKS, json=asked)
     assert response.status_code == 201, response.text
     return response.json()
@@ -31,7 +31,7 @@ async def read(client: httpx.AsyncClient, check: Any) -> Any:
 
 
 async def test_check_is_created_as_documented(client: httpx.AsyncClient) -> None:
-    check = await made(client, **BACKUPS)
+    check = await create_check(client, **BACKUPS)
     code = check["uuid"]
     url = f"http://127.0.0.1/api/v3/checks/{code}"
     assert check == {
@@ -70,7 +70,7 @@ async def test_check_is_created_as_documented(client: httpx.AsyncClient) -> None
 
 
 async def test_check_is_stored_as_a_regular_heartbeat_job(client: httpx.AsyncClient) -> None:
-    await made(
+    await create_check(
         client,
         name="Database Backup",
         slug="db",
@@ -94,7 +94,9 @@ async def test_check_is_stored_as_a_regular_heartbeat_job(client: httpx.AsyncCli
 
 
 async def test_update_keeps_omitted_fields(client: httpx.AsyncClient) -> None:
-    check = await made(client, name="Backups", slug="db", desc="Nightly", schedule="15 5 * * *")
+    check = await create_check(
+        client, name="Backups", slug="db", desc="Nightly", schedule="15 5 * * *"
+    )
     for change in (
         {"grace": 120},
         {"desc": "", "tags": "a:1 b"},
@@ -116,19 +118,19 @@ async def test_update_keeps_omitted_fields(client: httpx.AsyncClient) -> None:
 async def test_heartbeat_job_is_listed_as_a_check(client: httpx.AsyncClient) -> None:
     for namespace in ("default", "ops"):
         job = {"name": "nightly", "namespace": namespace, "schedule": "@daily", "enabled": True}
-        options = {"key": NOBODY} if namespace == "default" else {}
+        options = {"key": UNUSED_UUID} if namespace == "default" else {}
         job |= {"dispatch": {"type": "heartbeat", "heartbeat": options}}
         job |= {"tags": {"team": "data"}}
         assert (await client.post("/api/v1/jobs", json=job)).status_code == 201
         if namespace == "default":
             (check,) = (await client.get(CHECKS)).json()["checks"]
-    assert (check["uuid"], check["name"], check["tags"]) == (NOBODY, "nightly", "team:data")
+    assert (check["uuid"], check["name"], check["tags"]) == (UNUSED_UUID, "nightly", "team:data")
     assert len((await client.get(CHECKS)).json()["checks"]) == 1
 
 
 async def test_checks_are_found_by_all_their_tags_and_by_slug(client: httpx.AsyncClient) -> None:
     for name, tags in (("one", "foo bar"), ("two", "foo"), ("three", "env:prod")):
-        await made(client, name=name, tags=tags)
+        await create_check(client, name=name, tags=tags)
 
     async def found(query: str) -> list[str]:
         checks = (await client.get(f"{CHECKS}?{query}")).json()["checks"]
@@ -142,7 +144,7 @@ async def test_checks_are_found_by_all_their_tags_and_by_slug(client: httpx.Asyn
 
 
 async def test_unique_updates_an_existing_check(client: httpx.AsyncClient) -> None:
-    first = await made(client, name="Backups", unique=["name"])
+    first = await create_check(client, name="Backups", unique=["name"])
     body = {"name": "Backups", "tags": "prod", "unique": ["name"]}
     repeated = await client.post(CHECKS, json=body)
     assert (repeated.status_code, repeated.json()) == (200, first | {"tags": "prod"})
@@ -154,12 +156,12 @@ async def test_unique_updates_an_existing_check(client: httpx.AsyncClient) -> No
     ):
         same = await client.post(CHECKS, json={field: value, "unique": [field]})
         assert same.status_code == 200, field
-    distinct = await made(client, name="Backups", unique=["name", "slug"])
+    distinct = await create_check(client, name="Backups", unique=["name", "slug"])
     assert distinct["slug"] == "backups-2"
 
 
 async def test_equal_names_get_slugs_of_their_own(client: httpx.AsyncClient) -> None:
-    checks = await asyncio.gather(*(made(client) for _ in range(4)))
+    checks = await asyncio.gather(*(create_check(client) for _ in range(4)))
     assert sorted(check["slug"] for check in checks) == ["check", "check-2", "check-3", "check-4"]
     conflict = await client.post(CHECKS, json={"slug": "check"})
     assert conflict.status_code == 409
@@ -167,7 +169,7 @@ async def test_equal_names_get_slugs_of_their_own(client: httpx.AsyncClient) -> 
 
 
 async def test_pings_are_counted_and_listed(client: httpx.AsyncClient) -> None:
-    check = await made(client, **BACKUPS)
+    check = await create_check(client, **BACKUPS)
     await client.get(f"{check['ping_url']}/start")
     begun = await read(client, check)
     assert (begun["started"], begun["n_pings"], begun["status"]) == (True, 1, "new")
@@ -202,7 +204,7 @@ async def test_pings_are_counted_and_listed(client: httpx.AsyncClient) -> None:
 async def test_check_without_a_timely_ping_is_late_and_then_down(
     door: Door, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    check = await made(client, **BACKUPS)
+    check = await create_check(client, **BACKUPS)
     await client.get(check["ping_url"])
     (job,) = door.store.view.jobs()
     due = door.store.view.next_us(job.id)
@@ -225,7 +227,7 @@ def miss(door: Door, job_id: str, due: Instant) -> None:
 
 
 async def test_a_check_is_paused_resumed_and_deleted(client: httpx.AsyncClient) -> None:
-    check = await made(client, **BACKUPS)
+    check = await create_check(client, **BACKUPS)
     assert (await client.post(check["resume_url"])).status_code == 409
     paused = await client.post(check["pause_url"], content=b"")
     assert paused.json() == check | {"status": "paused"}
@@ -266,17 +268,17 @@ async def test_invalid_check_returns_a_one_line_error(
 
 async def test_all_errors_have_the_same_format(client: httpx.AsyncClient) -> None:
     for method, path, status in (
-        ("GET", f"{CHECKS}{NOBODY}", 404),
-        ("POST", f"{CHECKS}{NOBODY}/pause", 404),
+        ("GET", f"{CHECKS}{UNUSED_UUID}", 404),
+        ("POST", f"{CHECKS}{UNUSED_UUID}/pause", 404),
         ("GET", f"{CHECKS}not-an-uuid", 404),
-        ("GET", f"{CHECKS}{NOBODY}/pause", 405),
+        ("GET", f"{CHECKS}{UNUSED_UUID}/pause", 405),
         ("GET", "/api/v3/badges/", 404),
     ):
         response = await client.request(method, path)
         assert (response.status_code, list(response.json())) == (status, ["error"]), path
     broken = await client.post(CHECKS, content=b"this is not json")
     assert (broken.status_code, list(broken.json())) == (400, ["error"])
-    assert (await client.head(f"{CHECKS}{NOBODY}")).status_code == 404
+    assert (await client.head(f"{CHECKS}{UNUSED_UUID}")).status_code == 404
 
 
 async def test_channels_are_listed(client: httpx.AsyncClient) -> None:
@@ -296,7 +298,7 @@ async def test_api_key_is_accepted_in_the_header_or_the_body(tmp_path: Path) -> 
             assert (refused.status_code, list(refused.json())) == (401, ["error"])
         assert (await client.get(CHECKS)).status_code == 401
         assert (await client.get("/api/v3/status/")).text == "OK"
-        check = await made(client, **BACKUPS, api_key="k" * 32)
+        check = await create_check(client, **BACKUPS, api_key="k" * 32)
         response = await client.get(CHECKS, headers={"X-Api-Key": "k" * 32})
         assert response.json() == {"checks": [check]}
         assert door.store.view.jobs()[0].updated_by == "ops"

@@ -10,7 +10,7 @@ from tests.kit.door import Door
 from tests.kit.fixtures.cli import Run
 
 
-def executed(address: str, *command: str) -> subprocess.CompletedProcess[bytes]:
+def run_exec(address: str, *command: str) -> subprocess.CompletedProcess[bytes]:
     """Run `chronosctl exec` as cron would: in its own process, with real streams."""
     options = ("exec", "--tries", "1", address, "--")
     program = [sys.executable, "-m", "app.cli.main", *options, *command]
@@ -28,16 +28,16 @@ def test_exec_reports_the_commands_exit_status_and_output(run: Run, served_door:
     output = run("watch", "ops/backup", "--schedule", "0 3 * * *").output
     address = next(word for word in output.split() if "/ping/" in word)
     script = "import sys; print('copied'); print('no space', file=sys.stderr); sys.exit(3)"
-    done = executed(address, sys.executable, "-c", script)
+    done = run_exec(address, sys.executable, "-c", script)
     assert (done.returncode, done.stdout, done.stderr) == (3, b"copied\n", b"no space\n")
     execution = latest(served_door)
     assert (execution["status"], execution["error"]) == ("failed", "exit status 3")
     assert sorted(execution["response"].split("\n")) == ["", "copied", "no space"]
-    assert executed(address, "/none/such").returncode == 127
+    assert run_exec(address, "/none/such").returncode == 127
 
 
 def test_command_runs_even_if_the_server_is_unreachable() -> None:
-    done = executed("http://127.0.0.1:9/ping/x", "true")
+    done = run_exec("http://127.0.0.1:9/ping/x", "true")
     assert done.returncode == 0
     assert b"not reported" in done.stderr
 

@@ -401,18 +401,18 @@ def test_every_line_of_any_text_is_accounted_for(text: str) -> None:
             assert row.outcome == IMPORTED or row.reason, row
 
 
-HERE = {"url_template": "", "commands": CommandRunner()}
+AS_COMMANDS = {"url_template": "", "commands": CommandRunner()}
 
 
 def commands(text: str | bytes, **options: Any) -> list[dict[str, Any]]:
     """Return the command options of the jobs imported from these lines."""
-    rows = read(text, **{**HERE, **options})
+    rows = read(text, **{**AS_COMMANDS, **options})
     return [row.document["dispatch"]["command"] for row in rows if row.document is not None]
 
 
 def test_commands_are_imported_unchanged_with_their_environment() -> None:
     data = (DATA / "crontab-debian").read_bytes()
-    rows = read(data, is_system=True, **HERE)
+    rows = read(data, is_system=True, **AS_COMMANDS)
     assert outcomes(rows) == {IMPORTED: 18, REFUSED: 0, NOTED: 4}
     imported = commands(data, is_system=True)
     lines = data.decode().replace(r"\%", "%").splitlines()
@@ -460,7 +460,7 @@ def test_ssh_commands_must_run_as_the_connections_user() -> None:
 
 def test_secret_environment_variable_becomes_a_secret_reference() -> None:
     text = "PGPASSWORD=hunter2\n0 3 * * * pg_dump\n5 3 * * * mysqldump --password=hunter2\n"
-    setting, dump, named = read(text, **HERE)
+    setting, dump, named = read(text, **AS_COMMANDS)
     assert "chronosctl secret set pgpassword" in setting.hint
     assert dump.document is not None
     assert "hunter2" not in str(dump.document)
@@ -469,7 +469,9 @@ def test_secret_environment_variable_becomes_a_secret_reference() -> None:
 
 
 def test_direct_mode_converts_requests_and_keeps_other_commands() -> None:
-    call, line = read("1 * * * * curl https://e.org/a\n2 * * * * date\n", is_direct=True, **HERE)
+    call, line = read(
+        "1 * * * * curl https://e.org/a\n2 * * * * date\n", is_direct=True, **AS_COMMANDS
+    )
     assert call.document is not None
     assert line.document is not None
     assert call.document["webhook"]["url"] == "https://e.org/a"

@@ -10,14 +10,14 @@ import pytest
 
 from engine.state.messages.imports import ImportExecutions
 from tests.kit.door import Door
-from tests.kit.runs_of_the_past import batch, run
+from tests.kit.imported_runs import batch, run
 
 pytestmark = pytest.mark.slow
 
 JOB = {"name": "orders", "schedule": "@hourly", "webhook": {"url": "http://127.0.0.1:9/run"}}
 
 
-def past(minute: int = 0, **fields: Any) -> dict[str, Any]:
+def past_run(minute: int = 0, **fields: Any) -> dict[str, Any]:
     return {
         "job_name": "orders",
         "scheduled_time": f"2026-01-31T09:{minute:02}:00Z",
@@ -36,7 +36,7 @@ async def send(client: httpx.AsyncClient, *rows: Any, **fields: Any) -> dict[str
     return data
 
 
-async def listed(door: Door, client: httpx.AsyncClient) -> dict[str, Any]:
+async def list_runs(door: Door, client: httpx.AsyncClient) -> dict[str, Any]:
     assert door.history.wait_for(door.store.index, 120)
     data: dict[str, Any] = (await client.get("/api/v1/executions")).json()["data"]
     return data
@@ -45,9 +45,9 @@ async def listed(door: Door, client: httpx.AsyncClient) -> dict[str, Any]:
 async def test_imported_runs_are_listed_by_completion_time(
     door: Door, client: httpx.AsyncClient
 ) -> None:
-    done = await send(client, past(1), past(3), past(2, status="failed", error="boom"))
+    done = await send(client, past_run(1), past_run(3), past_run(2, status="failed", error="boom"))
     assert (done["imported"], done["duplicates"], done["refused"]) == (3, 0, 0)
-    page = await listed(door, client)
+    page = await list_runs(door, client)
     assert [row["completed_at"][14:16] for row in page["executions"]] == ["03", "02", "01"]
     middle = page["executions"][1]
     assert (middle["status"], middle["error"]) == ("failed", "boom")
@@ -60,39 +60,39 @@ async def test_imported_runs_are_listed_by_completion_time(
 async def test_duplicate_rows_are_skipped_across_batches(
     door: Door, client: httpx.AsyncClient
 ) -> None:
-    await send(client, past(1), past(2))
-    again = await send(client, past(2), past(3), past(1))
+    await send(client, past_run(1), past_run(2))
+    again = await send(client, past_run(2), past_run(3), past_run(1))
     assert (again["imported"], again["duplicates"]) == (1, 2)
     assert again["duplicate_rows"] == [0, 2]
-    assert (await listed(door, client))["total"] == 3
+    assert (await list_runs(door, client))["total"] == 3
 
 
 async def test_a_duplicate_row_within_a_batch_counts_once(client: httpx.AsyncClient) -> None:
-    done = await send(client, past(1), past(1))
+    done = await send(client, past_run(1), past_run(1))
     assert (done["imported"], done["duplicate_rows"]) == (1, [1])
 
 
 async def test_concurrent_imports_do_not_duplicate_rows(
     door: Door, client: httpx.AsyncClient
 ) -> None:
-    rows = [past(minute) for minute in range(20)]
+    rows = [past_run(minute) for minute in range(20)]
     both = await asyncio.gather(send(client, *rows), send(client, *rows[5:]))
     assert sum(done["imported"] for done in both) == 20
-    assert (await listed(door, client))["total"] == 20
+    assert (await list_runs(door, client))["total"] == 20
 
 
 async def test_deduplication_is_per_label(door: Door, client: httpx.AsyncClient) -> None:
-    await send(client, past(1))
-    assert (await send(client, past(1), label="other"))["imported"] == 1
-    assert (await listed(door, client))["total"] == 2
+    await send(client, past_run(1))
+    assert (await send(client, past_run(1), label="other"))["imported"] == 1
+    assert (await list_runs(door, client))["total"] == 2
 
 
 async def test_a_dry_run_reports_counts_and_writes_nothing(
     door: Door, client: httpx.AsyncClient
 ) -> None:
-    await send(client, past(1))
+    await send(client, past_run(1))
     before = door.store.index
-    done = await send(client, past(1), past(2), past(3, status="odd"), dry_run=True)
+    done = await send(client, past_run(1), past_run(2), past_run(3, status="odd"), dry_run=True)
     assert (done["imported"], done["duplicates"], done["refused"]) == (1, 1, 1)
     assert done["dry_run"] is True
     assert door.store.index == before
@@ -102,7 +102,11 @@ async def test_invalid_rows_are_reported_and_valid_rows_imported(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     done = await send(
-        client, past(1), past(2, status="odd"), 7, past(3, started_at="2027-01-01T00:00:00Z")
+        client,
+        past_run(1),
+        past_run(2, status="odd"),
+        7,
+        past_run(3, started_at="2027-01-01T00:00:00Z"),
     )
     assert (done["imported"], done["refused"]) == (1, 3)
     assert [(error["row"], error["field"]) for error in done["refusals"]] == [
@@ -117,9 +121,9 @@ async def test_runs_are_matched_to_an_existing_job_by_name_or_id(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     job = (await client.post("/api/v1/jobs", json=JOB | {"tags": {"team": "web"}})).json()["data"]
-    by_id = past(2) | {"job_id": job["id"]}
+    by_id = past_run(2) | {"job_id": job["id"]}
     del by_id["job_name"]
-    done = await send(client, past(1), by_id, past(3, job_id="job_none"))
+    done = await send(client, past_run(1), by_id, past_run(3, job_id="job_none"))
     assert (done["imported"], done["refused"]) == (2, 1)
     assert done["refusals"][0]["field"] == "job_id"
     assert door.history.wait_for(door.store.index, 120)
@@ -132,8 +136,10 @@ async def test_runs_are_matched_to_an_existing_job_by_name_or_id(
 async def test_runs_of_an_unknown_job_share_one_job_id(
     door: Door, client: httpx.AsyncClient
 ) -> None:
-    await send(client, past(1, job_name="shop/till"), past(2, job_name="till", namespace="shop"))
-    rows = (await listed(door, client))["executions"]
+    await send(
+        client, past_run(1, job_name="shop/till"), past_run(2, job_name="till", namespace="shop")
+    )
+    rows = (await list_runs(door, client))["executions"]
     assert len({row["job_id"] for row in rows}) == 1
     assert {row["namespace"] for row in rows} == {"shop"}
 
@@ -145,13 +151,13 @@ async def test_the_scheduled_time_defaults_to_the_start_time(
         client,
         {
             "job_name": "a",
-            "started_at": past()["started_at"],
-            "completed_at": past()["completed_at"],
+            "started_at": past_run()["started_at"],
+            "completed_at": past_run()["completed_at"],
             "status": "success",
         },
-        {"job_name": "b", "completed_at": past()["completed_at"], "status": "skipped"},
+        {"job_name": "b", "completed_at": past_run()["completed_at"], "status": "skipped"},
     )
-    rows = {row["job_name"]: row for row in (await listed(door, client))["executions"]}
+    rows = {row["job_name"]: row for row in (await list_runs(door, client))["executions"]}
     assert rows["a"]["lateness_ms"] == 0
     assert rows["b"]["lateness_ms"] is None
     assert rows["b"]["attempts"] == 0
@@ -173,14 +179,14 @@ async def test_the_scheduled_time_defaults_to_the_start_time(
 async def test_a_malformed_request_is_rejected(
     client: httpx.AsyncClient, change: dict[str, Any], field: str
 ) -> None:
-    body = {"label": "old", "executions": [past(1)], **change}
+    body = {"label": "old", "executions": [past_run(1)], **change}
     response = await client.post("/api/v1/history/import", json=body)
     assert response.status_code == 400
     assert [detail["field"] for detail in response.json()["error"]["details"]] == [field]
 
 
 async def test_an_oversized_request_is_rejected_with_a_hint(client: httpx.AsyncClient) -> None:
-    rows = [past(1, error="é" * 3000) for _ in range(2000)]
+    rows = [past_run(1, error="é" * 3000) for _ in range(2000)]
     body = {"label": "old", "executions": rows}
     response = await client.post("/api/v1/history/import", json=body)
     assert response.status_code == 400
@@ -214,7 +220,7 @@ async def test_an_oversized_request_is_rejected_with_a_hint(client: httpx.AsyncC
 async def test_each_row_error_names_its_field(
     client: httpx.AsyncClient, change: dict[str, Any], field: str
 ) -> None:
-    done = await send(client, past(1) | change)
+    done = await send(client, past_run(1) | change)
     assert done["imported"] == 0
     assert field in [error["field"] for error in done["refusals"]]
 
@@ -234,7 +240,7 @@ async def test_the_duplicate_check_is_repeated_after_a_concurrent_import(
         return result
 
     door.gate.imports._find = late
-    assert (await send(client, past(1)))["imported"] == 1
+    assert (await send(client, past_run(1)))["imported"] == 1
     assert len(looks) == 2
     assert looks[1] > looks[0]
 
@@ -246,9 +252,9 @@ async def test_a_reused_idempotency_key_does_not_drop_different_rows(
     for minute in (1, 1, 2):
         response = await client.post(
             "/api/v1/history/import",
-            json={"label": "old", "executions": [past(minute)]},
+            json={"label": "old", "executions": [past_run(minute)]},
             headers={"Idempotency-Key": "always-the-same"},
         )
         counts.append(response.json()["data"]["imported"])
     assert counts == [1, 0, 1]
-    assert (await listed(door, client))["total"] == 2
+    assert (await list_runs(door, client))["total"] == 2

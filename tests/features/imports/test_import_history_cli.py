@@ -38,7 +38,7 @@ def write(tmp_path: Path) -> Callable[[str, str | bytes], str]:
 Write = Callable[[str, str | bytes], str]
 
 
-def reported(run: Run, *args: str) -> dict[str, Any]:
+def import_report(run: Run, *args: str) -> dict[str, Any]:
     result = run("import", "history", *args, "-o", "json")
     assert result.exit_code in (0, 1), result.output
     report: dict[str, Any] = json.loads(result.stdout)
@@ -71,8 +71,8 @@ def test_importing_a_csv_file_is_idempotent(run: Run, served_door: Door, write: 
 def test_reimporting_a_longer_file_adds_only_new_rows(
     run: Run, served_door: Door, write: Write
 ) -> None:
-    reported(run, write("a.csv", HEAD + GOOD))
-    report = reported(run, write("a.csv", HEAD + NEXT + GOOD))
+    import_report(run, write("a.csv", HEAD + GOOD))
+    report = import_report(run, write("a.csv", HEAD + NEXT + GOOD))
     assert (report["imported"], report["duplicates"]) == (1, 1)
 
 
@@ -81,13 +81,13 @@ def test_two_runs_that_start_in_the_same_second_are_distinct(
 ) -> None:
     twin = GOOD.replace("09:00:05", "09:00:09").replace("success", "failed")
     without = write("a.csv", HEAD + GOOD + twin)
-    assert reported(run, without)["imported"] == 2
-    assert reported(run, without)["duplicates"] == 2
+    assert import_report(run, without)["imported"] == 2
+    assert import_report(run, without)["duplicates"] == 2
     named = HEAD.replace("job", "run_id,job") + f"1,{GOOD}2,{twin}3,{twin}"
-    report = reported(run, write("a.csv", named))  # identified by their end times
+    report = import_report(run, write("a.csv", named))  # identified by their end times
     assert (report["imported"], report["duplicates"]) == (0, 3)
-    assert reported(run, write("b.csv", named))["imported"] == 3
-    assert reported(run, write("b.csv", named))["duplicates"] == 3
+    assert import_report(run, write("b.csv", named))["imported"] == 3
+    assert import_report(run, write("b.csv", named))["duplicates"] == 3
     assert [row[2] for row in rows(served_door)].count("failed") == 3
 
 
@@ -95,9 +95,11 @@ def test_a_fire_time_is_imported_once_even_if_the_end_time_differs(
     run: Run, served_door: Door, write: Write
 ) -> None:
     head = HEAD.replace("job", "due,job")
-    reported(run, write("a.csv", f"{head}2026-01-31T09:00:00Z,{GOOD}"))
+    import_report(run, write("a.csv", f"{head}2026-01-31T09:00:00Z,{GOOD}"))
     later = GOOD.replace("09:00:05", "11:00:05")
-    assert reported(run, write("a.csv", f"{head}2026-01-31T09:00:00Z,{later}"))["duplicates"] == 1
+    assert (
+        import_report(run, write("a.csv", f"{head}2026-01-31T09:00:00Z,{later}"))["duplicates"] == 1
+    )
 
 
 def test_parquet_json_lines_and_csv_import_the_same_run(
@@ -113,7 +115,7 @@ def test_parquet_json_lines_and_csv_import_the_same_run(
         ("b.parquet", sink.getvalue()),
         ("c.jsonl", json.dumps(line) + "\n"),
     ):
-        report = reported(run, write(name, data))
+        report = import_report(run, write(name, data))
         assert (report["imported"], report["refused"]) == (1, 0), name
     assert len({row[:5] for row in rows(served_door)}) == 1
     assert {row[5] for row in rows(served_door)} == {"import:a", "import:b", "import:c"}
@@ -125,7 +127,7 @@ def test_options_set_columns_job_namespace_label_and_time_zone(
     file = write("x.csv", "von;bis;wie\n2026-07-01 09:00:00;2026-07-01 09:00:07;ok\n")
     options = ["--map", "von=started_at", "--map", "bis=completed_at", "--map", "wie=status"]
     options += ["--job", "abgleich", "-n", "shop", "--label", "alt", "--timezone", "Europe/Berlin"]
-    assert reported(run, file, *options)["imported"] == 1
+    assert import_report(run, file, *options)["imported"] == 1
     ((name, namespace, _, started, _, node),) = rows(served_door)
     assert (name, namespace, node) == ("abgleich", "shop", "import:alt")
     assert started == 1_782_889_200_000_000  # 07:00 UTC
@@ -143,7 +145,7 @@ def test_a_file_larger_than_one_batch_is_fully_imported(
     lines = "".join(
         f"orders,{1769850000 + n * 60},{1769850000 + n * 60 + 5},ok\n" for n in range(4_500)
     )
-    report = reported(run, write("many.csv", HEAD + lines + "orders,x,y,z\n"))
+    report = import_report(run, write("many.csv", HEAD + lines + "orders,x,y,z\n"))
     assert (report["imported"], report["refused"], report["lines"]) == (4_500, 1, 4_501)
     assert {error["line"] for error in report["refusals"]} == {4_502}
     assert len(rows(served_door)) == 4_500
@@ -244,7 +246,7 @@ def test_an_invalid_json_line_is_reported_by_line_number(
     run: Run, served_door: Door, write: Write, bad: str
 ) -> None:
     good = json.dumps({"job": "a", "end": 1769850000, "status": "ok"})
-    report = reported(run, write("a.jsonl", f"{good}\n{bad}\n\n"))
+    report = import_report(run, write("a.jsonl", f"{good}\n{bad}\n\n"))
     assert (report["imported"], report["refused"]) == (1, 1)
     assert {error["line"] for error in report["refusals"]} == {2}
 
@@ -259,7 +261,7 @@ def test_a_corrupt_parquet_file_is_reported_as_damaged(
     pq.write_table(table, sink, compression="gzip")
     data = bytearray(sink.getvalue())
     data[10:60] = b"\x00" * 50
-    report = reported(run, write("a.parquet", bytes(data)))
+    report = import_report(run, write("a.parquet", bytes(data)))
     assert report["imported"] == 0
     assert report["refused"] == 1
     assert "damaged" in report["refusals"][0]["reason"]

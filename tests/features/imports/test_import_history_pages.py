@@ -19,7 +19,7 @@ CSV = (
 )
 
 
-def answer(label: str, executions: list[Any], **_: Any) -> dict[str, Any]:
+def import_response(label: str, executions: list[Any], **_: Any) -> dict[str, Any]:
     return {
         "imported": len(executions),
         "duplicates": 0,
@@ -31,7 +31,7 @@ def answer(label: str, executions: list[Any], **_: Any) -> dict[str, Any]:
 
 @pytest.fixture
 def page(pages: Any, recorder: Any) -> AppTest:
-    recorder.answers["import_history"] = answer
+    recorder.answers["import_history"] = import_response
     at: AppTest = pages.open(PAGE)
     return at
 
@@ -45,7 +45,7 @@ def press(at: AppTest, label: str) -> AppTest:
     return next(button for button in at.button if button.label == label).click().run(timeout=30)
 
 
-def told(at: AppTest) -> str:
+def page_text(at: AppTest) -> str:
     return "\n".join(str(element.value) for element in (*at.caption, *at.markdown, *at.error))
 
 
@@ -59,7 +59,7 @@ def test_every_field_of_the_import_can_be_chosen() -> None:
 
 def test_the_page_shows_instructions_before_an_upload(page: AppTest) -> None:
     assert not page.exception
-    assert "one row per run" in told(page)
+    assert "one row per run" in page_text(page)
     assert not page.button
 
 
@@ -88,7 +88,7 @@ def test_a_dry_run_shows_counts_and_invalid_lines(page: AppTest, recorder: Any) 
     assert options["dry_run"] is True
     assert [metric.value for metric in at.metric] == ["1", "0", "1"]
     assert at.dataframe[1].value["line"].tolist() == [3]
-    assert "nothing was written" in told(at)
+    assert "nothing was written" in page_text(at)
 
 
 def test_an_import_links_to_the_runs_page(page: AppTest, recorder: Any, pages: Any) -> None:
@@ -100,7 +100,7 @@ def test_an_import_links_to_the_runs_page(page: AppTest, recorder: Any, pages: A
 
 def test_columns_can_be_mapped_manually(page: AppTest, recorder: Any) -> None:
     at = upload(page, "who,when,how\nx,2026-01-31,ok\n")
-    assert "no column" in told(at)
+    assert "no column" in page_text(at)
     assert not at.button
     for label, field in (("who", "job_name"), ("when", "completed_at"), ("how", "status")):
         box = next(selectbox for selectbox in at.selectbox if selectbox.label == label)
@@ -124,7 +124,7 @@ def test_an_invalid_file_shows_an_error(
 ) -> None:
     at = upload(page, data, name)
     assert not at.exception
-    assert word in told(at)
+    assert word in page_text(at)
 
 
 def test_an_unknown_time_zone_shows_an_error(page: AppTest) -> None:
@@ -132,7 +132,7 @@ def test_an_unknown_time_zone_shows_an_error(page: AppTest) -> None:
     zone = next(text_input for text_input in at.text_input if text_input.label == "Time zone")
     at = zone.set_value("Mars").run(timeout=30)
     assert not at.exception
-    assert "not a known time zone" in told(at)
+    assert "not a known time zone" in page_text(at)
 
 
 @pytest.mark.parametrize(
@@ -148,7 +148,7 @@ def test_api_and_connection_errors_are_shown(
     recorder.refuse("import_history", error)
     at = press(upload(page), "Import")
     assert not at.exception
-    assert word in told(at)
+    assert word in page_text(at)
     assert not at.metric
 
 
@@ -160,8 +160,8 @@ def test_an_imported_run_explains_why_it_has_no_attempts(pages: Any, recorder: A
     }
     at = pages.open("operate.execution", id="exe_a")
     assert not at.exception
-    assert "label old" in told(at)
-    assert "Request" not in told(at)
+    assert "label old" in page_text(at)
+    assert "Request" not in page_text(at)
 
 
 def test_the_file_encoding_is_detected_or_can_be_selected(page: AppTest) -> None:
@@ -178,6 +178,6 @@ def test_the_file_encoding_is_detected_or_can_be_selected(page: AppTest) -> None
 def test_status_mappings_and_hints_use_the_terms_of_the_page(page: AppTest) -> None:
     rows = "orders,2026-01-31T09:00:00Z,2026-01-31T09:00:05Z,UNSTABLE\na,1,03/04/2026,Yellow\n"
     at = press(upload(page, f"task,start,end,state\n{rows}"), "Dry run")
-    assert "UNSTABLE as failed (1)" in told(at)
+    assert "UNSTABLE as failed (1)" in page_text(at)
     hints = at.dataframe[-1].value["what would be right"].tolist()
     assert "say which comes first, under Spelling" in hints

@@ -7,7 +7,7 @@ from typing import Any
 from streamlit.testing.v1 import AppTest
 
 from app.client.errors import ApiError
-from tests.features.imports.test_import_history_pages import press, told, upload
+from tests.features.imports.test_import_history_pages import page_text, press, upload
 
 TIMES = ["2027-01-01T02:00:00Z"]
 ITEM = {
@@ -52,7 +52,7 @@ def test_items_are_previewed_before_jobs_are_created(pages: Any, recorder: Any) 
     at = at.segmented_control(key="import_runner").set_value("host").run(timeout=30)
     at = at.text_input(key="import_host").set_value("db1").run(timeout=30)
     assert at.dataframe[0].value["is"].tolist() == [["the same"], ["not carried over"]]
-    assert "before you import" in told(at)
+    assert "before you import" in page_text(at)
     assert all(options["dry_run"] for _, options in recorder.called("import_jobs"))
     press(at, "Create 1 job")
     (system, data), options = recorder.called("import_jobs")[-1]
@@ -66,7 +66,7 @@ def test_an_unreadable_file_shows_an_error(pages: Any, recorder: Any, refusal: A
     at = opened(pages, recorder, "Kubernetes")
     recorder.refuse("import_jobs", refusal)
     at = upload(at, "hello", "a.yaml")
-    assert "two faults" in told(at)
+    assert "two faults" in page_text(at)
     assert not at.dataframe
 
 
@@ -81,6 +81,6 @@ def test_a_conflict_shows_both_values(pages: Any, recorder: Any) -> None:
     rows = at.dataframe[1].value
     assert rows["taken from"].tolist() == ["there", "here"]
     assert rows.loc[1, ["field", "here", "there"]].tolist() == [*change.values()]
-    assert "1 conflict: the values changed in Chronos are kept" in told(at)
+    assert "1 conflict: the values changed in Chronos are kept" in page_text(at)
     press(at.toggle(key="import_overwrite").set_value(True).run(timeout=30), "Update 1 job")
     assert recorder.called("import_jobs")[-1][1]["overwrite"] is True

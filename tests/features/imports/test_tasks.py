@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from app.features.imports.importers.airflow_dags import steps_of, timetables_of
-from app.features.imports.importers.importer import Options
+from app.features.imports.importers.importer import ImportOptions
 from engine.core.clock import from_datetime, to_datetime
 
 SPRING, AUTUMN = "2026-03-28T22:00+00:00", "2026-10-24T22:00+00:00"
@@ -50,7 +50,7 @@ def test_tasks_and_trigger_rules_become_steps_and_edges() -> None:
         {"task_id": "c", "task_type": "PythonOperator", "execution_timeout": 60.0},
         {"task_id": "d", "task_type": "EmptyOperator", "trigger_rule": "all_done"},
     )
-    steps = steps_of("d", graph, {}, timetables_of(graph)[0], Options())
+    steps = steps_of("d", graph, {}, timetables_of(graph)[0], ImportOptions())
     first, second, third = steps.nodes.values()
     assert (first["name"], first["config"]["run"]) == ("a.b", "date")
     assert first["retry_policy"]["max_attempts"] == 3
@@ -65,5 +65,5 @@ def test_tasks_and_trigger_rules_become_steps_and_edges() -> None:
 def test_a_data_interval_timetable_passes_the_previous_interval() -> None:
     task = {"task_id": "c", "task_type": "PythonOperator"}
     graph = dag("0 4 * * *", task, kind="CronDataIntervalTimetable")
-    (node,) = steps_of("d", graph, {}, timetables_of(graph)[0], Options()).nodes.values()
+    (node,) = steps_of("d", graph, {}, timetables_of(graph)[0], ImportOptions()).nodes.values()
     assert "$CHRONOS_SCHEDULED_TIME 1 day ago" in node["config"]["run"]

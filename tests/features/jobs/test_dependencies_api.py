@@ -9,8 +9,8 @@ import httpx
 import pytest
 
 from engine.state.messages.executions import Fire, StartExecutions
-from tests.features.quotas.test_api import job, made
-from tests.kit.access import ADMIN, bearer, give_key, guarded
+from tests.features.quotas.test_api import job, post_ok
+from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.door import Door, open_door
 
 Pair = tuple[Door, httpx.AsyncClient]
@@ -22,7 +22,7 @@ async def pair(tmp_path: Path) -> AsyncIterator[Pair]:
         yield opened
 
 
-async def waits(client: httpx.AsyncClient, name: str) -> list[str]:
+async def dependencies_of(client: httpx.AsyncClient, name: str) -> list[str]:
     dependencies = (await client.get(f"/api/v1/jobs/default%2F{name}")).json()["data"][
         "dependencies"
     ]
@@ -32,7 +32,7 @@ async def waits(client: httpx.AsyncClient, name: str) -> list[str]:
 async def test_runs_and_jobs_report_their_dependencies_and_dependents(pair: Pair) -> None:
     door, client = pair
     report = job("report", dependencies=["extract"], enabled=True)
-    ids = (await made(client, "jobs/batch", {"jobs": [report, job("extract", enabled=True)]}))[
+    ids = (await post_ok(client, "jobs/batch", {"jobs": [report, job("extract", enabled=True)]}))[
         "ids"
     ]
     extract = (await client.get(f"/api/v1/jobs/{ids[1]}")).json()["data"]
@@ -59,33 +59,33 @@ async def test_runs_and_jobs_report_their_dependencies_and_dependents(pair: Pair
 async def test_jobs_are_applied_in_any_order_and_cycles_are_rejected(pair: Pair) -> None:
     _, client = pair
     chain = [job("a", dependencies="b"), job("b", dependencies="c"), job("c")]
-    await made(client, "jobs/apply", {"jobs": chain})
+    await post_ok(client, "jobs/apply", {"jobs": chain})
     circle = [job("c", dependencies="d"), job("d", dependencies=["a"])]
     refused = await client.post("/api/v1/jobs/apply", json={"jobs": circle})
     assert (refused.status_code, "wait for each other for ever" in refused.text) == (400, True)
     assert (await client.get("/api/v1/jobs/default%2Fd")).status_code == 404
     turned = [job("a"), job("b", dependencies="a"), job("c", dependencies="b")]
-    await made(client, "jobs/apply", {"jobs": turned})
-    assert [await waits(client, name) for name in "abc"] == [[], ["a"], ["b"]]
+    await post_ok(client, "jobs/apply", {"jobs": turned})
+    assert [await dependencies_of(client, name) for name in "abc"] == [[], ["a"], ["b"]]
 
 
 async def test_a_dependency_can_be_deleted_only_with_its_dependents(pair: Pair) -> None:
     _, client = pair
-    await made(client, "jobs/apply", {"jobs": [job("a"), job("b", dependencies="a")]})
+    await post_ok(client, "jobs/apply", {"jobs": [job("a"), job("b", dependencies="a")]})
     refused = await client.delete("/api/v1/jobs/default%2Fa")
     assert (refused.status_code, "default/b waits for a" in refused.text) == (409, True)
-    done = await made(client, "bulk", {"do": "delete", "jobs": ["default/a", "default/b"]})
+    done = await post_ok(client, "bulk", {"do": "delete", "jobs": ["default/a", "default/b"]})
     assert (len(done["changed"]), done["skipped"]) == (2, [])
 
 
 async def test_a_dependency_in_another_namespace_requires_read_permission(tmp_path: Path) -> None:
-    async with open_door(tmp_path, guarded(str(tmp_path))) as (_, client):
+    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
         root = bearer(ADMIN)
-        await made(client, "jobs", job("close", namespace="theirs"), headers=root)
-        key = await give_key(client, "dev", ["developer"], "mine")
+        await post_ok(client, "jobs", job("close", namespace="theirs"), headers=root)
+        key = await issue_key(client, "dev", ["developer"], "mine")
         dependent = job("report", namespace="mine", dependencies=["theirs/close"])
         refused = await client.post("/api/v1/jobs", json=dependent, headers=key)
         assert (refused.status_code, "execution:read" in refused.text) == (403, True)
-        await made(client, "jobs", dependent, headers=root)
+        await post_ok(client, "jobs", dependent, headers=root)
         stored = (await client.get("/api/v1/jobs/mine%2Freport", headers=key)).json()["data"]
         assert stored["dependencies"]["depends_on"] == ["theirs/close"]

@@ -8,11 +8,15 @@ from tests.app.pages.test_pages import press, texts
 from tests.features.resources.test_pages import field
 from tests.kit.fixtures.responses.jobs import EXECUTION, JOB
 
-GIVEN = {"depends_on": ["extract", "billing/close"], "condition": "any_success", "timeout": "2h"}
+DEPENDENCIES = {
+    "depends_on": ["extract", "billing/close"],
+    "condition": "any_success",
+    "timeout": "2h",
+}
 
 
 def test_a_job_links_to_its_dependencies_and_dependents(pages: Any, recorder: Any) -> None:
-    job = JOB | {"dependencies": GIVEN, "waited_for_by": ["etl/report"]}
+    job = JOB | {"dependencies": DEPENDENCIES, "waited_for_by": ["etl/report"]}
     recorder.answers["job"] = job
     at = pages.open("operate.job", id="job_a")
     assert "Begins once one succeeded" in texts(at)
@@ -33,11 +37,11 @@ def test_a_pending_run_links_to_its_dependency(pages: Any, recorder: Any) -> Non
 
 
 def test_the_editor_loads_and_saves_dependencies(pages: Any, recorder: Any) -> None:
-    recorder.answers["job"] = JOB | {"dependencies": GIVEN}
+    recorder.answers["job"] = JOB | {"dependencies": DEPENDENCIES}
     for label, value in (("Waits at most", "3h"), ("Waits for jobs", "")):
         at = pages.open("build.editor", id="job_a")
         assert field(at, "text_input", "Waits for jobs").value == "extract, billing/close"
         field(at, "text_input", label).set_value(value).run(timeout=30)
         press(at, "Save")
     saved = [args[1]["dependencies"] for args, _ in recorder.called("update_job")]
-    assert saved == [GIVEN | {"timeout": "3h"}, None]
+    assert saved == [DEPENDENCIES | {"timeout": "3h"}, None]

@@ -9,7 +9,7 @@ from app.features.resources import cli as kinds
 from engine.state.origin import Region
 from engine.state.replicas import ReplicationUpdate
 from engine.state.snapshot import decode_state, encode_state
-from tests.features.quotas.test_api import job, made
+from tests.features.quotas.test_api import job, post_ok
 from tests.kit.door import open_door
 from tests.kit.flows import Flows
 
@@ -36,8 +36,8 @@ def workflow(name, *jobs):
 )
 async def test_a_referenced_job_can_be_neither_deleted_nor_renamed(node, plural, referrer):
     _, client = node
-    path = f"/api/v1/jobs/{(await made(client, 'jobs', job('load')))['id']}"
-    await made(client, plural, {"name": "user", **referrer})
+    path = f"/api/v1/jobs/{(await post_ok(client, 'jobs', job('load')))['id']}"
+    await post_ok(client, plural, {"name": "user", **referrer})
     for response in (await client.delete(path), await client.put(path, json=job("other"))):
         assert response.status_code == 409
         assert f"the {plural[:-1]} default/user starts load" in response.text
@@ -59,10 +59,10 @@ async def test_documents_are_applied_and_deleted_in_any_order(node):
     door, client = node
     trigger = {"kind": "trigger", "name": "t", "job": "outer"}
     documents = [trigger, workflow("outer", "inner"), workflow("inner", "load"), job("load")]
-    await made(client, "apply", {"documents": documents})
+    await post_ok(client, "apply", {"documents": documents})
     await client.delete("/api/v1/triggers/t")
     names = ["default/load", "default/inner", "default/outer"]
-    await made(client, "bulk", {"do": "delete", "jobs": names})
+    await post_ok(client, "bulk", {"do": "delete", "jobs": names})
     assert not door.store.view.jobs()
 
 
@@ -77,8 +77,8 @@ def test_referenced_jobs_are_sent_in_earlier_batches(tmp_path, monkeypatch):
 async def test_changes_from_another_region_are_accepted_in_any_order(node):
     door, client = node
     region = Region.of("west", ReplicationUpdate())
-    await made(client, "jobs", job("load"))
-    await made(client, "workflows", workflow("w", "load"))
+    await post_ok(client, "jobs", job("load"))
+    await post_ok(client, "workflows", workflow("w", "load"))
     await door.gate.jobs.delete("default/load", actor=region, request_id="req_1")
     edited = workflow("w", "load") | {"description": "a broken reference does not block edits"}
     assert (await client.put("/api/v1/workflows/default/w", json=edited)).is_success

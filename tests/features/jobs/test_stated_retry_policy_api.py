@@ -8,7 +8,7 @@ import pytest
 from msgspec import structs
 
 from engine.state.messages.jobs import CreateJobs
-from tests.integration.test_http_dispatch import Bench, request, speaking
+from tests.integration.test_http_dispatch import Bench, request, scripted_target
 from tests.integration.test_http_targets import answer
 from tests.kit.cluster import wait_for
 from tests.kit.jobs import SECOND, new_job
@@ -20,7 +20,7 @@ DOCUMENT = {
     "schedule": "@every 10s",
     "webhook": {"url": "http://127.0.0.1:9/run"},
 }
-STATED = {"retry_policy": {"max_attempts": 3}}
+EXPLICIT_POLICY = {"retry_policy": {"max_attempts": 3}}
 """The same values as the default policy."""
 
 
@@ -31,7 +31,7 @@ def is_retried(door) -> Iterator:
 
     def is_retried(ref: str = "default/nightly") -> bool:
         job = door.store.view.job(ref)
-        with speaking(answer("404 Not Found")) as (url, _):
+        with scripted_target(answer("404 Not Found")) as (url, _):
             attempt = request("exe_1", webhook={"url": url})
             spec = structs.replace(job.spec, webhook=attempt.job.spec.webhook)
             bench.worker.submit([structs.replace(attempt, job=structs.replace(job, spec=spec))])
@@ -45,7 +45,7 @@ def is_retried(door) -> Iterator:
 
 
 async def test_an_explicit_policy_applies_even_if_it_equals_the_default(client, is_retried) -> None:
-    (await client.post(JOBS, json=DOCUMENT | STATED)).raise_for_status()
+    (await client.post(JOBS, json=DOCUMENT | EXPLICIT_POLICY)).raise_for_status()
     assert is_retried()
     (await client.patch(JOB, json={"timeout": "2m"})).raise_for_status()
     assert is_retried()
@@ -59,7 +59,7 @@ async def test_a_job_has_no_explicit_policy_until_one_is_set(client, is_retried)
     read_back = (await client.get(JOB)).json()["data"]
     (await client.put(JOB, json=read_back | {"description": "edited"})).raise_for_status()
     assert not is_retried()
-    (await client.patch(JOB, json=STATED)).raise_for_status()
+    (await client.patch(JOB, json=EXPLICIT_POLICY)).raise_for_status()
     assert is_retried()
 
 
@@ -68,7 +68,7 @@ async def test_a_job_from_an_earlier_release_is_treated_as_having_an_explicit_po
 ) -> None:
     door.store.apply(CreateJobs(jobs=(new_job("nightly", door.clock.now_us() + 3600 * SECOND),)))
     assert is_retried()
-    for document in (DOCUMENT, DOCUMENT | STATED):
+    for document in (DOCUMENT, DOCUMENT | EXPLICIT_POLICY):
         assert (await client.put(JOB, json=document)).json()["data"]["version"] == 1
     (await client.patch(JOB, json={"timeout": "2m"})).raise_for_status()
     assert is_retried()
@@ -76,7 +76,10 @@ async def test_a_job_from_an_earlier_release_is_treated_as_having_an_explicit_po
 
 async def test_each_workflow_step_has_its_own_retry_policy(door, client, is_retried) -> None:
     step = {"type": "http", "config": DOCUMENT["webhook"]}
-    workflow = {"type": "workflow", "workflow": {"nodes": {"plain": step, "own": step | STATED}}}
+    workflow = {
+        "type": "workflow",
+        "workflow": {"nodes": {"plain": step, "own": step | EXPLICIT_POLICY}},
+    }
     created = await client.post(
         JOBS, json={"name": "a", "schedule": "@daily", "dispatch": workflow}
     )

@@ -9,7 +9,7 @@ from app.features.notifications.acknowledgement_links import acknowledgement_pat
 from engine.model.incident import AffectedJob, NotificationReason
 from engine.state.messages.cluster import RegisterNode
 from engine.state.messages.incidents import RecordIncidents
-from tests.kit.access import ADMIN, bearer, give_key, guarded
+from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.door import Door, open_door
 from tests.kit.incidents import incident
 
@@ -126,7 +126,7 @@ async def test_reminders_are_refused_until_all_nodes_are_upgraded(door, client):
 
 
 async def test_a_team_keeps_its_incident_when_one_of_the_jobs_is_deleted(tmp_path):
-    async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
+    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
         job = {"name": "a", "namespace": "red", "schedule": "@daily"}
         job["webhook"] = {"url": "http://127.0.0.1:9/"}
         created = await client.post("/api/v1/jobs", json=job, headers=bearer(ADMIN))
@@ -136,7 +136,7 @@ async def test_a_team_keeps_its_incident_when_one_of_the_jobs_is_deleted(tmp_pat
         }
         shared = incident(jobs=tuple(affected), jobs_total=2, affected=affected, namespace="red")
         door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=(shared,)))
-        red, blue = [await give_key(client, team, ["operator"], team) for team in ("red", "blue")]
+        red, blue = [await issue_key(client, team, ["operator"], team) for team in ("red", "blue")]
         assert (await client.get("/api/v1/incidents/inc_1", headers=blue)).status_code == 404
         acknowledged = await client.post("/api/v1/incidents/inc_1/acknowledge", headers=red)
         assert acknowledged.json()["data"]["recovered"] == ["job_deleted"]

@@ -17,7 +17,7 @@ from typing import Any
 import pytest
 
 from app.features.notifications.channels.chats import PAYLOAD_BUILDERS, payload_builder_for
-from app.features.notifications.sending import Note, Undelivered, backend_for
+from app.features.notifications.sending import NotificationContent, Undelivered, backend_for
 from engine.model.incident import NotificationReason
 from tests.kit.mailbox import mailbox
 from tests.kit.push import Subscription, claims
@@ -32,7 +32,7 @@ DOCUMENT = {
     "opened_at": "2026-12-21T08:00:00Z",
     "resolved_at": None,
 }
-NOTE = Note(
+NOTE = NotificationContent(
     "msg_1",
     "inc_1",
     NotificationReason.OPENED,
@@ -41,7 +41,7 @@ NOTE = Note(
     "",
     DOCUMENT,
 )
-OVER = NOTE._replace(
+RESOLVED_NOTE = NOTE._replace(
     news=NotificationReason.RESOLVED, document=DOCUMENT | {"resolved_at": "2026-12-21T08:10:00Z"}
 )
 
@@ -50,7 +50,7 @@ def test_email_reaches_all_recipients_in_one_thread_per_incident() -> None:
     with mailbox() as box:
         address = f"smtp://127.0.0.1:{box.port}?to=a@example.com,b@example.com"
         backend_for(address)(address, NOTE)
-        backend_for(address)(address, OVER._replace(id="msg_2"))
+        backend_for(address)(address, RESOLVED_NOTE._replace(id="msg_2"))
         secret = address.replace("//", "//me:secret@")
         with pytest.raises(Undelivered, match="no encryption"):
             backend_for(secret)(secret, NOTE)
@@ -157,7 +157,7 @@ def test_the_payload_matches_the_api_of_the_service(service: str, path: str) -> 
 
 def test_pagerduty_and_alertmanager_deduplicate_by_incident_id() -> None:
     with receiver(202) as (host, received):
-        for note in (NOTE, OVER):
+        for note in (NOTE, RESOLVED_NOTE):
             for address in (f"pagerduty+http://key@{host}", f"alertmanager+http://{host}"):
                 backend_for(address)(address, note)
     events = [json.loads(body) for path, _, body in received if path == "/v2/enqueue"]
@@ -184,7 +184,7 @@ def test_web_push_messages_are_encrypted_for_the_subscriber() -> None:
         address = phone.address(f"http://{host}/push/1")
         many = DOCUMENT | {"cause": "größe " * 1000, "jobs_total": 200}
         backend_for(address)(address, NOTE._replace(answer="/answer/x", document=many))
-        backend_for(address)(address, OVER)
+        backend_for(address)(address, RESOLVED_NOTE)
     (path, headers, body), (_, later, end) = received
     assert path == "/push/1"
     assert len(body) < 4096

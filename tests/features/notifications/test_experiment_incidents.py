@@ -12,12 +12,12 @@ from engine.state.messages.jobs import CreateJobs, NewJob
 from engine.state.messages.resources import ApplyResources, Draft
 from engine.state.snapshot import decode_state, encode_state
 from tests.features.notifications.test_job_incidents import STEP, settle, tick
-from tests.features.notifications.test_planning import HOUR, OPENED, RESOLVED, Story
+from tests.features.notifications.test_planning import HOUR, OPENED, RESOLVED, NotifierScenario
 from tests.kit.faults import EXPERIMENT, report
 from tests.kit.jobs import DAY, SECOND, new_job, spec
 
 
-class Drill(Story):
+class ExperimentScenario(NotifierScenario):
     def do(self, command):
         self.heard.take(self.log.do(command))
 
@@ -72,7 +72,7 @@ class Drill(Story):
 
 
 def test_the_jobs_of_an_experiment_share_an_incident_until_they_recover():
-    story = Drill("a", "b")
+    story = ExperimentScenario("a", "b")
     for name in "ab":
         story.attempts(name, "fails")
     assert settle(story) == OPENED
@@ -86,7 +86,7 @@ def test_the_jobs_of_an_experiment_share_an_incident_until_they_recover():
 @pytest.mark.parametrize("order", [(500, "fails"), ("fails", 500)])
 @pytest.mark.parametrize("is_one_round", [True, False])
 def test_a_real_failure_has_its_own_incident(order, is_one_round):
-    story = Drill("a")
+    story = ExperimentScenario("a")
     for outcome in order:
         story.attempts("a", outcome)
         if not is_one_round:
@@ -111,14 +111,14 @@ def test_a_real_failure_has_its_own_incident(order, is_one_round):
     ],
 )
 def test_a_run_is_blamed_on_the_experiment_only_if_it_failed_every_attempt(attempts, kinds):
-    story = Drill("a", retry_policy={"max_attempts": 2})
+    story = ExperimentScenario("a", retry_policy={"max_attempts": 2})
     story.attempts("a", *attempts)
     settle(story)
     assert list(story.open) == kinds
 
 
 def test_rules_route_and_mute_experiments():
-    story = Drill("a", "b")
+    story = ExperimentScenario("a", "b")
     story.define("channel", "lab")
     story.define("rule", "default", on=["failed"], channels=["ops"])
     story.attempts("a", "fails")
@@ -132,7 +132,7 @@ def test_rules_route_and_mute_experiments():
 
 
 def test_runs_that_hang_and_are_replaced_belong_to_the_experiment():
-    story = Drill("a", concurrency="replace")
+    story = ExperimentScenario("a", concurrency="replace")
     story.define("rule", "slow", on=["long"], longer_than="1m")
     for _ in range(4):
         tick(story, "a")
@@ -143,7 +143,7 @@ def test_runs_that_hang_and_are_replaced_belong_to_the_experiment():
 
 
 def test_skips_caused_by_an_injected_failure_belong_to_the_experiment():
-    story = Drill("a")
+    story = ExperimentScenario("a")
     waits = {"dependencies": {"depends_on": ["a"]}}
     story.log.with_jobs(*(new_job(name, next_us=30 * DAY, **waits) for name in "bc"))
     for name in "ab":
@@ -164,7 +164,7 @@ def test_skips_caused_by_an_injected_failure_belong_to_the_experiment():
     ],
 )
 def test_a_workflow_is_blamed_on_the_experiment_only_without_a_real_failure(second, expected):
-    story = Drill()
+    story = ExperimentScenario()
     story.workflow()
     story.steps(a="fails", b=second)
     settle(story)
@@ -172,7 +172,7 @@ def test_a_workflow_is_blamed_on_the_experiment_only_without_a_real_failure(seco
 
 
 def test_a_workflow_that_is_replaced_while_its_step_hangs_belongs_to_the_experiment():
-    story = Drill()
+    story = ExperimentScenario()
     story.workflow(concurrency="replace")
     story.steps(a="hangs")
     story.start("flow")
@@ -181,7 +181,7 @@ def test_a_workflow_that_is_replaced_while_its_step_hangs_belongs_to_the_experim
 
 
 def test_a_handled_injected_failure_does_not_resolve_the_real_incident_of_the_step():
-    story = Drill()
+    story = ExperimentScenario()
     story.workflow("a -> b: failure")
     story.steps(a=500)
     assert settle(story) == OPENED
@@ -192,7 +192,7 @@ def test_a_handled_injected_failure_does_not_resolve_the_real_incident_of_the_st
 
 
 def test_nothing_is_labelled_while_older_nodes_are_in_the_cluster():
-    story = Drill("a")
+    story = ExperimentScenario("a")
     key, log = story.start("a"), story.log
     story.begin(key)
     command = report(story.view, story.view.execution(key), "fails", log.now)

@@ -20,7 +20,7 @@ from engine.history.export.segments import segment_path
 from engine.model.jobs.dependencies import Dependencies
 from engine.model.runs.execution import Status
 from engine.state.messages.executions import Begin, StartExecutions, TriggerJob
-from tests.features.notifications.test_planning import HOUR, OPENED, RESOLVED, Story
+from tests.features.notifications.test_planning import HOUR, OPENED, RESOLVED, NotifierScenario
 from tests.kit.jobs import DAY, SECOND
 
 NIGHT = 20 * DAY
@@ -35,7 +35,7 @@ COPY (
 """
 
 
-class Nights(Story):
+class NightlyBatchScenario(NotifierScenario):
     """Two jobs at 02:00 whose past runs took 60 minutes and 5 minutes."""
 
     def __init__(self, folder: Path):
@@ -64,11 +64,11 @@ class Nights(Story):
 
 
 @pytest.fixture
-def nights(tmp_path: Path) -> Nights:
-    return Nights(tmp_path)
+def nights(tmp_path: Path) -> NightlyBatchScenario:
+    return NightlyBatchScenario(tmp_path)
 
 
-def test_a_slow_run_opens_a_forecast_incident_until_it_ends(nights: Nights) -> None:
+def test_a_slow_run_opens_a_forecast_incident_until_it_ends(nights: NightlyBatchScenario) -> None:
     assert nights.look(NIGHT + HOUR) == [], "it has not begun"
     nights.begin(NIGHT + 2 * HOUR + SECOND)
     assert nights.look(NIGHT + 2 * HOUR + HOUR // 2) == []
@@ -89,7 +89,7 @@ def test_a_slow_run_opens_a_forecast_incident_until_it_ends(nights: Nights) -> N
     assert len(nights.view.incidents()) == 1
 
 
-def test_the_forecast_includes_dependents_of_a_slow_run(nights: Nights) -> None:
+def test_the_forecast_includes_dependents_of_a_slow_run(nights: NightlyBatchScenario) -> None:
     state = nights.log.state
     mail = state.jobs["job_mail"]
     dependencies = Dependencies(depends_on=("default/load",))
@@ -109,7 +109,7 @@ def test_the_forecast_includes_dependents_of_a_slow_run(nights: Nights) -> None:
     assert "mail makes it late" in nights.incident.cause
 
 
-def test_a_flapping_forecast_opens_one_incident_per_day(nights: Nights) -> None:
+def test_a_flapping_forecast_opens_one_incident_per_day(nights: NightlyBatchScenario) -> None:
     nights.begin(NIGHT + 2 * HOUR + SECOND)
     [active], _ = active_batches(nights.view, rules_of(nights.view), NIGHT + 3 * HOUR)
 
@@ -128,7 +128,7 @@ def test_a_flapping_forecast_opens_one_incident_per_day(nights: Nights) -> None:
     assert len(nights.view.incidents()) == 1
 
 
-async def test_the_forecaster_runs_in_a_subprocess(nights: Nights) -> None:
+async def test_the_forecaster_runs_in_a_subprocess(nights: NightlyBatchScenario) -> None:
     nights.begin(NIGHT + 2 * HOUR + SECOND)
     store: Any = SimpleNamespace(view=nights.view)
     clock: Any = SimpleNamespace(now_us=lambda: NIGHT + 5 * HOUR + HOUR // 2)
@@ -136,7 +136,9 @@ async def test_the_forecaster_runs_in_a_subprocess(nights: Nights) -> None:
     assert alert.key == "forecast:rule/default/night:1970-01-21"
 
 
-def test_a_rule_with_too_many_jobs_opens_an_incident(nights: Nights, monkeypatch: Any) -> None:
+def test_a_rule_with_too_many_jobs_opens_an_incident(
+    nights: NightlyBatchScenario, monkeypatch: Any
+) -> None:
     assert JOBS_MAX > 2
     monkeypatch.setattr("app.features.forecasts.batches.JOBS_MAX", 1)
     assert nights.look(NIGHT + 3 * HOUR) == OPENED

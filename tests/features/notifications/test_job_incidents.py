@@ -21,7 +21,7 @@ from engine.state.messages.executions import (
 from engine.state.messages.incidents import AnswerIncident, RecordIncidents
 from engine.state.messages.jobs import CreateJobs, NewJob
 from engine.state.messages.pings import Ping, RecordPings, Signal
-from tests.features.notifications.test_planning import HOUR, OPENED, RESOLVED, Story
+from tests.features.notifications.test_planning import HOUR, OPENED, RESOLVED, NotifierScenario
 from tests.kit.flows import Flows
 from tests.kit.jobs import DAY, SECOND, new_job, spec
 
@@ -73,7 +73,7 @@ def ping(story, name):
 
 def outage(*others):
     """Return a scenario in which the jobs `SIX` share one announced incident."""
-    story = Story(*SIX, *others)
+    story = NotifierScenario(*SIX, *others)
     for name in SIX:
         story.run(name, 503)
     assert settle(story) == OPENED
@@ -81,7 +81,7 @@ def outage(*others):
 
 
 def test_each_missed_heartbeat_is_announced_and_resolved_separately():
-    story = Story("quick", "slow", webhook=None, dispatch={"type": "heartbeat"})
+    story = NotifierScenario("quick", "slow", webhook=None, dispatch={"type": "heartbeat"})
     for name in ("quick", "slow"):
         tick(story, name, skip="missed: no ping came within 1s")
         assert settle(story) == OPENED
@@ -91,7 +91,7 @@ def test_each_missed_heartbeat_is_announced_and_resolved_separately():
 
 
 def test_two_jobs_with_one_target_are_announced_and_resolved_separately():
-    story = Story("a", "b")
+    story = NotifierScenario("a", "b")
     for name in "ab":
         story.run(name, 503)
         assert settle(story) == OPENED
@@ -127,7 +127,7 @@ def test_a_job_that_fails_again_keeps_a_shared_incident_open():
 
 def test_jobs_that_fail_one_by_one_cause_few_messages_and_none_is_left_out():
     names = [f"j{number}" for number in range(100)]
-    story, sent = Story(*names), []
+    story, sent = NotifierScenario(*names), []
     for name in names:
         story.run(name, 503)
         sent += story.round()
@@ -139,7 +139,7 @@ def test_jobs_that_fail_one_by_one_cause_few_messages_and_none_is_left_out():
 
 def test_jobs_beyond_the_incident_size_limit_go_into_a_new_incident(monkeypatch):
     monkeypatch.setattr("app.features.notifications.grouping.JOBS_MAX", 4)
-    story = Story(*SIX)
+    story = NotifierScenario(*SIX)
     for name in SIX:
         story.run(name, 503)
     assert settle(story) == OPENED * 2
@@ -156,7 +156,7 @@ def test_a_new_leader_does_not_report_a_resolved_outage_again():
 
 
 def test_a_host_that_responds_to_another_job_is_not_reported_as_down():
-    story = Story(*SIX, "healthy")
+    story = NotifierScenario(*SIX, "healthy")
     story.run("healthy")
     for name in SIX:
         story.run(name, 503)
@@ -165,7 +165,7 @@ def test_a_host_that_responds_to_another_job_is_not_reported_as_down():
 
 
 def test_each_namespace_has_its_own_incident():
-    story = Story()
+    story = NotifierScenario()
     for team in ("red", "blue"):
         story.define("channel", team, team)
         once = {"namespace": team, "retry_policy": {"max_attempts": 1}}
@@ -188,7 +188,7 @@ def test_each_namespace_has_its_own_incident():
     ],
 )
 def test_a_disabled_job_alerts_unless_a_user_is_testing_it(trigger, schedule, expected):
-    story = Story()
+    story = NotifierScenario()
     disabled = spec("a", schedule=schedule, retry_policy={"max_attempts": 1})
     story.log.ok(CreateJobs(jobs=(NewJob(id="job_a", spec=disabled, enabled=False, next_us=None),)))
     story.run("a", 500, trigger)
@@ -209,7 +209,7 @@ def test_a_disabled_job_alerts_unless_a_user_is_testing_it(trigger, schedule, ex
     ],
 )
 def test_the_default_rule_yields_to_a_rule_that_names_the_job(own, expected):
-    story = Story("a")
+    story = NotifierScenario("a")
     story.define("channel", "team")
     story.define("rule", "default", channels=["ops"])
     story.define("rule", "own", **{"jobs": ["a"]} | own)
@@ -219,7 +219,7 @@ def test_the_default_rule_yields_to_a_rule_that_names_the_job(own, expected):
 
 @pytest.mark.parametrize(("interval", "skips"), [(10 * SECOND, 3), (DAY, 1)])
 def test_a_job_whose_upstream_never_runs_raises_an_alert(interval, skips):
-    story = Story()
+    story = NotifierScenario()
     upstream = NewJob(id="job_up", spec=spec("up"), enabled=False, next_us=None)
     story.log.with_jobs(upstream, new_job("a", 21 * DAY, dependencies={"depends_on": ["up"]}))
     for expected in [[]] * (skips - 1) + [OPENED, []]:
@@ -232,7 +232,7 @@ def test_a_job_whose_upstream_never_runs_raises_an_alert(interval, skips):
 
 
 def test_a_job_whose_runs_replace_each_other_raises_an_alert():
-    story = Story("a", concurrency="replace")
+    story = NotifierScenario("a", concurrency="replace")
     for expected in ([], [], [], OPENED):
         tick(story, "a")
         assert settle(story) == expected
@@ -241,14 +241,14 @@ def test_a_job_whose_runs_replace_each_other_raises_an_alert():
 
 def test_a_job_whose_queue_stays_full_raises_an_alert(monkeypatch):
     monkeypatch.setattr("engine.state.rules.executions.QUEUED_RUNS_MAX", 1)
-    story = Story("a", concurrency="queue")
+    story = NotifierScenario("a", concurrency="queue")
     for expected in ([], [], [], [], OPENED):
         tick(story, "a")
         assert settle(story) == expected
 
 
 def test_deliberate_and_occasional_skips_raise_no_alert():
-    story = Story("a")
+    story = NotifierScenario("a")
     for _ in range(4):
         tick(story, "a")
         tick(story, "a")  # overlaps the open run
@@ -261,7 +261,7 @@ def test_deliberate_and_occasional_skips_raise_no_alert():
     assert settle(story) == []
 
 
-class WorkflowStory(Story):
+class WorkflowStory(NotifierScenario):
     """Scenario that runs the workflow `nightly`. The steps in `broken` fail."""
 
     def __init__(self, *edges, pay=STEP, **fields):
@@ -497,7 +497,7 @@ def test_a_step_whose_failure_is_handled_has_not_recovered():
 
 
 def test_alarms_that_differ_in_the_digits_of_a_name_are_separate_incidents():
-    story = Story()
+    story = NotifierScenario()
     for minutes in (15, 16):
         story.alarms = [f"repository app-{number} has failed for {minutes}m" for number in (1, 2)]
         settle(story)
@@ -505,7 +505,7 @@ def test_alarms_that_differ_in_the_digits_of_a_name_are_separate_incidents():
 
 
 def test_reminders_repeat_until_the_incident_is_acknowledged():
-    story = Story("a")
+    story = NotifierScenario("a")
     story.define("rule", "default", remind_every="1h", quiet="20:00-22:00")
     story.run("a", 500)
     assert settle(story) == OPENED
@@ -525,7 +525,7 @@ def test_reminders_repeat_until_the_incident_is_acknowledged():
 
 
 def test_during_an_upgrade_incidents_use_only_what_older_nodes_can_read():
-    story = Story(*SIX, "late")
+    story = NotifierScenario(*SIX, "late")
 
     def old_round():
         story.log.now += GROUP_WAIT_US

@@ -10,7 +10,12 @@ from markdown_it import MarkdownIt
 from app.features.notifications.channels.apprise import escaped_message
 from app.features.notifications.channels.chats import PAYLOAD_BUILDERS
 from app.features.notifications.markup import escape_markdown, slack_fallback
-from app.features.notifications.sending import CHANNEL_BACKENDS, OUTPUT_HEADING, Note, backend_for
+from app.features.notifications.sending import (
+    CHANNEL_BACKENDS,
+    OUTPUT_HEADING,
+    NotificationContent,
+    backend_for,
+)
 from engine.model.incident import NotificationReason
 from tests.kit.mailbox import mailbox
 
@@ -26,7 +31,7 @@ COMMENT = "\n".join(
 )
 OUTPUT = "```\n@channel [k](http://other.test)"
 SUMMARY = f"{COMMENT}\nThe run: {LINK}"
-NOTE = Note(
+NOTE = NotificationContent(
     "msg_1",
     "inc_1",
     NotificationReason.OPENED,

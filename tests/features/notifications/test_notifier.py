@@ -13,7 +13,7 @@ from engine.history.queries.recent_failures import recent_failures
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.state.messages.cluster import ClaimLeadership
 from engine.state.messages.executions import Begin, RecordExecutions, StartExecutions, TriggerJob
-from tests.features.notifications.test_planning import Story
+from tests.features.notifications.test_planning import NotifierScenario
 from tests.kit.door import open_door
 from tests.kit.jobs import SECOND
 
@@ -108,7 +108,7 @@ async def test_a_failure_that_only_a_snapshot_covers_is_reported(tmp_path, monke
 
 
 async def test_a_failure_applied_just_after_a_recovery_is_reported():
-    story = Story("a")
+    story = NotifierScenario("a")
     log = story.log
 
     async def propose(command, **_options):

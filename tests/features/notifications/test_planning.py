@@ -41,7 +41,7 @@ from tests.kit.jobs import DAY, SECOND, Log, new_job, spec
 HOUR = 3600 * SECOND
 
 
-class Story:
+class NotifierScenario:
     """In-memory log with jobs, on which notifier rounds can be run."""
 
     def __init__(self, *jobs: str, **fields: Any):
@@ -111,7 +111,7 @@ OPENED, RESOLVED = [("ops", "opened")], [("ops", "resolved")]
 
 
 def test_a_failure_and_its_recovery_are_each_reported_once() -> None:
-    story = Story("a")
+    story = NotifierScenario("a")
     story.run("a", 500)
     assert story.round() == []  # still within the grouping delay
     assert story.round(GROUP_WAIT_US) == OPENED
@@ -125,7 +125,7 @@ def test_a_failure_and_its_recovery_are_each_reported_once() -> None:
 
 
 def test_channels_without_a_rule_are_notified_for_their_namespace() -> None:
-    story = Story("a", namespace="red")
+    story = NotifierScenario("a", namespace="red")
     story.define("channel", "red", "red")
     story.define("channel", "blue", "blue")
     story.run("a", 500)
@@ -134,7 +134,7 @@ def test_channels_without_a_rule_are_notified_for_their_namespace() -> None:
 
 
 def test_a_short_failure_is_reported_too() -> None:
-    story = Story("a")
+    story = NotifierScenario("a")
     story.run("a", 500)
     story.run("a")
     assert story.round() == []
@@ -144,7 +144,7 @@ def test_a_short_failure_is_reported_too() -> None:
 
 def test_a_target_that_is_down_is_one_incident() -> None:
     names = [f"j{number}" for number in range(200)]
-    story = Story(*names)
+    story = NotifierScenario(*names)
     for name in names:
         story.run(name, 503)
     story.round()
@@ -162,7 +162,7 @@ def test_a_target_that_is_down_is_one_incident() -> None:
 
 
 def test_failing_jobs_of_a_target_are_grouped_above_a_threshold() -> None:
-    story = Story(*"abcdefgh")
+    story = NotifierScenario(*"abcdefgh")
     for name in "ab":
         story.run(name, 500)
     story.round()
@@ -175,7 +175,7 @@ def test_failing_jobs_of_a_target_are_grouped_above_a_threshold() -> None:
 
 
 def test_a_flapping_job_is_reported_at_most_twice_in_ten_minutes() -> None:
-    story = Story("a")
+    story = NotifierScenario("a")
     messages = []
     for _ in range(20):
         story.run("a", 500)
@@ -188,7 +188,7 @@ def test_a_flapping_job_is_reported_at_most_twice_in_ten_minutes() -> None:
 
 
 def test_a_new_leader_continues_without_repeating_messages() -> None:
-    story = Story("a", "b")
+    story = NotifierScenario("a", "b")
     story.run("a", 500)
     story.round()
     story.round(GROUP_WAIT_US)
@@ -202,7 +202,7 @@ def test_a_new_leader_continues_without_repeating_messages() -> None:
 
 
 def test_an_incident_escalates_unless_it_is_acknowledged() -> None:
-    story = Story("a")
+    story = NotifierScenario("a")
     story.define("channel", "boss")
     story.define(
         "rule", "default", channels=["ops"], escalate_after="15m", escalate_to=["boss"], after=2
@@ -241,14 +241,14 @@ def test_an_incident_escalates_unless_it_is_acknowledged() -> None:
     ],
 )
 def test_a_rule_applies_only_where_its_filters_match(rule: dict[str, Any], is_told: bool) -> None:
-    story = Story("a", tags={"team": "data"})
+    story = NotifierScenario("a", tags={"team": "data"})
     story.define("rule", "default", **rule)
     story.run("a", 500)
     story.round()
     assert (story.round(GROUP_WAIT_US) == OPENED) is is_told
 
 
-def assign_to_another_region(story: Story) -> None:
+def assign_to_another_region(story: NotifierScenario) -> None:
     story.define("region", "eu", place="")
     story.define("placement", "all", place="", regions=["us"])
     members = Membership(members=(Member(name="eu"), Member(name="us")))
@@ -257,7 +257,7 @@ def assign_to_another_region(story: Story) -> None:
 
 
 def test_a_deadline_is_left_to_the_region_that_runs_the_job() -> None:
-    story = Story("backup", schedule="0 2 * * *")
+    story = NotifierScenario("backup", schedule="0 2 * * *")
     story.define("rule", "by-three", jobs=["backup"], done_by="03:00")
     assign_to_another_region(story)
     story.log.now += DAY + 4 * HOUR
@@ -266,7 +266,7 @@ def test_a_deadline_is_left_to_the_region_that_runs_the_job() -> None:
 
 
 def test_an_incident_ends_when_another_region_has_handled_a_later_run() -> None:
-    story = Story("backup")
+    story = NotifierScenario("backup")
     story.run("backup", 500)
     story.round()
     assert story.round(GROUP_WAIT_US) == OPENED
@@ -279,7 +279,7 @@ def test_an_incident_ends_when_another_region_has_handled_a_later_run() -> None:
 
 
 def test_a_missed_deadline_is_an_incident_until_the_job_runs() -> None:
-    story = Story("backup", "other", schedule="0 2 * * *")
+    story = NotifierScenario("backup", "other", schedule="0 2 * * *")
     story.define("rule", "default", enabled=False)
     story.define("rule", "by-three", jobs=["backup"], done_by="03:00")
     story.log.now += HOUR
@@ -297,7 +297,7 @@ def test_a_missed_deadline_is_an_incident_until_the_job_runs() -> None:
 
 
 def test_long_run_and_alarm_incidents_last_as_long_as_their_cause() -> None:
-    story = Story("a")
+    story = NotifierScenario("a")
     story.define("rule", "slow", longer_than="30m")
     story.alarms = ["the disk of n1 has not completed a flush for 7 s"]
     story.log.ok(TriggerJob(job_id="job_a", execution_id="exe_x"))
@@ -315,7 +315,7 @@ def test_long_run_and_alarm_incidents_last_as_long_as_their_cause() -> None:
 
 
 def test_an_automatic_rollback_is_reported_and_a_manual_one_is_not() -> None:
-    story = Story("a", "b", concurrency="allow")
+    story = NotifierScenario("a", "b", concurrency="allow")
     for name, node in (("b", "n1"), ("a", "alice")):  # the actor of the log entries
         node_fields = {"raft_address": node, "http_address": "", "version": "1"}
         story.log.ok(RegisterNode(node=node, **node_fields))
@@ -335,7 +335,7 @@ def test_an_automatic_rollback_is_reported_and_a_manual_one_is_not() -> None:
 
 
 def test_the_on_call_channel_is_notified_and_again_after_a_handover() -> None:
-    story = Story("a")
+    story = NotifierScenario("a")
     for name in ("ann", "bob"):
         story.define("channel", name)
     story.define("rota", "week", channels=["ann", "bob"], since="1970-01-01 00:00", turn="1d")
@@ -348,7 +348,7 @@ def test_the_on_call_channel_is_notified_and_again_after_a_handover() -> None:
 
 
 def test_an_objective_is_missed_when_its_error_budget_is_exhausted() -> None:
-    story = Story("a")
+    story = NotifierScenario("a")
     story.define("rule", "slo", objective=99.0, jobs=["a"])
     story.tallies = {"job_a": (1_000, 10)}
     assert story.round() == []
@@ -361,7 +361,7 @@ def test_an_objective_is_missed_when_its_error_budget_is_exhausted() -> None:
 
 
 def test_an_open_circuit_is_one_incident_until_the_waiting_runs_succeed() -> None:
-    story = Story("a", "b")
+    story = NotifierScenario("a", "b")
     log, epoch = story.log, story.log.state.epoch
     reason = "10 of 10 calls failed, the last with no answer"
     circuit = Circuit(target="127.0.0.1:9", is_open=True, reason=reason)
@@ -388,7 +388,7 @@ def test_an_open_circuit_is_one_incident_until_the_waiting_runs_succeed() -> Non
 
 
 def test_a_heartbeat_that_fails_during_a_pause_raises_no_alert() -> None:
-    story = Story("a", webhook=None, dispatch={"type": "heartbeat"})
+    story = NotifierScenario("a", webhook=None, dispatch={"type": "heartbeat"})
     log = story.log
     until = log.now + HOUR
     scope = parse_scope("all")

@@ -32,7 +32,7 @@ async def trigger(client: httpx.AsyncClient, ref: str = "default/nightly") -> st
     return str(response.json()["data"]["id"])
 
 
-async def board(door: Door, client: httpx.AsyncClient, ahead: int = 0, **params: Any) -> Any:
+async def get_timeline(door: Door, client: httpx.AsyncClient, ahead: int = 0, **params: Any) -> Any:
     assert door.history.wait_for(door.store.index, 120)
     if ahead:
         params["until"] = rfc3339(door.clock.now_us() + ahead * 1_000_000)
@@ -55,7 +55,7 @@ async def test_a_lane_has_finished_open_and_planned_runs(
     running = await trigger(client)
     door.begin(running)
     waiting = await trigger(client)
-    (lane,) = (await board(door, client, ahead=300))["lanes"]
+    (lane,) = (await get_timeline(door, client, ahead=300))["lanes"]
     assert lane["label"] == "default/nightly"
     assert kinds(lane) == ["run", "open", "open"] + ["planned"] * 5
     ids = [mark["execution_id"] for mark in lane["marks"]]
@@ -74,7 +74,7 @@ async def test_planned_runs_are_limited_and_flagged_as_truncated(
     since = rfc3339(door.clock.now_us())  # a slow machine may take seconds to send the request
     for number in range(4):
         await create(client, name=f"fast-{number}", schedule="@every 1s")
-    timeline = await board(door, client, ahead=3600, since=since, q="fast")
+    timeline = await get_timeline(door, client, ahead=3600, since=since, q="fast")
     marks = [mark for lane in timeline["lanes"] for mark in lane["marks"]]
     assert len(marks) == route.PLANNED_MAX
     assert all(lane["planned_more"] for lane in timeline["lanes"])
@@ -85,18 +85,18 @@ async def test_filters_apply_to_every_kind_of_mark(door: Door, client: httpx.Asy
     await create(client, name="other", namespace="ops", tags={}, enabled=False)
     for ref in ("default/nightly", "ops/other"):
         door.begin(await trigger(client, ref))
-    assert len((await board(door, client, ahead=90))["lanes"]) == 2
+    assert len((await get_timeline(door, client, ahead=90))["lanes"]) == 2
     for params in ({"namespace": "ops"}, {"q": "THER"}):
-        (lane,) = (await board(door, client, ahead=90, **params))["lanes"]
+        (lane,) = (await get_timeline(door, client, ahead=90, **params))["lanes"]
         assert lane["label"] == "ops/other"
     for params in ({"tag": "team:data"}, {"tag": "team"}):
-        (lane,) = (await board(door, client, ahead=90, **params))["lanes"]
+        (lane,) = (await get_timeline(door, client, ahead=90, **params))["lanes"]
         assert lane["label"] == "default/nightly"
-    (lane,) = (await board(door, client, ahead=90, status="planned"))["lanes"]
+    (lane,) = (await get_timeline(door, client, ahead=90, status="planned"))["lanes"]
     assert set(kinds(lane)) == {"planned"}
-    both = (await board(door, client, ahead=90, status="running,failed"))["lanes"]
+    both = (await get_timeline(door, client, ahead=90, status="running,failed"))["lanes"]
     assert [kinds(lane) for lane in both] == [["open"], ["open"]]
-    assert (await board(door, client, status="failed"))["lanes"] == []
+    assert (await get_timeline(door, client, status="failed"))["lanes"] == []
 
 
 async def test_lanes_can_be_namespaces_or_values_of_a_tag(
@@ -106,9 +106,9 @@ async def test_lanes_can_be_namespaces_or_values_of_a_tag(
     await create(client, name="other", namespace="ops", tags={})
     for ref in ("default/nightly", "ops/other"):
         door.begin(await trigger(client, ref))
-    by_space = (await board(door, client, by="namespace"))["lanes"]
+    by_space = (await get_timeline(door, client, by="namespace"))["lanes"]
     assert [lane["label"] for lane in by_space] == ["default", "ops"]
-    by_team = (await board(door, client, by="tag:team"))["lanes"]
+    by_team = (await get_timeline(door, client, by="tag:team"))["lanes"]
     assert [lane["label"] for lane in by_team] == ["", "data"]
 
 
@@ -121,7 +121,7 @@ async def test_runs_beyond_the_lane_limit_are_counted(
     for ref in ("default/nightly", "default/other"):
         for _ in range(2):
             door.begin(await trigger(client, ref))
-    timeline = await board(door, client, lanes=1)
+    timeline = await get_timeline(door, client, lanes=1)
     assert len(timeline["lanes"]) == 1
     assert timeline["open_more"] + timeline["lanes"][0]["runs"] == 4
 

@@ -17,7 +17,7 @@ from app.features.overview import events_api
 from engine.model.runs.execution import AttemptOutcome
 from tests.kit.cluster import wait_for
 from tests.kit.door import Door
-from tests.kit.served import Served
+from tests.kit.served import ServedNode
 
 JOB = {
     "name": "nightly",
@@ -28,13 +28,13 @@ JOB = {
 
 
 @pytest.fixture
-def served(tmp_path: Path) -> Iterator[Served]:
-    served = Served(tmp_path / "node")
+def served(tmp_path: Path) -> Iterator[ServedNode]:
+    served = ServedNode(tmp_path / "node")
     yield served
     served.stop()
 
 
-def create(served: Served, name: str) -> None:
+def create(served: ServedNode, name: str) -> None:
     response = httpx.post(f"{served.url}/api/v1/jobs", json=JOB | {"name": name})
     assert response.status_code == 201, response.text
 
@@ -98,7 +98,7 @@ async def test_an_invalid_filter_is_rejected(
         assert response.json()["error"]["details"][0]["field"] == field
 
 
-def test_a_stream_delivers_events_and_resumes_from_an_id(served: Served) -> None:
+def test_a_stream_delivers_events_and_resumes_from_an_id(served: ServedNode) -> None:
     client = Client(served.url)
     create(served, "first")
     wait_for(lambda: served.door.live.newest.entry == served.door.store.index)
@@ -116,7 +116,7 @@ def test_a_stream_delivers_events_and_resumes_from_an_id(served: Served) -> None
     wait_for(lambda: served.door.live.followers == 0, what="nobody follows any more")
 
 
-def test_resuming_from_an_expired_position_reports_a_gap(served: Served) -> None:
+def test_resuming_from_an_expired_position_reports_a_gap(served: ServedNode) -> None:
     jobs = [JOB | {"name": f"job-{number}"} for number in range(2_100)]
     response = httpx.post(f"{served.url}/api/v1/jobs/batch", json={"jobs": jobs}, timeout=60)
     assert response.status_code == 201
@@ -130,7 +130,7 @@ def test_resuming_from_an_expired_position_reports_a_gap(served: Served) -> None
 
 
 def test_an_idle_stream_sends_heartbeats_with_its_position(
-    served: Served, monkeypatch: pytest.MonkeyPatch
+    served: ServedNode, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(events_api, "HEARTBEAT_S", 0.05)
     with httpx.stream("GET", f"{served.url}/api/v1/events?kind=retrying") as response:
@@ -142,18 +142,18 @@ def test_an_idle_stream_sends_heartbeats_with_its_position(
 
 
 @pytest.fixture
-def impatient(tmp_path: Path) -> Iterator[Served]:
+def impatient(tmp_path: Path) -> Iterator[ServedNode]:
     settings = {
         "cluster": {"data_dir": str(tmp_path / "node")},
         "server": {"http": {"write_timeout": "500ms"}},
     }
-    served = Served(tmp_path / "node", load_config(None, settings))
+    served = ServedNode(tmp_path / "node", load_config(None, settings))
     yield served
     served.stop()
 
 
 def test_a_stalled_reader_is_disconnected(
-    impatient: Served, monkeypatch: pytest.MonkeyPatch
+    impatient: ServedNode, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(events_api, "HEARTBEAT_S", 0.05)
     served = impatient
@@ -186,7 +186,7 @@ def test_the_number_of_streams_is_limited_per_caller(
     keys = [{"name": name, "key": name[0] * 32} for name in ("bob", "eve")]
     settings = {"cluster": {"data_dir": str(tmp_path)}, "auth": {"type": "api_key", "keys": keys}}
     monkeypatch.setattr(events_api, "STREAMS_PER_CALLER_MAX", 1)
-    served = Served(tmp_path / "node", load_config(None, settings))
+    served = ServedNode(tmp_path / "node", load_config(None, settings))
     url, (bob, eve) = f"{served.url}/api/v1/events", ({"X-API-Key": key["key"]} for key in keys)
     try:
         with httpx.stream("GET", url, headers=bob):

@@ -14,7 +14,7 @@ SINCE, UNTIL = "2026-11-25T14:00:00+00:00", "2026-11-25T15:00:00+00:00"
 DAY = {"timeline_from": "2026-11-25T00:00:00+00:00", "timeline_to": "2026-11-26T00:00:00+00:00"}
 
 
-def asked(client: Any, method: str) -> dict[str, Any]:
+def last_call_kwargs(client: Any, method: str) -> dict[str, Any]:
     kwargs: dict[str, Any] = client.called(method)[-1][1]
     return kwargs
 
@@ -37,7 +37,7 @@ def test_a_window_follows_the_current_time_and_extends_a_sixth_ahead(
     pages: Any, recorder: Any
 ) -> None:
     pages.open("operate.timeline", timeline_window="6h")
-    window = asked(recorder, "timeline")
+    window = last_call_kwargs(recorder, "timeline")
     length = datetime.fromisoformat(window["until"]) - datetime.fromisoformat(window["since"])
     assert length == timedelta(hours=7)
 
@@ -52,7 +52,7 @@ def test_url_parameters_set_the_window_and_filters(pages: Any, recorder: Any) ->
         timeline_by="namespace",
         timeline_status="failed",
     )
-    assert asked(recorder, "timeline") == {
+    assert last_call_kwargs(recorder, "timeline") == {
         "since": SINCE,
         "until": UNTIL,
         "q": "nightly",
@@ -71,7 +71,7 @@ def test_an_invalid_window_falls_back_to_the_current_time(
 ) -> None:
     at = pages.open("operate.timeline", timeline_from=since, timeline_to=until)
     assert not at.exception
-    assert asked(recorder, "timeline")["until"] != UNTIL
+    assert last_call_kwargs(recorder, "timeline")["until"] != UNTIL
 
 
 @pytest.mark.parametrize(
@@ -87,14 +87,14 @@ def test_buttons_pan_and_zoom_the_window(
     pages: Any, recorder: Any, label: str, since: str, until: str
 ) -> None:
     press(pages.open("operate.timeline", timeline_from=SINCE, timeline_to=UNTIL), label)
-    window = asked(recorder, "timeline")
+    window = last_call_kwargs(recorder, "timeline")
     assert (window["since"], window["until"]) == (since, until)
 
 
 def test_the_now_button_returns_to_the_current_time(pages: Any, recorder: Any) -> None:
     at = press(pages.open("operate.timeline", timeline_from=SINCE, timeline_to=UNTIL), "Now")
     assert "timeline_from" not in at.query_params
-    assert asked(recorder, "timeline")["until"] != UNTIL
+    assert last_call_kwargs(recorder, "timeline")["until"] != UNTIL
 
 
 @pytest.mark.parametrize(
@@ -124,7 +124,7 @@ def test_dragging_or_clicking_a_group_of_runs_zooms_in(
 ) -> None:
     at = pages.open("operate.timeline", timeline_from=SINCE, timeline_to=UNTIL)
     pick(at, selection)
-    window = asked(recorder, "timeline")
+    window = last_call_kwargs(recorder, "timeline")
     assert window["since"] == "2026-11-25T14:10:00+00:00"
     assert window["until"] == "2026-11-25T14:20:00+00:00"
 
@@ -139,7 +139,7 @@ def test_an_empty_window_shows_a_notice(pages: Any, recorder: Any) -> None:
 
 def test_the_calendar_request_includes_the_zone_and_job(pages: Any, recorder: Any) -> None:
     pages.open("operate.calendar", calendar_zone="Asia/Tokyo", calendar_job="default/x")
-    year = asked(recorder, "calendar")
+    year = last_call_kwargs(recorder, "calendar")
     assert (year["zone"], year["job_id"], year["namespace"]) == ("Asia/Tokyo", "default/x", None)
 
 
@@ -181,9 +181,9 @@ def test_the_time_range_filter_of_runs_is_set_cleared_and_validated(
     pages: Any, recorder: Any
 ) -> None:
     at = pages.open("operate.executions", executions_since=SINCE, executions_until=UNTIL)
-    assert asked(recorder, "executions")["until"] == UNTIL.replace("+00:00", "Z")
+    assert last_call_kwargs(recorder, "executions")["until"] == UNTIL.replace("+00:00", "Z")
     at.text_input(key="executions_until").set_value("").run(timeout=30)
-    assert asked(recorder, "executions")["until"] is None
+    assert last_call_kwargs(recorder, "executions")["until"] is None
     at.text_input(key="executions_since").set_value("at noon").run(timeout=30)
     assert "is not a time" in texts(at)
 

@@ -16,7 +16,7 @@ from app.features.plugins.usage import CONSECUTIVE_ERRORS_MAX
 from engine.dispatch.dispatcher import Request, Unsendable
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from tests.kit.door import Door
-from tests.kit.modules import answering, module, plugin
+from tests.kit.modules import constant_plugin, module, plugin
 from tests.kit.steps import SENDERS, create_nightly, start_nightly
 
 PATH = "/api/v1/plugins"
@@ -40,7 +40,7 @@ def made(pair: tuple[Door, httpx.AsyncClient]) -> Any:
         if isinstance(answer, bytes):
             data = answer
         else:
-            data = answering(answer if isinstance(answer, str) else json.dumps(answer), hook)
+            data = constant_plugin(answer if isinstance(answer, str) else json.dumps(answer), hook)
         door.plugins.files.keep(data)
         compile_into(door.plugins.files, data)  # the compiler process takes a second to start
         sent = await client.post(f"{PATH}/-/modules", content=data)
@@ -54,7 +54,7 @@ def made(pair: tuple[Door, httpx.AsyncClient]) -> Any:
     return make
 
 
-async def begun(door: Door, client: httpx.AsyncClient) -> Request:
+async def begin_attempt(door: Door, client: httpx.AsyncClient) -> Request:
     """Create and trigger a job, and return the request of its first attempt."""
     job = (await client.post("/api/v1/jobs", json=JOB)).json()["data"]
     run = (await client.post(f"/api/v1/jobs/{job['id']}/trigger")).json()["data"]
@@ -65,7 +65,7 @@ async def begun(door: Door, client: httpx.AsyncClient) -> Request:
     return Request(execution=execution, job=stored)
 
 
-def prepared(door: Door, request: Request) -> Request | Unsendable:
+def run_request_hooks(door: Door, request: Request) -> Request | Unsendable:
     results: list[Request | Unsendable] = []
     done = threading.Event()
     assert door.plugins.prepares(request)
@@ -74,7 +74,7 @@ def prepared(door: Door, request: Request) -> Request | Unsendable:
     return results[0]
 
 
-def judged(door: Door, request: Request, status: int, body: str) -> AttemptResult:
+def run_response_hook(door: Door, request: Request, status: int, body: str) -> AttemptResult:
     result = AttemptResult(
         execution_id=request.execution.id,
         attempt=1,
@@ -128,8 +128,8 @@ async def test_a_request_hook_changes_headers_and_body(
     door, client = pair
     headers = {"x-a": None, "X-C": "3"}
     await made({"request": {"headers": headers, "body": "new"}, "count": {"n": 2}}, "request")
-    request = await begun(door, client)
-    ready = prepared(door, request)
+    request = await begin_attempt(door, client)
+    ready = run_request_hooks(door, request)
     assert isinstance(ready, Request)
     webhook = ready.job.spec.webhook
     assert (webhook.headers, webhook.body) == ({"X-B": "2", "X-C": "3"}, "new")
@@ -142,7 +142,7 @@ async def test_an_invalid_hook_response_is_a_plugin_error(
     pair: tuple[Door, httpx.AsyncClient], made: Any
 ) -> None:
     door, client = pair
-    request = await begun(door, client)
+    request = await begin_attempt(door, client)
     for hook_response, reason in (
         ({"request": {"method": "FETCH"}}, "the request that it returned is invalid"),
         ({"request": {"timeout_of": 3}}, "is not a known field"),
@@ -151,7 +151,7 @@ async def test_an_invalid_hook_response_is_a_plugin_error(
         ({"count": {"Not a name": 1}}, "is not a valid metric name"),
     ):
         name = await made(hook_response, "request", on_error="fail")
-        ready = prepared(door, request)
+        ready = run_request_hooks(door, request)
         assert isinstance(ready, Unsendable)
         assert reason in str(ready)
         await client.delete(f"{PATH}/{name}")
@@ -162,7 +162,7 @@ async def test_a_refusal_by_the_before_hook_is_final(
 ) -> None:
     door, client = pair
     name = await made({"refuse": "the shop is closed"}, "before")
-    ready = prepared(door, await begun(door, client))
+    ready = run_request_hooks(door, await begin_attempt(door, client))
     assert isinstance(ready, Unsendable)
     assert (str(ready), ready.is_final) == (f"the plugin {name}: the shop is closed", True)
 
@@ -172,9 +172,9 @@ async def test_a_response_hook_can_override_the_outcome(
 ) -> None:
     door, client = pair
     name = await made({"answer": {"error": "no stock", "retry": False}}, "answer")
-    request = await begun(door, client)
+    request = await begin_attempt(door, client)
     assert door.plugins.judges(request)
-    result = judged(door, request, 200, "{}")
+    result = run_response_hook(door, request, 200, "{}")
     assert (result.outcome, result.error) == (
         AttemptOutcome.FAILED,
         f"no stock (reported by the plugin {name})",
@@ -182,7 +182,7 @@ async def test_a_response_hook_can_override_the_outcome(
     assert result.retry_after_us is None
     await client.patch(f"{PATH}/{name}", json={"enabled": False})
     name = await made({"answer": {"status": 503, "body": "later"}}, "answer")
-    result = judged(door, request, 200, "{}")
+    result = run_response_hook(door, request, 200, "{}")
     assert (result.outcome, result.error, result.response) == (
         AttemptOutcome.FAILED,
         f"HTTP 503 (reported by the plugin {name})",
@@ -221,7 +221,7 @@ async def test_a_node_without_wasmtime_follows_on_error(
     status = (await client.get(f"{PATH}/-/status")).json()["data"]
     assert status["lacking"] == door.plugins.lacking
     door.plugins.lacking = ""
-    request = await begun(door, client)
+    request = await begin_attempt(door, client)
     digest = status["plugins"][0]["module"]
     door.plugins.files.forget(digest)
     door.plugins._hooks.clear()
@@ -252,10 +252,10 @@ async def test_a_run_that_needs_a_plugin_waits_until_its_module_is_compiled(
     door, client = pair
     hook_response = {"request": {"body": "new"}}
     await made(hook_response, "request", on_error="fail")
-    files, data = door.plugins.files, answering(json.dumps(hook_response), "request")
+    files, data = door.plugins.files, constant_plugin(json.dumps(hook_response), "request")
     (digest,) = (entry.spec.module for entry in door.plugins.book.plugins)
     files.forget(digest)
-    request = await begun(door, client)
+    request = await begin_attempt(door, client)
     results: list[Request | Unsendable] = []
     done = threading.Event()
     door.plugins.prepare(request, lambda ready: (results.append(ready), done.set()))
@@ -273,9 +273,9 @@ async def test_a_plugin_that_selects_a_workflow_applies_to_every_step(pair, made
     await create_nightly(client)
     await made({"request": {"body": "signed", "method": "POST"}}, "request", **selector)
     _, requests = await start_nightly(door, client)
-    bodies = [prepared(door, request).job.spec.webhook.body for request in requests]
+    bodies = [run_request_hooks(door, request).job.spec.webhook.body for request in requests]
     assert bodies == ["signed"] * len(SENDERS)
-    assert not door.plugins.prepares(await begun(door, client))
+    assert not door.plugins.prepares(await begin_attempt(door, client))
 
 
 async def test_before_is_called_once_for_a_workflow_run_and_its_refusal_stops_all_steps(pair, made):
@@ -284,7 +284,7 @@ async def test_before_is_called_once_for_a_workflow_run_and_its_refusal_stops_al
     name = await made({"refuse": "frozen"}, "before", tags=["team:etl"], on_error="fail")
     _, requests = await start_nightly(door, client)
     for request in requests:
-        refusal = prepared(door, request)
+        refusal = run_request_hooks(door, request)
         assert (str(refusal), refusal.is_final) == (f"the plugin {name}: frozen", True)
     status = (await client.get(f"{PATH}/-/status")).json()["data"]["plugins"][0]
     assert status["calls"]["before"]["calls"] == 1
@@ -296,23 +296,25 @@ def retry_of(request):
 
 async def test_a_retry_is_not_sent_while_the_before_hook_fails(pair, made):
     door, client = pair
-    request = await begun(door, client)
+    request = await begin_attempt(door, client)
     name = await made("no JSON", "before", on_error="fail")
     for attempt in (request, retry_of(request)):
-        assert str(prepared(door, attempt)).startswith(f"the plugin {name} failed")
+        assert str(run_request_hooks(door, attempt)).startswith(f"the plugin {name} failed")
 
 
 async def test_before_can_refuse_a_run_whose_first_attempt_was_lost(pair, made):
     door, client = pair
     await made({"refuse": "frozen"}, "before")
-    assert isinstance(prepared(door, retry_of(await begun(door, client))), Unsendable)
+    assert isinstance(
+        run_request_hooks(door, retry_of(await begin_attempt(door, client))), Unsendable
+    )
 
 
 async def test_before_is_not_called_again_for_a_run_that_it_admitted(pair, made):
     door, client = pair
     await made({}, "before")
-    request = await begun(door, client)
+    request = await begin_attempt(door, client)
     for attempt in (request, retry_of(request)):
-        assert isinstance(prepared(door, attempt), Request)
+        assert isinstance(run_request_hooks(door, attempt), Request)
     status = (await client.get(f"{PATH}/-/status")).json()["data"]["plugins"][0]
     assert status["calls"]["before"]["calls"] == 1

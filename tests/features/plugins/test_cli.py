@@ -8,12 +8,12 @@ from pathlib import Path
 from app.features.plugins.compiler import compile_into
 from tests.kit.door import Door
 from tests.kit.fixtures.cli import Run
-from tests.kit.modules import answering, plugin
+from tests.kit.modules import constant_plugin, plugin
 
 
 def test_check_reports_hook_results_and_errors(run: Run, tmp_path: Path) -> None:
     file = tmp_path / "own.wasm"
-    file.write_bytes(answering('{"problems":[]}'))
+    file.write_bytes(constant_plugin('{"problems":[]}'))
     result = run("plugin", "check", str(file))
     assert result.exit_code == 0
     assert "validate: works" in result.output
@@ -34,7 +34,7 @@ def test_a_plugin_is_added_updated_and_disabled(
     run: Run, served_door: Door, tmp_path: Path
 ) -> None:
     file = tmp_path / "own.wasm"
-    file.write_bytes(answering("{}", "request"))
+    file.write_bytes(constant_plugin("{}", "request"))
     served_door.plugins.files.keep(file.read_bytes())
     compile_into(served_door.plugins.files, file.read_bytes())
     added = run("plugin", "add", "own", str(file), "--tag", "team:data", "--setting", "limit=2")

@@ -7,12 +7,12 @@ from pathlib import Path
 
 from app.features.plugins.compiler import compile_into
 from app.features.plugins.files import UNUSED_RETENTION_S, ModuleFiles
-from tests.kit.modules import answering
+from tests.kit.modules import constant_plugin
 
 
 def test_an_unused_module_is_deleted_after_a_month(tmp_path: Path) -> None:
     files = ModuleFiles(tmp_path / "plugins")
-    named, recent, old = (answering(text) for text in ("1", "2", "3"))
+    named, recent, old = (constant_plugin(text) for text in ("1", "2", "3"))
     for data in (named, recent, old):
         files.keep(data)
         compile_into(files, data)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from tests.app.pages.test_pages import plainly, press, texts
+from tests.app.pages.test_pages import press, texts, unescaped_texts
 from tests.kit.fixtures.pages import RecordingClient
 from tests.kit.fixtures.responses.operation import PLUGIN_STATE, PLUGINS
 
@@ -30,7 +30,7 @@ def test_an_uploaded_module_creates_a_plugin(pages: Any, recorder: RecordingClie
     recorder.answers["plugin_states"] = PLUGINS | {"plugins": [], "installed": [], "total": 0}
     recorder.answers["set_resource"] = {"name": "new"}
     at = pages.open("platform.plugins")
-    assert "No plugin yet" in plainly(at)
+    assert "No plugin yet" in unescaped_texts(at)
     at.text_input[0].set_value("new").run(timeout=30)
     at.file_uploader[0].set_value(("new.wasm", b"\0asm", "application/wasm")).run(timeout=30)
     press(at, "Add")

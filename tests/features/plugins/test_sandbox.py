@@ -11,7 +11,7 @@ from app.features.plugins.engine import compile_and_inspect, new_engine
 from app.features.plugins.instance import PluginCallError
 from app.features.plugins.protocol import CallLimits, PluginCall, PluginCallResult
 from app.features.plugins.sandbox import Sandbox
-from tests.kit.modules import WASI, answering, calling, module, plugin
+from tests.kit.modules import WASI, constant_plugin, module, plugin, wasi_calling_plugin
 
 NO_DESCRIPTOR, NOT_THERE = "8", chr(48 + 52)
 GIB = 1 << 30
@@ -24,7 +24,7 @@ def importing(imports: str) -> bytes:
     return plugin(imports=imports)
 
 
-REFUSED = {
+REJECTED_MODULES = {
     "a shell": (importing('(import "env" "system" (func (param i32)))'), "env.system"),
     "a newer WASI": (importing('(import "wasi:sockets/tcp" "connect" (func))'), "does not provide"),
     "a function that WASI lacks": (
@@ -45,7 +45,7 @@ REFUSED = {
 }
 
 
-@pytest.mark.parametrize(("data", "reason"), REFUSED.values(), ids=REFUSED)
+@pytest.mark.parametrize(("data", "reason"), REJECTED_MODULES.values(), ids=REJECTED_MODULES)
 def test_a_module_with_forbidden_features_is_rejected_with_a_reason(
     data: bytes, reason: str
 ) -> None:
@@ -54,26 +54,26 @@ def test_a_module_with_forbidden_features_is_rejected_with_a_reason(
     assert reason in " ".join(inspection.problems)
 
 
-HELD = {
+CONTAINED_MODULES = {
     # No access to files, the environment or sockets.
     "open a file": (
-        calling(
+        wasi_calling_plugin(
             "path_open", 3, 0, 0, 9, 0, 0, 0, 0, 0, takes="i32 i32 i32 i32 i32 i64 i64 i32 i32"
         ),
         NO_DESCRIPTOR,
     ),
-    "find a folder": (calling("fd_prestat_get", 3, 0), NO_DESCRIPTOR),
-    "read standard input": (calling("fd_read", 0, 0, 1, 16), NO_DESCRIPTOR),
-    "write to a descriptor": (calling("fd_write", 5, 0, 1, 16), NO_DESCRIPTOR),
-    "delete a file": (calling("path_unlink_file", 3, 0, 9), NO_DESCRIPTOR),
-    "link a file": (calling("path_symlink", 0, 9, 3, 0, 9), NO_DESCRIPTOR),
+    "find a folder": (wasi_calling_plugin("fd_prestat_get", 3, 0), NO_DESCRIPTOR),
+    "read standard input": (wasi_calling_plugin("fd_read", 0, 0, 1, 16), NO_DESCRIPTOR),
+    "write to a descriptor": (wasi_calling_plugin("fd_write", 5, 0, 1, 16), NO_DESCRIPTOR),
+    "delete a file": (wasi_calling_plugin("path_unlink_file", 3, 0, 9), NO_DESCRIPTOR),
+    "link a file": (wasi_calling_plugin("path_symlink", 0, 9, 3, 0, 9), NO_DESCRIPTOR),
     "list a folder": (
-        calling("fd_readdir", 3, 0, 99, 0, 16, takes="i32 i32 i32 i64 i32"),
+        wasi_calling_plugin("fd_readdir", 3, 0, 99, 0, 16, takes="i32 i32 i32 i64 i32"),
         NO_DESCRIPTOR,
     ),
-    "take a connection": (calling("sock_accept", 3, 0, 16), NO_DESCRIPTOR),
-    "send over a socket": (calling("sock_send", 3, 0, 1, 0, 16), NO_DESCRIPTOR),
-    "read from a socket": (calling("sock_recv", 3, 0, 1, 0, 16, 20), NO_DESCRIPTOR),
+    "take a connection": (wasi_calling_plugin("sock_accept", 3, 0, 16), NO_DESCRIPTOR),
+    "send over a socket": (wasi_calling_plugin("sock_send", 3, 0, 1, 0, 16), NO_DESCRIPTOR),
+    "read from a socket": (wasi_calling_plugin("sock_recv", 3, 0, 1, 0, 16, 20), NO_DESCRIPTOR),
     "read the environment": (
         plugin(
             "(drop (call $asked (i32.const 16) (i32.const 20)))"
@@ -92,7 +92,7 @@ HELD = {
         ),
         "0",
     ),
-    "gigabytes of chance": (calling("random_get", 0, GIB), NOT_THERE),
+    "gigabytes of chance": (wasi_calling_plugin("random_get", 0, GIB), NOT_THERE),
     "end the node": (
         plugin(
             "(call $exit (i32.const 3)) (i64.const 0)",
@@ -110,8 +110,14 @@ HELD = {
         plugin("(memory.copy (i32.const 0) (i32.const 65000) (i32.const 999)) (i64.const 0)"),
         "outside of its memory",
     ),
-    "have the host write elsewhere": (calling("random_get", -8, 64), "outside of its memory"),
-    "have the host read elsewhere": (calling("fd_write", 1, -8, 1, 16), "outside of its memory"),
+    "have the host write elsewhere": (
+        wasi_calling_plugin("random_get", -8, 64),
+        "outside of its memory",
+    ),
+    "have the host read elsewhere": (
+        wasi_calling_plugin("fd_write", 1, -8, 1, 16),
+        "outside of its memory",
+    ),
     "grow by gigabytes": (
         plugin("(call $say (i32.eq (memory.grow (i32.const 65000)) (i32.const -1)))"),
         "1",
@@ -206,7 +212,7 @@ COUNTING = plugin(
     more="(global $n (mut i32) (i32.const 0))",
 )
 """Module that counts its calls and traps on the third."""
-CHANCE = plugin(
+RANDOM_MODULE = plugin(
     "(drop (call $asked (i32.const 64) (i32.const 8))) (i64.const 0x4000000008)",
     imports=f'(import "{WASI}" "random_get" (func $asked (param i32 i32) (result i32)))',
 )
@@ -214,9 +220,9 @@ TIME = plugin(
     "(drop (call $asked (i32.const 0) (i64.const 1) (i32.const 64))) (i64.const 0x4000000008)",
     imports=f'(import "{WASI}" "clock_time_get" (func $asked (param i32 i64 i32) (result i32)))',
 )
-MODULES = {name: data for name, (data, _) in HELD.items()}
-MODULES |= {"searching": SEARCHING, "keeping": answering("kept"), "counting": COUNTING}
-MODULES |= {"chance": CHANCE, "time": TIME}
+MODULES = {name: data for name, (data, _) in CONTAINED_MODULES.items()}
+MODULES |= {"searching": SEARCHING, "keeping": constant_plugin("kept"), "counting": COUNTING}
+MODULES |= {"chance": RANDOM_MODULE, "time": TIME}
 
 
 def run(
@@ -225,10 +231,10 @@ def run(
     return sandbox.call(PluginCall(digest=name, hook="validate", given=given, terms=terms))
 
 
-@pytest.mark.parametrize("name", HELD)
+@pytest.mark.parametrize("name", CONTAINED_MODULES)
 def test_a_module_gets_nothing_that_was_not_granted(sandbox: Sandbox, name: str) -> None:
     done = run(sandbox, name)
-    expected = HELD[name][1]
+    expected = CONTAINED_MODULES[name][1]
     assert expected == done.answer.decode() or expected in done.fault
 
 

@@ -11,7 +11,7 @@ import yaml
 
 from engine.core.clock import rfc3339
 from engine.state.messages.cluster import RegisterNode
-from tests.kit.access import ADMIN, bearer, give_key, guarded
+from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.door import Door, open_door
 
 POLICIES, JOBS = "/api/v1/policies", "/api/v1/jobs"
@@ -190,10 +190,10 @@ async def test_a_policy_whose_own_tests_fail_is_rejected(client: httpx.AsyncClie
 
 
 async def test_the_requester_of_an_exception_cannot_approve_it(tmp_path: Path) -> None:
-    async with open_door(tmp_path, guarded(str(tmp_path))) as (_, client):
+    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
         root = bearer(ADMIN)
         await client.post(POLICIES, json=SECURITY, headers=root)
-        ann, bob = [await give_key(client, name, ["admin"]) for name in ("ann", "bob")]
+        ann, bob = [await issue_key(client, name, ["admin"]) for name in ("ann", "bob")]
         exception = {
             "name": "old-a",
             "policy": "production-security",
@@ -206,7 +206,7 @@ async def test_the_requester_of_an_exception_cannot_approve_it(tmp_path: Path) -
         created = await client.post("/api/v1/exceptions", json=exception, headers=ann)
         assert created.json()["data"]["approved_by"] == "", created.text
         assert (await client.post(JOBS, json=job(), headers=ann)).status_code == 403
-        viewer = await give_key(client, "eve", ["developer"], "etl")
+        viewer = await issue_key(client, "eve", ["developer"], "etl")
         response = await client.post(JOBS, json=job("x"), headers=viewer)
         assert response.json()["error"]["code"] == "FORBIDDEN", "what holds is asked after who may"
         path = "/api/v1/exceptions/default/old-a"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from tests.app.pages.test_pages import plainly, press
+from tests.app.pages.test_pages import press, unescaped_texts
 from tests.kit.fixtures.pages import RecordingClient
 
 
@@ -13,7 +13,7 @@ def test_a_library_policy_is_previewed_and_saved(pages: Any, recorder: Recording
     at.selectbox(key="policy").select("library owner-tag").run()
     assert "version" not in at.text_area(key="policy_text").value
     at = press(at, "Preview")
-    assert "Denies 14 of 3,102 jobs" in plainly(at)
+    assert "Denies 14 of 3,102 jobs" in unescaped_texts(at)
     warnings = " ".join(warning.value for warning in at.warning).replace("\\", "")
     assert "contradicts **plain**" in warnings
     assert "did you mean webhook?" in warnings

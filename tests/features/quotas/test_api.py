@@ -10,7 +10,7 @@ import httpx
 import pytest
 
 from engine.state.messages.executions import Fire, StartExecutions
-from tests.kit.access import ADMIN, bearer, give_key, guarded
+from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.door import Door, open_door
 
 Pair = tuple[Door, httpx.AsyncClient]
@@ -27,7 +27,7 @@ def job(name: str, **fields: Any) -> dict[str, Any]:
     return {"name": name, "schedule": "@daily", "webhook": webhook, "concurrency": "allow"} | fields
 
 
-async def made(client: httpx.AsyncClient, path: str, body: Any, **how: Any) -> Any:
+async def post_ok(client: httpx.AsyncClient, path: str, body: Any, **how: Any) -> Any:
     response = await client.post(f"/api/v1/{path}", json=body, **how)
     assert response.is_success, response.text
     return response.json()["data"]
@@ -35,10 +35,10 @@ async def made(client: httpx.AsyncClient, path: str, body: Any, **how: Any) -> A
 
 async def test_a_run_reports_that_it_waits_for_a_semaphore(pair: Pair) -> None:
     door, client = pair
-    await made(client, "semaphores", {"name": "db", "description": "the warehouse"})
-    created = await made(client, "jobs", job("a", semaphores=["db"]))
+    await post_ok(client, "semaphores", {"name": "db", "description": "the warehouse"})
+    created = await post_ok(client, "jobs", job("a", semaphores=["db"]))
     assert (created["semaphores"], created["on_full"]) == (["db"], "wait")
-    first, second = [await made(client, f"jobs/{created['id']}/trigger", {}) for _ in range(2)]
+    first, second = [await post_ok(client, f"jobs/{created['id']}/trigger", {}) for _ in range(2)]
     door.begin(first["id"])
     door.begin(second["id"])
     execution = (await client.get(f"/api/v1/executions/{second['id']}")).json()["data"]
@@ -64,8 +64,8 @@ async def test_a_run_reports_that_it_waits_for_a_semaphore(pair: Pair) -> None:
 
 async def test_why_names_the_holder_of_the_semaphore(pair: Pair) -> None:
     door, client = pair
-    await made(client, "semaphores", {"name": "db"})
-    jobs = [await made(client, "jobs", job(k, semaphores=["db"], enabled=True)) for k in "ab"]
+    await post_ok(client, "semaphores", {"name": "db"})
+    jobs = [await post_ok(client, "jobs", job(k, semaphores=["db"], enabled=True)) for k in "ab"]
     view = door.store.view
     fires = [(created["id"], 1, view.next_us(created["id"]), None) for created in jobs]
     claims = StartExecutions(epoch=view.epoch, fires=tuple(Fire(*fire) for fire in fires))
@@ -81,8 +81,8 @@ async def test_why_names_the_holder_of_the_semaphore(pair: Pair) -> None:
 
 async def test_exceeding_the_job_quota_reports_the_remainder(pair: Pair) -> None:
     _, client = pair
-    await made(client, "namespaces", {"name": "default", "quotas": {"max_jobs": 1}})
-    await made(client, "jobs", job("a"))
+    await post_ok(client, "namespaces", {"name": "default", "quotas": {"max_jobs": 1}})
+    await post_ok(client, "jobs", job("a"))
     refused = await client.post("/api/v1/jobs", json=job("b"))
     assert refused.status_code == 429
     error = refused.json()["error"]
@@ -97,15 +97,15 @@ async def test_exceeding_the_job_quota_reports_the_remainder(pair: Pair) -> None
 
 
 async def test_a_semaphore_in_another_namespace_requires_permission(tmp_path: Path) -> None:
-    async with open_door(tmp_path, guarded(str(tmp_path))) as (_, client):
+    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
         root = bearer(ADMIN)
         for namespace in ("mine", "theirs"):
             body = {"name": "db", "namespace": namespace}
-            await made(client, "semaphores", body, headers=root)
-        key = await give_key(client, "dev", ["developer"], "mine")
+            await post_ok(client, "semaphores", body, headers=root)
+        key = await issue_key(client, "dev", ["developer"], "mine")
         document = job("a", namespace="mine", semaphores=["db", "theirs/db"])
         refused = await client.post("/api/v1/jobs", json=document, headers=key)
         assert (refused.status_code, "semaphore:use" in refused.text) == (403, True)
-        await made(client, "jobs", document | {"semaphores": ["db"]}, headers=key)
+        await post_ok(client, "jobs", document | {"semaphores": ["db"]}, headers=key)
         use = (await client.get("/api/v1/semaphores/-/usage", headers=key)).json()["data"]
         assert [semaphore["namespace"] for semaphore in use["semaphores"]] == ["mine"]

@@ -8,11 +8,11 @@ import pytest
 
 from tests.kit.fixtures.cli import Run
 from tests.kit.lost_region import lose_region
-from tests.kit.served import Served
+from tests.kit.served import ServedNode
 
 
 @pytest.fixture(autouse=True)
-def regions(run: Run, served: Served) -> None:
+def regions(run: Run, served: ServedNode) -> None:
     assert run("region", "set", "eu", "--country", "DE", "--latitude", "50.1").exit_code == 1
     options = ("--country", "DE", "--latitude", "50.1", "--longitude", "-8.7")
     assert "eu saved" in run("region", "set", "eu", *options).output
@@ -20,7 +20,9 @@ def regions(run: Run, served: Served) -> None:
     lose_region(served.door)
 
 
-def test_status_and_jobs_show_the_takeover_and_placement_reasons(run: Run, served: Served) -> None:
+def test_status_and_jobs_show_the_takeover_and_placement_reasons(
+    run: Run, served: ServedNode
+) -> None:
     webhook = {"url": f"{served.url}/echo"}
     document = {"name": "orders", "schedule": "@daily", "webhook": webhook, "enabled": True}
     assert run("job", "create", "-f", "-", stdin=json.dumps(document)).exit_code == 0

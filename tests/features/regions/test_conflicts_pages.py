@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from tests.app.pages.test_pages import plainly, press
+from tests.app.pages.test_pages import press, unescaped_texts
 
 
 def test_a_conflict_is_resolved_with_one_click(pages: Any) -> None:
@@ -17,6 +17,6 @@ def test_a_conflict_is_resolved_with_one_click(pages: Any) -> None:
 
 
 def test_an_overruled_deletion_is_explained(pages: Any) -> None:
-    assert "deleted it. Now it is there" in plainly(
+    assert "deleted it. Now it is there" in unescaped_texts(
         pages.open("platform.conflicts", conflict="gone")
     )

@@ -18,7 +18,7 @@ from tests.simulation.federation import Federation
 from tests.simulation.handoffs import IN_GERMANY, JOBS
 
 PREFER_US = {"mode": "failover", "runs": "preferred", "regions": ["us", "eu", "ap"]}
-TWO = ("eu", "us")
+TWO_REGIONS = ("eu", "us")
 
 
 @pytest.fixture(autouse=True)
@@ -29,7 +29,7 @@ def short_waits(monkeypatch):
     monkeypatch.setattr(handoffs, "MISPLACED_US", 5 * SECOND_US)
 
 
-def played(scenario, names=("ap", "eu", "us")):
+def run_scenario(scenario, names=("ap", "eu", "us")):
     federation = Federation(random.Random(0), names).run(scenario)
     assert federation.false_reports() == []
     return federation
@@ -57,7 +57,7 @@ def test_existing_jobs_follow_a_new_placement_without_losing_a_run(monkeypatch):
             assert federation.ran_in(f"job-{number}", range(first, first + 12)) == {"eu", "us"}
         assert federation.skips["job-0", first + 9] == {"eu": "handled in region us"}
 
-    played(scenario, TWO)
+    run_scenario(scenario, TWO_REGIONS)
 
 
 def test_a_workflow_runs_in_a_region_that_allows_its_steps():
@@ -71,7 +71,7 @@ def test_a_workflow_runs_in_a_region_that_allows_its_steps():
         reason = federation.regions["us"].choice("workflow").reason
         assert "us cannot run it: step default/step: it may run in DE only" in reason
 
-    played(scenario, TWO)
+    run_scenario(scenario, TWO_REGIONS)
 
 
 def test_a_job_with_an_inline_secret_stays_in_its_region_even_if_isolated():
@@ -84,7 +84,7 @@ def test_a_job_with_an_inline_secret_stays_in_its_region_even_if_isolated():
         federation.isolate("eu")
         assert await outcomes(federation, "inline", 15) == {"eu"}
 
-    played(scenario)
+    run_scenario(scenario)
 
 
 def test_a_job_moves_once_the_other_region_has_its_secret():
@@ -98,7 +98,7 @@ def test_a_job_moves_once_the_other_region_has_its_secret():
         await sleep(8)
         assert await outcomes(federation, "stored") == {"us"}
 
-    played(scenario)
+    run_scenario(scenario)
 
 
 def test_losing_the_only_region_with_a_secret_raises_an_alarm_and_claims_no_run():
@@ -118,7 +118,7 @@ def test_losing_the_only_region_with_a_secret_raises_an_alarm_and_claims_no_run(
         assert federation.is_missed("stored", lost)
         assert await outcomes(federation, "stored") == {"ap"}
 
-    played(scenario)
+    run_scenario(scenario)
 
 
 @pytest.mark.parametrize("secret", ["inline", "stored"])
@@ -133,7 +133,7 @@ def test_a_job_moves_back_when_an_edit_cannot_be_replicated(secret):
         assert await outcomes(federation, "plain", 14) == {"us", "eu"}
         assert eu.choice("plain").reason == "us does not have the job's latest edit"
 
-    played(scenario, TWO)
+    run_scenario(scenario, TWO_REGIONS)
 
 
 def test_runs_that_no_region_can_take_over_are_recorded_as_missed():
@@ -147,7 +147,7 @@ def test_runs_that_no_region_can_take_over_are_recorded_as_missed():
         await sleep(25)
         assert federation.skips["resident", lost][us.name].startswith("missed: no available region")
 
-    played(scenario)
+    run_scenario(scenario)
 
 
 def test_a_job_is_not_handed_to_a_region_that_has_stopped_responding():
@@ -163,7 +163,7 @@ def test_a_job_is_not_handed_to_a_region_that_has_stopped_responding():
         await sleep(5)
         assert await outcomes(federation, "plain") == {"us"}
 
-    played(scenario, TWO)
+    run_scenario(scenario, TWO_REGIONS)
 
 
 def test_runs_waiting_for_an_unresponsive_region_raise_an_alarm():
@@ -177,7 +177,7 @@ def test_runs_waiting_for_an_unresponsive_region_raise_an_alarm():
         await sleep(25)
         assert [alarm for alarm in eu.alarms if "no region has confirmed them" in alarm]
 
-    played(scenario, TWO)
+    run_scenario(scenario, TWO_REGIONS)
 
 
 @pytest.mark.parametrize("placement", [{"regions": ["us"]}, {"runs": "all_clusters"}])
@@ -189,7 +189,7 @@ def test_a_job_that_cannot_run_where_its_placement_requires_is_an_alarm(placemen
         assert await outcomes(federation, "inline", 12) == {"eu"}
         assert [alarm for alarm in eu.alarms if "that their placement requires" in alarm]
 
-    played(scenario, TWO)
+    run_scenario(scenario, TWO_REGIONS)
 
 
 def test_a_run_that_is_due_before_an_edit_arrives_is_recorded_as_missed():
@@ -208,7 +208,7 @@ def test_a_run_that_is_due_before_an_edit_arrives_is_recorded_as_missed():
         assert federation.is_missed("plain", due)
         assert await outcomes(federation, "plain") == {"us"}
 
-    played(scenario, TWO)
+    run_scenario(scenario, TWO_REGIONS)
 
 
 def test_a_job_survives_a_rename_while_it_runs_outside_its_placement():
@@ -221,7 +221,7 @@ def test_a_job_survives_a_rename_while_it_runs_outside_its_placement():
         await sleep(5)
         assert eu.view.job("default/renamed").id == us.view.job("default/renamed").id
 
-    played(scenario, TWO)
+    run_scenario(scenario, TWO_REGIONS)
 
 
 def test_jobs_that_depend_on_each_other_move_only_together():
@@ -240,7 +240,7 @@ def test_jobs_that_depend_on_each_other_move_only_together():
         await sleep(10)
         assert eu.choice("first").regions == eu.choice("second").regions == ("us",)
 
-    played(scenario, TWO)
+    run_scenario(scenario, TWO_REGIONS)
 
 
 def test_a_partition_keeps_dependent_jobs_together():
@@ -255,7 +255,7 @@ def test_a_partition_keeps_dependent_jobs_together():
         assert {eu.choice(name).regions for name in children} == {eu.choice("parent").regions}
         assert "confirmed" not in eu.choice("parent").reason
 
-    played(scenario)
+    run_scenario(scenario)
 
 
 def test_a_heartbeat_job_is_not_moved_to_a_region_that_receives_no_pings():
@@ -268,7 +268,7 @@ def test_a_heartbeat_job_is_not_moved_to_a_region_that_receives_no_pings():
         assert eu.choice("backup").reason == "us cannot run it: it receives no pings there"
         assert eu.alarms == []
 
-    played(scenario, TWO)
+    run_scenario(scenario, TWO_REGIONS)
 
 
 def test_the_deletion_of_the_last_placement_reaches_other_regions():
@@ -281,7 +281,7 @@ def test_the_deletion_of_the_last_placement_reaches_other_regions():
         assert await outcomes(federation, "plain") == {"eu us"}
         assert us.view.resource("placement//all") is None
 
-    played(scenario, TWO)
+    run_scenario(scenario, TWO_REGIONS)
 
 
 def test_a_pause_warns_that_it_is_local_and_no_catch_up_follows_a_handoff():
@@ -301,7 +301,7 @@ def test_a_pause_warns_that_it_is_local_and_no_catch_up_follows_a_handoff():
         await sleep(8)
         assert federation.ran_in("plain", paused) == {""}
 
-    played(scenario, TWO)
+    run_scenario(scenario, TWO_REGIONS)
 
 
 def test_after_an_edit_skips_still_name_the_assigned_region(monkeypatch):
@@ -315,7 +315,7 @@ def test_after_an_edit_skips_still_name_the_assigned_region(monkeypatch):
         await eu.edit_job("plain", enabled=False)
         assert federation.skips["plain", federation.second - 2]["eu"].startswith("assigned to us")
 
-    played(scenario, TWO)
+    run_scenario(scenario, TWO_REGIONS)
 
 
 def test_a_takeover_lasts_although_the_lost_region_had_a_later_edit():
@@ -330,7 +330,7 @@ def test_a_takeover_lasts_although_the_lost_region_had_a_later_edit():
         await sleep(12)
         assert await outcomes(federation, "plain") == {eu.name}
 
-    played(scenario)
+    run_scenario(scenario)
 
 
 def test_a_region_that_lacks_a_job_loses_it_unless_it_is_being_deleted():
@@ -347,7 +347,7 @@ def test_a_region_that_lacks_a_job_loses_it_unless_it_is_being_deleted():
         await sleep(30)
         assert await outcomes(federation, "lost") == {"eu"}
 
-    played(scenario, TWO)
+    run_scenario(scenario, TWO_REGIONS)
 
 
 def test_a_copy_of_another_regions_data_does_not_make_its_jobs_local():
@@ -360,7 +360,7 @@ def test_a_copy_of_another_regions_data_does_not_make_its_jobs_local():
         assert eu.view.replicated.is_local(job, "eu")
         assert not eu.view.replicated.is_local(job, "restored")
 
-    played(scenario, TWO)
+    run_scenario(scenario, TWO_REGIONS)
 
 
 def test_a_region_that_leaves_runs_its_copies():
@@ -374,7 +374,7 @@ def test_a_region_that_leaves_runs_its_copies():
         await sleep(10)
         assert await outcomes(federation, "plain") == {"eu us"}
 
-    played(scenario, TWO)
+    run_scenario(scenario, TWO_REGIONS)
 
 
 def test_regions_switch_to_handoffs_when_the_last_one_is_upgraded(monkeypatch):
@@ -404,7 +404,7 @@ def test_regions_switch_to_handoffs_when_the_last_one_is_upgraded(monkeypatch):
         assert federation.ran_in("plain", seconds) <= {"eu", "us"}
         assert federation.skips["plain", seconds[-1]]["eu"] == "handled in region us"
 
-    played(scenario, TWO)
+    run_scenario(scenario, TWO_REGIONS)
 
 
 def test_a_manual_run_is_refused_where_data_residency_forbids_it():
@@ -417,4 +417,4 @@ def test_a_manual_run_is_refused_where_data_residency_forbids_it():
         with pytest.raises(Refused, match="this cluster is in US; run it in eu"):
             await us.gate.executions.trigger("default/resident", actor="test", request_id="manual")
 
-    played(scenario, TWO)
+    run_scenario(scenario, TWO_REGIONS)

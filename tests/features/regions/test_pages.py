@@ -8,11 +8,11 @@ from tests.app.pages.test_pages import press
 from tests.features.resources.test_pages import field
 from tests.kit.fixtures.responses.jobs import JOB
 
-GIVEN = {"data_residency": ["DE", "FR"], "latitude": 50.1, "longitude": 8.7}
+REGION_CONFIG = {"data_residency": ["DE", "FR"], "latitude": 50.1, "longitude": 8.7}
 
 
 def test_the_editor_loads_and_saves_region_config(pages: Any, recorder: Any) -> None:
-    recorder.answers["job"] = JOB | {"region_config": GIVEN}
+    recorder.answers["job"] = JOB | {"region_config": REGION_CONFIG}
     at = pages.open("build.editor", id="job_a")
     assert field(at, "text_input", "Runs only in the countries").value == "DE, FR"
     field(at, "selectbox", "Its region is chosen").set_value("nearest").run(timeout=30)

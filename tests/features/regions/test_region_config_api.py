@@ -5,18 +5,18 @@ from __future__ import annotations
 from pathlib import Path
 
 from engine.model.workflows.workflow import step_job
-from tests.features.quotas.test_api import job, made
+from tests.features.quotas.test_api import job, post_ok
 from tests.kit.door import open_door
 
-GIVEN = {"data_residency": ["DE", "FR"], "routing": "fixed", "regions": ["frankfurt"]}
+REGION_CONFIG = {"data_residency": ["DE", "FR"], "routing": "fixed", "regions": ["frankfurt"]}
 
 
 async def test_data_residency_countries_are_normalized_and_validated(tmp_path: Path) -> None:
     async with open_door(tmp_path) as (_, client):
-        config = GIVEN | {"data_residency": ["de", "France"]}
-        await made(client, "jobs", job("close", region_config=config))
+        config = REGION_CONFIG | {"data_residency": ["de", "France"]}
+        await post_ok(client, "jobs", job("close", region_config=config))
         stored = (await client.get("/api/v1/jobs/default%2Fclose")).json()["data"]
-        assert stored["region_config"] == GIVEN
+        assert stored["region_config"] == REGION_CONFIG
         refused = await client.post(
             "/api/v1/jobs", json=job("pay", region_config={"data_residency": ["EU"]})
         )
@@ -31,7 +31,9 @@ async def test_workflow_steps_inherit_data_residency(tmp_path: Path) -> None:
         view = door.store.view
         for countries, reason in (([], ""), (["FR"], "it may run in FR only")):
             about = {"region_config": {"data_residency": countries}}
-            made_one = await made(client, "jobs", flow | about | {"name": f"in-{len(countries)}"})
+            made_one = await post_ok(
+                client, "jobs", flow | about | {"name": f"in-{len(countries)}"}
+            )
             step = step_job(view.job(made_one["id"]), "load")
             assert view.barred(step).startswith(reason)
             assert bool(view.barred(step)) == bool(reason)

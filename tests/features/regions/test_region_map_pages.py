@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import Any
 
-from tests.app.pages.test_pages import plainly, press, texts
+from tests.app.pages.test_pages import press, texts, unescaped_texts
 from tests.kit.fixtures.pages import RecordingClient
 from tests.kit.fixtures.responses.operation import REGIONS
 
 
 def test_the_page_shows_which_region_took_over(pages: Any, recorder: RecordingClient) -> None:
     at = pages.open("platform.regions")
-    assert "of its jobs, eu runs 2" in plainly(at)
+    assert "of its jobs, eu runs 2" in unescaped_texts(at)
     assert r"no \*answer\*" in texts(at), "what others say is text"
     press(at, "Its jobs")
     assert recorder.called("placed_jobs")[-1][1]["owner"] == "us"

@@ -22,7 +22,7 @@ JOB = {
 }
 
 
-async def ended(
+async def finished_run(
     door: Door, client: httpx.AsyncClient, outcome: AttemptOutcome = AttemptOutcome.SUCCESS
 ) -> str:
     """Create a finished run with two recorded steps and return its ID."""
@@ -41,20 +41,20 @@ async def evaluated(client: httpx.AsyncClient, **question: Any) -> dict[str, Any
     return data
 
 
-async def faults(client: httpx.AsyncClient, **question: Any) -> list[str]:
+async def error_fields(client: httpx.AsyncClient, **question: Any) -> list[str]:
     response = await client.post(EVALUATE, json=question)
     assert response.status_code == 400, response.text
     return [detail["field"] for detail in response.json()["error"]["details"]]
 
 
-def sent() -> dict[str, Any]:
+def sample_session() -> dict[str, Any]:
     return session_document(Session(recording_of(retried())))
 
 
 async def test_a_recording_lists_its_steps_with_the_state_after_each(
     door: Door, client: httpx.AsyncClient
 ) -> None:
-    identity = await ended(door, client)
+    identity = await finished_run(door, client)
     data = (await client.get(f"/api/v1/executions/{identity}/replay")).json()["data"]
     assert data["execution"]["job_name"] == "nightly"
     assert data["total"] == 2
@@ -68,7 +68,7 @@ async def test_a_recording_lists_its_steps_with_the_state_after_each(
 
 
 async def test_each_move_sets_the_cursor_and_status(door: Door, client: httpx.AsyncClient) -> None:
-    identity = await ended(door, client)
+    identity = await finished_run(door, client)
     question = {"execution_id": identity}
     cases = [
         ({}, 0, "initialized"),
@@ -91,7 +91,10 @@ async def test_watches_are_evaluated_at_the_cursor_with_individual_errors(
     client: httpx.AsyncClient,
 ) -> None:
     position = await evaluated(
-        client, session=sent(), cursor=4, watches=["detail.status + 1", "step.knd", "detail"]
+        client,
+        session=sample_session(),
+        cursor=4,
+        watches=["detail.status + 1", "step.knd", "detail"],
     )
     status, invalid, detail = position["watches"]
     assert status["value"] == 504
@@ -102,7 +105,7 @@ async def test_watches_are_evaluated_at_the_cursor_with_individual_errors(
 
 
 async def test_secrets_in_an_uploaded_session_are_redacted(client: httpx.AsyncClient) -> None:
-    document = sent()
+    document = sample_session()
     document["steps"][2]["detail"]["password"] = SECRET
     response = await client.post(EVALUATE, json={"session": document, "cursor": 3})
     assert response.status_code == 200
@@ -110,36 +113,36 @@ async def test_secrets_in_an_uploaded_session_are_redacted(client: httpx.AsyncCl
 
 
 async def test_all_errors_in_a_request_are_reported(door: Door, client: httpx.AsyncClient) -> None:
-    identity = await ended(door, client)
-    fields = await faults(
+    identity = await finished_run(door, client)
+    fields = await error_fields(
         client, execution_id=identity, cursor=3, breakpoints=["detail.status >", 4], watches="x"
     )
     assert fields == ["cursor", "breakpoints[1]", "breakpoints[0]", "watches"]
-    assert await faults(client, execution_id=identity, move="sideways") == ["move"]
-    assert await faults(client, execution_id=identity, move="goto") == ["to"]
-    assert await faults(client, execution_id=identity, move="goto", to=3) == ["to"]
-    assert await faults(client, execution_id=identity, move="continue", to=3) == ["to"]
-    assert await faults(client, session={"format": "x"}) == ["session.format"]
-    assert await faults(client, session=[]) == ["session"]
-    assert await faults(client, execution_id=7) == ["execution_id"]
-    assert await faults(client) == ["execution_id"]
-    assert await faults(client, execution_id="x", session={}) == ["execution_id"]
-    assert await faults(client, recording="x", session={}) == ["session"]
-    assert await faults(client, recording=7) == ["recording"]
-    assert await faults(client, execution_id=identity, around=201) == ["around"]
-    assert await faults(client, execution_id="x", speed=2) == ["speed"]
+    assert await error_fields(client, execution_id=identity, move="sideways") == ["move"]
+    assert await error_fields(client, execution_id=identity, move="goto") == ["to"]
+    assert await error_fields(client, execution_id=identity, move="goto", to=3) == ["to"]
+    assert await error_fields(client, execution_id=identity, move="continue", to=3) == ["to"]
+    assert await error_fields(client, session={"format": "x"}) == ["session.format"]
+    assert await error_fields(client, session=[]) == ["session"]
+    assert await error_fields(client, execution_id=7) == ["execution_id"]
+    assert await error_fields(client) == ["execution_id"]
+    assert await error_fields(client, execution_id="x", session={}) == ["execution_id"]
+    assert await error_fields(client, recording="x", session={}) == ["session"]
+    assert await error_fields(client, recording=7) == ["recording"]
+    assert await error_fields(client, execution_id=identity, around=201) == ["around"]
+    assert await error_fields(client, execution_id="x", speed=2) == ["speed"]
 
 
 async def test_an_uploaded_session_has_a_step_limit(client: httpx.AsyncClient) -> None:
-    document = sent()
+    document = sample_session()
     document["steps"] = [document["steps"][0]] * (STEPS_MAX + 1)
-    assert await faults(client, session=document) == ["session.steps"]
+    assert await error_fields(client, session=document) == ["session.steps"]
 
 
 async def test_a_session_is_uploaded_once_and_then_referenced_by_name(
     client: httpx.AsyncClient,
 ) -> None:
-    document = sent()
+    document = sample_session()
     document["steps"] = document["steps"] * 1000
     first = await evaluated(client, session=document)
     position = await evaluated(
@@ -155,9 +158,9 @@ async def test_a_session_is_uploaded_once_and_then_referenced_by_name(
 async def test_an_evicted_session_returns_404_with_a_hint(
     door: Door, client: httpx.AsyncClient
 ) -> None:
-    first = await evaluated(client, session=sent())
+    first = await evaluated(client, session=sample_session())
     door.services.recordings.bytes_max = 1
-    document = sent() | {"cursor": 1}
+    document = sample_session() | {"cursor": 1}
     second = await evaluated(client, session=document)
     response = await client.post(EVALUATE, json={"recording": first["recording"]})
     assert response.status_code == 404
@@ -170,7 +173,7 @@ async def test_an_evicted_session_returns_404_with_a_hint(
 async def test_a_page_of_steps_has_the_same_state_as_the_full_recording(
     door: Door, client: httpx.AsyncClient
 ) -> None:
-    identity = await ended(door, client)
+    identity = await finished_run(door, client)
     url = f"/api/v1/executions/{identity}/replay"
     part = (await client.get(url, params={"first": 2, "limit": 1})).json()["data"]
     full = (await client.get(url)).json()["data"]
@@ -195,11 +198,11 @@ async def test_an_open_run_is_reloaded_and_a_finished_run_is_cached(
 
 
 async def test_two_executions_are_compared(door: Door, client: httpx.AsyncClient) -> None:
-    first, second = await ended(door, client), await ended(door, client)
+    first, second = await finished_run(door, client), await finished_run(door, client)
     data = (await client.get(f"/api/v1/executions/{first}/compare/{second}")).json()["data"]
     assert (data["left"]["id"], data["right"]["id"]) == (first, second)
     assert data["first_difference"] is None
-    worse = await ended(door, client, AttemptOutcome.FAILED)
+    worse = await finished_run(door, client, AttemptOutcome.FAILED)
     data = (await client.get(f"/api/v1/executions/{first}/compare/{worse}")).json()["data"]
     assert data["first_difference"]["field"] == "outcome"
 
@@ -207,7 +210,7 @@ async def test_two_executions_are_compared(door: Door, client: httpx.AsyncClient
 async def test_a_session_is_exported_as_json_and_imported(
     door: Door, client: httpx.AsyncClient
 ) -> None:
-    identity = await ended(door, client)
+    identity = await finished_run(door, client)
     url = f"/api/v1/executions/{identity}/replay.json"
     response = await client.get(
         url, params={"cursor": 1, "breakpoint": "error", "watch": "attempt"}
@@ -222,7 +225,7 @@ async def test_a_session_is_exported_as_json_and_imported(
 async def test_a_session_is_exported_as_sandboxed_html(
     door: Door, client: httpx.AsyncClient
 ) -> None:
-    identity = await ended(door, client)
+    identity = await finished_run(door, client)
     response = await client.get(f"/api/v1/executions/{identity}/replay.html")
     assert response.headers["content-type"] == "text/html; charset=utf-8"
     assert "sandbox allow-scripts" in response.headers.get_list("content-security-policy")
@@ -231,7 +234,7 @@ async def test_a_session_is_exported_as_sandboxed_html(
 
 @pytest.mark.parametrize("path", ["replay", "replay.json", "replay.html", "compare/{id}"])
 async def test_an_unknown_run_returns_404(door: Door, client: httpx.AsyncClient, path: str) -> None:
-    identity = await ended(door, client)
+    identity = await finished_run(door, client)
     response = await client.get("/api/v1/executions/exe_none/" + path.format(id=identity))
     assert response.status_code == 404
     assert response.json()["error"]["code"] == "NOT_FOUND"
@@ -240,7 +243,7 @@ async def test_an_unknown_run_returns_404(door: Door, client: httpx.AsyncClient,
 async def test_an_export_rejects_an_invalid_cursor_and_breakpoint(
     door: Door, client: httpx.AsyncClient
 ) -> None:
-    identity = await ended(door, client)
+    identity = await finished_run(door, client)
     url = f"/api/v1/executions/{identity}/replay.html"
     response = await client.get(url, params={"cursor": 9, "breakpoint": "step.knd"})
     assert response.status_code == 400

@@ -17,7 +17,7 @@ JOB = 'name: beat\nschedule: "@yearly"\nwebhook: {url: "http://127.0.0.1:9/x"}\n
 ONCE = "retry_policy: {max_attempts: 1}\n"
 
 
-def ended(run: Run, door: Door, outcome: AttemptOutcome = AttemptOutcome.SUCCESS) -> str:
+def finished_run(run: Run, door: Door, outcome: AttemptOutcome = AttemptOutcome.SUCCESS) -> str:
     run("job", "apply", "-f", "-", stdin=JOB + ONCE)
     result = run("job", "trigger", "default/beat", "-o", "json")
     identity = str(json.loads(result.stdout)["id"])
@@ -33,29 +33,29 @@ def exported(tmp_path: Path, **changes: object) -> str:
     return str(path)
 
 
-def walked(*lines: str, stops: tuple[str, ...] = ()) -> list[str]:
+def step_through(*lines: str, stops: tuple[str, ...] = ()) -> list[str]:
     output: list[str] = []
     session = Session(recording_of(retried()), 0, tuple(map(parse_breakpoint, stops)))
     Stepper(session, output.append).run(lines, prompt=False)
     return output
 
 
-def places(output: list[str]) -> list[str]:
+def positions(output: list[str]) -> list[str]:
     return [line.split()[1] for line in output if line.startswith("step ")]
 
 
 def test_an_execution_is_stepped_through_by_commands(run: Run, served_door: Door) -> None:
-    identity = ended(run, served_door)
+    identity = finished_run(run, served_door)
     result = run("replay", "step", identity, "-b", "request", "-w", "detail.url", stdin="c\nc\nq\n")
     assert result.exit_code == 0, result.output
     assert f"beat {identity}: success, 2 steps" in result.stdout
     assert "stops at: request" in result.stdout
     assert 'detail.url = "http://x"' in result.stdout
-    assert places(result.stdout.splitlines()) == ["0/2", "1/2", "2/2"]
+    assert positions(result.stdout.splitlines()) == ["0/2", "1/2", "2/2"]
 
 
 def test_each_key_moves_the_cursor() -> None:
-    assert places(walked("n", "", "b", "g 9", "r", "c", "q", "n")) == [
+    assert positions(step_through("n", "", "b", "g 9", "r", "c", "q", "n")) == [
         *("0/11", "1/11", "2/11", "1/11", "9/11", "0/11", "11/11"),
     ]
 
@@ -66,7 +66,7 @@ def test_play_advances_until_a_breakpoint_or_the_end() -> None:
     stops = (parse_breakpoint("error"),)
     stepper = Stepper(Session(recording_of(retried()), 0, stops), output.append, waited.append)
     stepper.run(["p 10", "p", "g 9", "play 4", "p", "p fast", "p 0"], prompt=False)
-    assert places(output) == [
+    assert positions(output) == [
         *("0/11", "1/11", "2/11", "3/11", "4/11", "5/11", "9/11", "10/11", "11/11"),
     ]
     assert waited == [0.1] * 3 + [0.25]
@@ -86,17 +86,17 @@ def test_ctrl_c_pauses_playback_without_exiting() -> None:
         ["p", "n"], prompt=False
     )
     assert "paused" in output
-    assert places(output) == ["0/11", "1/11", "2/11"]
+    assert positions(output) == ["0/11", "1/11", "2/11"]
 
 
 def test_moving_past_either_end_prints_a_notice() -> None:
-    assert "this is before the first step" in walked("b")
-    assert "this is the end" in walked("c", "n")
+    assert "this is before the first step" in step_through("b")
+    assert "this is the end" in step_through("c", "n")
 
 
 def test_breakpoints_and_watches_can_be_added_interactively() -> None:
-    output = walked("break error", "w state.failures", "c", "c", "break step.knd", "w 1 +")
-    assert places(output) == ["0/11", "4/11", "5/11"]
+    output = step_through("break error", "w state.failures", "c", "c", "break step.knd", "w 1 +")
+    assert positions(output) == ["0/11", "4/11", "5/11"]
     assert "  state.failures = 1" in output
     assert "  changed: status - → 503, response - → 4" in output
     assert any("step has no 'knd'" in line for line in output)
@@ -104,7 +104,7 @@ def test_breakpoints_and_watches_can_be_added_interactively() -> None:
 
 
 def test_the_state_list_and_help_commands_print_output() -> None:
-    output = "\n".join(walked("g 4", "s", "l", "help", "dance"))
+    output = "\n".join(step_through("g 4", "s", "l", "help", "dance"))
     assert '"failures": 0' in output
     assert ">  4     1        response" in output
     assert "continue to the next breakpoint" in output
@@ -130,11 +130,11 @@ def test_terminal_control_characters_are_not_printed() -> None:
 
 
 def test_two_executions_are_compared(run: Run, served_door: Door) -> None:
-    first, second = ended(run, served_door), ended(run, served_door)
+    first, second = finished_run(run, served_door), finished_run(run, served_door)
     same = run("replay", "compare", first, second)
     assert same.exit_code == 0, same.output
     assert "both did the same" in same.stdout
-    worse = run("replay", "compare", first, ended(run, served_door, AttemptOutcome.FAILED))
+    worse = run("replay", "compare", first, finished_run(run, served_door, AttemptOutcome.FAILED))
     assert worse.exit_code == 1
     assert "first difference: attempt 1, outcome" in worse.stdout
     assert json.loads(run("replay", "compare", first, second, "-o", "json").stdout)["rows"]
@@ -143,7 +143,7 @@ def test_two_executions_are_compared(run: Run, served_door: Door) -> None:
 def test_an_export_is_written_and_stepped_through_without_a_node(
     run: Run, served_door: Door, tmp_path: Path
 ) -> None:
-    identity = ended(run, served_door)
+    identity = finished_run(run, served_door)
     page, file = tmp_path / "run.html", tmp_path / "run.json"
     assert (
         run("replay", "export", identity, "--format", "html", "--output", str(page)).exit_code == 0

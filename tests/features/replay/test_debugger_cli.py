@@ -23,7 +23,7 @@ COMMANDS = ("initialize", "threads", "next", "evaluate", "setBreakpoints", "vari
 VALUES = (None, 0, -1, 2**70, "", "é\ud800", [], {}, {"path": 3}, [{"line": "x"}], True, 1.5)
 
 
-def sent(*messages: dict[str, Any]) -> bytes:
+def encode_messages(*messages: dict[str, Any]) -> bytes:
     stream = io.BytesIO()
     for message in messages:
         write_message(stream, message)
@@ -32,7 +32,7 @@ def sent(*messages: dict[str, Any]) -> bytes:
 
 def test_messages_round_trip() -> None:
     messages = [{"seq": 1, "text": "ä€\n"}, {"seq": 2, "text": "\ud800"}]
-    stream = io.BytesIO(sent(*messages))
+    stream = io.BytesIO(encode_messages(*messages))
     assert read_message(stream) == messages[0]
     assert read_message(stream) == {"seq": 2, "text": "?"}
     assert read_message(stream) is None
@@ -56,7 +56,9 @@ def test_a_malformed_header_is_rejected(head: str) -> None:
 
 def test_corrupt_input_raises_only_malformed_message() -> None:
     chance = random.Random(23)
-    intact = sent(*({"seq": seq, "type": "request", "command": "next"} for seq in range(3)))
+    intact = encode_messages(
+        *({"seq": seq, "type": "request", "command": "next"} for seq in range(3))
+    )
     refused = 0
     for _ in range(3_000):
         damaged = bytearray(intact)

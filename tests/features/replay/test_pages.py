@@ -28,7 +28,7 @@ pytestmark = pytest.mark.slow
 OTHER = execution(succeeded(1), id="exe_b", job_name="nightly-backup")
 
 
-def refused(error: InvalidDocument) -> ApiError:
+def validation_error(error: InvalidDocument) -> ApiError:
     details = [
         {"field": problem.field, "reason": problem.reason, "hint": problem.hint}
         for problem in error.problems
@@ -36,7 +36,7 @@ def refused(error: InvalidDocument) -> ApiError:
     return ApiError("VALIDATION_ERROR", str(error.problems[0]), details, 400)
 
 
-def answering(client: Any, run: dict[str, Any]) -> None:
+def stub_replay_api(client: Any, run: dict[str, Any]) -> None:
     """Make the client respond like a node that has the given run and `OTHER`."""
     recording = recording_of(run)
     sent: dict[str, Recording] = {}
@@ -67,7 +67,7 @@ def answering(client: Any, run: dict[str, Any]) -> None:
             if problems:
                 raise InvalidDocument(problems)
         except InvalidDocument as error:
-            raise refused(error) from None
+            raise validation_error(error) from None
         walk = Session(through, cursor, stops, tuple(how.get("watches", [])))
         moved = walk.moved(Move(how["move"]), how.get("to")) if "move" in how else walk
         return moved.document(how.get("around", 0)) | {"recording": "rec_a" if sent else None}
@@ -87,7 +87,7 @@ def answering(client: Any, run: dict[str, Any]) -> None:
 
 @pytest.fixture(autouse=True)
 def node(recorder: Any) -> None:
-    answering(recorder, retried())
+    stub_replay_api(recorder, retried())
 
 
 def exported(stops: tuple[Breakpoint, ...] = ()) -> dict[str, Any]:
@@ -136,7 +136,7 @@ def test_the_controls_move_the_cursor_and_update_the_url(pages: Any) -> None:
 def test_a_link_opens_its_step(pages: Any) -> None:
     at = pages.open("operate.replay", id="exe_a", step="5")
     assert "HTTP 503" in texts(at)
-    assert number_of(at).value == 5
+    assert step_input(at).value == 5
     beyond = pages.open("operate.replay", id="exe_a", step="99")
     assert not beyond.exception
     assert step_of(beyond) == "11"
@@ -145,7 +145,7 @@ def test_a_link_opens_its_step(pages: Any) -> None:
 
 def test_entering_a_step_number_moves_the_cursor_on_the_timeline(pages: Any) -> None:
     at = pages.open("operate.replay", id="exe_a")
-    at = number_of(at).set_value(7).run(timeout=30)
+    at = step_input(at).set_value(7).run(timeout=30)
     assert step_of(at) == "7"
     (chart,) = at.get("vega_lite_chart")
     assert "the replay is positioned after step 7" in chart.proto.alt
@@ -257,14 +257,14 @@ def test_a_failed_comparison_shows_an_error(pages: Any, recorder: Any) -> None:
 
 
 def test_a_run_without_steps_shows_a_notice(pages: Any, recorder: Any) -> None:
-    answering(recorder, execution(attempt(1, outcome="lost")))
+    stub_replay_api(recorder, execution(attempt(1, outcome="lost")))
     at = pages.open("operate.replay", id="exe_a")
     assert not at.exception
     assert "No steps were recorded" in texts(at)
 
 
 def test_a_long_recording_shows_the_steps_around_the_cursor(pages: Any, recorder: Any) -> None:
-    answering(recorder, execution(attempt(1, *[step("retry", n) for n in range(500)])))
+    stub_replay_api(recorder, execution(attempt(1, *[step("retry", n) for n in range(500)])))
     at = pages.open("operate.replay", id="exe_a", step="250")
     assert not at.exception
     assert "steps 221 to 280 of 500" in texts(at)
@@ -274,7 +274,7 @@ def test_user_text_is_not_rendered_as_markdown(pages: Any, recorder: Any) -> Non
     hostile = "![x](http://127.0.0.1:9/beacon)"
     run = retried(job_name=hostile, status=hostile)
     run["attempts_detail"][0]["steps"][4]["detail"]["error"] = hostile
-    answering(recorder, run)
+    stub_replay_api(recorder, run)
     at = pages.open("operate.replay", id="exe_a", step="5")
     marked = "\n".join(str(block.value) for block in [*at.markdown, *at.caption, *at.error])
     assert "beacon" in marked
@@ -370,7 +370,7 @@ def test_a_link_with_an_invalid_breakpoint_shows_a_recoverable_error(pages: Any)
     assert "no 'knd'" in at.error[0].value.replace("\\", "")
     at = press(at, "replay_without_breakpoints")
     assert not at.error
-    assert place_of(at) == 4
+    assert cursor_of(at) == 4
     assert in_url(at, "watch") == ["attempt"]
 
 
@@ -378,25 +378,25 @@ def playing(at: AppTest) -> bool:
     return bool(at.button(key="replay_play").label == "Pause")
 
 
-def number_of(at: AppTest) -> Any:
+def step_input(at: AppTest) -> Any:
     return next(widget for widget in at.number_input if widget.label == "Step")
 
 
-def place_of(at: AppTest) -> int:
-    return int(number_of(at).value)
+def cursor_of(at: AppTest) -> int:
+    return int(step_input(at).value)
 
 
 def test_playback_advances_one_step_per_tick_and_can_be_paused(pages: Any) -> None:
     at = press(pages.open("operate.replay", id="exe_a", step="1"), "replay_play")
     assert playing(at)
     assert "running" in texts(at)
-    first = place_of(at)
+    first = cursor_of(at)
     at = at.run(timeout=30)  # simulate a timer tick
-    assert place_of(at) == first + 1
+    assert cursor_of(at) == first + 1
     assert step_of(at) == "1"  # the URL is updated only when playback stops
     at = press(at, "replay_play")
     assert not playing(at)
-    assert place_of(at) == first + 1
+    assert cursor_of(at) == first + 1
     assert step_of(at) == str(first + 1)
 
 
@@ -416,7 +416,7 @@ def test_playback_stops_at_each_breakpoint_and_can_resume(pages: Any) -> None:
 def test_fast_playback_takes_several_steps_per_tick_and_stops_at_breakpoints(pages: Any) -> None:
     at = pages.open("operate.replay", id="exe_a", replay_speed="10×")
     at = press(at, "replay_play")
-    assert place_of(at) == 4
+    assert cursor_of(at) == 4
     at = press(at, "replay_play")
     at = at.text_input(key="replay_add_breakpoints").set_value("6").run(timeout=30)
     at = press(at, "replay_play")
@@ -426,10 +426,10 @@ def test_fast_playback_takes_several_steps_per_tick_and_stops_at_breakpoints(pag
 
 def test_a_manual_move_stops_playback(pages: Any) -> None:
     at = press(pages.open("operate.replay", id="exe_a", step="5"), "replay_play")
-    cursor = place_of(at)
+    cursor = cursor_of(at)
     at = press(at, "replay_back")
     assert not playing(at)
-    assert place_of(at) == cursor - 1
+    assert cursor_of(at) == cursor - 1
 
 
 def test_a_link_to_another_step_stops_playback(pages: Any) -> None:
@@ -437,15 +437,15 @@ def test_a_link_to_another_step_stops_playback(pages: Any) -> None:
     at.query_params["step"] = "2"
     at = at.run(timeout=30)
     assert not playing(at)
-    assert place_of(at) == 2
+    assert cursor_of(at) == 2
 
 
 def test_a_tick_with_a_stale_url_does_not_move_the_cursor_back(pages: Any) -> None:
     at = press(pages.open("operate.replay", id="exe_a", step="5"), "replay_play")
     at = press(at, "replay_play")
-    cursor = place_of(at)
+    cursor = cursor_of(at)
     at.query_params["step"] = "5"
-    assert place_of(at.run(timeout=30)) == cursor
+    assert cursor_of(at.run(timeout=30)) == cursor
 
 
 def test_a_connection_error_stops_playback(pages: Any, recorder: Any) -> None:
@@ -464,7 +464,7 @@ def test_a_connection_error_stops_playback(pages: Any, recorder: Any) -> None:
 
 
 def test_the_chart_shows_at_most_three_attempts(pages: Any, recorder: Any) -> None:
-    answering(recorder, execution(*[failed(number) for number in range(1, 9)]))
+    stub_replay_api(recorder, execution(*[failed(number) for number in range(1, 9)]))
     at = pages.open("operate.replay", id="exe_a", step="23")
     (chart,) = at.get("vega_lite_chart")
     assert "attempts 4 to 6" in chart.proto.alt

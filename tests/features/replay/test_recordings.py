@@ -17,7 +17,7 @@ def session(**fields: Any) -> dict[str, Any]:
     return session_document(Session(recording_of(retried(**fields))))
 
 
-async def taken(recordings: RecentRecordings, document: Any) -> str:
+async def upload_session(recordings: RecentRecordings, document: Any) -> str:
     _, name = await recordings.load_session(document, field="session")
     assert name is not None
     return name
@@ -35,17 +35,17 @@ async def test_an_uploaded_session_is_parsed_once_and_found_by_name() -> None:
 
 async def test_the_least_recently_used_session_is_evicted_first() -> None:
     recordings = RecentRecordings(bytes_max=5 * len(json.dumps(session())) // 2)
-    first, second = [await taken(recordings, session(id=identity)) for identity in "ab"]
+    first, second = [await upload_session(recordings, session(id=identity)) for identity in "ab"]
     assert recordings.of_name(first)
-    third = await taken(recordings, session(id="c"))
+    third = await upload_session(recordings, session(id="c"))
     is_cached = [recordings.of_name(name) is not None for name in (first, second, third)]
     assert is_cached == [True, False, True]
 
 
 async def test_the_newest_session_is_cached_regardless_of_size() -> None:
     recordings = RecentRecordings(bytes_max=1)
-    first = await taken(recordings, session(id="a"))
-    second = await taken(recordings, session(id="b"))
+    first = await upload_session(recordings, session(id="a"))
+    second = await upload_session(recordings, session(id="b"))
     assert recordings.of_name(first) is None
     assert recordings.of_name(second) is not None
 

@@ -21,12 +21,16 @@ JOB = {
 SEMAPHORE = {"name": "db-load", "namespace": "ops", "permits": 3}
 
 
-def lacks(document: dict[str, Any], written: dict[str, Any]) -> list[str]:
+def differing_fields(document: dict[str, Any], written: dict[str, Any]) -> list[str]:
     """Return the names of the fields that differ from what was written."""
     return [
         name
         for name, value in written.items()
-        if (lacks(document[name], value) if isinstance(value, dict) else document[name] != value)
+        if (
+            differing_fields(document[name], value)
+            if isinstance(value, dict)
+            else document[name] != value
+        )
     ]
 
 
@@ -42,7 +46,7 @@ async def test_a_resource_is_created_read_updated_imported_and_deleted(
     assert created.status_code == 201, created.text
     location = created.headers["Location"]
     read = await client.get(location)
-    assert lacks(read.json()["data"], document) == []
+    assert differing_fields(read.json()["data"], document) == []
     assert read.json() == created.json()
 
     same = await client.put(location, json=document)
@@ -53,7 +57,7 @@ async def test_a_resource_is_created_read_updated_imported_and_deleted(
         location, json=document | change, headers={"If-Match": read.headers["ETag"]}
     )
     assert changed.status_code == 200, changed.text
-    assert lacks(changed.json()["data"], document | change) == []
+    assert differing_fields(changed.json()["data"], document | change) == []
     late = await client.put(location, json=document, headers={"If-Match": read.headers["ETag"]})
     assert late.status_code == 409
 

@@ -18,7 +18,7 @@ ROTA = {"name": "week", "channels": ["ops"], "since": "2026-12-21 09:00"}
 WEEK = "/api/v1/rotas/week"
 
 
-async def done(request: Any) -> Any:
+async def expect_ok(request: Any) -> Any:
     response = await request
     assert response.is_success, response.text
     return response.json()["data"]
@@ -27,16 +27,16 @@ async def done(request: Any) -> Any:
 async def test_each_version_records_its_author_and_changed_fields(
     client: httpx.AsyncClient,
 ) -> None:
-    await done(client.post("/api/v1/channels", json=CHANNEL))
-    await done(client.post("/api/v1/rotas", json=ROTA, headers={"X-Chronos-Actor": "ann"}))
-    await done(client.patch(WEEK, json={"turn": "1d"}, params={"comment": "shorter"}))
-    history = await done(client.get(f"{WEEK}/-/versions"))
+    await expect_ok(client.post("/api/v1/channels", json=CHANNEL))
+    await expect_ok(client.post("/api/v1/rotas", json=ROTA, headers={"X-Chronos-Actor": "ann"}))
+    await expect_ok(client.patch(WEEK, json={"turn": "1d"}, params={"comment": "shorter"}))
+    history = await expect_ok(client.get(f"{WEEK}/-/versions"))
     new, old = history["versions"]
     assert (history["total"], history["deleted"]) == (2, None)
     assert (new["version"], new["fields"], new["comment"]) == (2, ["turn"], "shorter")
     assert (old["version"], old["created_by"]) == (1, "ann")
     assert old["config"] == {"kind": "rota", "namespace": "default"} | ROTA
-    assert await done(client.get(f"{WEEK}/-/versions/1")) == old
+    assert await expect_ok(client.get(f"{WEEK}/-/versions/1")) == old
     assert (await client.get(f"{WEEK}/-/versions/3")).status_code == 404
     assert (await client.get("/api/v1/rotas/none/-/versions")).status_code == 404
 
@@ -44,39 +44,39 @@ async def test_each_version_records_its_author_and_changed_fields(
 async def test_rollback_restores_earlier_versions_and_deleted_resources(
     client: httpx.AsyncClient,
 ) -> None:
-    await done(client.post("/api/v1/channels", json=CHANNEL))
-    await done(client.post("/api/v1/rotas", json=ROTA))
-    await done(client.patch(WEEK, json={"turn": "1d"}))
+    await expect_ok(client.post("/api/v1/channels", json=CHANNEL))
+    await expect_ok(client.post("/api/v1/rotas", json=ROTA))
+    await expect_ok(client.patch(WEEK, json={"turn": "1d"}))
     key = {"Idempotency-Key": "once"}
     for _ in range(2):
-        back = await done(client.post(f"{WEEK}/-/rollback/1", headers=key))
+        back = await expect_ok(client.post(f"{WEEK}/-/rollback/1", headers=key))
         assert (back["resource"]["turn"], back["new_version"], back["kept"]) == ("7d", 3, [])
-    await done(client.delete(WEEK, params={"comment": "not needed"}))
-    after_delete = await done(client.get(f"{WEEK}/-/versions"))
+    await expect_ok(client.delete(WEEK, params={"comment": "not needed"}))
+    after_delete = await expect_ok(client.get(f"{WEEK}/-/versions"))
     assert (after_delete["total"], after_delete["deleted"]["comment"]) == (3, "not needed")
-    back = await done(client.post(f"{WEEK}/-/rollback/2"))
+    back = await expect_ok(client.post(f"{WEEK}/-/rollback/2"))
     assert (back["resource"]["turn"], back["rolled_back_from"], back["new_version"]) == ("1d", 0, 1)
-    assert (await done(client.get(f"{WEEK}/-/versions")))["total"] == 1
+    assert (await expect_ok(client.get(f"{WEEK}/-/versions")))["total"] == 1
 
 
 async def test_rollback_leaves_secret_values_unchanged(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     path = "/api/v1/secrets/slack"
-    await done(client.post("/api/v1/secrets", json={"name": "slack", "value": "first"}))
-    await done(client.patch(path, json={"value": "second"}))
+    await expect_ok(client.post("/api/v1/secrets", json={"name": "slack", "value": "first"}))
+    await expect_ok(client.patch(path, json={"value": "second"}))
     refused = await client.post(f"{path}/-/rollback/1")
     assert refused.status_code == 409
     assert "differs from the current one only in value" in refused.text
-    await done(client.patch(path, json={"description": "the chat"}))
-    back = await done(client.post(f"{path}/-/rollback/1"))
+    await expect_ok(client.patch(path, json={"description": "the chat"}))
+    back = await expect_ok(client.post(f"{path}/-/rollback/1"))
     assert (back["kept"], back["resource"]["description"]) == (["value"], "")
     with door.history.cursor() as db:
         rows = str(db.execute("SELECT * FROM resource_versions").fetchall())
     assert "***" in rows
     assert "first" not in rows
     assert "k1." not in rows
-    await done(client.delete(path))
+    await expect_ok(client.delete(path))
     lost = await client.post(f"{path}/-/rollback/1")
     assert (lost.status_code, "nothing is stored for it" in lost.text) == (409, True)
 
@@ -84,14 +84,14 @@ async def test_rollback_leaves_secret_values_unchanged(
 async def test_an_unknown_kind_from_a_newer_node_is_tolerated(
     door: Door, client: httpx.AsyncClient
 ) -> None:
-    await done(client.post("/api/v1/channels", json=CHANNEL))
+    await expect_ok(client.post("/api/v1/channels", json=CHANNEL))
     refs = ("channel/default/ops",)
     robot = Draft(kind="robot", namespace="default", name="r2", body={"arms": 2}, refs=refs)
     door.store.apply(ApplyResources(save=(robot,)))
-    kinds = await done(client.get("/api/v1/kinds"))
+    kinds = await expect_ok(client.get("/api/v1/kinds"))
     assert kinds["unknown"] == [{"name": "robot", "total": 1}]
     assert {kind["name"]: kind["total"] for kind in kinds["kinds"]}["channel"] == 1
-    assert (await done(client.get("/api/v1/channels/ops")))["used_by"] == ["robot/default/r2"]
+    assert (await expect_ok(client.get("/api/v1/channels/ops")))["used_by"] == ["robot/default/r2"]
     assert door.history.wait_for(door.store.index, 60)
     with door.history.cursor() as db:
         row = db.execute("SELECT config FROM resource_versions WHERE kind = 'robot'").fetchone()
@@ -108,12 +108,12 @@ async def test_a_built_in_query_lists_notifications_and_acknowledgements(
     for record in (begun, structs.replace(begun, messages=(sent,))):
         door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=(record,)))
     path = f"/api/v1/incidents/{begun.id}/acknowledge"
-    await done(client.post(path, headers={"X-Chronos-Actor": "ann"}))
+    await expect_ok(client.post(path, headers={"X-Chronos-Actor": "ann"}))
     assert door.history.wait_for(door.store.index, 60)
     door.export()
-    query = await done(client.get("/api/v1/queries/who-was-told"))
+    query = await expect_ok(client.get("/api/v1/queries/who-was-told"))
     body = {"sql": query["sql"], "parameters": {"hours": {"type": "integer", "value": 24}}}
-    result = await done(client.post("/api/v1/sql", json=body))
+    result = await expect_ok(client.post("/api/v1/sql", json=body))
     (row,) = [
         dict(zip([c["name"] for c in result["columns"]], r, strict=True)) for r in result["rows"]
     ]
@@ -122,11 +122,13 @@ async def test_a_built_in_query_lists_notifications_and_acknowledgements(
 
 
 async def test_a_detailed_dry_run_shows_before_and_after(client: httpx.AsyncClient) -> None:
-    await done(client.post("/api/v1/channels", json=CHANNEL))
+    await expect_ok(client.post("/api/v1/channels", json=CHANNEL))
     job = {"name": "a", "schedule": "@daily", "webhook": {"url": "http://h/"}}
     documents = [job, {"kind": "channel", "description": "chat"} | CHANNEL, {"kind": "rota"} | ROTA]
     params = {"dry_run": "true", "detail": "true"}
-    plan = await done(client.post("/api/v1/apply", json={"documents": documents}, params=params))
+    plan = await expect_ok(
+        client.post("/api/v1/apply", json={"documents": documents}, params=params)
+    )
     new, channel, rota = plan["documents"]
     assert (new["before"], new["after"]["schedule"]) == (None, "@daily")
     assert channel["after"] == channel["before"] | {"description": "chat"}

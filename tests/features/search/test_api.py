@@ -12,7 +12,9 @@ from tests.features.executions.test_api import JOB, trigger
 from tests.kit.door import Door
 
 
-async def found(client: httpx.AsyncClient, query: str, **params: Any) -> list[dict[str, Any]]:
+async def search_results(
+    client: httpx.AsyncClient, query: str, **params: Any
+) -> list[dict[str, Any]]:
     response = await client.get("/api/v1/search", params={"q": query, **params})
     assert response.status_code == 200, response.text
     results: list[dict[str, Any]] = response.json()["data"]["results"]
@@ -24,7 +26,7 @@ async def test_jobs_are_found_by_name_namespace_and_tag(client: httpx.AsyncClien
     await client.post("/api/v1/jobs", json=job)
     for query in ("nightly", "shop nightly", "billing"):
         assert ("job", "nightly") in {
-            (result["kind"], result["title"]) for result in await found(client, query)
+            (result["kind"], result["title"]) for result in await search_results(client, query)
         }
 
 
@@ -32,16 +34,16 @@ async def test_an_action_result_links_to_the_job_without_changing_it(
     client: httpx.AsyncClient,
 ) -> None:
     job = (await client.post("/api/v1/jobs", json=JOB)).json()["data"]
-    first = (await found(client, "pause job nightly"))[0]
+    first = (await search_results(client, "pause job nightly"))[0]
     assert (first["kind"], first["title"], first["page"]) == ("action", "Pause nightly", "job")
     assert first["params"] == {"id": job["id"]}
     assert (await client.get("/api/v1/jobs/default/nightly")).json()["data"]["version"] == 1
 
 
 async def test_pages_templates_and_actions_are_found(client: httpx.AsyncClient) -> None:
-    assert (await found(client, "timeline"))[0]["page"] == "timeline"
-    assert "template" in {result["kind"] for result in await found(client, "slack")}
-    assert (await found(client, "new job"))[0]["page"] == "editor"
+    assert (await search_results(client, "timeline"))[0]["page"] == "timeline"
+    assert "template" in {result["kind"] for result in await search_results(client, "slack")}
+    assert (await search_results(client, "new job"))[0]["page"] == "editor"
 
 
 async def test_a_run_is_found_by_its_id_and_failures_by_their_job(
@@ -53,7 +55,9 @@ async def test_a_run_is_found_by_its_id_and_failures_by_their_job(
     door.finish(identity, AttemptOutcome.FAILED)
     await client.get(f"/api/v1/executions/{identity}")
     for query in (identity, identity[:12], "nightly failed"):
-        assert identity in {result["params"].get("id") for result in await found(client, query)}
+        assert identity in {
+            result["params"].get("id") for result in await search_results(client, query)
+        }
 
 
 async def test_an_anomaly_is_found_by_its_text_and_its_job(
@@ -63,12 +67,14 @@ async def test_an_anomaly_is_found_by_its_text_and_its_job(
     anomaly = replace(make_finding(), job_id=job["id"], detector="shared_failure")
     door.store.apply(RecordFindings(findings=(anomaly,)))
     for query in ("shared failure", "nightly finding"):
-        (match,) = [result for result in await found(client, query) if result["kind"] == "finding"]
+        (match,) = [
+            result for result in await search_results(client, query) if result["kind"] == "finding"
+        ]
         assert (match["page"], match["params"]) == ("anomalies", {"finding": anomaly.id})
 
 
 async def test_result_count_and_query_length_are_limited(client: httpx.AsyncClient) -> None:
-    assert len(await found(client, "", limit=3)) == 3
+    assert len(await search_results(client, "", limit=3)) == 3
     response = await client.get("/api/v1/search", params={"q": "x" * 201})
     assert response.status_code == 400
     assert response.json()["error"]["details"][0]["field"] == "q"
@@ -95,11 +101,11 @@ async def test_markup_and_sql_in_a_query_are_plain_text(client: httpx.AsyncClien
     for query in ("onerror alert", "'; DROP TABLE jobs --", 'since:"\x00" %_\\', "team:'"):
         response = await client.get("/api/v1/search", params={"q": query})
         assert response.status_code == 200
-    assert "nightly" in {result["title"] for result in await found(client, "onerror")}
+    assert "nightly" in {result["title"] for result in await search_results(client, "onerror")}
 
 
 async def test_pages_of_the_manual_are_found_and_read(client: httpx.AsyncClient) -> None:
-    first = (await found(client, "how do I pause jobs"))[0]
+    first = (await search_results(client, "how do I pause jobs"))[0]
     assert first["kind"] == "manual"
     page = await client.get(f"/api/v1/manual/{first['params']['topic']}")
     assert page.json()["data"]["text"].startswith("# ")
@@ -118,8 +124,8 @@ async def test_runs_are_found_by_their_job_description(
     await client.get(f"/api/v1/executions/{identity}")
     runs = [
         result
-        for result in await found(client, "failed runs of orders")
+        for result in await search_results(client, "failed runs of orders")
         if result["kind"] == "execution"
     ]
     assert [run["params"]["id"] for run in runs] == [identity]
-    assert not await found(client, "failed runs of orders since:2999-01-01")
+    assert not await search_results(client, "failed runs of orders since:2999-01-01")

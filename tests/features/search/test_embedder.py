@@ -11,16 +11,16 @@ from app.features.search.embedder import Embedder
 from app.features.search.embedding_worker import embed
 from app.node.worker_tasks import EmbeddingRequest
 from engine.core.errors import InvalidDocument
-from tests.kit.questions import Asked, questions
+from tests.kit.questions import SearchBench, questions
 
 MODEL = "Xenova/all-MiniLM-L6-v2"
 
 
 @asynccontextmanager
-async def learned(model: str, folder: Path) -> AsyncIterator[Asked]:
+async def embedded_cluster(model: str, folder: Path) -> AsyncIterator[SearchBench]:
     """Yield a search fixture whose texts have been embedded by a real model."""
     embedder = Embedder(model, folder)
-    cluster = Asked(embedder.meanings)
+    cluster = SearchBench(embedder.meanings)
     embedder.refresh = cluster.finder.refresh
     running = asyncio.create_task(embedder.run())
     ready = asyncio.create_task(embedder.ready.wait())
@@ -33,14 +33,14 @@ async def learned(model: str, folder: Path) -> AsyncIterator[Asked]:
 
 @pytest.mark.external
 async def test_a_small_model_finds_what_keyword_search_misses(tmp_path: Path) -> None:
-    async with learned(MODEL, tmp_path) as cluster:
+    async with embedded_cluster(MODEL, tmp_path) as cluster:
 
         def hits() -> int:
             return sum(bool(right & {*cluster.names(question)}) for question, right in questions())
 
         assert await asyncio.to_thread(hits) >= 120
 
-    async with learned(MODEL, tmp_path) as restarted:  # from the cache
+    async with embedded_cluster(MODEL, tmp_path) as restarted:  # from the cache
         response = await asyncio.to_thread(restarted.finder.find, "wages", restarted.seen, 5)
         assert "payroll" in [result.title for result in response.results]
         assert not response.note
@@ -52,7 +52,7 @@ async def test_a_small_model_finds_what_keyword_search_misses(tmp_path: Path) ->
 
 async def test_a_directory_without_a_model_falls_back_to_keyword_search(tmp_path: Path) -> None:
     embedder = Embedder(str(tmp_path), tmp_path)
-    cluster = Asked(embedder.meanings)
+    cluster = SearchBench(embedder.meanings)
     with pytest.raises(InvalidDocument, match=r"tokenizer\.json"):
         await embedder.serve()
     response = await asyncio.to_thread(cluster.finder.find, "payroll", cluster.seen, 5)

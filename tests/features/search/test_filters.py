@@ -13,7 +13,7 @@ NOW = from_datetime(datetime(2027, 3, 10, 12, 30, tzinfo=UTC))  # a Wednesday
 NAMES = {("team", "shop"), ("namespace", "etl"), ("target", "api.example.com")}
 
 
-def asked(question: str) -> SearchQuery:
+def parse_question(question: str) -> SearchQuery:
     return parse_search_query(question, lambda key, value: (key, value) in NAMES, NOW)
 
 
@@ -33,7 +33,7 @@ def asked(question: str) -> SearchQuery:
     ],
 )
 def test_filters_are_parsed(question: str, filters: str, words: str) -> None:
-    query = asked(question)
+    query = parse_question(question)
     assert " ".join(f"{item.key}:{item.value}" for item in query.filters) == filters
     assert query.words == words
 
@@ -53,7 +53,7 @@ def test_filters_are_parsed(question: str, filters: str, words: str) -> None:
     ],
 )
 def test_text_that_is_not_a_filter_stays_keywords(question: str) -> None:
-    assert (asked(question).filters, asked(question).words) == ((), question)
+    assert (parse_question(question).filters, parse_question(question).words) == ((), question)
 
 
 @pytest.mark.parametrize(
@@ -70,11 +70,11 @@ def test_text_that_is_not_a_filter_stays_keywords(question: str) -> None:
     ],
 )
 def test_relative_times_are_resolved_against_now(said: str, since: str) -> None:
-    assert asked(f"orders {said}").value("since") == since
+    assert parse_question(f"orders {said}").value("since") == since
 
 
 def test_each_filter_can_be_removed() -> None:
-    query = asked("failing backups of team shop")
+    query = parse_question("failing backups of team shop")
     assert [query.without(item) for item in query.filters] == [
         "backups of team shop",
         "failing backups",

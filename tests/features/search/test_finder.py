@@ -11,21 +11,21 @@ from app.features.search.embeddings import NO_MODEL, EmbeddingStore, EmbeddingUn
 from app.features.search.finder import INDEXING_NOTE
 from engine.guard.access import Access, Grant
 from engine.guard.namespace_set import NamespaceSet
-from tests.kit.questions import Asked, questions
+from tests.kit.questions import SearchBench, questions
 
 
 @pytest.fixture(scope="module")
-def cluster() -> Asked:
-    return Asked()
+def cluster() -> SearchBench:
+    return SearchBench()
 
 
-def test_keyword_search_answers_most_benchmark_questions(cluster: Asked) -> None:
+def test_keyword_search_answers_most_benchmark_questions(cluster: SearchBench) -> None:
     hits = sum(bool(right & {*cluster.names(question)}) for question, right in questions())
     assert len(questions()) >= 100
     assert hits >= 85
 
 
-def test_filters_restrict_the_results(cluster: Asked) -> None:
+def test_filters_restrict_the_results(cluster: SearchBench) -> None:
     results = cluster.results("failing nightly backups of orders")
     assert results[0].title == "pg-dump-orders"
     assert {result.title for result in cluster.results("paused jobs of team sre", 50)} == {
@@ -34,17 +34,17 @@ def test_filters_restrict_the_results(cluster: Asked) -> None:
     assert {result.kind for result in cluster.results("template slack")} == {"template"}
 
 
-def test_stop_words_and_empty_queries_match_no_jobs(cluster: Asked) -> None:
+def test_stop_words_and_empty_queries_match_no_jobs(cluster: SearchBench) -> None:
     assert cluster.results("no such thing") == []
     assert {result.kind for result in cluster.results("", 50)} <= {"page", "action"}
 
 
-def test_a_job_named_like_a_filter_is_found_by_name(cluster: Asked) -> None:
+def test_a_job_named_like_a_filter_is_found_by_name(cluster: SearchBench) -> None:
     assert "failed-logins" in cluster.names("failed logins")
 
 
 def test_results_and_filters_reveal_nothing_the_caller_cannot_read() -> None:
-    cluster = Asked()
+    cluster = SearchBench()
     grant = Grant(("job:read", "execution:read"), NamespaceSet(frozenset({"hr"})))
     cluster.seen = replace(cluster.seen, access=Access([grant]))
     for question in ("jobs", "failing jobs", "orders", "payroll", "jobs in shop"):
@@ -56,7 +56,7 @@ def test_results_and_filters_reveal_nothing_the_caller_cannot_read() -> None:
 
 
 def test_the_index_follows_job_changes() -> None:
-    cluster = Asked()
+    cluster = SearchBench()
     view = cluster.seen.view
     (job,) = [job for job in view.jobs() if job.name == "payroll"]
     renamed = changed(job, spec=changed(job.spec, name="zebra-feeding"))
@@ -71,7 +71,7 @@ def test_the_index_follows_job_changes() -> None:
 
 def test_partial_results_are_returned_while_indexing(monkeypatch) -> None:
     monkeypatch.setattr(jobs, "INDEX_BATCH_SIZE", 40)
-    cluster = Asked()
+    cluster = SearchBench()
     first = cluster.finder.find("payroll", cluster.seen, 5)
     assert first.note == INDEXING_NOTE
     cluster.finder.jobs.read()
@@ -81,7 +81,7 @@ def test_partial_results_are_returned_while_indexing(monkeypatch) -> None:
 
 def test_stale_rows_are_removed_after_many_edits(monkeypatch) -> None:
     monkeypatch.setattr(jobs, "STALE_ROWS_MAX", 10)
-    cluster = Asked(EmbeddingStore(lambda _text: np.array([1, 0], np.float32)))
+    cluster = SearchBench(EmbeddingStore(lambda _text: np.array([1, 0], np.float32)))
     view = cluster.seen.view
     for version in range(5):
         for job in view.jobs():
@@ -95,7 +95,7 @@ def test_stale_rows_are_removed_after_many_edits(monkeypatch) -> None:
     assert {text.partition("zebra")[2][:1] for text in texts} == {"", "4"}
 
 
-def test_a_node_without_a_model_returns_a_note(cluster: Asked) -> None:
+def test_a_node_without_a_model_returns_a_note(cluster: SearchBench) -> None:
     assert cluster.finder.find("orders", cluster.seen, 5).note == NO_MODEL
 
 
@@ -104,7 +104,7 @@ def test_semantic_search_finds_synonyms() -> None:
         return np.array([1, 0] if "payroll" in text or text == "wages" else [0, 1], np.float32)
 
     meanings = EmbeddingStore(mean)
-    cluster = Asked(meanings)
+    cluster = SearchBench(meanings)
     assert "payroll" not in cluster.names("wages")
     while texts := meanings.waiting(100):
         meanings.learn(texts, np.array([mean(text) for text in texts.values()]))
@@ -137,7 +137,7 @@ def test_a_busy_model_falls_back_to_keywords_with_a_note() -> None:
     def ask(_text: str) -> np.ndarray:
         raise EmbeddingUnavailable("the model is busy")
 
-    cluster = Asked(EmbeddingStore(ask))
+    cluster = SearchBench(EmbeddingStore(ask))
     response = cluster.finder.find("payroll", cluster.seen, 5)
     assert (response.results[0].title, "busy" in response.note) == ("payroll", True)
 
@@ -160,14 +160,14 @@ def test_released_embedding_slots_are_reused() -> None:
 
 
 def test_a_refresh_during_a_search_is_safe() -> None:
-    cluster = Asked()
+    cluster = SearchBench()
 
     def ask(_text: str) -> np.ndarray:
         cluster.finder.refresh()
         return np.array([1, 0], np.float32)
 
     meanings = EmbeddingStore(ask)
-    cluster = Asked(meanings)
+    cluster = SearchBench(meanings)
     meanings.number("x")
     meanings.learn(meanings.waiting(1), np.array([[1, 0]], np.float32))
     assert "payroll" in cluster.names("payroll")
@@ -177,7 +177,7 @@ def test_scores_do_not_depend_on_jobs_the_caller_cannot_read() -> None:
     grant = Grant(("job:read", "execution:read"), NamespaceSet(frozenset({"hr"})))
     scores = []
     for hidden in ("payroll-of-others", "something"):
-        cluster = Asked()
+        cluster = SearchBench()
         cluster.seen = replace(cluster.seen, access=Access([grant]))
         view = cluster.seen.view
         for job in [job for job in view.jobs() if job.namespace == "shop"]:

@@ -20,8 +20,8 @@ from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.worker import Worker
 from engine.state.messages.executions import TriggerJob
 from tests.kit.door import Door, open_door
+from tests.kit.event_receiver import EventReceiver
 from tests.kit.item_failures import Injector
-from tests.kit.program import Program
 
 KEY = "whsec_bXktc2VjcmV0LXNpZ25pbmcta2V5"
 
@@ -33,7 +33,7 @@ async def until(condition: Callable[[], Any]) -> None:
             await asyncio.sleep(0.01)
 
 
-async def came_to(program: Program, path: str, count: int) -> list[dict[str, Any]]:
+async def wait_for_events(program: EventReceiver, path: str, count: int) -> list[dict[str, Any]]:
     """Wait until `count` events have arrived at the path, and return them."""
     await until(lambda: len(program.came[path]) >= count)
     return program.came[path]
@@ -45,13 +45,13 @@ def program(monkeypatch: pytest.MonkeyPatch) -> Any:
     monkeypatch.setattr(delivery, "WAIT_US_MAX", 10_000)
     monkeypatch.setattr(delivery, "POLL_INTERVAL_S", 0.01)
     monkeypatch.setattr(deliveries, "POLL_INTERVAL_S", 0.02)
-    program = Program()
+    program = EventReceiver()
     yield program
     program.close()
 
 
 @asynccontextmanager
-async def leading(door: Door) -> AsyncIterator[SubscriptionManager]:
+async def run_manager(door: Door) -> AsyncIterator[SubscriptionManager]:
     """Run the subscription manager as the leader would."""
     served = SubscriptionManager(
         "chronos-1",
@@ -101,16 +101,16 @@ async def status(
 
 
 async def test_events_arrive_in_order_per_key_despite_errors(
-    program: Program, tmp_path: Path
+    program: EventReceiver, tmp_path: Path
 ) -> None:
     chosen, statuses = random.Random(1), [200, 200, 500, 503, 429]
     program.answer = lambda *_: chosen.choice(statuses)
-    async with open_door(tmp_path) as (door, client), leading(door):
+    async with open_door(tmp_path) as (door, client), run_manager(door):
         await subscribe(client, "crm", program.url, key="event.data.shop", retries=100)
         orders = [(n, {"shop": n % 7, "n": n}) for n in range(200)]
         await send(client, *orders)
         await send(client, *orders)
-        received = await came_to(program, "/crm", 200)
+        received = await wait_for_events(program, "/crm", 200)
         by_shop: defaultdict[int, list[int]] = defaultdict(list)
         for event in received:
             by_shop[event["data"]["shop"]].append(event["data"]["n"])
@@ -118,42 +118,42 @@ async def test_events_arrive_in_order_per_key_despite_errors(
 
 
 async def test_a_rejected_event_is_marked_undelivered_and_can_be_resent(
-    program: Program, tmp_path: Path
+    program: EventReceiver, tmp_path: Path
 ) -> None:
     program.answer = lambda _, event: 422 if event["data"] == "bad" else 200
-    async with open_door(tmp_path) as (door, client), leading(door):
+    async with open_door(tmp_path) as (door, client), run_manager(door):
         await subscribe(client, "crm", program.url, retries=2, secret=KEY)
         await send(client, (1, "good"), (2, "bad"), (3, "fine"))
-        await came_to(program, "/crm", 2)
+        await wait_for_events(program, "/crm", 2)
         lost = (await status(client, "crm", lambda data: data["undelivered"]))["undelivered"]
         assert [(item["id"], item["status_code"]) for item in lost] == [("2", 422)]
         assert all(headers["webhook-signature"].startswith("v1,") for headers in program.headers)
         program.answer = lambda *_: 200
         response = await client.post("/api/v1/subscriptions/crm/-/resend", json={})
         assert response.status_code == 202, response.text
-        received = await came_to(program, "/crm", 3)
+        received = await wait_for_events(program, "/crm", 3)
         assert received[-1]["data"] == "bad"
         await status(client, "crm", lambda data: not data["undelivered"])
 
 
 async def test_an_unavailable_subscriber_delays_no_other_and_catches_up(
-    program: Program, tmp_path: Path
+    program: EventReceiver, tmp_path: Path
 ) -> None:
     program.answer = lambda path, _: 503 if path == "/away" else 200
-    async with open_door(tmp_path) as (door, client), leading(door):
+    async with open_door(tmp_path) as (door, client), run_manager(door):
         await subscribe(client, "away", program.url, retries=0)
         await subscribe(client, "there", program.url)
         await send(client, *((n, n) for n in range(50)))
-        await came_to(program, "/there", 50)
+        await wait_for_events(program, "/there", 50)
         failing = await status(client, "away", lambda data: data["state"] == "failing")
         assert "503" in failing["fault"]
         program.answer = lambda *_: 200
-        received = await came_to(program, "/away", 50)
+        received = await wait_for_events(program, "/away", 50)
         assert {event["data"] for event in received} == {*range(50)}
 
 
 async def test_a_new_leader_resumes_delivery_and_past_events_can_be_resent(
-    program: Program, tmp_path: Path
+    program: EventReceiver, tmp_path: Path
 ) -> None:
     async with open_door(tmp_path) as (door, client):
         webhook = {"url": "http://127.0.0.1:9/"}
@@ -168,10 +168,10 @@ async def test_a_new_leader_resumes_delivery_and_past_events_can_be_resent(
         run("exe_before")
         types = ["chronos.job.*", "chronos.run.started"]
         await subscribe(client, "ends", program.url, event_types=types)
-        async with leading(door):
+        async with run_manager(door):
             run("exe_1")
             begun = door.store.index
-            received = await came_to(program, "/ends", 2)
+            received = await wait_for_events(program, "/ends", 2)
             # Without a key, events are delivered concurrently and may arrive in any order.
             assert {event["type"] for event in received} == {
                 "chronos.run.started",
@@ -180,20 +180,20 @@ async def test_a_new_leader_resumes_delivery_and_past_events_can_be_resent(
             assert {event["data"]["job"] for event in received} == {"load"}
             key = "subscription/default/ends"
             await until(lambda: door.store.view.delivered(key).entry >= begun)
-        async with leading(door):
+        async with run_manager(door):
             run("exe_2")
-            received = await came_to(program, "/ends", 4)
+            received = await wait_for_events(program, "/ends", 4)
             assert [event["data"]["execution_id"] for event in received[2:]] == ["exe_2", "exe_2"]
             since = {"since": rfc3339(door.clock.now_us() - 3_600_000_000)}
             response = await client.post("/api/v1/subscriptions/ends/-/resend", json=since)
             assert response.is_success, response.text
-            received = await came_to(program, "/ends", 9)
+            received = await wait_for_events(program, "/ends", 9)
             resent = {event["data"]["execution_id"] for event in received[4:]}
             assert resent == {"exe_before", "exe_1", "exe_2"}
 
 
 async def test_events_that_violate_a_schema_or_loop_are_rejected(
-    program: Program, tmp_path: Path
+    program: EventReceiver, tmp_path: Path
 ) -> None:
     async with open_door(tmp_path) as (_, client):
         await subscribe(client, "crm", program.url)
@@ -210,20 +210,20 @@ async def test_events_that_violate_a_schema_or_loop_are_rejected(
 
 
 async def test_an_event_that_cannot_be_sent_does_not_block_later_ones(
-    tmp_path: Path, program: Program, monkeypatch: pytest.MonkeyPatch
+    tmp_path: Path, program: EventReceiver, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     injector = Injector(monkeypatch)
     injector.fail(delivery, "hops_of", lambda event: event["id"] == "1")
     injector.fail(delivery.EventRequestBuilder, "request", lambda _, event, *__: event["id"] == "2")
-    async with open_door(tmp_path) as (door, client), leading(door):
+    async with open_door(tmp_path) as (door, client), run_manager(door):
         await subscribe(client, "shop", program.url, key="'same'")
         await send(client, (1, {}), (2, {}), (3, {}))
-        assert [event["id"] for event in await came_to(program, "/shop", 1)] == ["3"]
+        assert [event["id"] for event in await wait_for_events(program, "/shop", 1)] == ["3"]
     assert [name[-1] for _, name in injector.reported] == ["1", "2"]
 
 
 async def test_an_unexpected_error_shows_in_the_status_until_it_ends(program, tmp_path):
-    async with open_door(tmp_path) as (door, client), leading(door):
+    async with open_door(tmp_path) as (door, client), run_manager(door):
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(delivery.Delivery, "_read_more", lambda _: 1 / 0)
             await subscribe(client, "crm", program.url)

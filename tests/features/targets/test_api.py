@@ -12,7 +12,7 @@ import pytest
 from engine.model.circuit import Circuit
 from engine.model.runs.execution import AttemptOutcome
 from engine.state.messages.targets import PutOff, PutOffAttempts, RecordTargets
-from tests.kit.access import ADMIN, bearer, give_key, guarded
+from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.door import Door, open_door
 
 USAGE = "/api/v1/targets/-/usage"
@@ -22,7 +22,7 @@ Pair = tuple[Door, httpx.AsyncClient]
 
 @pytest.fixture
 async def pair(tmp_path: Path) -> AsyncIterator[Pair]:
-    async with open_door(tmp_path, guarded(str(tmp_path))) as opened:
+    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as opened:
         yield opened
 
 
@@ -49,7 +49,7 @@ async def test_a_target_is_visible_to_callers_whose_jobs_use_it(pair: Pair) -> N
         body = {"target": f"{name}.example:80", "reason": f"{name} moves", "for": "2h"}
         response = await client.post("/api/v1/targets/-/open", json=body, headers=ROOT)
         assert response.status_code == 200, response.text
-    red = await give_key(client, "red", ["viewer"], "red")
+    red = await issue_key(client, "red", ["viewer"], "red")
     (usage,) = (await client.get(USAGE, headers=red)).json()["data"]["targets"]
     assert (usage["target"], usage["state"], usage["by"]) == ("red.example:80", "open", "root")
     assert (usage["calls"], usage["error_rate"], usage["jobs"]) == (1, 0.0, ["red/a"])
@@ -68,7 +68,7 @@ async def test_switching_a_circuit_needs_cluster_wide_permission_and_a_known_tar
     door, client = pair
     await run(pair, "red", "red.example", AttemptOutcome.SUCCESS)
     body = {"target": "http://Red.Example/run"}
-    operator = await give_key(client, "red", ["operator"], "red")
+    operator = await issue_key(client, "red", ["operator"], "red")
     assert (
         await client.post("/api/v1/targets/-/open", json=body, headers=operator)
     ).status_code == 403

@@ -13,13 +13,15 @@ JOB = {"name": "a", "schedule": "@daily", "webhook": {"connection": "billing", "
 BILLING = {"name": "billing", "url": "https://billing.test/api", "auth": "bearer", "password": "x"}
 
 
-async def made(client: httpx.AsyncClient, path: str, body: dict[str, Any]) -> dict[str, Any]:
+async def create(client: httpx.AsyncClient, path: str, body: dict[str, Any]) -> dict[str, Any]:
     response = await client.post(f"/api/v1/{path}", json=body)
     assert response.status_code == 201, response.text
     return dict(response.json()["data"])
 
 
-async def faults(client: httpx.AsyncClient, path: str, body: dict[str, Any]) -> dict[str, str]:
+async def field_errors(
+    client: httpx.AsyncClient, path: str, body: dict[str, Any]
+) -> dict[str, str]:
     response = await client.post(f"/api/v1/{path}", json=body)
     assert response.status_code in (400, 409), response.text
     return {detail["field"]: detail["reason"] for detail in response.json()["error"]["details"]}
@@ -29,8 +31,8 @@ async def test_a_connection_must_exist_and_cannot_be_deleted_while_in_use(
     client: httpx.AsyncClient,
 ) -> None:
     assert "there is no connection" in str((await client.post("/api/v1/jobs", json=JOB)).text)
-    await made(client, "connections", BILLING)
-    job = await made(client, "jobs", JOB)
+    await create(client, "connections", BILLING)
+    job = await create(client, "jobs", JOB)
     assert (job["webhook"]["connection"], job["webhook"]["url"]) == ("billing", "/run")
     assert (await client.delete("/api/v1/connections/billing")).status_code == 409
     same = await client.put(f"/api/v1/jobs/{job['id']}", json=job)
@@ -54,16 +56,16 @@ async def test_urls_outside_the_connection_and_invalid_fields_are_rejected(
     client: httpx.AsyncClient, webhook: dict[str, Any], field: str
 ) -> None:
     body = JOB | {"webhook": JOB["webhook"] | webhook}  # type: ignore[operator]  # both are objects
-    assert field in await faults(client, "jobs", body)
+    assert field in await field_errors(client, "jobs", body)
 
 
 async def test_redacted_credentials_cannot_be_moved_to_another_connection(
     client: httpx.AsyncClient,
 ) -> None:
-    await made(client, "connections", BILLING)
-    await made(client, "connections", BILLING | {"name": "mine", "url": "https://mine.test"})
+    await create(client, "connections", BILLING)
+    await create(client, "connections", BILLING | {"name": "mine", "url": "https://mine.test"})
     inline_auth = {"auth": {"type": "bearer", "token": "t0k3n"}}
-    job = await made(client, "jobs", JOB | {"webhook": JOB["webhook"] | inline_auth})  # type: ignore[operator]
+    job = await create(client, "jobs", JOB | {"webhook": JOB["webhook"] | inline_auth})  # type: ignore[operator]
     moved = job["webhook"] | {"connection": "mine"}
     response = await client.patch(f"/api/v1/jobs/{job['id']}", json={"webhook": moved})
     assert response.status_code == 400, response.text
@@ -83,31 +85,33 @@ async def test_redacted_credentials_cannot_be_moved_to_another_connection(
 async def test_invalid_connection_auth_settings_are_rejected(
     client: httpx.AsyncClient, body: dict[str, Any], reason: str
 ) -> None:
-    errors = await faults(client, "connections", BILLING | body)
+    errors = await field_errors(client, "connections", BILLING | body)
     assert reason in " ".join(errors.values())
 
 
 async def test_a_namespace_restricts_the_hosts_its_jobs_may_call(client: httpx.AsyncClient) -> None:
-    await made(client, "connections", BILLING)
+    await create(client, "connections", BILLING)
     rules = {"name": "default", "allowed_hosts": ["*.example.com"], "denied_hosts": ["10.0.0.0/8"]}
-    await made(client, "namespaces", rules)
-    assert "webhook.connection" in await faults(client, "jobs", JOB)
+    await create(client, "namespaces", rules)
+    assert "webhook.connection" in await field_errors(client, "jobs", JOB)
     url = {"webhook": {"url": "https://other.test/"}}
-    reason = (await faults(client, "jobs", JOB | url))["webhook.url"]
+    reason = (await field_errors(client, "jobs", JOB | url))["webhook.url"]
     assert reason == ("other.test:443 is not among the hosts that the namespace default may call")
     dispatch = {"type": "nats", "nats": {"url": "nats://10.1.2.3", "subject": "a"}}
     elsewhere = {"webhook": None, "dispatch": dispatch}
-    assert "dispatch.nats.url" in await faults(client, "jobs", JOB | elsewhere)
-    await made(client, "jobs", JOB | {"webhook": {"url": "https://api.example.com/"}})
-    await made(client, "jobs", JOB | url | {"namespace": "free"})
-    assert "hosts" in str(await faults(client, "namespaces", rules | {"denied_hosts": ["a b"]}))
+    assert "dispatch.nats.url" in await field_errors(client, "jobs", JOB | elsewhere)
+    await create(client, "jobs", JOB | {"webhook": {"url": "https://api.example.com/"}})
+    await create(client, "jobs", JOB | url | {"namespace": "free"})
+    assert "hosts" in str(
+        await field_errors(client, "namespaces", rules | {"denied_hosts": ["a b"]})
+    )
 
 
 async def test_the_state_view_exposes_the_host_restrictions(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     assert door.store.view.reach("etl") is None
-    await made(client, "namespaces", {"name": "etl", "denied_hosts": ["10.0.0.0/8"]})
+    await create(client, "namespaces", {"name": "etl", "denied_hosts": ["10.0.0.0/8"]})
     reach = door.store.view.reach("etl")
     assert reach is not None
     assert reach.refusal("a.test", 80, "10.0.0.1")

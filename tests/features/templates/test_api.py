@@ -14,7 +14,7 @@ pytestmark = pytest.mark.slow
 
 SLACK = "/api/v1/templates/notification/slack-message"
 HOOK = "https://hooks.slack.com/services/T0/B0/verysecretpath"
-OWN = """
+CUSTOM_TEMPLATE = """
 category: reporting
 name: sales-digest
 version: "{version}"
@@ -39,12 +39,12 @@ variables:
 """
 
 
-def own(version: str = "1.0.0", **parts: Any) -> str:
+def custom_template(version: str = "1.0.0", **parts: Any) -> str:
     filled = {"changes": "first", "limit": 10, "more": "", "about": "a digest", "field": ""}
-    return OWN.format(**{**filled, "timeout": "1m", "version": version, **parts})
+    return CUSTOM_TEMPLATE.format(**{**filled, "timeout": "1m", "version": version, **parts})
 
 
-NEWER = own(
+NEWER = custom_template(
     "1.1.0",
     changes="a region",
     limit=20,
@@ -72,7 +72,7 @@ async def publish(client: httpx.AsyncClient, text: str, **params: str) -> httpx.
 
 async def installed(client: httpx.AsyncClient, **fields: Any) -> Any:
     """Publish the first version of the custom template, install it and return the job."""
-    await data(await publish(client, own()), 201)
+    await data(await publish(client, custom_template()), 201)
     body = {"values": {"team": "emea", "token": "s3cret-token"}, **fields}
     return await data(
         await client.post("/api/v1/templates/reporting/sales-digest/install", json=body), 201
@@ -284,7 +284,7 @@ async def test_a_job_without_a_template_cannot_be_upgraded(client: httpx.AsyncCl
 
 
 async def test_a_published_template_is_scoped_to_its_namespace(client: httpx.AsyncClient) -> None:
-    await data(await publish(client, own(), namespace="payments"), 201)
+    await data(await publish(client, custom_template(), namespace="payments"), 201)
     path = "/api/v1/templates/reporting/sales-digest"
     assert (await client.get(path)).status_code == 404
     template = await data(await client.get(path, params={"namespace": "payments"}))
@@ -305,7 +305,7 @@ async def test_a_published_template_is_scoped_to_its_namespace(client: httpx.Asy
 async def test_an_export_matches_the_published_text_and_can_be_republished(
     client: httpx.AsyncClient,
 ) -> None:
-    text = own() + "# a comment that people rely on\n"
+    text = custom_template() + "# a comment that people rely on\n"
     await data(await publish(client, text), 201)
     path = "/api/v1/templates/reporting/sales-digest/export"
     exported = await client.get(path)
@@ -330,15 +330,15 @@ async def test_a_template_can_be_published_as_json(client: httpx.AsyncClient) ->
 @pytest.mark.parametrize(
     ("text", "field"),
     [
-        (own().replace("version:", "verson:"), "verson"),
-        (own().replace("title: Team,", "titel: Team,"), "variables.team.titel"),
-        (own().replace("{{limit}}", "{{limits}}"), "job.webhook.body.limit"),
-        (own().replace("integer", "number"), "variables.limit.type"),
-        (own().replace("0 8 * * 1", "0 8 * *"), "job.schedule"),
-        (own().replace("schedule:", "shedule:"), "job.shedule"),
-        (own().replace("category: reporting", "category: reports"), "category"),
-        (own("1.0"), "version"),
-        (own().replace("default: 10", "default: 0"), "variables.limit.default"),
+        (custom_template().replace("version:", "verson:"), "verson"),
+        (custom_template().replace("title: Team,", "titel: Team,"), "variables.team.titel"),
+        (custom_template().replace("{{limit}}", "{{limits}}"), "job.webhook.body.limit"),
+        (custom_template().replace("integer", "number"), "variables.limit.type"),
+        (custom_template().replace("0 8 * * 1", "0 8 * *"), "job.schedule"),
+        (custom_template().replace("schedule:", "shedule:"), "job.shedule"),
+        (custom_template().replace("category: reporting", "category: reports"), "category"),
+        (custom_template("1.0"), "version"),
+        (custom_template().replace("default: 10", "default: 0"), "variables.limit.default"),
         ("a: b: c", "template:1"),
         ("- 1\n---\n- 2", "template"),
         ("a: &x 1\nb: *x", "template:2"),
@@ -353,7 +353,7 @@ async def test_each_template_error_names_its_field(
 
 async def test_a_published_version_must_be_higher_than_the_last(client: httpx.AsyncClient) -> None:
     await data(await publish(client, NEWER), 201)
-    for text in (NEWER, own()):
+    for text in (NEWER, custom_template()):
         assert "version" in await refused(await publish(client, text), 409)
 
 
@@ -368,7 +368,7 @@ async def test_a_built_in_template_cannot_be_replaced_or_withdrawn(
 async def test_a_dry_run_checks_and_publishes_nothing(
     door: Door, client: httpx.AsyncClient
 ) -> None:
-    await data(await publish(client, own(), dry_run="true"))
+    await data(await publish(client, custom_template(), dry_run="true"))
     assert door.store.view.templates() == []
 
 
@@ -391,7 +391,7 @@ async def test_withdrawing_a_template_keeps_its_jobs(client: httpx.AsyncClient) 
 async def test_publishing_is_recorded_in_the_audit_log(
     door: Door, client: httpx.AsyncClient
 ) -> None:
-    await data(await publish(client, own()), 201)
+    await data(await publish(client, custom_template()), 201)
     door.history.wait_for(door.store.view.applied_index, 120)
     sql = "SELECT action, target, actor FROM audit WHERE action = 'publish_template'"
     with door.history.cursor() as cursor:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from pathlib import Path
 
-from tests.features.templates.test_api import HOOK, NEWER, own
+from tests.features.templates.test_api import HOOK, NEWER, custom_template
 from tests.kit.door import Door
 from tests.kit.fixtures.cli import Run
 
@@ -65,7 +65,7 @@ def test_each_invalid_value_is_reported(run: Run) -> None:
 
 
 def test_an_upgrade_is_previewed_and_its_conflicts_resolved(run: Run, tmp_path: Path) -> None:
-    assert run("template", "publish", "-f", written(tmp_path, own())).exit_code == 0
+    assert run("template", "publish", "-f", written(tmp_path, custom_template())).exit_code == 0
     values = ("--set", "team=emea", "--set", "token=s3cret-token")
     assert run("template", "install", "reporting/sales-digest", *values).exit_code == 0
     job = json.loads(run("job", "get", "default/sales-digest", "-o", "json").stdout)
@@ -86,9 +86,9 @@ def test_an_upgrade_is_previewed_and_its_conflicts_resolved(run: Run, tmp_path: 
 
 
 def test_an_export_can_be_published_elsewhere_and_withdrawn(run: Run, tmp_path: Path) -> None:
-    run("template", "publish", "-f", written(tmp_path, own()))
+    run("template", "publish", "-f", written(tmp_path, custom_template()))
     text = run("template", "export", "reporting/sales-digest").stdout
-    assert text == own()
+    assert text == custom_template()
     file = written(tmp_path, text)
     checked = run("template", "publish", "-f", file, "-n", "copies", "--dry-run")
     assert "would be published in copies" in checked.output

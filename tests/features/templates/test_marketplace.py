@@ -26,8 +26,8 @@ from engine.model.templates.template_document import (
     validate_template_values,
 )
 
-SHELVES = {shelf.newest.ref: shelf for shelf in built_in()}
-EVERY = [template for shelf in built_in() for template in shelf.versions]
+CATALOG = {shelf.newest.ref: shelf for shelf in built_in()}
+ALL_VERSIONS = [template for shelf in built_in() for template in shelf.versions]
 
 
 def test_each_category_has_at_least_four_templates() -> None:
@@ -38,9 +38,9 @@ def test_each_category_has_at_least_four_templates() -> None:
     assert sum(counts.values()) >= 40
 
 
-@pytest.mark.parametrize("ref", sorted(SHELVES))
+@pytest.mark.parametrize("ref", sorted(CATALOG))
 def test_a_file_is_named_after_its_template_and_lists_the_newest_first(ref: str) -> None:
-    shelf = SHELVES[ref]
+    shelf = CATALOG[ref]
     assert (FOLDER / f"{ref}.yaml").is_file()
     assert {template.ref for template in shelf.versions} == {ref}
     numbers = [version_order(template.version) for template in shelf.versions]
@@ -50,7 +50,7 @@ def test_a_file_is_named_after_its_template_and_lists_the_newest_first(ref: str)
 
 
 @pytest.mark.parametrize(
-    "template", EVERY, ids=lambda template: f"{template.ref}@{template.version}"
+    "template", ALL_VERSIONS, ids=lambda template: f"{template.ref}@{template.version}"
 )
 def test_a_template_renders_a_valid_job_from_defaults_and_examples(template: Template) -> None:
     values = validate_template_values(template, sample_values(template))
@@ -63,7 +63,7 @@ def test_a_template_renders_a_valid_job_from_defaults_and_examples(template: Tem
 
 
 @pytest.mark.parametrize(
-    "template", EVERY, ids=lambda template: f"{template.ref}@{template.version}"
+    "template", ALL_VERSIONS, ids=lambda template: f"{template.ref}@{template.version}"
 )
 def test_a_template_survives_export_and_import(template: Template) -> None:
     (document,) = read_yaml(write_yaml(template_document(template)))
@@ -71,7 +71,7 @@ def test_a_template_survives_export_and_import(template: Template) -> None:
 
 
 @pytest.mark.parametrize(
-    "template", EVERY, ids=lambda template: f"{template.ref}@{template.version}"
+    "template", ALL_VERSIONS, ids=lambda template: f"{template.ref}@{template.version}"
 )
 def test_secrets_appear_only_in_the_webhook_and_are_redacted(template: Template) -> None:
     secret = "Zq9" * 12
@@ -86,7 +86,7 @@ def test_secrets_appear_only_in_the_webhook_and_are_redacted(template: Template)
 
 
 def test_a_url_with_a_secret_is_not_stored_in_tags() -> None:
-    template = SHELVES["monitoring/http-health-check"].newest
+    template = CATALOG["monitoring/http-health-check"].newest
     values = {"endpoint_url": "https://example.org/?token=abc", "tries": 5}
     tags = origin_tags(template, validate_template_values(template, values))
     assert tags["chronos-template-values"] == "tries=5"

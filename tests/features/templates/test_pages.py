@@ -13,7 +13,7 @@ NONE = {"templates": [], "total": 0, "categories": {}}
 NO_JOBS = {"instances": [], "total": 0, "upgradable": 0}
 MISSING = {"field": "values.message", "reason": "is missing", "hint": "Message"}
 WRONG = {"field": "values.schedule", "reason": "minute: 61", "hint": "0 to 59"}
-FAULTS = ApiError("VALIDATION_ERROR", "two faults", [MISSING, WRONG], 400)
+VALIDATION_ERROR = ApiError("VALIDATION_ERROR", "two faults", [MISSING, WRONG], 400)
 
 
 def test_the_search_text_and_category_are_sent_to_the_api(recorder: Any, pages: Any) -> None:
@@ -71,12 +71,12 @@ def test_a_form_is_generated_from_the_variables_and_previewed(recorder: Any, pag
 
 
 def test_errors_for_empty_fields_are_shown_only_after_submitting(recorder: Any, pages: Any) -> None:
-    recorder.refuse("preview_template", FAULTS)
+    recorder.refuse("preview_template", VALIDATION_ERROR)
     at = pages.open("build.template", ref=REF)
     assert "minute" in texts(at)
     assert "is missing" not in texts(at)
     assert "2 values to fill in" in texts(at)
-    recorder.refuse("install_template", FAULTS)
+    recorder.refuse("install_template", VALIDATION_ERROR)
     at = press(at, "Install")
     assert "is missing" in texts(at)
 

@@ -23,7 +23,7 @@ from tests.kit.collector import Collector
 from tests.kit.jobs import known, spec
 
 
-class Waiting(list[TraceRecord]):
+class FakeTraceBuffer(list[TraceRecord]):
     """List of finished attempts with the interface of `TraceBuffer`."""
 
     dropped = 0
@@ -46,7 +46,7 @@ def collector() -> Iterator[Collector]:
     server.close()
 
 
-def ended(number: int = 1) -> TraceRecord:
+def failed_attempt(number: int = 1) -> TraceRecord:
     execution = Execution(
         id=f"exe_{number}",
         job_id="job_a",
@@ -68,18 +68,18 @@ def ended(number: int = 1) -> TraceRecord:
     return TraceRecord(known("job_a", spec()), execution, result, None)
 
 
-class Exporting:
+class RunningExporter:
     """Context manager that runs an exporter with one attempt queued."""
 
     def __init__(self, **settings: Any):
         config = TracesSettings.model_validate(settings)
         destination = destination_of(config)
         assert destination is not None
-        self.waiting = Waiting([ended()])
+        self.waiting = FakeTraceBuffer([failed_attempt()])
         waiting: Any = self.waiting
         self.exporter = TraceExporter(config, destination, waiting, node="n1", clock=SystemClock())
 
-    def __enter__(self) -> Exporting:
+    def __enter__(self) -> RunningExporter:
         self.exporter.start()
         return self
 
@@ -93,7 +93,7 @@ def test_a_collector_receives_spans_with_resource_attributes(
 ) -> None:
     url = getattr(collector, way)()
     settings = {"endpoint": url, "protocol": way, "headers": {"X-Team": "blue"}}
-    with Exporting(**settings, attributes={"deployment.environment.name": "test"}) as running:
+    with RunningExporter(**settings, attributes={"deployment.environment.name": "test"}) as running:
         wait_for(lambda: running.exporter.sent == 1)
     assert [span.name for span in collector.spans()] == ["dispatch", "GET"]
     assert collector.headers[0]["x-team"] == "blue"
@@ -109,7 +109,9 @@ def test_a_collector_can_use_a_private_certificate_authority(
 ) -> None:
     authority = Authority(tmp_path)
     url = collector.http(certificate=authority.issue("collector"))
-    with Exporting(to="honeycomb", endpoint=url, key="k", ca_file=str(authority.file)) as running:
+    with RunningExporter(
+        to="honeycomb", endpoint=url, key="k", ca_file=str(authority.file)
+    ) as running:
         wait_for(lambda: running.exporter.sent == 1)
     assert collector.paths == ["/v1/traces"]
     assert collector.headers[0]["x-honeycomb-team"] == "k"
@@ -117,7 +119,7 @@ def test_a_collector_can_use_a_private_certificate_authority(
 
 
 def test_zipkin_receives_its_own_format(collector: Collector) -> None:
-    with Exporting(to="zipkin", endpoint=collector.http()) as running:
+    with RunningExporter(to="zipkin", endpoint=collector.http()) as running:
         wait_for(lambda: running.exporter.sent == 1)
     assert collector.paths == ["/api/v2/spans"]
     waited, call = json.loads(collector.bodies[0])
@@ -132,7 +134,7 @@ def test_queued_spans_are_sent_after_a_collector_outage(
     monkeypatch.setattr(exporting, "ALARM_US", 0)
     monkeypatch.setattr(exporting, "WAIT_S_MAX", 0.02)
     (port,) = free_ports(1)
-    with Exporting(endpoint=f"http://127.0.0.1:{port}") as running:
+    with RunningExporter(endpoint=f"http://127.0.0.1:{port}") as running:
         (alarm,) = wait_for(lambda: list(running.exporter.alarms()))
         assert alarm.startswith(f"some traces do not reach http://127.0.0.1:{port}/v1/traces: ")
         collector.http(port)
@@ -144,7 +146,7 @@ def test_queued_spans_are_sent_after_a_collector_outage(
 
 def test_permanently_rejected_spans_are_dropped_with_one_alarm(collector: Collector) -> None:
     collector.answer = 401
-    with Exporting(endpoint=collector.http()) as running:
+    with RunningExporter(endpoint=collector.http()) as running:
         wait_for(lambda: running.exporter.dropped == 1)
         (alarm,) = running.exporter.alarms()
     assert alarm.endswith(": HTTP 401; attempts without a trace: 1")
@@ -155,8 +157,8 @@ def test_queued_spans_are_flushed_on_shutdown(
     collector: Collector, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(exporting, "EXPORT_INTERVAL_S", 60)
-    with Exporting(endpoint=collector.http()) as running:
-        running.waiting += [ended(number) for number in range(600)]
+    with RunningExporter(endpoint=collector.http()) as running:
+        running.waiting += [failed_attempt(number) for number in range(600)]
     assert running.exporter.sent == 601
 
 
@@ -165,7 +167,7 @@ def test_a_missing_library_raises_an_alarm_with_the_install_command(
 ) -> None:
     monkeypatch.delitem(sys.modules, "app.features.tracing.spans", raising=False)
     monkeypatch.setitem(sys.modules, "opentelemetry.proto.trace.v1.trace_pb2", None)
-    with Exporting(endpoint=collector.http()) as running:
+    with RunningExporter(endpoint=collector.http()) as running:
         wait_for(lambda: running.exporter.dropped == 1)
         (alarm,) = running.exporter.alarms()
     assert "pip install 'chronos-cron[traces]'" in alarm

@@ -34,7 +34,7 @@ from tests.kit.steps import advance, create, create_nightly, start_nightly
 SECRET = "canary-5d1f"
 
 
-class Traced:
+class TraceHarness:
     """Test node whose log events are turned into spans."""
 
     def __init__(self, door: Door):
@@ -64,19 +64,19 @@ class Traced:
 
 
 @pytest.fixture
-async def traced(tmp_path: Path) -> AsyncIterator[Traced]:
+async def traced(tmp_path: Path) -> AsyncIterator[TraceHarness]:
     async with open_door(tmp_path) as (door, _):
-        yield Traced(door)
+        yield TraceHarness(door)
 
 
-def said(span: Any) -> dict[str, Any]:
+def span_attributes(span: Any) -> dict[str, Any]:
     return {
         attribute.key: getattr(attribute.value, attribute.value.WhichOneof("value"))
         for attribute in span.attributes
     }
 
 
-def test_an_attempt_span_matches_the_traceparent_sent_to_the_target(traced: Traced) -> None:
+def test_an_attempt_span_matches_the_traceparent_sent_to_the_target(traced: TraceHarness) -> None:
     traced.add(webhook={"url": "http://127.0.0.1:9/run", "method": "POST"})
     traced.begin("exe_1")
     traced.door.finish("exe_1")
@@ -87,37 +87,37 @@ def test_an_attempt_span_matches_the_traceparent_sent_to_the_target(traced: Trac
     assert (call.parent_span_id, run.parent_span_id) == (run.span_id, b"")
     assert run.start_time_unix_nano <= call.start_time_unix_nano
     assert [event.name for event in call.events] == ["sent"]
-    assert said(call) == {
+    assert span_attributes(call) == {
         "http.request.method": "POST",
         "url.full": "http://127.0.0.1:9/run",
         "server.address": "127.0.0.1",
         "server.port": 9,
         "http.response.status_code": 200,
     }
-    assert said(run)["chronos.execution.id"] == "exe_1"
-    assert said(run)["chronos.execution.status"] == "success"
+    assert span_attributes(run)["chronos.execution.id"] == "exe_1"
+    assert span_attributes(run)["chronos.execution.status"] == "success"
 
 
 def test_a_failed_attempt_is_exported_at_once_and_its_run_is_always_sampled(
-    traced: Traced,
+    traced: TraceHarness,
 ) -> None:
     traced.follow(share=0.0)
     traced.add(retry_policy={"max_attempts": 2, "initial_interval": "1ms"})
     traced.begin("exe_1")
     traced.door.finish("exe_1", AttemptOutcome.FAILED)
     (first,) = (span for name, span in traced.spans().items() if name == "GET")
-    assert (first.status.code, said(first)["error.type"]) == (2, "500")
+    assert (first.status.code, span_attributes(first)["error.type"]) == (2, "500")
     traced.door.begin("exe_1")
     traced.door.finish("exe_1")
     spans = traced.spans()
     assert spans["default/a"].span_id == first.parent_span_id
-    assert said(spans["GET"])["chronos.attempt"] == 2
+    assert span_attributes(spans["GET"])["chronos.attempt"] == 2
     traced.begin("exe_2")
     traced.door.finish("exe_2")
     assert not traced.spans(), "it went well at once, and none of those are wanted"
 
 
-def test_a_trace_links_to_the_replayed_run_and_the_previous_run(traced: Traced) -> None:
+def test_a_trace_links_to_the_replayed_run_and_the_previous_run(traced: TraceHarness) -> None:
     traced.add()
     traced.begin("exe_1")
     traced.door.finish("exe_1")
@@ -129,16 +129,16 @@ def test_a_trace_links_to_the_replayed_run_and_the_previous_run(traced: Traced) 
     assert [link.attributes[0].value.string_value for link in links] == ["replay_of", "before"]
 
 
-def test_a_cancelled_run_includes_its_attempt_span(traced: Traced) -> None:
+def test_a_cancelled_run_includes_its_attempt_span(traced: TraceHarness) -> None:
     traced.add()
     traced.begin("exe_1")
     traced.door.store.apply(CancelExecution(id="exe_1"))
     spans = traced.spans()
-    assert said(spans["default/a"])["chronos.execution.status"] == "cancelled"
+    assert span_attributes(spans["default/a"])["chronos.execution.status"] == "cancelled"
     assert spans["GET"].status.code == 0
 
 
-def test_a_follower_exports_nothing(traced: Traced) -> None:
+def test_a_follower_exports_nothing(traced: TraceHarness) -> None:
     traced.epoch = 0
     ended = traced.follow()
     traced.add()
@@ -148,7 +148,7 @@ def test_a_follower_exports_nothing(traced: Traced) -> None:
 
 
 def test_successes_do_not_evict_failures_from_the_buffer(
-    traced: Traced, monkeypatch: pytest.MonkeyPatch
+    traced: TraceHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(waiting, "QUEUE_SIZE_MAX", 2)
     ended = traced.follow()
@@ -161,7 +161,7 @@ def test_successes_do_not_evict_failures_from_the_buffer(
     assert [record.execution.id for record in ended.next(9)] == ["exe_0", "exe_2", "exe_3"]
 
 
-def test_no_secret_is_in_a_trace(traced: Traced) -> None:
+def test_no_secret_is_in_a_trace(traced: TraceHarness) -> None:
     traced.add(
         webhook={
             "url": f"http://bob:{SECRET}@127.0.0.1:9/run?token={SECRET}",
@@ -177,7 +177,7 @@ def test_no_secret_is_in_a_trace(traced: Traced) -> None:
     assert SECRET.encode() not in serialized
 
 
-def test_the_sampled_flag_matches_the_exported_traces(traced: Traced) -> None:
+def test_the_sampled_flag_matches_the_exported_traces(traced: TraceHarness) -> None:
     sent: list[Any] = []
 
     class Hands:
@@ -258,7 +258,7 @@ async def api(tmp_path):
     config = load_config(None, {"traces": {"to": "jaeger", "endpoint": "http://127.0.0.1:9"}})
     async with open_door(tmp_path, config) as (door, client):
         await create_nightly(client)
-        yield Traced(door), client
+        yield TraceHarness(door), client
 
 
 def all_spans(traced):
@@ -266,7 +266,7 @@ def all_spans(traced):
 
 
 def run_spans(spans):
-    return [span for span in spans if "chronos.execution.id" in said(span)]
+    return [span for span in spans if "chronos.execution.id" in span_attributes(span)]
 
 
 async def test_a_workflow_run_is_one_trace_with_its_steps_as_children(api):
@@ -286,7 +286,7 @@ async def test_a_workflow_run_is_one_trace_with_its_steps_as_children(api):
         "default/inner": "default/nightly",
         "default/inner.deep": "default/inner",
     }
-    fan = [said(span) for span in spans if span.name == "default/nightly.fan"]
+    fan = [span_attributes(span) for span in spans if span.name == "default/nightly.fan"]
     assert {(row["chronos.workflow.run_id"], row["chronos.workflow.item"]) for row in fan} == {
         (run, 0),
         (run, 1),

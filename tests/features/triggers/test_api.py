@@ -30,7 +30,7 @@ TRIGGER = {"name": "paid", "job": "invoice", "event_types": ["order.*"]}
 ORDER = {"id": "e1", "source": "/shop", "type": "order.paid", "data": {"id": "a/7", "total": 12}}
 
 
-async def made(client: httpx.AsyncClient, path: str, body: Any) -> Any:
+async def post_ok(client: httpx.AsyncClient, path: str, body: Any) -> Any:
     response = await client.post(f"/api/v1/{path}", json=body)
     assert response.is_success, response.text
     return response.json()["data"]
@@ -44,7 +44,7 @@ async def send(client: httpx.AsyncClient, body: Any, **how: Any) -> list[dict[st
     return accepted
 
 
-def start(door: Door) -> None:
+def start_due_batches(door: Door) -> None:
     """Start the event batches that are due, as the leader would."""
     view = door.store.view
     due = DueBatches(view)
@@ -57,8 +57,8 @@ def start(door: Door) -> None:
 
 @pytest.fixture
 async def shop(client: httpx.AsyncClient) -> httpx.AsyncClient:
-    await made(client, "jobs", JOB)
-    await made(client, "triggers", TRIGGER)
+    await post_ok(client, "jobs", JOB)
+    await post_ok(client, "triggers", TRIGGER)
     return client
 
 
@@ -68,7 +68,7 @@ async def test_an_event_starts_its_job_once_with_its_values(
     (first,) = await send(shop, ORDER)
     (result,) = first["results"]
     assert (result["trigger"], result["repeated"]) == ("default/paid", False)
-    start(door)
+    start_due_batches(door)
     run = door.store.view.execution(result["execution_id"])
     assert run is not None
     assert run.change is not None
@@ -77,7 +77,7 @@ async def test_an_event_starts_its_job_once_with_its_values(
     assert door.history.wait_for(door.store.index, 60)
     (again,) = await send(shop, ORDER)
     assert again["results"] == [result | {"repeated": True}]
-    start(door)
+    start_due_batches(door)
     assert len(door.store.view.open_executions()) == 1
 
 
@@ -121,8 +121,8 @@ async def test_plain_json_becomes_an_event_identified_by_its_idempotency_key(
 async def test_the_response_explains_why_an_event_started_nothing(
     shop: httpx.AsyncClient, door: Door
 ) -> None:
-    await made(shop, "triggers", TRIGGER | {"name": "large", "filter": "event.data.total > 100"})
-    await made(shop, "triggers", TRIGGER | {"name": "lost", "job": "gone"})
+    await post_ok(shop, "triggers", TRIGGER | {"name": "large", "filter": "event.data.total > 100"})
+    await post_ok(shop, "triggers", TRIGGER | {"name": "lost", "job": "gone"})
     (sent,) = await send(shop, ORDER)
     reasons = {result["trigger"]: result["reason"] for result in sent["results"]}
     assert reasons == {
@@ -130,7 +130,7 @@ async def test_the_response_explains_why_an_event_started_nothing(
         "default/large": "the filter is not true for it",
         "default/lost": "there is no job default/gone",
     }
-    start(door)
+    start_due_batches(door)
     for name, state in (("paid", "pending"), ("large", "left")):
         response = await shop.get(f"/api/v1/triggers/{name}/-/events")
         (event,) = response.json()["data"]["events"]
@@ -142,7 +142,7 @@ async def test_an_event_without_a_required_value_fails_the_run(
     shop: httpx.AsyncClient, door: Door
 ) -> None:
     (sent,) = await send(shop, ORDER | {"data": {"id": 1}})
-    start(door)
+    start_due_batches(door)
     assert door.history.wait_for(door.store.index, 60)
     path = f"/api/v1/executions/{sent['results'][0]['execution_id']}"
     run = (await shop.get(path)).json()["data"]
@@ -193,7 +193,7 @@ async def test_an_authenticated_webhook_starts_the_job_of_its_trigger(
 ) -> None:
     await door.keyring.ready()
     hook = {"name": "pushes", "job": "invoice", "webhook": "token", "secret": "s3cret"}
-    made_one = await made(shop, "triggers", hook)
+    made_one = await post_ok(shop, "triggers", hook)
     assert made_one["secret"] == "***"
     headers = {"Authorization": "Bearer s3cret", "Idempotency-Key": "a"}
     refused = await shop.post("/hooks/default/pushes", json={}, headers={"Authorization": "no"})
@@ -216,13 +216,13 @@ async def test_a_finished_run_triggers_another_job_once_across_leaders(
     shop: httpx.AsyncClient, door: Door
 ) -> None:
     after = {"name": "after", "schedule": "@yearly", "webhook": {"url": "http://127.0.0.1:9/"}}
-    await made(shop, "jobs", after)
-    await made(shop, "triggers", {"name": "all", "job": "after"})
+    await post_ok(shop, "jobs", after)
+    await post_ok(shop, "triggers", {"name": "all", "job": "after"})
     ends = {"name": "ends", "job": "after", "event_types": ["chronos.job.*"]}
-    await made(shop, "triggers", ends | {"filter": "event.data.job == 'invoice'"})
-    await made(shop, "triggers", ends | {"namespace": "other", "job": "default/after"})
+    await post_ok(shop, "triggers", ends | {"filter": "event.data.job == 'invoice'"})
+    await post_ok(shop, "triggers", ends | {"namespace": "other", "job": "default/after"})
     (sent,) = await send(shop, ORDER)
-    start(door)
+    start_due_batches(door)
     run = next(
         result["execution_id"] for result in sent["results"] if result["trigger"] == "default/paid"
     )
@@ -260,15 +260,15 @@ async def test_the_nesting_of_an_event_is_limited(shop, headers):
 
 async def test_a_run_is_not_replayed_without_the_values_of_its_event(client, door):
     once = {"retry_policy": {"max_attempts": 1}}
-    await made(client, "jobs", JOB | once)
-    await made(client, "triggers", TRIGGER)
-    await made(
+    await post_ok(client, "jobs", JOB | once)
+    await post_ok(client, "triggers", TRIGGER)
+    await post_ok(
         client, "jobs", JOB | once | {"name": "plain", "webhook": {"url": "http://127.0.0.1:9"}}
     )
     (sent,) = await send(client, ORDER)
-    start(door)
+    start_due_batches(door)
     run = sent["results"][0]["execution_id"]
-    for failed in (run, (await made(client, "jobs/default/plain/trigger", {}))["id"]):
+    for failed in (run, (await post_ok(client, "jobs/default/plain/trigger", {}))["id"]):
         door.begin(failed)
         door.finish(failed, AttemptOutcome.FAILED)
     assert door.history.wait_for(door.store.index, 60)
@@ -276,7 +276,7 @@ async def test_a_run_is_not_replayed_without_the_values_of_its_event(client, doo
     refused = await client.post(f"/api/v1/executions/{run}/replay")
     assert (refused.status_code, "a replay does not have them" in refused.text) == (409, True)
     assert (await client.post("/api/v1/redrives", json={"executions": [run]})).status_code == 409
-    redrive = await made(client, "redrives", {"namespace": "default"})
+    redrive = await post_ok(client, "redrives", {"namespace": "default"})
     assert (redrive["total"], redrive["note"][:10]) == (1, "1 left out")
     change = {"url": "http://127.0.0.1:9/orders/7", "body": "{}"}
-    await made(client, f"executions/{run}/replay", {"change": change})
+    await post_ok(client, f"executions/{run}/replay", {"change": change})

@@ -21,13 +21,13 @@ from tests.kit.cluster import wait_for
 from tests.kit.door import Door, open_door
 
 
-async def watching(door: Door, client: Any, pattern: Path) -> FileWatcher:
+async def create_file_trigger(door: Door, client: Any, pattern: Path) -> FileWatcher:
     job = {"name": "import", "schedule": "@yearly", "webhook": {"url": "http://127.0.0.1:9/"}}
     assert (await client.post("/api/v1/jobs", json=job)).is_success
     trigger = {"name": "t", "job": "import", "files": str(pattern)}
     assert (await client.post("/api/v1/triggers", json=trigger)).is_success
     wait_for_file_clock()
-    return again(door, pattern.parent)
+    return new_watcher(door, pattern.parent)
 
 
 def wait_for_file_clock():
@@ -36,7 +36,7 @@ def wait_for_file_clock():
     wait_for(lambda: time.clock_gettime_ns(coarse_clock) > now_ns)
 
 
-def again(door: Door, folder: Path) -> FileWatcher:
+def new_watcher(door: Door, folder: Path) -> FileWatcher:
     """Return a new file watcher, as after a restart or on another node."""
     return FileWatcher(
         "n",
@@ -47,7 +47,7 @@ def again(door: Door, folder: Path) -> FileWatcher:
     )
 
 
-def taken(door: Door) -> list[str]:
+def queued_events(door: Door) -> list[str]:
     return [text for batch in door.store.view.event_batches() for text in batch.events]
 
 
@@ -56,7 +56,7 @@ async def test_a_file_is_reported_once_after_it_stops_growing(tmp_path: Path) ->
     folder.mkdir()
     (folder / "before.csv").write_text("old")
     async with open_door(tmp_path / "node") as (door, client):
-        looking = await watching(door, client, folder / "*.csv")
+        looking = await create_file_trigger(door, client, folder / "*.csv")
         file = folder / "a.csv"
         file.write_text("1")
         (folder / "a.txt").write_text("1")
@@ -64,17 +64,17 @@ async def test_a_file_is_reported_once_after_it_stops_growing(tmp_path: Path) ->
         file.write_text("1,2")
         os.utime(file, (1, 1))  # an old mtime, as `cp -p` sets
         await looking.look()
-        assert taken(door) == []
+        assert queued_events(door) == []
         await looking.look()
-        assert len(taken(door)) == 1
-        assert str(file) in taken(door)[0]
+        assert len(queued_events(door)) == 1
+        assert str(file) in queued_events(door)[0]
         for _ in range(2):
             await looking.look()
         shutil.rmtree(folder / "seen")
-        other = again(door, folder)
+        other = new_watcher(door, folder)
         for _ in range(2):
             await other.look()
-        assert len(taken(door)) == 1
+        assert len(queued_events(door)) == 1
 
 
 @pytest.mark.parametrize(
@@ -95,7 +95,7 @@ def test_a_pattern_may_match_only_inside_watched_folders(pattern: str, may: bool
 
 async def test_a_trigger_outside_the_watched_folders_is_marked_unwatched(tmp_path: Path) -> None:
     async with open_door(tmp_path / "node") as (door, client):
-        await watching(door, client, tmp_path / "*.csv")
+        await create_file_trigger(door, client, tmp_path / "*.csv")
         trigger = (await client.get("/api/v1/triggers/t")).json()["data"]
         assert trigger["unwatched"]
         updated = await client.put("/api/v1/triggers/t", json=trigger | {"files": ""})
@@ -109,24 +109,24 @@ async def test_files_outside_the_watched_folders_are_ignored(tmp_path: Path, way
     secret.mkdir()
     async with open_door(tmp_path / "node") as (door, client):
         directory = secret if way == "elsewhere" else folder / "link"
-        await watching(door, client, directory / "*")
+        await create_file_trigger(door, client, directory / "*")
         if way == "link":
             directory.symlink_to(secret)
         (secret / "key").write_text("1")
-        looking = again(door, folder)
+        looking = new_watcher(door, folder)
         for _ in range(3):
             await looking.look()
-        assert taken(door) == []
+        assert queued_events(door) == []
 
 
 async def test_a_file_name_that_is_not_utf8_is_skipped_and_listed(tmp_path: Path) -> None:
     async with open_door(tmp_path / "node") as (door, client):
-        watcher = await watching(door, client, tmp_path / "*.csv")
+        watcher = await create_file_trigger(door, client, tmp_path / "*.csv")
         (tmp_path / os.fsdecode(b"M\xfcller.csv")).write_text("1")
         (tmp_path / "good.csv").write_text("1")
         for _ in range(4):
             await watcher.look()
-        assert [json.loads(text)["subject"] for text in taken(door)] == ["good.csv"]
+        assert [json.loads(text)["subject"] for text in queued_events(door)] == ["good.csv"]
         assert door.history.wait_for(door.store.index, 60)
         listed = (await client.get("/api/v1/triggers/t/-/events")).text
         assert listed.count("its path is not valid UTF-8") == 1
@@ -135,12 +135,12 @@ async def test_a_file_name_that_is_not_utf8_is_skipped_and_listed(tmp_path: Path
 
 async def test_a_symlink_loop_does_not_hide_other_files(tmp_path: Path) -> None:
     async with open_door(tmp_path / "node") as (door, client):
-        watcher = await watching(door, client, tmp_path / "*.csv")
+        watcher = await create_file_trigger(door, client, tmp_path / "*.csv")
         (tmp_path / "loop.csv").symlink_to(tmp_path / "loop.csv")
         (tmp_path / "good.csv").write_text("1")
         for _ in range(2):
             await watcher.look()
-        assert [json.loads(text)["subject"] for text in taken(door)] == ["good.csv"]
+        assert [json.loads(text)["subject"] for text in queued_events(door)] == ["good.csv"]
 
 
 async def test_a_folder_of_one_namespace_is_hidden_from_the_others(tmp_path):
@@ -178,7 +178,7 @@ async def test_a_folder_of_one_namespace_is_hidden_from_the_others(tmp_path):
         )
         for _ in range(2):
             await watcher.look()
-        events = sorted(json.loads(text)["subject"] for text in taken(door))
+        events = sorted(json.loads(text)["subject"] for text in queued_events(door))
         assert events == ["private.csv", "shared.csv"]
 
 
@@ -186,7 +186,7 @@ async def test_a_symlink_loop_marks_only_its_own_trigger(tmp_path):
     (tmp_path / "loop").symlink_to("loop")
     config = load_config(None, {"scheduler": {"watched_folders": [str(tmp_path)]}})
     async with open_door(tmp_path / "node", config) as (door, client):
-        await watching(door, client, tmp_path / "loop" / "*.csv")
+        await create_file_trigger(door, client, tmp_path / "loop" / "*.csv")
         trigger = {"name": "u", "job": "import", "files": f"{tmp_path}/*.csv"}
         assert (await client.post("/api/v1/triggers", json=trigger)).is_success
         listed = (await client.get("/api/v1/triggers")).json()["data"]["triggers"]
@@ -199,7 +199,7 @@ async def test_a_symlink_loop_marks_only_its_own_trigger(tmp_path):
 
 async def test_a_failing_derived_field_breaks_neither_list_nor_deletion(tmp_path, monkeypatch):
     async with open_door(tmp_path / "node") as (door, client):
-        await watching(door, client, tmp_path / "*.csv")
+        await create_file_trigger(door, client, tmp_path / "*.csv")
         monkeypatch.setattr(WatchedFolders, "may_match", lambda *_: 1 / 0)
         assert (await client.get("/api/v1/triggers")).json()["data"]["total"] == 1
         assert (await client.delete("/api/v1/triggers/t")).is_success
@@ -210,7 +210,7 @@ async def test_the_alarm_for_a_file_name_resolves_once_the_file_is_gone(tmp_path
     failures = ItemFailures("files", lambda: now)
     async with open_door(tmp_path / "node") as (door, client):
         item_failures.set(failures)
-        watcher = await watching(door, client, tmp_path / "*.csv")
+        watcher = await create_file_trigger(door, client, tmp_path / "*.csv")
         file = tmp_path / os.fsdecode(b"\xff.csv")
         file.write_text("1")
         for _ in range(3):
@@ -240,12 +240,12 @@ async def test_old_files_do_not_hide_new_ones(tmp_path):
     for number in range(12_000):
         os.link(tmp_path / "old", tmp_path / f"old-{number}.csv")
     async with open_door(tmp_path / "node") as (door, client):
-        watcher = await watching(door, client, tmp_path / "*.csv")
+        watcher = await create_file_trigger(door, client, tmp_path / "*.csv")
         wait_for_a_later_ctime(tmp_path)
         for number in range(100):
             (tmp_path / f"new-{number}.csv").touch()
         await scan(watcher)
-        assert len(taken(door)) == 100
+        assert len(queued_events(door)) == 100
 
 
 async def test_too_many_files_raise_an_alarm(tmp_path, monkeypatch):
@@ -253,7 +253,7 @@ async def test_too_many_files_raise_an_alarm(tmp_path, monkeypatch):
     failures = ItemFailures("files")
     async with open_door(tmp_path / "node") as (door, client):
         item_failures.set(failures)
-        watcher = await watching(door, client, tmp_path / "*.csv")
+        watcher = await create_file_trigger(door, client, tmp_path / "*.csv")
         for name in "abc":
             assert not failures.current()
             (tmp_path / f"{name}.csv").touch()
@@ -264,7 +264,7 @@ async def test_too_many_files_raise_an_alarm(tmp_path, monkeypatch):
 async def test_a_file_is_complete_after_its_settle_time(tmp_path):
     now = 0.0
     async with open_door(tmp_path / "node") as (door, client):
-        await watching(door, client, tmp_path / "*.csv")
+        await create_file_trigger(door, client, tmp_path / "*.csv")
         assert (await client.patch("/api/v1/triggers/t", json={"settle": "5s"})).is_success
         wait_for_a_later_ctime(tmp_path)
         watcher = FileWatcher(
@@ -280,10 +280,10 @@ async def test_a_file_is_complete_after_its_settle_time(tmp_path):
             await watcher.look()
             now += 3.5
             await watcher.look()
-        assert taken(door) == []
+        assert queued_events(door) == []
         now += 2
         await watcher.look()
-        assert [json.loads(text)["data"]["size"] for text in taken(door)] == [5]
+        assert [json.loads(text)["data"]["size"] for text in queued_events(door)] == [5]
 
 
 async def test_chmod_is_not_a_delivery_but_copying_a_file_back_is(tmp_path):
@@ -291,21 +291,21 @@ async def test_chmod_is_not_a_delivery_but_copying_a_file_back_is(tmp_path):
     original.write_text("1")
     shutil.copy2(original, file)
     async with open_door(tmp_path / "node") as (door, client):
-        watcher = await watching(door, client, tmp_path / "*.csv")
+        watcher = await create_file_trigger(door, client, tmp_path / "*.csv")
         await scan(watcher)
         for deliveries in range(3):
             wait_for_a_later_ctime(tmp_path)
             file.chmod(0o600)
             await scan(watcher)
-            assert len(taken(door)) == deliveries
+            assert len(queued_events(door)) == deliveries
             file.unlink()
             await watcher.look()
             wait_for_a_later_ctime(tmp_path)
             shutil.copy2(original, file)
             await scan(watcher)
-            assert len(taken(door)) == deliveries + 1
-        await scan(again(door, tmp_path))
-        assert len(taken(door)) == 3
+            assert len(queued_events(door)) == deliveries + 1
+        await scan(new_watcher(door, tmp_path))
+        assert len(queued_events(door)) == 3
 
 
 async def test_chmod_and_redelivery_are_recognized_across_a_restart(tmp_path):
@@ -313,23 +313,23 @@ async def test_chmod_and_redelivery_are_recognized_across_a_restart(tmp_path):
     original.write_text("1")
     shutil.copy2(original, file)
     async with open_door(tmp_path / "node") as (door, client):
-        await scan(await watching(door, client, tmp_path / "*.csv"))
+        await scan(await create_file_trigger(door, client, tmp_path / "*.csv"))
         for deliveries in range(2):
             wait_for_a_later_ctime(tmp_path)
             file.chmod(0o600)
-            await scan(again(door, tmp_path))
-            assert len(taken(door)) == deliveries
+            await scan(new_watcher(door, tmp_path))
+            assert len(queued_events(door)) == deliveries
             file.rename(tmp_path / f"processed-{deliveries}")
             shutil.copy2(original, file)
-            await scan(again(door, tmp_path))
-            assert len(taken(door)) == deliveries + 1
+            await scan(new_watcher(door, tmp_path))
+            assert len(queued_events(door)) == deliveries + 1
 
         (checkpoint,) = (tmp_path / "seen").iterdir()
         checkpoint.write_text("damaged")
-        watcher = again(door, tmp_path)
+        watcher = new_watcher(door, tmp_path)
         (tmp_path / "b.csv").touch()
         await scan(watcher)
-        assert len(taken(door)) == 3
+        assert len(queued_events(door)) == 3
         assert (await client.delete("/api/v1/triggers/t")).is_success
         await watcher.look()
         assert not checkpoint.exists()

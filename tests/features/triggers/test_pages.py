@@ -6,14 +6,14 @@ from typing import Any
 
 from tests.kit.fixtures.responses.operation import TRIGGER
 
-READ = TRIGGER | {"name": "orders", "connection": "shop", "topic": "orders"}
-WELL = {"trigger": "default/orders", "up": True, "fault": "", "lag": 7, "silent": ""}
+MESSAGE_TRIGGER = TRIGGER | {"name": "orders", "connection": "shop", "topic": "orders"}
+HEALTHY_SOURCE = {"trigger": "default/orders", "up": True, "fault": "", "lag": 7, "silent": ""}
 
 
 def test_sources_show_their_errors_silence_and_lag(pages: Any, recorder: Any) -> None:
-    recorder.answers["resources"] = {"triggers": [READ]}.__getitem__
+    recorder.answers["resources"] = {"triggers": [MESSAGE_TRIGGER]}.__getitem__
     down = {"trigger": "default/old", "up": False, "fault": "it may not", "silent": "2h"}
-    recorder.answers["trigger_sources"] = [WELL, WELL | down | {"lag": None}]
+    recorder.answers["trigger_sources"] = [HEALTHY_SOURCE, HEALTHY_SOURCE | down | {"lag": None}]
     at = pages.open("operate.triggers")
     assert not at.exception
     assert "default/old** cannot read its source: it may not" in at.error[0].value
@@ -22,7 +22,7 @@ def test_sources_show_their_errors_silence_and_lag(pages: Any, recorder: Any) ->
 
 
 def test_events_are_shown_even_without_a_leader(pages: Any, recorder: Any, refusal: Any) -> None:
-    recorder.answers["resources"] = {"triggers": [READ]}.__getitem__
+    recorder.answers["resources"] = {"triggers": [MESSAGE_TRIGGER]}.__getitem__
     recorder.refuse("trigger_sources", refusal)
     at = pages.open("operate.triggers")
     assert at.error

@@ -20,7 +20,7 @@ from engine.core.supervisor import Supervisor
 from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.egress import Egress
 from engine.dispatch.http.outbound import HttpSettings
-from engine.dispatch.source import Came, Wanted, sources
+from engine.dispatch.source import SourceConfig, SourceMessage, sources
 from engine.guard.namespace_set import NamespaceSet
 from engine.history.queries.events import latest_events
 from engine.model.connection import Connection
@@ -29,22 +29,22 @@ from tests.kit.door import Door, open_door
 from tests.kit.injection import InjectedError
 
 
-class Kept:
+class FakeBroker:
     """In-process message broker that redelivers unacknowledged messages."""
 
     def __init__(self) -> None:
-        self.messages: list[Came] = []
+        self.messages: list[SourceMessage] = []
         self.loses_answers = False
         self.readers: list[str] = []
         self._given = 0
 
-    async def open(self, wanted: Wanted) -> Kept:
+    async def open(self, wanted: SourceConfig) -> FakeBroker:
         if wanted.topic != "orders":
             raise ConnectionRefusedError(f"{wanted.server.password} may not read it")
         self.readers.append(wanted.reader)
         return self
 
-    async def read(self) -> Sequence[Came]:
+    async def read(self) -> Sequence[SourceMessage]:
         await asyncio.sleep(0.01)
         self._given = len(self.messages)
         return self.messages[:]
@@ -66,11 +66,11 @@ SERVER = Connection("kept://127.0.0.1", password="s3cr3t-of-the-queue")
 
 
 @asynccontextmanager
-async def reading(
+async def leader_with_source(
     folder: Path, **trigger: Any
-) -> AsyncIterator[tuple[Door, Kept, SourceManager, SourceStates]]:
+) -> AsyncIterator[tuple[Door, FakeBroker, SourceManager, SourceStates]]:
     """Yield a leader node with a trigger that reads from a fake broker."""
-    server = Kept()
+    server = FakeBroker()
     async with open_door(folder) as (door, client):
         job = {"name": "a", "schedule": "@yearly", "webhook": {"url": "http://127.0.0.1:9/"}}
         trigger_document = {
@@ -116,7 +116,7 @@ async def until(condition: Any) -> None:
             await asyncio.sleep(0.01)
 
 
-def taken(door: Door) -> list[Any]:
+def queued_events(door: Door) -> list[Any]:
     return [
         orjson.loads(text) for batch in door.store.view.event_batches() for text in batch.events
     ]
@@ -126,15 +126,18 @@ async def test_a_redelivered_message_starts_a_job_once(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("app.features.triggers.source_reader.RETRY_S", 0.01)
-    async with reading(tmp_path) as (door, server, read, states):
+    async with leader_with_source(tmp_path) as (door, server, read, states):
         server.loses_answers = True
-        server.messages += [Came("orders/0/1", b'{"n": 1}'), Came("orders/0/2", b"two")]
+        server.messages += [
+            SourceMessage("orders/0/1", b'{"n": 1}'),
+            SourceMessage("orders/0/2", b"two"),
+        ]
         async with running(read):
             await until(lambda: not server.messages and states.read["default/t"].lag == 0)
         async with running(read):  # simulate a new leader
-            server.messages.append(Came("orders/0/2", b"two"))
+            server.messages.append(SourceMessage("orders/0/2", b"two"))
             await until(lambda: not server.messages)
-        assert [event["data"] for event in taken(door)] == [{"n": 1}, "two"]
+        assert [event["data"] for event in queued_events(door)] == [{"n": 1}, "two"]
         assert len(server.readers) == 3
         assert len({*server.readers}) == 1
         assert not states.read
@@ -143,22 +146,22 @@ async def test_a_redelivered_message_starts_a_job_once(
 async def test_an_error_while_storing_a_message_restarts_the_reader(tmp_path, monkeypatch):
     supervisor = Supervisor()
     supervisor.activate()
-    async with reading(tmp_path) as (door, server, read, _):
+    async with leader_with_source(tmp_path) as (door, server, read, _):
 
         async def fail_once(*_, **__):
             monkeypatch.undo()
             raise InjectedError
 
         monkeypatch.setattr(type(door.gate.events), "take", fail_once)
-        server.messages.append(Came("1", b"{}"))
+        server.messages.append(SourceMessage("1", b"{}"))
         async with running(read):
             await until(lambda: not server.messages)
-        assert [event["id"] for event in taken(door)] == ["1"]
+        assert [event["id"] for event in queued_events(door)] == ["1"]
         assert supervisor.restarts()["source-reader"] == 1
 
 
 async def test_an_unreadable_source_raises_an_alarm_without_secrets(tmp_path: Path) -> None:
-    async with reading(tmp_path, topic="secret") as (door, _server, read, states):
+    async with leader_with_source(tmp_path, topic="secret") as (door, _server, read, states):
         client = AsyncClient(transport=ASGITransport(door.app), base_url="http://127.0.0.1")
         clock = states.clock = SetClock()
         clock.pass_(1)
@@ -177,7 +180,7 @@ async def test_an_unreadable_source_raises_an_alarm_without_secrets(tmp_path: Pa
 
 
 async def test_a_silent_source_raises_an_alarm_until_a_message_arrives(tmp_path, monkeypatch):
-    async with reading(tmp_path, silence="1h") as (door, server, read, states):
+    async with leader_with_source(tmp_path, silence="1h") as (door, server, read, states):
         await read.check_silence()
         assert not [*states.alarms()]
         (trigger,) = door.store.view.resources("trigger")
@@ -187,9 +190,9 @@ async def test_a_silent_source_raises_an_alarm_until_a_message_arrives(tmp_path,
         await read.check_silence()
         assert [*states.alarms()] == ["the trigger default/t has received no event for 1h"]
         assert not [*states.alarms(NamespaceSet(frozenset({"other"})))]
-        server.messages.append(Came("orders/0/1", b"{}"))
+        server.messages.append(SourceMessage("orders/0/1", b"{}"))
         async with running(read):
-            await until(lambda: taken(door))
+            await until(lambda: queued_events(door))
             await until(lambda: door.history.watermark >= door.store.index)
             await read.check_silence()
             assert not [*states.alarms()]
@@ -198,11 +201,14 @@ async def test_a_silent_source_raises_an_alarm_until_a_message_arrives(tmp_path,
 async def test_an_oversized_message_is_skipped_without_blocking_others(
     tmp_path: Path,
 ) -> None:
-    async with reading(tmp_path) as (door, server, read, _):
-        server.messages += [Came("1", b'"' + b"a" * (1 << 20) + b'"'), Came("2", b"{}")]
+    async with leader_with_source(tmp_path) as (door, server, read, _):
+        server.messages += [
+            SourceMessage("1", b'"' + b"a" * (1 << 20) + b'"'),
+            SourceMessage("2", b"{}"),
+        ]
         async with running(read):
             await until(lambda: not server.messages)
-        assert [event["id"] for event in taken(door)] == ["2"]
+        assert [event["id"] for event in queued_events(door)] == ["2"]
         await until(lambda: door.history.watermark >= door.store.index)
         reasons = {
             event.event_id: event.reason for event in latest_events(door.history, "default", "t", 9)

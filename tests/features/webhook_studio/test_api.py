@@ -9,13 +9,13 @@ import httpx
 import pytest
 
 from tests.analytics.advice.test_signatures import PUBLISHED
-from tests.kit.access import ADMIN, bearer, give_key, guarded
+from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.door import open_door
 
 BINS = "/api/v1/bins/hooks/-/captures"
 
 
-async def made(client: httpx.AsyncClient, **more: Any) -> str:
+async def create_bin(client: httpx.AsyncClient, **more: Any) -> str:
     response = await client.post("/api/v1/bins", json={"name": "hooks"} | more)
     assert response.status_code == 201, response.text
     return str(response.json()["data"]["capture_path"])
@@ -28,7 +28,7 @@ async def data(client: httpx.AsyncClient, path: str, **asked: Any) -> Any:
 
 
 async def test_credentials_are_redacted_unless_revealed(client: httpx.AsyncClient) -> None:
-    path = await made(client)
+    path = await create_bin(client)
     headers = {"Authorization": "Bearer canary", "X-Hub-Signature-256": "sha256=00"}
     body = {"user": "ann", "password": "canary"}
     await client.post(f"{path}/a?token=canary", json=body, headers=headers)
@@ -45,7 +45,7 @@ async def test_signature_diagnosis_uses_the_secret_of_the_bin_or_a_trigger(
     client: httpx.AsyncClient,
 ) -> None:
     secret, _, headers, body = PUBLISHED["github"]
-    path = await made(client, webhook="github", secret=secret)
+    path = await create_bin(client, webhook="github", secret=secret)
     await client.post(path, content=body, headers=headers)
     (capture,) = (await data(client, BINS))["captures"]
     assert capture["signed"] is True
@@ -72,7 +72,7 @@ async def test_signature_diagnosis_uses_the_secret_of_the_bin_or_a_trigger(
 async def test_a_capture_is_converted_to_a_job_a_trigger_and_a_test(
     client: httpx.AsyncClient,
 ) -> None:
-    path = await made(client)
+    path = await create_bin(client)
     event = {"type": "charge.succeeded", "id": "evt_1"}
     headers = {"Stripe-Signature": "t=1,v1=00", "X-Api-Key": "k"}
     await client.post(f"{path}/pay", json=event, headers=headers)
@@ -94,7 +94,7 @@ async def test_the_generated_test_signs_like_the_original_sender(
     client: httpx.AsyncClient, sender: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     secret, _, headers, body = PUBLISHED[sender]
-    path = await made(client, webhook=sender, secret=secret)
+    path = await create_bin(client, webhook=sender, secret=secret)
     await client.post(path, content=body, headers=headers)
     text = (await data(client, f"{BINS}/latest/as/pytest", url="http://test/"))["text"]
     sent: dict[str, Any] = {}
@@ -113,7 +113,7 @@ async def test_the_generated_test_signs_like_the_original_sender(
 
 
 async def test_two_captures_are_compared_by_content(client: httpx.AsyncClient) -> None:
-    path = await made(client)
+    path = await create_bin(client)
     await client.post(path, json={"a": {"b": [1, 2]}, "c": 1})
     (first,) = (await data(client, BINS))["captures"]
     await client.post(f"{path}/x", json={"a": {"b": [1, 3]}, "c": 1}, headers={"X-A": "1"})
@@ -132,7 +132,7 @@ async def test_two_captures_are_compared_by_content(client: httpx.AsyncClient) -
 
 
 async def test_the_request_of_a_job_can_be_captured_in_a_bin(client: httpx.AsyncClient) -> None:
-    await made(client)
+    await create_bin(client)
     headers = {"Authorization": "Bearer ${secret:api}", "X-A": "b"}
     webhook = {"url": "https://a.example.com/run?x=1", "method": "POST", "body": "hi"}
     await client.post("/api/v1/secrets", json={"name": "api", "value": "canary"})
@@ -149,7 +149,7 @@ async def test_the_request_of_a_job_can_be_captured_in_a_bin(client: httpx.Async
 
 
 async def test_a_bin_can_be_cleared_and_given_a_new_url(client: httpx.AsyncClient) -> None:
-    path = await made(client)
+    path = await create_bin(client)
     await client.post(path)
     assert (await client.delete(BINS)).status_code == 200
     assert (await data(client, BINS))["captures"] == []
@@ -161,7 +161,7 @@ async def test_a_bin_can_be_cleared_and_given_a_new_url(client: httpx.AsyncClien
 
 
 async def test_size_and_rate_limits_are_enforced(client: httpx.AsyncClient) -> None:
-    path = await made(client, rate="2/h")
+    path = await create_bin(client, rate="2/h")
     assert (await client.post(path, content=bytes(26 << 20))).status_code == 413
     assert [(await client.post(path)).status_code for _ in range(2)] == [200, 429]
     assert len((await data(client, BINS))["captures"]) == 1
@@ -187,8 +187,8 @@ async def test_an_invalid_bin_is_rejected_with_a_reason(
 
 
 async def test_anyone_may_send_to_a_bin_but_reading_needs_permission(tmp_path: Path) -> None:
-    async with open_door(tmp_path, guarded(str(tmp_path))) as (_, client):
-        admin = await give_key(client, "own", ["developer"], "default")
+    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
+        admin = await issue_key(client, "own", ["developer"], "default")
         response = await client.post("/api/v1/bins", json={"name": "hooks"}, headers=admin)
         path = response.json()["data"]["capture_path"]
         stranger = {"Authorization": "Bearer canary"}
@@ -196,11 +196,11 @@ async def test_anyone_may_send_to_a_bin_but_reading_needs_permission(tmp_path: P
         assert (await client.post(f"{path}x", headers=stranger)).status_code == 404
         assert (await client.get(BINS, headers=stranger)).status_code == 401
         assert (await client.get(BINS, headers=admin)).status_code == 200
-        other = await give_key(client, "other", ["developer"], "elsewhere")
+        other = await issue_key(client, "other", ["developer"], "elsewhere")
         assert (await client.get(BINS, headers=other)).status_code == 404
         role = {"name": "reader", "permissions": ["bin:read", "capture:read"]}
         assert (await client.post("/api/v1/roles", json=role, headers=bearer(ADMIN))).is_success
-        reader = await give_key(client, "reader", ["reader"], "default")
+        reader = await issue_key(client, "reader", ["reader"], "default")
         latest = f"{BINS}/latest"
         assert "canary" not in (await client.get(latest, headers=reader)).text
         for path in (f"{latest}?revealed=true", f"{latest}/raw"):
@@ -212,7 +212,7 @@ async def test_anyone_may_send_to_a_bin_but_reading_needs_permission(tmp_path: P
 
 
 async def test_resending_can_sign_only_with_a_signature_scheme(client: httpx.AsyncClient) -> None:
-    await client.post(await made(client), content=b"a")
+    await client.post(await create_bin(client), content=b"a")
     for sender in ("gitlab", "token", "nobody"):  # the first two send the secret itself
         body = {"url": "http://127.0.0.1:9/", "sign": sender, "secret": "s"}
         response = await client.post(f"{BINS}/latest/send", json=body)

@@ -14,7 +14,7 @@ from app.client.client import Client
 from app.client.errors import ApiError, Unreachable
 from app.features.webhook_studio import cli as studio
 from tests.kit.fixtures.cli import Run
-from tests.kit.served import Served
+from tests.kit.served import ServedNode
 
 
 @pytest.fixture(autouse=True)
@@ -52,19 +52,19 @@ def test_captures_are_shown_diagnosed_and_converted(run: Run) -> None:
     assert "(none)" in run("studio", "captures", "hooks").output
 
 
-class Here(HTTPServer):
+class LocalServer(HTTPServer):
     """Local HTTP server that records the requests forwarded to it."""
 
     heard: list[tuple[str, str, bytes]]
 
 
 def test_listen_forwards_new_captures_and_those_missed_while_stopped(
-    run: Run, served: Served, monkeypatch: pytest.MonkeyPatch
+    run: Run, served: ServedNode, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     address = run("studio", "new", "hooks").output.strip()
 
     class Handler(BaseHTTPRequestHandler):
-        server: Here
+        server: LocalServer
 
         def do_POST(self) -> None:
             body = self.rfile.read(int(self.headers["Content-Length"]))
@@ -79,7 +79,7 @@ def test_listen_forwards_new_captures_and_those_missed_while_stopped(
     def stop_when_idle(*_: object, **__: object) -> None:
         raise KeyboardInterrupt
 
-    local = Here(("127.0.0.1", 0), Handler)
+    local = LocalServer(("127.0.0.1", 0), Handler)
     local.heard = []
     thread = threading.Thread(target=local.serve_forever, daemon=True)
     thread.start()

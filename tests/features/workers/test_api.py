@@ -12,7 +12,7 @@ from app.node.health import silent_worker_alarms
 from engine.state.messages.cluster import Barrier
 from engine.state.messages.workers import EndLeases, NoteWorkers
 from engine.state.workers import SILENCE_US
-from tests.kit.access import bearer, give_key, guarded
+from tests.kit.access import bearer, config_with_auth, issue_key
 from tests.kit.cluster import wait_for
 from tests.kit.door import Door, open_door
 
@@ -20,7 +20,7 @@ ROOT = {"Authorization": "Bearer an-administrator's-key"}
 W1 = "/api/v1/workers/w1"
 
 
-async def waiting(
+async def pending_run(
     door: Door, client: httpx.AsyncClient, name: str = "a", headers: Any = None, **fields: Any
 ) -> str:
     """Create a run that waits for a worker with host=db1, and return its ID."""
@@ -54,13 +54,13 @@ async def claim(client: httpx.AsyncClient, path: str = W1, **asked: Any) -> Any:
     return response.json()["data"]
 
 
-def ended(run: str, attempt: int = 1, **ran: Any) -> dict[str, Any]:
+def run_report(run: str, attempt: int = 1, **ran: Any) -> dict[str, Any]:
     ran = {"began": True, "exit_status": 0, "output": "done"} | ran
     return {"execution_id": run, "attempt": attempt, "took_us": 1_000, "ran": ran}
 
 
 async def test_a_run_is_claimed_and_reported(door: Door, client: httpx.AsyncClient) -> None:
-    run = await waiting(door, client)
+    run = await pending_run(door, client)
     execution = (await client.get(f"/api/v1/executions/{run}")).json()["data"]
     assert (execution["status"], execution["reason"]) == (
         "pending",
@@ -79,7 +79,7 @@ async def test_a_run_is_claimed_and_reported(door: Door, client: httpx.AsyncClie
     execution = (await client.get(f"/api/v1/executions/{run}")).json()["data"]
     assert (execution["node_id"], execution["response"]) == ("w1", "half")
     for late in (0, 1):
-        response = await client.post(f"{W1}/report", json={"ended": [ended(run)]})
+        response = await client.post(f"{W1}/report", json={"ended": [run_report(run)]})
         assert response.json()["data"] == {"late": late}
     execution = (await client.get(f"/api/v1/executions/{run}")).json()["data"]
     assert (execution["status"], execution["response"], execution["error"]) == (
@@ -94,7 +94,7 @@ async def test_a_claim_waits_until_there_is_a_run(door: Door, client: httpx.Asyn
     poll = asyncio.create_task(claim(client, wait_s=20))
     await asyncio.sleep(0.05)
     assert not poll.done()
-    run = await waiting(door, client)
+    run = await pending_run(door, client)
     handed = await asyncio.wait_for(poll, 15)
     assert [order["execution_id"] for order in handed["orders"]] == [run]
 
@@ -120,7 +120,7 @@ async def test_a_claim_whose_worker_has_disconnected_gets_no_run(door, client) -
         poll = asyncio.create_task(claim(killed, wait_s=20))
         await has_body.wait()
         is_closed.set()
-        run = await waiting(door, client)
+        run = await pending_run(door, client)
         assert (await poll)["orders"] == []
     assert door.store.view.execution(run).status == "pending"
     assert [order["execution_id"] for order in (await claim(client))["orders"]] == [run]
@@ -129,7 +129,7 @@ async def test_a_claim_whose_worker_has_disconnected_gets_no_run(door, client) -
 async def test_a_worker_is_instructed_to_stop_a_cancelled_run(
     door: Door, client: httpx.AsyncClient, monkeypatch
 ) -> None:
-    run = await waiting(door, client)
+    run = await pending_run(door, client)
     await join(client)
     index = (await claim(client))["index"]
     holds = [[run, 1]]
@@ -163,7 +163,7 @@ async def test_unregistered_workers_and_invalid_requests_are_rejected(
 
 
 async def test_secrets_are_sent_only_to_workers_with_permission(tmp_path: Path) -> None:
-    async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
+    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
         secret = {"name": "pg", "value": "s3cret"}
         assert (await client.post("/api/v1/secrets", json=secret, headers=ROOT)).is_success
         role = {"name": "poor", "permissions": ["worker:run"]}
@@ -171,9 +171,9 @@ async def test_secrets_are_sent_only_to_workers_with_permission(tmp_path: Path) 
         env = {"env": {"PGPASSWORD": "${secret:pg}"}}
         outcomes = {}
         for name, roles in (("rich", ["worker"]), ("poor", ["poor"])):
-            key = await give_key(client, name, roles)
+            key = await issue_key(client, name, roles)
             path = f"/api/v1/workers/{name}"
-            run = await waiting(door, client, name, ROOT, command=env)
+            run = await pending_run(door, client, name, ROOT, command=env)
             assert (await join(client, path, headers=key)).status_code == 200
             orders = (await claim(client, path, headers=key))["orders"]
             outcomes[name] = [order["secrets"] for order in orders]
@@ -191,18 +191,20 @@ async def test_secrets_are_sent_only_to_workers_with_permission(tmp_path: Path) 
 
 
 async def test_a_worker_claims_only_runs_of_its_keys_namespaces(tmp_path: Path) -> None:
-    async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
-        key = await give_key(client, "red", ["worker"], "red")
-        blue = await waiting(door, client, "a", ROOT, namespace="blue")
-        red = await waiting(door, client, "b", ROOT, namespace="red")
+    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+        key = await issue_key(client, "red", ["worker"], "red")
+        blue = await pending_run(door, client, "a", ROOT, namespace="blue")
+        red = await pending_run(door, client, "b", ROOT, namespace="red")
         await join(client, headers=key)
         orders = (await claim(client, most=5, headers=key))["orders"]
         assert [order["execution_id"] for order in orders] == [red]
-        reader = await give_key(client, "reader", ["viewer"], "blue")
+        reader = await issue_key(client, "reader", ["viewer"], "blue")
         (worker,) = (await client.get("/api/v1/workers", headers=reader)).json()["data"]["workers"]
         assert (worker["running"], worker["runs"]) == (1, []), "whose runs is not shown"
-        other = await give_key(client, "other", ["worker"])
-        response = await client.post(f"{W1}/report", json={"ended": [ended(red)]}, headers=other)
+        other = await issue_key(client, "other", ["worker"])
+        response = await client.post(
+            f"{W1}/report", json={"ended": [run_report(red)]}, headers=other
+        )
         assert response.json()["data"] == {"late": 1}, "nobody reports by another's name"
         assert (await join(client, headers=other)).status_code == 409
         assert (await client.post(f"{W1}/claim", json={}, headers=reader)).status_code == 403
@@ -211,8 +213,8 @@ async def test_a_worker_claims_only_runs_of_its_keys_namespaces(tmp_path: Path) 
 
 
 async def test_another_key_cannot_keep_a_worker_alive(tmp_path: Path) -> None:
-    async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
-        red, blue = [await give_key(client, name, ["worker"], name) for name in ("red", "blue")]
+    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+        red, blue = [await issue_key(client, name, ["worker"], name) for name in ("red", "blue")]
         await join(client, headers=red)
         await join(client, "/api/v1/workers/w2", headers=blue)
         view = door.store.view
@@ -226,7 +228,7 @@ async def test_another_key_cannot_keep_a_worker_alive(tmp_path: Path) -> None:
 async def test_runs_without_a_matching_worker_are_reported(
     door: Door, client: httpx.AsyncClient
 ) -> None:
-    await waiting(door, client)
+    await pending_run(door, client)
     clock = door.store.log_time
     ahead = SILENCE_US + 1_000_000
     now_us = clock.now_us
@@ -237,7 +239,7 @@ async def test_runs_without_a_matching_worker_are_reported(
 
 
 async def test_a_silent_worker_that_still_has_runs_raises_an_alarm(door, client) -> None:
-    await waiting(door, client)
+    await pending_run(door, client)
     await join(client)
     await client.put("/api/v1/workers/idle", json={"session": "s", "labels": {"host": "web"}})
     await claim(client)

@@ -9,9 +9,9 @@ from engine.state.features import level_needed_by
 from engine.state.messages.cluster import Barrier
 from engine.state.messages.workers import NoteWorkers
 from engine.state.workers import SILENCE_US
-from tests.features.workers.test_api import ROOT, claim, ended
-from tests.features.workflows.test_api import Leader, said
-from tests.kit.access import give_key, guarded
+from tests.features.workers.test_api import ROOT, claim, run_report
+from tests.features.workflows.test_api import FakeLeader, response_data
+from tests.kit.access import config_with_auth, issue_key
 from tests.kit.door import open_door
 
 PATH = "/api/v1/workflows/default/nightly"
@@ -20,7 +20,7 @@ STEP = {"type": "script", "every_worker": True, "config": CONFIG}
 ONCE = {"retry_policy": {"max_attempts": 1}}
 
 
-class Cluster(Leader):
+class Cluster(FakeLeader):
     """Leader with workers that use the REST API. Also the clock for the lease checks."""
 
     def __init__(self, door, client):
@@ -39,18 +39,18 @@ class Cluster(Leader):
         for name in names:
             body = {"session": session, "labels": {"role": role}, "places": 2}
             url = f"/api/v1/workers/{name}"
-            await said(self.client.put(url, json=body, headers=self.keys.get(name)))
+            await response_data(self.client.put(url, json=body, headers=self.keys.get(name)))
 
     async def leave(self, name):
-        await said(self.client.delete(f"/api/v1/workers/{name}?session=s"))
+        await response_data(self.client.delete(f"/api/v1/workers/{name}?session=s"))
 
     async def start(self, workflow=None, **fields):
         document = {"name": "nightly", "nodes": {"rotate": STEP | fields}, **(workflow or {})}
-        await said(self.client.post("/api/v1/workflows", json=document), 201)
+        await response_data(self.client.post("/api/v1/workflows", json=document), 201)
         await self.post("trigger")
 
     async def post(self, action):
-        self.run = (await said(self.client.post(f"{PATH}/{action}"), 202))["id"]
+        self.run = (await response_data(self.client.post(f"{PATH}/{action}"), 202))["id"]
         self.finish()
 
     async def claim(self, name):
@@ -63,9 +63,13 @@ class Cluster(Leader):
     async def work(self, name, exit_status=0):
         (order,) = await self.claim(name)
         assert order["options"]["env"] == {"WORKER": name}
-        end = ended(order["execution_id"], order["attempt"], exit_status=exit_status, output=name)
+        end = run_report(
+            order["execution_id"], order["attempt"], exit_status=exit_status, output=name
+        )
         url = f"/api/v1/workers/{name}/report"
-        await said(self.client.post(url, json={"ended": [end]}, headers=self.keys.get(name)))
+        await response_data(
+            self.client.post(url, json={"ended": [end]}, headers=self.keys.get(name))
+        )
 
     async def wait(self, *responding):
         """Advance time beyond the worker silence timeout."""
@@ -80,7 +84,7 @@ class Cluster(Leader):
     async def result(self):
         self.finish()
         assert self.door.history.wait_for(self.door.store.view.applied_index, 60)
-        return await said(self.client.get(f"{PATH}/runs/{self.run}"))
+        return await response_data(self.client.get(f"{PATH}/runs/{self.run}"))
 
 
 @pytest.fixture
@@ -176,14 +180,14 @@ async def test_the_step_fails_if_no_worker_matches(cluster):
 
 
 async def test_only_workers_whose_key_covers_the_namespace_are_selected(tmp_path):
-    async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
+    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
         cluster = Cluster(door, client)
         for name, namespace in (("ours", "default"), ("moved", "default"), ("theirs", "red")):
-            cluster.keys[name] = await give_key(client, name, ["worker"], namespace)
+            cluster.keys[name] = await issue_key(client, name, ["worker"], namespace)
             await cluster.join(name)
         client.headers.update(ROOT)
         await cluster.start()
-        await said(client.patch("/api/v1/keys/moved", json={"namespaces": ["red"]}))
+        await response_data(client.patch("/api/v1/keys/moved", json={"namespaces": ["red"]}))
         assert await cluster.claim("moved") == await cluster.claim("theirs") == []
         await cluster.work("ours")
         await cluster.wait("ours", "moved", "theirs")

@@ -15,7 +15,7 @@ from tests.kit.door import Door
 ACCEPTED = {"timeout": "2h", "silence": "10m"}
 
 
-async def working(
+async def accepted_run(
     door: Door, client: httpx.AsyncClient, body: str = ""
 ) -> tuple[str, dict[str, str]]:
     """Start a run whose target works asynchronously; return its ID and callback headers."""
@@ -40,7 +40,7 @@ def token(door: Door, run: str, attempt: int = 1) -> dict[str, str]:
 async def test_a_target_reports_progress_and_completion(
     door: Door, client: httpx.AsyncClient
 ) -> None:
-    run, headers = await working(door, client)
+    run, headers = await accepted_run(door, client)
     path = f"/api/v1/executions/{run}"
     assert (await client.post(f"{path}/heartbeat", headers=headers)).status_code == 200
     assert (await client.post(f"{path}/log", content="half", headers=headers)).status_code == 200
@@ -55,7 +55,7 @@ async def test_a_target_reports_progress_and_completion(
 async def test_secrets_are_redacted_from_callbacks(door, client):
     await door.keyring.ready()
     await client.post("/api/v1/secrets", json={"name": "pw", "value": 'made-up "value"'})
-    run, headers = await working(door, client, body="${secret:pw}")
+    run, headers = await accepted_run(door, client, body="${secret:pw}")
     path = f"/api/v1/executions/{run}"
     await client.post(f"{path}/log", content=f"got {headers[TOKEN_HEADER]}", headers=headers)
     await client.post(f"{path}/log", content="got made-up%20%22value%22", headers=headers)
@@ -66,7 +66,7 @@ async def test_secrets_are_redacted_from_callbacks(door, client):
 async def test_late_and_repeated_callbacks_get_a_clear_response(
     door: Door, client: httpx.AsyncClient
 ) -> None:
-    run, first = await working(door, client)
+    run, first = await accepted_run(door, client)
     path = f"/api/v1/executions/{run}/complete"
     failed = {"status": "failed", "error": "disk full"}
     assert (await client.post(path, json=failed, headers=first)).status_code == 200
@@ -90,7 +90,7 @@ async def test_late_and_repeated_callbacks_get_a_clear_response(
 async def test_a_callback_requires_the_token_of_its_run(
     door: Door, client: httpx.AsyncClient, headers: dict[str, str], words: str
 ) -> None:
-    run, _ = await working(door, client)
+    run, _ = await accepted_run(door, client)
     response = await client.post(f"/api/v1/executions/{run}/complete", headers=headers)
     assert response.status_code == 401
     assert words in response.json()["error"]["message"]
@@ -105,7 +105,7 @@ async def test_a_callback_requires_the_token_of_its_run(
 async def test_an_invalid_report_does_not_end_the_run(
     door: Door, client: httpx.AsyncClient, body: Any, field: str
 ) -> None:
-    run, headers = await working(door, client)
+    run, headers = await accepted_run(door, client)
     response = await client.post(f"/api/v1/executions/{run}/complete", json=body, headers=headers)
     assert response.json()["error"]["details"][0]["field"] == field
     assert (await client.get(f"/api/v1/executions/{run}")).json()["data"]["status"] == "running"

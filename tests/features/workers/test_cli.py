@@ -15,7 +15,7 @@ from engine.model.runs.execution import Status
 from tests.kit.cluster import Node, wait_for
 from tests.kit.door import Door
 from tests.kit.fixtures.cli import Run
-from tests.kit.served import Served
+from tests.kit.served import ServedNode
 from tests.kit.workers import WorkerProcess
 
 COUNT = 60
@@ -35,20 +35,20 @@ def test_invalid_worker_options_exit_with_a_reason(flags: list[str], words: str)
     assert (done.exit_code, words in done.output) == (2, True), done.output
 
 
-def _nodes(served: Served) -> list[Node]:
+def _nodes(served: ServedNode) -> list[Node]:
     """Return a node that is down, followed by the real server."""
     addresses = ("127.0.0.1:1", served.url.removeprefix("http://"))
     return [Node("n", Path(), http, "") for http in addresses]
 
 
 @pytest.fixture
-def crew(served: Served, tmp_path: Path) -> Iterator[list[WorkerProcess]]:
+def crew(served: ServedNode, tmp_path: Path) -> Iterator[list[WorkerProcess]]:
     crew = [WorkerProcess(tmp_path, name, *_nodes(served)).start() for name in ("w1", "w2")]
     yield crew
     assert [worker.stop() for worker in crew] == [0, 0]
 
 
-def _runs(served: Served, folder: Path) -> list[str]:
+def _runs(served: ServedNode, folder: Path) -> list[str]:
     """Trigger runs of a command that logs each invocation, and return their IDs."""
     command = {"run": f"echo $CHRONOS_EXECUTION_ID >> {folder}/seen", "labels": {"pool": "test"}}
     document: dict[str, Any] = {
@@ -64,7 +64,7 @@ def _runs(served: Served, folder: Path) -> list[str]:
 
 
 def test_no_run_is_lost_when_workers_are_killed(
-    served: Served, run: Run, crew: list[WorkerProcess], tmp_path: Path
+    served: ServedNode, run: Run, crew: list[WorkerProcess], tmp_path: Path
 ) -> None:
     door: Door = served.door
     runs = _runs(served, tmp_path)

@@ -8,7 +8,7 @@ from typing import Any
 import httpx
 import pytest
 
-from tests.kit.access import ADMIN, bearer, give_key, guarded
+from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.door import open_door
 
 COMMAND = {
@@ -19,7 +19,7 @@ COMMAND = {
 }
 
 
-async def made(client: httpx.AsyncClient, path: str, body: Any, **how: Any) -> Any:
+async def post_ok(client: httpx.AsyncClient, path: str, body: Any, **how: Any) -> Any:
     response = await client.post(f"/api/v1/{path}", json=body, **how)
     assert response.is_success, response.text
     return response.json()["data"]
@@ -33,28 +33,28 @@ async def test_writing_a_command_job_requires_command_run(
     tmp_path: Path, dispatch: dict[str, Any]
 ) -> None:
     command = COMMAND | {"dispatch": dispatch}
-    async with open_door(tmp_path, guarded(str(tmp_path))) as (_, client):
+    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
         root = bearer(ADMIN)
-        developer = await give_key(client, "dev", ["developer"], "mine")
+        developer = await issue_key(client, "dev", ["developer"], "mine")
         refused = await client.post("/api/v1/jobs", json=command, headers=developer)
         assert (refused.status_code, "command:run" in refused.text) == (403, True)
-        job = await made(client, "jobs", command, headers=root)
+        job = await post_ok(client, "jobs", command, headers=root)
         edit = command | {"schedule": "@hourly"}
         refused = await client.put(f"/api/v1/jobs/{job['id']}", json=edit, headers=developer)
         assert (refused.status_code, "command:run" in refused.text) == (403, True)
-        await made(client, f"jobs/{job['id']}/trigger", {}, headers=developer)
+        await post_ok(client, f"jobs/{job['id']}/trigger", {}, headers=developer)
         role = {"name": "author", "permissions": ["command:run"]}
-        await made(client, "roles", role, headers=root)
-        author = await give_key(client, "author", ["developer", "author"], "mine")
+        await post_ok(client, "roles", role, headers=root)
+        author = await issue_key(client, "author", ["developer", "author"], "mine")
         changed = await client.put(f"/api/v1/jobs/{job['id']}", json=edit, headers=author)
         assert changed.status_code == 200, changed.text
 
 
 async def test_live_output_is_visible_only_to_callers_who_can_read_the_run(tmp_path: Path) -> None:
-    async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
+    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
         root = bearer(ADMIN)
-        job = await made(client, "jobs", COMMAND, headers=root)
-        run = (await made(client, f"jobs/{job['id']}/trigger", {}, headers=root))["id"]
+        job = await post_ok(client, "jobs", COMMAND, headers=root)
+        run = (await post_ok(client, f"jobs/{job['id']}/trigger", {}, headers=root))["id"]
         door.begin(run)
         door.services.outputs.put(run, 1, "one\n")
 
@@ -68,7 +68,7 @@ async def test_live_output_is_visible_only_to_callers_who_can_read_the_run(tmp_p
         second = (await read(after=first["next"], wait="10s")).json()["data"]
         assert second["text"] == "two\n"
         assert (await read(after="nonsense")).status_code == 400
-        other = await give_key(client, "dev", ["developer"], "theirs")
+        other = await issue_key(client, "dev", ["developer"], "theirs")
         hidden = await read(other)
         assert (hidden.status_code, "one" in hidden.text) == (404, False)
         door.finish(run)

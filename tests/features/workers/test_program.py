@@ -24,7 +24,7 @@ from engine.dispatch.commands import OnOutput, Order, Ran, RunOrder
 from engine.dispatch.commands.runner import CommandRunner
 from engine.dispatch.commands.shim import GRACE_S
 from engine.state.workers import SILENCE_US
-from tests.features.workers.test_api import join, waiting
+from tests.features.workers.test_api import join, pending_run
 from tests.kit.commands import ALL
 from tests.kit.door import Door, open_door
 from tests.kit.injection import InjectedError
@@ -58,7 +58,7 @@ class Edge(httpx.AsyncBaseTransport):
         return response
 
 
-def linked(*edges: httpx.AsyncBaseTransport) -> ClusterClient:
+def cluster_client(*edges: httpx.AsyncBaseTransport) -> ClusterClient:
     link = ClusterClient([], None)
     link._clients = deque(
         httpx.AsyncClient(transport=edge, base_url="http://127.0.0.1") for edge in edges
@@ -66,13 +66,13 @@ def linked(*edges: httpx.AsyncBaseTransport) -> ClusterClient:
     return link
 
 
-async def good(_order: Order, on_output: OnOutput, _lease: Any) -> Ran:
+async def run_successfully(_order: Order, on_output: OnOutput, _lease: Any) -> Ran:
     on_output("so far")
     return Ran(began=True, exit_status=0, output="done")
 
 
-def made(
-    link: ClusterClient, folder: Path, run: RunOrder = good, name: str = "w1"
+def new_worker(
+    link: ClusterClient, folder: Path, run: RunOrder = run_successfully, name: str = "w1"
 ) -> WorkerProgram:
     settings = Settings(name=name, labels={"host": "db1"}, places=2, grace_s=60.0)
     journal = Journal(folder)
@@ -88,7 +88,7 @@ def closed() -> Iterator[None]:
         JOURNALS.pop().close()
 
 
-async def true(condition: Callable[[], Any]) -> None:
+async def wait_until(condition: Callable[[], Any]) -> None:
     while True:
         if condition():
             return
@@ -110,7 +110,7 @@ async def test_each_run_executes_once_whichever_response_is_lost(
     door: Door, client: httpx.AsyncClient, tmp_path: Path, lost: str, monkeypatch: Any
 ) -> None:
     monkeypatch.setattr(program, "BACK_OFF_S", (0.01,))
-    runs = [await waiting(door, client, name) for name in "abc"]
+    runs = [await pending_run(door, client, name) for name in "abc"]
     executed: list[str] = []
 
     async def count(order: Order, *_: Any) -> Ran:
@@ -120,7 +120,9 @@ async def test_each_run_executes_once_whichever_response_is_lost(
     edge = Edge(door.app)
     edge.loses = [lost]
     stop = asyncio.Event()
-    serving = asyncio.create_task(made(linked(edge), tmp_path / "w", count).serve(stop))
+    serving = asyncio.create_task(
+        new_worker(cluster_client(edge), tmp_path / "w", count).serve(stop)
+    )
     for run in runs:
         assert (await until(door, run, "over"))["status"] == "success"
     stop.set()
@@ -135,44 +137,46 @@ async def test_a_node_that_is_down_is_skipped(door: Door) -> None:
         async def handle_async_request(self, request: httpx.Request) -> httpx.Response:
             raise httpx.ConnectError("refused")
 
-    link = linked(Down(), Edge(door.app))
+    link = cluster_client(Down(), Edge(door.app))
     assert await link.call("GET", "/api/v1/workers", None, dict) == {"workers": [], "missing": []}
     with pytest.raises(Denied):
         await link.call("POST", "/api/v1/workers/w1/claim", {"session": "s", "turn": 1}, dict)
     with pytest.raises(NoNodeAvailable, match="refused"):
-        await linked(Down(), Down()).call("GET", "/api/v1/workers", None, dict)
+        await cluster_client(Down(), Down()).call("GET", "/api/v1/workers", None, dict)
 
 
 async def test_a_journaled_result_is_delivered_after_a_worker_restart(
     door: Door, client: httpx.AsyncClient, tmp_path: Path
 ) -> None:
-    run = await waiting(door, client)
+    run = await pending_run(door, client)
     edge = Edge(door.app)
     ran = asyncio.Event()
 
     async def end(*_: Any) -> Ran:
         edge.loses = ["report"] * 99  # from now on, no request reaches the node
-        edge._inner = httpx.ASGITransport(app=_nobody)
+        edge._inner = httpx.ASGITransport(app=_refuse_connection)
         ran.set()
         return Ran(began=True, exit_status=0, output="kept")
 
-    worker = made(linked(edge), tmp_path / "w", end)
+    worker = new_worker(cluster_client(edge), tmp_path / "w", end)
     serving = asyncio.create_task(worker.serve(asyncio.Event()))
     await ran.wait()
-    await true(lambda: len(worker._journal))
+    await wait_until(lambda: len(worker._journal))
     serving.cancel()  # like kill -9: the worker sends nothing more
     with suppress(asyncio.CancelledError):
         await serving
     worker._journal.close()
     stop = asyncio.Event()
-    again = asyncio.create_task(made(linked(Edge(door.app)), tmp_path / "w").serve(stop))
+    again = asyncio.create_task(
+        new_worker(cluster_client(Edge(door.app)), tmp_path / "w").serve(stop)
+    )
     execution = await until(door, run, "over")
     assert (execution["response"], execution["attempts"]) == ("kept", 1)
     stop.set()
     await again
 
 
-async def _nobody(_scope: Any, _receive: Any, _send: Any) -> None:
+async def _refuse_connection(_scope: Any, _receive: Any, _send: Any) -> None:
     raise httpx.ConnectError("refused")
 
 
@@ -180,7 +184,7 @@ async def _nobody(_scope: Any, _receive: Any, _send: Any) -> None:
 async def test_a_cancelled_command_is_terminated_and_reported(
     door: Door, client: httpx.AsyncClient, tmp_path: Path, is_draining: bool
 ) -> None:
-    run = await waiting(door, client)
+    run = await pending_run(door, client)
     started, stop = asyncio.Event(), asyncio.Event()
 
     async def sleep(_order: Order, on_output: OnOutput, _lease: Any) -> Ran:
@@ -191,7 +195,7 @@ async def test_a_cancelled_command_is_terminated_and_reported(
             on_output("cleaned up")
         raise AssertionError
 
-    worker = made(linked(Edge(door.app)), tmp_path / "w", sleep)
+    worker = new_worker(cluster_client(Edge(door.app)), tmp_path / "w", sleep)
     serving = asyncio.create_task(worker.serve(stop))
     await started.wait()
     if is_draining:
@@ -206,11 +210,15 @@ async def test_a_cancelled_command_is_terminated_and_reported(
 async def test_a_second_worker_with_the_same_name_evicts_the_first(
     door: Door, tmp_path: Path, client: httpx.AsyncClient
 ) -> None:
-    first = asyncio.create_task(made(linked(Edge(door.app)), tmp_path / "1").serve(asyncio.Event()))
-    await true(door.store.view.workers)
+    first = asyncio.create_task(
+        new_worker(cluster_client(Edge(door.app)), tmp_path / "1").serve(asyncio.Event())
+    )
+    await wait_until(door.store.view.workers)
     stop = asyncio.Event()
-    second = asyncio.create_task(made(linked(Edge(door.app)), tmp_path / "2").serve(stop))
-    await waiting(door, client)  # wakes both workers
+    second = asyncio.create_task(
+        new_worker(cluster_client(Edge(door.app)), tmp_path / "2").serve(stop)
+    )
+    await pending_run(door, client)  # wakes both workers
     with pytest.raises(NameTaken, match="another process"):
         await first
     stop.set()
@@ -252,7 +260,7 @@ async def test_a_cut_off_worker_terminates_a_command_that_another_could_repeat(
 ):
     script = "trap 'echo terminated > events; exit 1' TERM; touch events; sleep 300 & wait"
     command = {"run": script, "directory": str(tmp_path)}
-    run = await waiting(door, client, command=command, retry_policy={"max_attempts": 1})
+    run = await pending_run(door, client, command=command, retry_policy={"max_attempts": 1})
     await join(client, "/api/v1/workers/w2")
     edge, events, runner = Edge(door.app), tmp_path / "events", CommandRunner(ALL)
     skipped_s = 0.0
@@ -260,31 +268,31 @@ async def test_a_cut_off_worker_terminates_a_command_that_another_could_repeat(
     async def run_later(order, on_output, lease):
         return await runner.run(order, on_output, lambda: lease() - skipped_s)
 
-    async with running(made(linked(edge), tmp_path / "w", run_later)):
-        await true(events.exists)
+    async with running(new_worker(cluster_client(edge), tmp_path / "w", run_later)):
+        await wait_until(events.exists)
         edge.is_cut = True
         skipped_s = SILENCE_US / 1e6 - GRACE_S
-        await true(events.read_text)
+        await wait_until(events.read_text)
         assert door.store.view.execution(run).attempt == 1
         edge.is_cut = False
-        await true(lambda: door.store.view.execution(run).attempt == 2)
+        await wait_until(lambda: door.store.view.execution(run).attempt == 2)
         assert door.store.view.execution(run).failures == 0
 
 
 @pytest.mark.usefixtures("quick_renewals")
 async def test_a_lease_outlasts_a_failover_and_ends_before_the_takeover(door, client, tmp_path):
-    await waiting(door, client)
+    await pending_run(door, client)
     await join(client, "/api/v1/workers/w2")
     first, second, command = Edge(door.app), Edge(door.app), PendingCommand()
     before = time.monotonic()
-    async with running(made(linked(first, second), tmp_path / "w", command.run)):
+    async with running(new_worker(cluster_client(first, second), tmp_path / "w", command.run)):
         await command.started.wait()
         assert before + 20 < command.lease() < time.monotonic() + SILENCE_US / 1e6 - GRACE_S
         first.is_cut = second.is_cut = True
-        await true(lambda: len(second.asked) > 3)
+        await wait_until(lambda: len(second.asked) > 3)
         lease, heard_us = command.lease(), door.store.view.worker("w1").heard_us
         second.is_cut = False
-        await true(lambda: command.lease() > lease)
+        await wait_until(lambda: command.lease() > lease)
         assert door.store.view.worker("w1").heard_us > heard_us
 
 
@@ -293,17 +301,17 @@ async def test_a_lease_outlasts_a_failover_and_ends_before_the_takeover(door, cl
 async def test_a_command_has_a_lease_only_while_another_worker_could_repeat_it(
     door, client, tmp_path, guarantee
 ):
-    await waiting(door, client, guarantee=guarantee)
+    await pending_run(door, client, guarantee=guarantee)
     edge, command = Edge(door.app), PendingCommand()
 
     async def has_lease():
         heard_us = door.store.view.worker("w1").heard_us
         for _ in range(3):  # the first may not be a renewal, and the last may still be in flight
-            await true(lambda us=heard_us: door.store.view.worker("w1").heard_us > us)
+            await wait_until(lambda us=heard_us: door.store.view.worker("w1").heard_us > us)
             heard_us = door.store.view.worker("w1").heard_us
         return command.lease() < math.inf
 
-    async with running(made(linked(edge), tmp_path / "w", command.run)):
+    async with running(new_worker(cluster_client(edge), tmp_path / "w", command.run)):
         await command.started.wait()
         assert command.lease() == math.inf
         await join(client, "/api/v1/workers/w2")
@@ -328,9 +336,9 @@ async def test_a_failed_task_is_restarted_and_the_command_continues(
     monkeypatch.setattr(program, "CLAIM_WAIT_S", 0.02)
     supervisor = Supervisor()
     supervisor.activate()
-    run = await waiting(door, client)
+    run = await pending_run(door, client)
     command, stop = PendingCommand(), asyncio.Event()
-    worker = made(linked(Edge(door.app)), tmp_path / "w", command.run)
+    worker = new_worker(cluster_client(Edge(door.app)), tmp_path / "w", command.run)
     original, calls = getattr(worker, method), []
 
     async def fail_once():
@@ -347,7 +355,7 @@ async def test_a_failed_task_is_restarted_and_the_command_continues(
         stop.set()
     if task == "worker-reports":
         command.finish.set()
-    await true(lambda: len(calls) > 1 or served.done())
+    await wait_until(lambda: len(calls) > 1 or served.done())
     assert supervisor.restarts()[task] == 1
     command.finish.set()
     execution = await until(door, run, "over")

@@ -12,9 +12,9 @@ from engine.model.jobs.canary import CanaryRule
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Status
 from engine.scheduler.steps_due import DueWorkflowRuns
 from engine.state.messages.executions import Begin, RecordExecutions, StartExecutions
-from tests.features.workers.test_api import W1, claim, ended, join
+from tests.features.workers.test_api import W1, claim, join, run_report
 from tests.features.workers.test_callbacks_api import token
-from tests.kit.access import ADMIN, bearer, give_key, guarded
+from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.door import Door, open_door
 
 NIGHTLY: dict[str, Any] = {
@@ -35,7 +35,7 @@ NIGHTLY: dict[str, Any] = {
 RETRIES = {"max_attempts": 1}
 
 
-class Leader:
+class FakeLeader:
     """Test driver that advances workflows like a leader and fakes the targets' responses."""
 
     def __init__(self, door: Door):
@@ -91,21 +91,21 @@ class Leader:
 
 
 @pytest.fixture
-def leader(door: Door) -> Leader:
-    return Leader(door)
+def leader(door: Door) -> FakeLeader:
+    return FakeLeader(door)
 
 
-async def said(request: Any, status: int = 200) -> Any:
+async def response_data(request: Any, status: int = 200) -> Any:
     response = await request
     assert response.status_code == status, response.text
     return response.json()["data"]
 
 
 async def test_a_failed_workflow_is_restarted_and_approved(
-    client: httpx.AsyncClient, leader: Leader
+    client: httpx.AsyncClient, leader: FakeLeader
 ) -> None:
     path = "/api/v1/workflows"
-    created = await said(client.post(path, json=NIGHTLY), 201)
+    created = await response_data(client.post(path, json=NIGHTLY), 201)
     assert created["kind"] == "workflow"
     assert created["schedule"] == "@manually"
     assert created["next_run"] is None
@@ -117,13 +117,13 @@ async def test_a_failed_workflow_is_restarted_and_approved(
     assert created["nodes"]["publish"] == NIGHTLY["nodes"]["publish"]
 
     leader.broken = {"load"}
-    run = await said(
+    run = await response_data(
         client.post(f"{path}/default/nightly/trigger", json={"inputs": {"day": "Mon"}}), 202
     )
     assert run["inputs"] == {"day": "Mon"}
     leader.finish()
     runs_path = f"{path}/{created['id']}/runs"
-    broke = await said(client.get(f"{runs_path}/{run['id']}"))
+    broke = await response_data(client.get(f"{runs_path}/{run['id']}"))
     assert broke["status"] == "failed"
     assert "load: 2 of 2 failed" in broke["error"]
     states = {name: state["status"] for name, state in broke["node_states"].items()}
@@ -135,7 +135,7 @@ async def test_a_failed_workflow_is_restarted_and_approved(
     }
     extract = broke["node_states"]["extract"]
     assert extract["output"] == [1, 2]
-    step = await said(client.get(f"/api/v1/executions/{extract['execution_id']}"))
+    step = await response_data(client.get(f"/api/v1/executions/{extract['execution_id']}"))
     assert step["job_name"] == "nightly.extract"
     assert step["step_of"] == {"run_id": run["id"], "step": "extract"}
     assert broke["node_states"]["load"]["items"] == {
@@ -147,22 +147,22 @@ async def test_a_failed_workflow_is_restarted_and_approved(
 
     leader.broken.clear()
     leader.called.clear()
-    restarted = await said(
+    restarted = await response_data(
         client.post(f"{runs_path}/{run['id']}/restart", json={"inputs": {"day": "Tue"}}), 202
     )
     leader.finish()
     assert leader.called == ["load", "load"]
-    waits = await said(client.get(f"{runs_path}/{restarted['id']}"))
+    waits = await response_data(client.get(f"{runs_path}/{restarted['id']}"))
     assert waits["replay_of"] == run["id"]
     assert waits["node_states"]["sign"]["status"] == "waiting"
     approval_path = f"{runs_path}/{restarted['id']}/nodes/sign"
-    await said(client.post(f"{approval_path}/approve", json={"note": "looks good"}))
+    await response_data(client.post(f"{approval_path}/approve", json={"note": "looks good"}))
     assert (await client.post(f"{approval_path}/approve")).status_code == 409
     leader.finish()
-    ended = await said(client.get(f"{runs_path}/{restarted['id']}"))
+    ended = await response_data(client.get(f"{runs_path}/{restarted['id']}"))
     assert ended["status"] == "success"
     assert ended["node_states"]["sign"]["output"] == "looks good"
-    runs = await said(client.get(runs_path))
+    runs = await response_data(client.get(runs_path))
     assert [item["status"] for item in runs["runs"]] == ["success", "failed"]
     assert runs["total"] == 2
     replay = f"/api/v1/jobs/{created['id']}/executions/{run['id']}/replay"
@@ -171,35 +171,35 @@ async def test_a_failed_workflow_is_restarted_and_approved(
 
 
 async def test_join_steps_on_the_taken_branch_succeed(
-    client: httpx.AsyncClient, leader: Leader
+    client: httpx.AsyncClient, leader: FakeLeader
 ) -> None:
     nodes = {name: {"type": "join"} for name in ("begin", "yes", "no", "end")}
     nodes["ask"] = {"type": "condition", "config": {"expression": "1 > 0"}}
     edges = ["begin -> ask", "ask -> yes: true", "ask -> no: false", "yes -> end", "no -> end"]
     document = {"name": "a", "nodes": nodes, "edges": edges}
-    created = await said(client.post("/api/v1/workflows", json=document), 201)
+    created = await response_data(client.post("/api/v1/workflows", json=document), 201)
     path = f"/api/v1/workflows/{created['id']}"
-    run = await said(client.post(f"{path}/trigger"), 202)
+    run = await response_data(client.post(f"{path}/trigger"), 202)
     leader.finish()
-    states = (await said(client.get(f"{path}/runs/{run['id']}")))["node_states"]
+    states = (await response_data(client.get(f"{path}/runs/{run['id']}")))["node_states"]
     assert {name for name, state in states.items() if state["status"] == "success"} == {
         *("begin", "ask", "yes", "end")
     }
 
 
 async def test_steps_after_a_failed_step_are_skipped_with_a_reason(
-    client: httpx.AsyncClient, leader: Leader
+    client: httpx.AsyncClient, leader: FakeLeader
 ) -> None:
     http = {"type": "http", "config": {"url": "http://h/"}, "retry_policy": RETRIES}
     nodes = {"good": http, "bad": http, "then": http, "end": {"type": "join"}}
     edges = ["bad -> then", "then -> end", "good -> end"]
     document = {"name": "a", "nodes": nodes, "edges": edges}
-    created = await said(client.post("/api/v1/workflows", json=document), 201)
+    created = await response_data(client.post("/api/v1/workflows", json=document), 201)
     path = f"/api/v1/workflows/{created['id']}"
     leader.broken = {"bad"}
-    run = await said(client.post(f"{path}/trigger"), 202)
+    run = await response_data(client.post(f"{path}/trigger"), 202)
     leader.finish()
-    states = (await said(client.get(f"{path}/runs/{run['id']}")))["node_states"]
+    states = (await response_data(client.get(f"{path}/runs/{run['id']}")))["node_states"]
     assert {name: (state["status"], state["error"]) for name, state in states.items()} == {
         "good": ("success", ""),
         "bad": ("failed", "its attempt failed, the last with: HTTP 400"),
@@ -209,15 +209,15 @@ async def test_steps_after_a_failed_step_are_skipped_with_a_reason(
 
 
 async def test_a_run_is_not_found_under_another_workflow(
-    client: httpx.AsyncClient, leader: Leader
+    client: httpx.AsyncClient, leader: FakeLeader
 ) -> None:
     join = {"nodes": {"a": {"type": "join"}}}
-    created = await said(client.post("/api/v1/workflows", json={"name": "a", **join}), 201)
-    other = await said(client.post("/api/v1/workflows", json={"name": "b", **join}), 201)
+    created = await response_data(client.post("/api/v1/workflows", json={"name": "a", **join}), 201)
+    other = await response_data(client.post("/api/v1/workflows", json={"name": "b", **join}), 201)
     job = {"name": "c", "schedule": "@daily", "webhook": {"url": "http://h/"}}
-    plain = await said(client.post("/api/v1/jobs", json=job), 201)
+    plain = await response_data(client.post("/api/v1/jobs", json=job), 201)
     for kind, owner in (("workflows", other), ("jobs", plain)):
-        run = await said(client.post(f"/api/v1/{kind}/{owner['id']}/trigger"), 202)
+        run = await response_data(client.post(f"/api/v1/{kind}/{owner['id']}/trigger"), 202)
         path = f"/api/v1/workflows/{created['id']}/runs/{run['id']}"
         for request in (
             client.get(path),
@@ -231,7 +231,7 @@ async def test_a_run_is_not_found_under_another_workflow(
 
 
 async def test_a_run_can_be_restarted_from_any_step(
-    client: httpx.AsyncClient, leader: Leader
+    client: httpx.AsyncClient, leader: FakeLeader
 ) -> None:
     http = {"type": "http", "config": {"url": "http://h/"}}
     document = {
@@ -239,13 +239,13 @@ async def test_a_run_can_be_restarted_from_any_step(
         "nodes": dict.fromkeys(("one", "two", "three", "side"), http),
         "edges": ["one -> two", "two -> three"],
     }
-    created = await said(client.post("/api/v1/workflows", json=document), 201)
+    created = await response_data(client.post("/api/v1/workflows", json=document), 201)
     path = f"/api/v1/workflows/{created['id']}"
-    run = await said(client.post(f"{path}/trigger"), 202)
+    run = await response_data(client.post(f"{path}/trigger"), 202)
     leader.finish()
     leader.called.clear()
     restart = f"{path}/runs/{run['id']}/restart"
-    await said(client.post(restart, json={"from": ["two"]}), 202)
+    await response_data(client.post(restart, json={"from": ["two"]}), 202)
     leader.finish()
     assert leader.called == ["two", "three"]
     refused = await client.post(restart, json={"from": ["tow"]})
@@ -254,49 +254,51 @@ async def test_a_run_can_be_restarted_from_any_step(
 
 
 async def test_a_workflow_is_patched_and_deleted(client: httpx.AsyncClient) -> None:
-    created = await said(client.post("/api/v1/workflows", json=NIGHTLY), 201)
+    created = await response_data(client.post("/api/v1/workflows", json=NIGHTLY), 201)
     path = f"/api/v1/workflows/{created['id']}"
     patch = {"schedule": "0 2 * * *", "nodes": {"publish": {"timeout": "1m"}}}
-    changed = await said(client.patch(path, json=patch))
+    changed = await response_data(client.patch(path, json=patch))
     assert changed["nodes"]["publish"]["timeout"] == "1m"
     assert changed["nodes"]["extract"] == created["nodes"]["extract"]
     assert changed["version"] == 2
-    same = await said(client.put(path, json=changed))
+    same = await response_data(client.put(path, json=changed))
     assert same["version"] == 2
-    listed = await said(client.get("/api/v1/workflows?q=night"))
+    listed = await response_data(client.get("/api/v1/workflows?q=night"))
     assert [workflow["id"] for workflow in listed["workflows"]] == [created["id"]]
-    step = await said(client.get(f"/api/v1/jobs/{created['id']}.publish"))
+    step = await response_data(client.get(f"/api/v1/jobs/{created['id']}.publish"))
     assert step["webhook"]["url"] == "http://h/publish"
     assert step["name"] == "nightly.publish"
-    assert (await said(client.get("/api/v1/jobs/default/nightly.publish")))["id"] == step["id"]
+    assert (await response_data(client.get("/api/v1/jobs/default/nightly.publish")))["id"] == step[
+        "id"
+    ]
     refused = await client.post(f"/api/v1/jobs/{step['id']}/trigger")
     assert (refused.status_code, "is a step of a workflow" in refused.text) == (409, True)
-    await said(client.delete(path))
+    await response_data(client.delete(path))
     assert (await client.get(path)).status_code == 404
 
 
 async def test_a_plan_uses_past_step_durations(
-    client: httpx.AsyncClient, leader: Leader, door: Door
+    client: httpx.AsyncClient, leader: FakeLeader, door: Door
 ) -> None:
     waits = {"type": "delay", "config": {"duration": "2h"}}
     later = {"nodes": {**NIGHTLY["nodes"], "wait": waits}, "schedule": "0 2 * * *"}
     document = NIGHTLY | later | {"edges": [*NIGHTLY["edges"], {"load -> wait": "complete"}]}
     path = "/api/v1/workflows/plan"
-    new = await said(client.post(path, json=document, params={"by": "06:00"}))
+    new = await response_data(client.post(path, json=document, params={"by": "06:00"}))
     assert new["unknown"] == ["extract", "load", "sign", "publish"]
     assert new["critical"][-1] == "wait"
     assert new["begins"].endswith("T02:00:00Z")
     assert new["ends"].endswith("T04:00:00Z")
     assert new["quicker"]["late_ms"] == 0
-    created = await said(client.post("/api/v1/workflows", json=NIGHTLY), 201)
-    run = await said(client.post(f"/api/v1/workflows/{created['id']}/trigger"), 202)
+    created = await response_data(client.post("/api/v1/workflows", json=NIGHTLY), 201)
+    run = await response_data(client.post(f"/api/v1/workflows/{created['id']}/trigger"), 202)
     leader.finish()
-    await said(
+    await response_data(
         client.post(f"/api/v1/workflows/{created['id']}/runs/{run['id']}/nodes/sign/approve")
     )
     leader.finish()
     assert door.history.wait_for(door.store.view.applied_index, 60)
-    plan = await said(client.post(path, json=document, params={"by": "03:30"}))
+    plan = await response_data(client.post(path, json=document, params={"by": "03:30"}))
     assert plan["unknown"] == []
     assert plan["steps"]["extract"]["usual_ms"] is not None
     assert plan["quicker"]["late_ms"] >= 30 * 60_000
@@ -317,31 +319,31 @@ async def test_a_plain_job_accepts_inputs_only_if_it_uses_them(
     client: httpx.AsyncClient, door: Door
 ) -> None:
     job = {"name": "a", "schedule": "@daily", "webhook": {"url": "http://h/${{ inputs.day }}"}}
-    created = await said(client.post("/api/v1/jobs", json=job), 201)
+    created = await response_data(client.post("/api/v1/jobs", json=job), 201)
     path = f"/api/v1/jobs/{created['id']}/trigger"
-    run = await said(client.post(path, json={"inputs": {"day": "Mon"}}), 202)
+    run = await response_data(client.post(path, json={"inputs": {"day": "Mon"}}), 202)
     execution = door.store.view.execution(run["id"])
     assert execution is not None
     assert execution.change is not None
     assert execution.change.url == "http://h/Mon"
     job |= {"name": "b", "webhook": {"url": "http://h/"}}
-    other = await said(client.post("/api/v1/jobs", json=job), 201)
+    other = await response_data(client.post("/api/v1/jobs", json=job), 201)
     refused = await client.post(f"/api/v1/jobs/{other['id']}/trigger", json={"inputs": {"day": 1}})
     assert (refused.status_code, "are not read by this job" in refused.text) == (400, True)
 
 
 async def test_writing_running_and_approving_require_permissions(tmp_path: Path) -> None:
-    async with open_door(tmp_path, guarded(str(tmp_path))) as (door, client):
-        leader = Leader(door)
+    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+        leader = FakeLeader(door)
         sign = {"type": "approval", "config": {"approvers": ["key:boss"]}}
         document = {"name": "a", "namespace": "mine", "nodes": {"sign": sign}}
-        viewer = await give_key(client, "viewer", ["viewer"], "mine")
-        developer = await give_key(client, "developer", ["developer"], "mine")
-        operator = await give_key(client, "operator", ["operator"], "mine")
-        boss = await give_key(client, "boss", ["operator"], "mine")
+        viewer = await issue_key(client, "viewer", ["viewer"], "mine")
+        developer = await issue_key(client, "developer", ["developer"], "mine")
+        operator = await issue_key(client, "operator", ["operator"], "mine")
+        boss = await issue_key(client, "boss", ["operator"], "mine")
         refused = await client.post("/api/v1/workflows", json=document, headers=viewer)
         assert refused.status_code == 403
-        created = await said(
+        created = await response_data(
             client.post("/api/v1/workflows", json=document, headers=developer), 201
         )
         other = {"type": "job", "config": {"job": "theirs/a"}}
@@ -349,25 +351,25 @@ async def test_writing_running_and_approving_require_permissions(tmp_path: Path)
         refused = await client.post("/api/v1/workflows", json=reaching, headers=developer)
         assert (refused.status_code, "job:trigger" in refused.text) == (403, True)
         path = f"/api/v1/workflows/{created['id']}"
-        run = await said(client.post(f"{path}/trigger", headers=developer), 202)
+        run = await response_data(client.post(f"{path}/trigger", headers=developer), 202)
         leader.finish()
         approve = f"{path}/runs/{run['id']}/nodes/sign/approve"
         assert (await client.post(approve, headers=developer)).status_code == 403
         refused = await client.post(approve, headers=operator)
         assert (refused.status_code, "approved by key:boss" in refused.text) == (403, True)
-        await said(client.post(approve, headers=boss))
+        await response_data(client.post(approve, headers=boss))
         leader.finish()
-        ended = await said(client.get(f"{path}/runs/{run['id']}", headers=viewer))
+        ended = await response_data(client.get(f"{path}/runs/{run['id']}", headers=viewer))
         assert ended["status"] == "success"
         assert (await client.get(path, headers=bearer(ADMIN))).status_code == 200
 
 
 async def test_a_canary_version_runs_its_own_steps(
-    leader: Leader, client: httpx.AsyncClient
+    leader: FakeLeader, client: httpx.AsyncClient
 ) -> None:
     step = {"type": "http", "config": {"url": "http://h/step"}}
     workflow = {"name": "nightly", "nodes": {"old": step}, "edges": []}
-    await said(client.post("/api/v1/workflows", json=workflow), 201)
+    await response_data(client.post("/api/v1/workflows", json=workflow), 201)
     await leader.door.gate.jobs.update(
         "default/nightly",
         {
@@ -381,14 +383,14 @@ async def test_a_canary_version_runs_its_own_steps(
     )
     for version in (2, 1):
         url = "/api/v1/jobs/default/nightly/trigger"
-        await said(client.post(url, params={"version": version}), 202)
+        await response_data(client.post(url, params={"version": version}), 202)
         leader.finish()
     assert leader.called == ["new", "old"]
 
 
 @pytest.mark.parametrize("depth", [300, 1_500])
 async def test_a_deeply_nested_response_fails_only_the_step_that_uses_it(
-    client: httpx.AsyncClient, leader: Leader, depth: int
+    client: httpx.AsyncClient, leader: FakeLeader, depth: int
 ) -> None:
     nodes = {
         "a": {"type": "http", "config": {"url": "http://h/deep"}},
@@ -397,19 +399,19 @@ async def test_a_deeply_nested_response_fails_only_the_step_that_uses_it(
         "sign": {"type": "approval", "config": {"message": "Continue?"}},
     }
     workflow = {"name": "nightly", "nodes": nodes, "edges": ["a -> b", "a -> c", "c -> sign"]}
-    await said(client.post("/api/v1/workflows", json=workflow), 201)
+    await response_data(client.post("/api/v1/workflows", json=workflow), 201)
     leader.responses["a"] = deep = "[" * depth + "]" * depth
-    run = await said(client.post("/api/v1/workflows/default/nightly/trigger"), 202)
+    run = await response_data(client.post("/api/v1/workflows/default/nightly/trigger"), 202)
     leader.finish()
 
     path = f"/api/v1/workflows/default/nightly/runs/{run['id']}"
-    steps = (await said(client.get(path)))["node_states"]
+    steps = (await response_data(client.get(path)))["node_states"]
     assert leader.called == ["a", "c"]
     assert (steps["a"]["status"], steps["a"]["output"]) == ("success", deep)
     assert steps["b"]["status"] == "failed"
     assert steps["b"]["error"] == "the output of step a is nested more than 200 levels deep"
     assert (await client.post(f"{path}/cancel")).is_success
-    assert (await said(client.get(path)))["status"] == "cancelled"
+    assert (await response_data(client.get(path)))["status"] == "cancelled"
 
 
 async def test_a_restart_does_not_pass_on_a_truncated_response(client, leader) -> None:
@@ -419,14 +421,14 @@ async def test_a_restart_does_not_pass_on_a_truncated_response(client, leader) -
 
     path = "/api/v1/workflows/default/nightly"
     workflow = {"name": "nightly", "nodes": nodes("http://h/b"), "edges": ["a -> b"]}
-    await said(client.post("/api/v1/workflows", json=workflow), 201)
+    await response_data(client.post("/api/v1/workflows", json=workflow), 201)
     leader.responses["a"], leader.broken = "1\n[12538 characters left out]\n6000", {"b"}
-    run = await said(client.post(f"{path}/trigger"), 202)
+    run = await response_data(client.post(f"{path}/trigger"), 202)
     leader.finish()
-    await said(client.patch(path, json={"nodes": nodes("http://h/${{ steps.a.output }}")}))
-    restarted = await said(client.post(f"{path}/runs/{run['id']}/restart"), 202)
+    await response_data(client.patch(path, json={"nodes": nodes("http://h/${{ steps.a.output }}")}))
+    restarted = await response_data(client.post(f"{path}/runs/{run['id']}/restart"), 202)
     leader.finish()
-    steps = (await said(client.get(f"{path}/runs/{restarted['id']}")))["node_states"]
+    steps = (await response_data(client.get(f"{path}/runs/{restarted['id']}")))["node_states"]
     assert steps["b"]["error"].startswith("the output of step a was truncated in the earlier run")
 
 
@@ -445,15 +447,17 @@ async def test_a_worker_reports_the_output_of_a_step(client, leader, ran, output
     }
     path = "/api/v1/workflows/default/nightly"
     workflow = {"name": "nightly", "nodes": nodes, "edges": ["a -> b"]}
-    await said(client.post("/api/v1/workflows", json=workflow), 201)
-    run = await said(client.post(f"{path}/trigger"), 202)
+    await response_data(client.post("/api/v1/workflows", json=workflow), 201)
+    run = await response_data(client.post(f"{path}/trigger"), 202)
     leader.finish()
     await join(client)
     (order,) = (await claim(client))["orders"]
     assert order["captures_output"]
-    await said(client.post(f"{W1}/report", json={"ended": [ended(order["execution_id"], **ran)]}))
+    await response_data(
+        client.post(f"{W1}/report", json={"ended": [run_report(order["execution_id"], **ran)]})
+    )
     leader.finish()
-    step = (await said(client.get(f"{path}/runs/{run['id']}")))["node_states"]["b"]
+    step = (await response_data(client.get(f"{path}/runs/{run['id']}")))["node_states"]["b"]
     assert step["output"] == output
     assert error in step["error"]
 
@@ -466,15 +470,17 @@ async def test_a_completion_callback_passes_on_its_full_output(door, client, lea
     }
     path = "/api/v1/workflows/default/nightly"
     workflow = {"name": "nightly", "nodes": nodes, "edges": ["a -> b"]}
-    await said(client.post("/api/v1/workflows", json=workflow), 201)
-    run = await said(client.post(f"{path}/trigger"), 202)
+    await response_data(client.post("/api/v1/workflows", json=workflow), 201)
+    run = await response_data(client.post(f"{path}/trigger"), 202)
     door.begin(run["id"])
     store = door.store
     store.apply(leader.due.plan(store.now_us(), epoch=store.view.epoch, policies=None))
     step = store.view.flow(run["id"]).steps["a"].execution
     callback, headers = f"/api/v1/executions/{step}", token(door, step)
-    await said(client.post(f"{callback}/log", content="half done", headers=headers))
-    await said(client.post(f"{callback}/complete", content=str([1] * 9_000), headers=headers))
+    await response_data(client.post(f"{callback}/log", content="half done", headers=headers))
+    await response_data(
+        client.post(f"{callback}/complete", content=str([1] * 9_000), headers=headers)
+    )
     leader.finish()
-    steps = (await said(client.get(f"{path}/runs/{run['id']}")))["node_states"]
+    steps = (await response_data(client.get(f"{path}/runs/{run['id']}")))["node_states"]
     assert steps["b"]["output"] == 9_000

@@ -10,16 +10,16 @@ import pytest
 
 from engine.state.messages.workers import RegisterWorker
 from tests.features.workers.test_broadcast_api import STEP
-from tests.features.workflows.test_api import NIGHTLY, Leader
+from tests.features.workflows.test_api import NIGHTLY, FakeLeader
 from tests.kit.door import Door
 from tests.kit.fixtures.cli import Run
-from tests.kit.served import Served
+from tests.kit.served import ServedNode
 
 
 def test_a_workflow_is_applied_run_restarted_and_approved(
     run: Run, served_door: Door, tmp_path: Path
 ) -> None:
-    leader, file = Leader(served_door), tmp_path / "nightly.json"
+    leader, file = FakeLeader(served_door), tmp_path / "nightly.json"
     file.write_text(json.dumps({"kind": "workflow"} | NIGHTLY))
     assert "created" in run("apply", "-f", str(file)).output
     assert "unchanged" in run("apply", "-f", str(file)).output
@@ -75,7 +75,7 @@ edges:
 
 
 def test_workflow_yaml_keeps_its_comments_and_formatting(
-    run: Run, served: Served, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    run: Run, served: ServedNode, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     file = tmp_path / "told.yaml"
     file.write_text(f"kind: channel\nname: ops\naddress: https://h/x\n---\n{WRITTEN}")
@@ -100,7 +100,7 @@ def test_workflow_yaml_keeps_its_comments_and_formatting(
 def test_the_status_of_a_broadcast_lists_its_workers(
     run: Run, served_door: Door, tmp_path: Path
 ) -> None:
-    leader, file = Leader(served_door), tmp_path / "nightly.json"
+    leader, file = FakeLeader(served_door), tmp_path / "nightly.json"
     file.write_text(json.dumps({"kind": "workflow", "name": "nightly", "nodes": {"rotate": STEP}}))
     run("apply", "-f", str(file))
     served_door.store.apply(

@@ -27,7 +27,7 @@ def recorder() -> RecordingClient:
     )
 
 
-def _said(at) -> str:  # type: ignore[no-untyped-def]  # Streamlit's AppTest
+def _page_text(at) -> str:  # type: ignore[no-untyped-def]  # Streamlit's AppTest
     return "\n".join(str(block.value) for block in [*at.markdown, *at.caption, *at.error])
 
 
@@ -38,7 +38,7 @@ def test_the_list_links_to_a_new_workflow(pages: Pages, recorder: RecordingClien
     at.button[0].click().run()
     assert pages.went == [("workflow", {"new": "1"})]
     recorder.answers["workflows"] = {"workflows": [], "total": 0}
-    assert "No workflow yet" in _said(pages.open(PAGE))
+    assert "No workflow yet" in _page_text(pages.open(PAGE))
 
 
 def test_the_yaml_is_saved_with_its_comments(pages: Pages, recorder: RecordingClient) -> None:
@@ -46,7 +46,7 @@ def test_the_yaml_is_saved_with_its_comments(pages: Pages, recorder: RecordingCl
     assert not at.exception
     assert written(at) == SOURCE
     assert recorder.called("plan_workflow")[0][1] == {"by": "06:00"}
-    assert "10m late" in _said(at)
+    assert "10m late" in _page_text(at)
     write(at, SOURCE.replace("slow", "quick"))
     next(button for button in at.button if button.label == "Save").click().run()
     ((_, document), options) = recorder.called("update_workflow")[0]
@@ -93,7 +93,7 @@ def test_every_type_of_step_has_a_form(pages: Pages) -> None:
     for kind in TYPES:
         write(at, f"nodes: {{load: {{type: {kind}}}}}")
         assert not at.exception, kind
-        assert "write it as text" not in _said(at), kind
+        assert "write it as text" not in _page_text(at), kind
         assert _labelled(at.selectbox, "Condition"), kind
 
 
@@ -101,21 +101,21 @@ def test_yaml_errors_are_shown_in_the_editor(pages: Pages, recorder: RecordingCl
     detail = {"field": "nodes.load.config.url", "reason": "is no URL", "hint": ""}
     recorder.refuse("plan_workflow", ApiError("VALIDATION_ERROR", "a fault", [detail], 400))
     at = pages.open(PAGE, id="job_1")
-    assert "is no URL" in _said(at)
+    assert "is no URL" in _page_text(at)
     write(at, "nodes: [")
-    assert "is not YAML" in _said(at)
+    assert "is not YAML" in _page_text(at)
 
 
 def test_a_run_shows_its_steps(pages: Pages, recorder: RecordingClient) -> None:
     at = pages.open(PAGE, id="job_1", run="exe_1")
     assert not at.exception
-    assert "Publish?" in _said(at), "what waits for a person is shown first"
+    assert "Publish?" in _page_text(at), "what waits for a person is shown first"
     recorder.answers["workflow_run"] = RUN | {"status": "failed", "error": "load: HTTP 503"}
     recorder.answers["restart_workflow_run"] = RUN | {"id": "exe_9"}
     recorder.answers["workflow_run"]["node_states"] = {}
     at = pages.open(PAGE, id="job_1", run="exe_1")
-    assert "HTTP 503" in _said(at)
-    assert "Choose a step" in _said(at)
+    assert "HTTP 503" in _page_text(at)
+    assert "Choose a step" in _page_text(at)
     next(button for button in at.button if button.label == "Resume now").click().run()
     assert pages.went == [("workflow", {"id": "job_1", "run": "exe_9"})]
 
@@ -125,7 +125,7 @@ def test_a_second_resume_must_be_forced(pages: Pages, recorder: RecordingClient)
     recorder.answers["workflow_run"] = RUN | {"status": "failed", "resumed_as": resumed}
     recorder.answers["restart_workflow_run"] = RUN | {"id": "exe_10"}
     at = pages.open(PAGE, id="job_1", run="exe_1")
-    assert "already resumed" in _said(at)
+    assert "already resumed" in _page_text(at)
     assert next(button for button in at.button if button.label == "Resume now").disabled
     at.checkbox(key="force_exe_1").check().run()
     next(button for button in at.button if button.label == "Resume now").click().run()

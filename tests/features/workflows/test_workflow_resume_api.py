@@ -5,7 +5,7 @@ import pytest
 from engine.history.storage.transfer import SCHEMA, unpack
 from engine.model.workflows.checkpoint import Checkpoint
 from engine.state.messages.executions import Begin, StartExecutions, TriggerJob
-from tests.features.workflows.test_api import Leader, said
+from tests.features.workflows.test_api import FakeLeader, response_data
 from tests.kit.flows import Flows
 
 PATH = "/api/v1/workflows/default/nightly"
@@ -16,7 +16,7 @@ def call(path, **fields):
     return {"type": "http", "config": config, "retry_policy": {"max_attempts": 1}, **fields}
 
 
-class Workflows(Leader):
+class Workflows(FakeLeader):
     """Driver for the workflow `nightly`. A request fails if its path is in `broken`."""
 
     def __init__(self, door, client):
@@ -35,9 +35,9 @@ class Workflows(Leader):
 
     async def start(self, path="trigger", *, broken=(), at=PATH, **body):
         self.broken, self.called = set(broken), []
-        run = await said(self.client.post(f"{at}/{path}", json=body), 202)
+        run = await response_data(self.client.post(f"{at}/{path}", json=body), 202)
         self.finish()
-        return await said(self.client.get(f"{at}/runs/{run['id']}"))
+        return await response_data(self.client.get(f"{at}/runs/{run['id']}"))
 
     async def resume(self, run, **options):
         return await self.start(f"runs/{run['id']}/restart", **options)
@@ -85,10 +85,10 @@ async def test_a_fan_out_is_done_when_its_failed_entry_is_removed(workflows):
 
 async def test_entries_that_a_cancel_prevented_from_starting_run_on_resume(workflows, client):
     await workflows.create({"fan": call("${{ item }}", each="['a', 'b']", parallel=1)})
-    run = await said(client.post(f"{PATH}/trigger"), 202)
+    run = await response_data(client.post(f"{PATH}/trigger"), 202)
     while not workflows.called:
         workflows.step()
-    cancelled = await said(client.post(f"{PATH}/runs/{run['id']}/cancel"))
+    cancelled = await response_data(client.post(f"{PATH}/runs/{run['id']}/cancel"))
     assert states(cancelled) == {"fan": "cancelled"}
     await workflows.resume(run)
     assert workflows.called == ["b"]
@@ -121,15 +121,15 @@ async def test_a_cancel_before_a_sub_workflow_continues_keeps_its_progress(
     await workflows.create({"sub": step}, retry_policy=retries, cleanup_timeout="1h")
     if attempts == 1:
         failed = await workflows.start(broken="b")
-        run = await said(client.post(f"{PATH}/runs/{failed['id']}/restart"), 202)
+        run = await response_data(client.post(f"{PATH}/runs/{failed['id']}/restart"), 202)
     else:
         workflows.broken = {"b"}
-        run = await said(client.post(f"{PATH}/trigger"), 202)
+        run = await response_data(client.post(f"{PATH}/trigger"), 202)
         while door.store.view.execution(run["id"]).attempt == 1:
             workflows.step()
     begin = Begin(run["id"], attempts)
     door.store.apply(StartExecutions(epoch=door.store.view.epoch, begins=(begin,)))
-    await said(client.post(f"{PATH}/runs/{run['id']}/cancel"))
+    await response_data(client.post(f"{PATH}/runs/{run['id']}/cancel"))
     workflows.finish()
     await workflows.resume(run)
     assert workflows.called == ["b"]
@@ -214,10 +214,10 @@ async def test_a_sub_workflow_whose_run_was_deleted_restarts_only_on_request(
 
 async def test_a_deleted_run_of_an_at_most_once_step_stays_ambiguous(workflows, client, door):
     await workflows.create({"pay": call("pay", guarantee="at_most_once")})
-    run = await said(client.post(f"{PATH}/trigger"), 202)
+    run = await response_data(client.post(f"{PATH}/trigger"), 202)
     workflows.advance()
     (step,) = (step for step in door.store.view.open_executions() if step.part)
-    await said(client.post(f"{PATH}/runs/{run['id']}/cancel"))
+    await response_data(client.post(f"{PATH}/runs/{run['id']}/cancel"))
     delete_run(door, step.id)
     assert "step pay is at_most_once" in await workflows.rejection(run)
 
@@ -251,12 +251,12 @@ async def test_a_second_resume_must_be_forced(workflows, client):
     run = await workflows.start(broken="b")
     workflows.broken.clear()
     restart, key = f"{PATH}/runs/{run['id']}/restart", {"Idempotency-Key": "first"}
-    resumed = await said(client.post(restart, headers=key), 202)
+    resumed = await response_data(client.post(restart, headers=key), 202)
     assert f"already resumed as {resumed['id']} (pending)" in await workflows.rejection(run)
     workflows.finish()
-    assert (await said(client.post(restart, headers=key), 202))["id"] == resumed["id"]
+    assert (await response_data(client.post(restart, headers=key), 202))["id"] == resumed["id"]
     assert f"already resumed as {resumed['id']} (success)" in await workflows.rejection(run)
-    original = await said(client.get(f"{PATH}/runs/{run['id']}"))
+    original = await response_data(client.get(f"{PATH}/runs/{run['id']}"))
     assert original["resumed_as"] == [{"id": resumed["id"], "status": "success"}]
     assert (await client.post(restart, json={"force": "yes"})).status_code == 400
     await workflows.resume(run, force=True)
@@ -274,9 +274,9 @@ def test_the_log_accepts_only_one_of_two_simultaneous_resumes():
 
 async def test_an_ambiguous_at_most_once_step_is_repeated_only_by_force(workflows, client):
     await workflows.create({"pay": call("pay", guarantee="at_most_once")})
-    run = await said(client.post(f"{PATH}/trigger"), 202)
+    run = await response_data(client.post(f"{PATH}/trigger"), 202)
     workflows.advance()
-    await said(client.post(f"{PATH}/runs/{run['id']}/cancel"))
+    await response_data(client.post(f"{PATH}/runs/{run['id']}/cancel"))
     assert "step pay is at_most_once" in await workflows.rejection(run)
     await workflows.resume(run, force=True)
     assert workflows.called == ["pay"]

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from engine.model.kinds import KINDS, Kind
-from tests.kit.modules import answering
+from tests.kit.modules import constant_plugin
 
 
 @dataclass(frozen=True)
@@ -324,7 +324,7 @@ CASES: dict[str, Case] = {
     "claim_runs": Case("workers/$worker/claim", {"session": "s", "turn": 1}),
     "report_runs": Case("workers/$worker/report", {}),
     "dismiss_worker": Case("workers/$new_worker?session=s"),
-    "send_plugin_module": Case("plugins/-/modules", answering("{}", "validate")),
+    "send_plugin_module": Case("plugins/-/modules", constant_plugin("{}", "validate")),
     # Security
     "can_i": Case("auth/can-i?permission=job:read"),
     "list_owned_resources": Case("owners"),

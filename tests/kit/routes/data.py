@@ -26,7 +26,7 @@ from engine.state.messages.models import RecordModels
 from tests.engine.history.events import make_finding
 from tests.engine.state.test_models import CARD
 from tests.kit.door import Door
-from tests.kit.modules import answering
+from tests.kit.modules import constant_plugin
 from tests.kit.routes.cases import HEARTBEAT, JOB, RESOURCES, TEMPLATE, WORKFLOW
 
 _PLACEHOLDER = re.compile(r"\$([a-z_]+)(?::([a-z]+))?")
@@ -263,7 +263,7 @@ class Data:
         return name
 
     async def module(self) -> str:
-        module = answering("{}", "validate")
+        module = constant_plugin("{}", "validate")
         self._door.plugins.files.keep(module)
         compile_into(self._door.plugins.files, module)  # saves starting the compiler's process
         response = await self._client.post("/api/v1/plugins/-/modules", content=module)

@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 from urllib.parse import parse_qs, urlsplit
 
-PLACE = "projects/shop/locations/europe-west1"
+LOCATION = "projects/shop/locations/europe-west1"
 PATH = re.compile(r"/v2/(projects/[^/]+/locations/[^/]+/jobs/([^/:]+))(/executions)?(/[^/:]+)?(.*)")
 FIELDS: dict[str, Any] = {
     "overrides": {
@@ -117,14 +117,18 @@ class CloudRun:
     def _answer(self, request: BaseHTTPRequestHandler, body: Any) -> tuple[int, dict[str, Any]]:
         token = request.headers.get("Authorization", "").removeprefix("Bearer ")
         if not self._accepts(token):
-            return _no(401, "UNAUTHENTICATED", "Request had invalid authentication credentials.")
+            return _error_response(
+                401, "UNAUTHENTICATED", "Request had invalid authentication credentials."
+            )
         self.asked.append(f"{request.command} {request.path}")
         url = urlsplit(request.path)
         matched = PATH.fullmatch(url.path)
         assert matched, request.path
         name, job, listed, execution, suffix = matched.groups(default="")
         if job not in self.jobs:
-            return _no(404, "NOT_FOUND", f"Resource '{job}' of kind 'JOB' does not exist.")
+            return _error_response(
+                404, "NOT_FOUND", f"Resource '{job}' of kind 'JOB' does not exist."
+            )
         with self._lock:
             if request.command == "POST" and suffix == ":run":
                 return self._run(name, job, body)
@@ -135,7 +139,9 @@ class CloudRun:
                 return 200, self._page(matched[::-1], "executions", parse_qs(url.query))
             record = self.executions.get(f"{name}/executions{execution}")
             if record is None:
-                return _no(404, "NOT_FOUND", "Resource of kind 'EXECUTION' does not exist.")
+                return _error_response(
+                    404, "NOT_FOUND", "Resource of kind 'EXECUTION' does not exist."
+                )
             if suffix == ":cancel":
                 self.end(
                     record, "CONDITION_RECONCILING", "Cancelling.", executionReason="CANCELLING"
@@ -145,8 +151,10 @@ class CloudRun:
             return 200, record
 
     def _run(self, name: str, job: str, body: Any) -> tuple[int, dict[str, Any]]:
-        if error := _unknown(body, FIELDS, ""):
-            return _no(400, "INVALID_ARGUMENT", f"Invalid JSON payload received. {error}")
+        if error := _validation_error(body, FIELDS, ""):
+            return _error_response(
+                400, "INVALID_ARGUMENT", f"Invalid JSON payload received. {error}"
+            )
         overrides = body.get("overrides", {})
         (container,) = overrides.get("containerOverrides", [{}])
         full_name = f"{name}/executions/{job}-{len(self.executions)}"
@@ -164,8 +172,8 @@ class CloudRun:
             message = "Execution failed." if end.code else "Execution completed successfully in 9s."
             self.end(execution, state, message)
         if job == "deaf":  # the job starts, but the caller gets an error
-            return _no(503, "UNAVAILABLE", "The service is currently unavailable.")
-        return 200, {"name": f"{PLACE}/operations/1", "metadata": execution}
+            return _error_response(503, "UNAVAILABLE", "The service is currently unavailable.")
+        return 200, {"name": f"{LOCATION}/operations/1", "metadata": execution}
 
     def end(self, execution: dict[str, Any], state: str, message: str, **fields: str) -> None:
         """Set the `Completed` condition of an execution."""
@@ -200,21 +208,23 @@ class _Server(ThreadingHTTPServer):
         """Ignore errors, because aborted attempts leave broken pipes."""
 
 
-def _no(status: int, name: str, message: str) -> tuple[int, dict[str, Any]]:
+def _error_response(status: int, name: str, message: str) -> tuple[int, dict[str, Any]]:
     return status, {"error": {"code": status, "message": message, "status": name}}
 
 
-def _unknown(actual: Any, allowed: Any, path: str) -> str:
+def _validation_error(actual: Any, allowed: Any, path: str) -> str:
     """Return why a request does not match the allowed fields, or an empty string."""
     if isinstance(allowed, dict) and isinstance(actual, dict):
         for name, value in actual.items():
             if name not in allowed:
                 return f"Unknown name \"{name}\" at '{path}': Cannot find field."
-            if error := _unknown(value, allowed[name], f"{path}.{name}".strip(".")):
+            if error := _validation_error(value, allowed[name], f"{path}.{name}".strip(".")):
                 return error
         return ""
     if isinstance(allowed, list) and isinstance(actual, list):
-        errors = (_unknown(item, allowed[0], f"{path}[{n}]") for n, item in enumerate(actual))
+        errors = (
+            _validation_error(item, allowed[0], f"{path}[{n}]") for n, item in enumerate(actual)
+        )
         return next(filter(None, errors), "")
     return (
         ""

@@ -45,7 +45,7 @@ class GrpcServer(Server):
         super().__init__(command, port, folder, {"PYTHONPATH": str(ROOT)})
 
 
-def described() -> list[FileDescriptorProto]:
+def service_descriptors() -> list[FileDescriptorProto]:
     """Return the file descriptors of the service, as protoc would produce them."""
     file = FileDescriptorProto(name="jobs.proto", package="jobs", syntax="proto3")
     file.dependency.append("google/protobuf/timestamp.proto")
@@ -153,7 +153,7 @@ def serve(
 ) -> None:
     """Serve until the process is killed."""
     pool = DescriptorPool()
-    for file in (*described(), *report_files()):
+    for file in (*service_descriptors(), *report_files()):
         pool.Add(file)
     server = grpc.server(
         ThreadPoolExecutor(16), interceptors=[RequireToken(token)] if token else []

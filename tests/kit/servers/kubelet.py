@@ -28,8 +28,11 @@ from tests.kit.loop import Loop
 NODE = "node-1"
 PODS = "api/v1/pods"
 PULL = {"reason": "ImagePullBackOff", "message": 'Back-off pulling image "missing"'}
-ROOM = {"reason": "Unschedulable", "message": "0/1 nodes are available: 1 Insufficient memory."}
-AGAIN_S = 0.2
+UNSCHEDULABLE = {
+    "reason": "Unschedulable",
+    "message": "0/1 nodes are available: 1 Insufficient memory.",
+}
+RETRY_DELAY_S = 0.2
 FOLLOW_S = 0.05
 
 
@@ -97,7 +100,7 @@ class Kubelet:
                 with suppress(httpx.HTTPError):
                     await self._register()
                     await self._watch()
-                await asyncio.sleep(AGAIN_S)  # the API server is unavailable
+                await asyncio.sleep(RETRY_DELAY_S)  # the API server is unavailable
 
     async def _register(self) -> None:
         await self._api.post("api/v1/nodes", json={"metadata": {"name": NODE}})
@@ -135,10 +138,10 @@ class Kubelet:
                 await self._remove(pod)
 
     async def _ran(self, pod: dict[str, Any]) -> None:
-        path = _place(pod)
+        path = _pod_path(pod)
         container = pod["spec"]["containers"][0]
         if container["image"] == "huge":
-            condition = {"type": "PodScheduled", "status": "False", **ROOM}
+            condition = {"type": "PodScheduled", "status": "False", **UNSCHEDULABLE}
             await self._patch(path, phase="Pending", conditions=[condition])
             await asyncio.Event().wait()  # until it is deleted
         name = pod["metadata"]["name"]
@@ -174,7 +177,7 @@ class Kubelet:
         await self._state(path, "Failed" if code else "Succeeded", container, terminated=end)
 
     async def _remove(self, pod: dict[str, Any]) -> None:
-        await self._api.delete(_place(pod), params={"gracePeriodSeconds": "0"})
+        await self._api.delete(_pod_path(pod), params={"gracePeriodSeconds": "0"})
 
     async def _state(self, path: str, phase: str, container: Any, **state: Any) -> None:
         about = {"name": container["name"], "image": container["image"], "imageID": ""}
@@ -187,6 +190,6 @@ class Kubelet:
         await self._api.patch(f"{path}/status", content=body, headers=headers)
 
 
-def _place(pod: dict[str, Any]) -> str:
+def _pod_path(pod: dict[str, Any]) -> str:
     about = pod["metadata"]
     return f"api/v1/namespaces/{about['namespace']}/pods/{about['name']}"

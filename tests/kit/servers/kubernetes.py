@@ -16,7 +16,7 @@ from tests.kit.cluster import HTTP, free_ports, wait_for
 from tests.kit.servers import Server, conda
 from tests.kit.servers.kubelet import Kubelet
 
-WANTED = ("etcd=3.4.16", "kubernetes-server=1.34.3")
+CONDA_PACKAGES = ("etcd=3.4.16", "kubernetes-server=1.34.3")
 CONTROLLERS = (
     "job-controller",
     "garbage-collector-controller",
@@ -31,7 +31,7 @@ CRONJOBS = "apis/batch/v1/namespaces/default/cronjobs"
 
 def program(name: str) -> str:
     """Return the path of a cluster program, installing it if needed."""
-    return conda.program(name, *WANTED)
+    return conda.program(name, *CONDA_PACKAGES)
 
 
 class Cluster:

@@ -64,7 +64,7 @@ class MqttBroker:
             self._subscribe()
             self._server.stop(signal.SIGTERM)  # a graceful stop saves the sessions
             self._server.start()
-        wait_for(self._reader.mark_connected, what="the subscriber is back")
+        wait_for(self._reader.is_connected, what="the subscriber is back")
 
     def _subscribe(self) -> None:
         lasting = Properties(PacketTypes.CONNECT)

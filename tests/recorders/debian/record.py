@@ -132,7 +132,7 @@ def record(harness: Path) -> list[dict[str, Any]]:
     for window, lines in cases_by_window:
         orders += [f"Z {window.zone}", f"W {window.start} {window.end}"]
         orders += [f"E {line}" for line in lines]
-    outputs = iter(answer(harness, orders))
+    outputs = iter(run_harness(harness, orders))
     groups = []
     for window, lines in cases_by_window:
         cases = [[line, [int(minute) for minute in next(outputs).split()]] for line in lines]
@@ -140,7 +140,7 @@ def record(harness: Path) -> list[dict[str, Any]]:
     return groups
 
 
-def answer(harness: Path, orders: list[str]) -> list[str]:
+def run_harness(harness: Path, orders: list[str]) -> list[str]:
     """Run the harness and return one output line per expression."""
     done = subprocess.run(
         [harness],

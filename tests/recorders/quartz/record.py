@@ -208,7 +208,7 @@ def record(command: list[str], real: Iterable[str]) -> tuple[str, list[dict[str,
     offered = [
         Question(expression) for expression in dict.fromkeys([*_real(real), *ODD, *_generated()])
     ]
-    _, verdicts = ask(command, offered)
+    _, verdicts = run_recorder(command, offered)
     rows = [
         question.row(verdict)
         for question, verdict in zip(offered, verdicts, strict=True)
@@ -221,13 +221,13 @@ def record(command: list[str], real: Iterable[str]) -> tuple[str, list[dict[str,
         for at in zones.INSTANTS
     ]
     questions = list(dict.fromkeys([*questions, *_around()]))
-    runtime, results = ask(command, questions)
+    runtime, results = run_recorder(command, questions)
     return runtime, rows + [
         question.row(result) for question, result in zip(questions, results, strict=True)
     ]
 
 
-def ask(command: list[str], questions: list[Question]) -> tuple[str, list[str]]:
+def run_recorder(command: list[str], questions: list[Question]) -> tuple[str, list[str]]:
     """Return the Java version and the results. Java's tzdata must match the package's."""
     done = subprocess.run(
         command,

@@ -109,7 +109,7 @@ def record(program: Path, real: Iterable[str]) -> list[dict[str, Any]]:
     offered = list(dict.fromkeys([*_real(real), *_odd(), *_generated()]))
     verdicts = [
         (question, verdict)
-        for question, verdict in zip(offered, ask(program, offered), strict=True)
+        for question, verdict in zip(offered, run_recorder(program, offered), strict=True)
     ]
     rows = [q.row(a) for q, a in verdicts if "error" in a or "every" in a]
     spec = [q for q, a in verdicts if "error" not in a and "every" not in a]
@@ -119,12 +119,12 @@ def record(program: Path, real: Iterable[str]) -> list[dict[str, Any]]:
     questions = list(dict.fromkeys([*questions, *_around()]))
     return rows + [
         question.row(result)
-        for question, result in zip(questions, ask(program, questions), strict=True)
+        for question, result in zip(questions, run_recorder(program, questions), strict=True)
         if "error" not in result
     ]
 
 
-def ask(program: Path, questions: list[Question]) -> list[dict[str, Any]]:
+def run_recorder(program: Path, questions: list[Question]) -> list[dict[str, Any]]:
     done = subprocess.run(
         [program],
         input="".join(question.line() + "\n" for question in questions),

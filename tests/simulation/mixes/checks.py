@@ -39,7 +39,7 @@ from tests.simulation.mixes.scenario import (
     TEAM,
     Scenario,
 )
-from tests.simulation.referee import hold
+from tests.simulation.referee import ensure
 
 ON_TIME_US = SECOND_US // 4
 LONG_WAIT_US = SECOND_US
@@ -80,12 +80,12 @@ class Isolation(Check):
     def on_event(self, event: Event, at: Instant) -> None:
         if isinstance(event, AttemptPutOff):
             run = event.execution
-            hold(
+            ensure(
                 run.job_id in self._failed_jobs,
                 f"isolation: {run.id} waits for {run.waited}, but its job has never failed",
             )
             was_lost = run.attempt - 1 > run.failures
-            hold(was_lost or not run.permits, f"isolation: {run.id} is held with {run.permits}")
+            ensure(was_lost or not run.permits, f"isolation: {run.id} is held with {run.permits}")
 
     def check_bystander(self, start: Instant, end: Instant) -> None:
         """Check the bystander's fire times in a period without node faults."""
@@ -93,7 +93,9 @@ class Isolation(Check):
         for fire in range(start - start % period_us + period_us, end - ON_TIME_US, period_us):
             delays = [at - fire for at in self._bystander[fire]]
             is_on_time = len(delays) == 1 and delays[0] < ON_TIME_US
-            hold(is_on_time, f"isolation: the bystander's run at {fire} is sent after {delays} us")
+            ensure(
+                is_on_time, f"isolation: the bystander's run at {fire} is sent after {delays} us"
+            )
 
 
 class Waits(Check):
@@ -119,7 +121,7 @@ class Waits(Check):
 
     def check_alarms(self) -> None:
         is_reported = self._has_alarm or not self._long_waits
-        hold(is_reported, f"progress: {self._long_waits} waited long without an alarm")
+        ensure(is_reported, f"progress: {self._long_waits} waited long without an alarm")
 
 
 class Limits(Check):
@@ -137,7 +139,7 @@ class Limits(Check):
         self._running[request.execution.id] = (request.job.namespace, *request.job.spec.semaphores)
         for name, limit in self._limits.items():
             runs = [run for run, names in self._running.items() if name in names]
-            hold(len(runs) <= limit, f"limits: {runs} run at once, but {name} allows {limit}")
+            ensure(len(runs) <= limit, f"limits: {runs} run at once, but {name} allows {limit}")
 
     def on_event(self, event: Event, at: Instant) -> None:
         if isinstance(event, AttemptEnded | ExecutionEnded):
@@ -175,7 +177,7 @@ class Results(Check):
             return *self._work[run.part.run], run.part.node, run.part.item
         if not run.replay_of:
             return (run.id,)
-        hold(run.replay_of not in self._resumed, f"repeat: {run.replay_of} is resumed twice")
+        ensure(run.replay_of not in self._resumed, f"repeat: {run.replay_of} is resumed twice")
         self._resumed.add(run.replay_of)
         return self._work[run.replay_of]
 
@@ -194,28 +196,30 @@ class Results(Check):
                 if not node.compensates and not graph.handles_failure(name):
                     for item in ENTRIES if node.each else (-1,):
                         is_done = (*work, name, item) in self._done
-                        hold(is_done, f"success: {run.id} succeeds without {name}[{item}]")
+                        ensure(is_done, f"success: {run.id} succeeds without {name}[{item}]")
         elif not job.spec.runs_elsewhere:
             response = self._responses.get((run.id, run.attempt))
-            hold(response and response.status == 200, f"success: {run.id} got {response}")
+            ensure(response and response.status == 200, f"success: {run.id} got {response}")
             self._done[work] = response.receipt
 
     def on_request(self, request: Request, response: Response, at: Instant) -> None:
         run, spec = request.execution, request.job.spec
         work = self._work[run.id]
-        hold((run.id, run.attempt) not in self._responses, f"repeat: {run.id} is sent twice")
+        ensure((run.id, run.attempt) not in self._responses, f"repeat: {run.id} is sent twice")
         self._responses[run.id, run.attempt] = response
         if run.part and run.part.node in ("undo", CLEANUP):  # these run in each resumed run
             work = (run.id,)
-        hold(work not in self._done, f"repeat: {run.id} repeats {work}, which has succeeded")
+        ensure(work not in self._done, f"repeat: {run.id} repeats {work}, which has succeeded")
         if spec.guarantee is Guarantee.AT_MOST_ONCE:
-            hold(work not in self._maybe_done, f"repeat: {run.id} repeats at_most_once {work}")
+            ensure(work not in self._maybe_done, f"repeat: {run.id} repeats at_most_once {work}")
             if response.may_have_effect:
                 self._maybe_done.add(work)
         if query := urlsplit(spec.url).query:
             receipt = self._done.get((*work[:-2], "source", -1))
             is_whole = receipt and parse_qs(query) == {"receipt": [receipt]}
-            hold(is_whole, f"success: {run.id} sends {query}, but its source returned {receipt!r}")
+            ensure(
+                is_whole, f"success: {run.id} sends {query}, but its source returned {receipt!r}"
+            )
 
 
 class Alerting(Check):
@@ -287,7 +291,9 @@ class Alerting(Check):
         for job in incident.jobs:
             # A failure of the last second may not have reached the leader yet.
             if job in self._failing and self._failing[job] < incident.resolved_us - SECOND_US:
-                hold(job in covered, f"alerts: {incident.key} is resolved while {job} still fails")
+                ensure(
+                    job in covered, f"alerts: {incident.key} is resolved while {job} still fails"
+                )
 
     def on_message(self, incident: Incident, message: Message) -> None:
         if incident.kind in _FAILURES and message.news is not NotificationReason.RESOLVED:
@@ -341,7 +347,7 @@ class Observer:
             return
         self.facts.append(committed)
         result = committed.result
-        hold(not isinstance(result, Rejected) or result.code != "STORE_ERROR", result)
+        ensure(not isinstance(result, Rejected) or result.code != "STORE_ERROR", result)
         for event in committed.events:
             self._note(event)
             for check in self._checks:
@@ -350,7 +356,9 @@ class Observer:
     def compares(self, node: Any, index: int) -> None:
         if index % DIGEST_INTERVAL == 0:
             digest = crc32(node.replica.state_bytes())
-            hold(self._digests.setdefault(index, digest) == digest, f"{node.id} differs at {index}")
+            ensure(
+                self._digests.setdefault(index, digest) == digest, f"{node.id} differs at {index}"
+            )
 
     def on_request(self, request: Request, response: Response) -> None:
         for check in self._checks:

@@ -13,8 +13,8 @@ from engine.model.jobs.job import Job
 from engine.model.kinds import KINDS
 from engine.state.messages.pings import Signal
 from tests.simulation.mixes.scenario import BEHAVIORS, HEARTBEAT_PERIOD_S, HOST, TEAM
-from tests.simulation.people import Person
-from tests.simulation.referee import hold
+from tests.simulation.referee import ensure
+from tests.simulation.users import Person
 
 
 class User(Person):
@@ -26,7 +26,7 @@ class User(Person):
         _, result, is_accepted = await self.ask(
             lambda gate, key: gate.jobs.create(scenario.jobs, actor=self._name, request_id=key)
         )
-        hold(is_accepted, f"the jobs of the scenario are rejected: {result}")
+        ensure(is_accepted, f"the jobs of the scenario are rejected: {result}")
         await self._save([item for item in scenario.resources if item[0] in later])
 
     async def _save(self, resources: list[tuple[str, dict[str, Any]]]) -> None:
@@ -36,7 +36,7 @@ class User(Person):
                     KINDS[kind], document, if_version=None, actor=self._name, request_id=key
                 )
             )
-            hold(is_accepted, f"the {kind} of the scenario is rejected: {result}")
+            ensure(is_accepted, f"the {kind} of the scenario is rejected: {result}")
 
     async def live(self) -> None:
         world = self._world

@@ -19,14 +19,14 @@ from app.features.notifications.sending import Undelivered
 from app.features.triggers import writes as events
 from engine.core.containment import ItemFailures
 from engine.model.incident import Incident, Message
-from tests.simulation.edge import Harm
+from tests.simulation.edge import FaultRates
 from tests.simulation.mixes.checks import Observer
 from tests.simulation.mixes.dispatch import Endpoints
 from tests.simulation.mixes.history import MemoryHistory
 from tests.simulation.mixes.node import InlineExecutor, MixNode
 from tests.simulation.mixes.scenario import generate
 from tests.simulation.mixes.user import User
-from tests.simulation.referee import hold
+from tests.simulation.referee import ensure
 from tests.simulation.world import World
 
 FAILURES_S = 14.0
@@ -79,7 +79,7 @@ class MixWorld(World):
         """Clocks stay exact here; the `cluster` simulation covers their faults."""
 
     async def _story(self) -> None:
-        harm, self.group.harm = self.group.harm, Harm()
+        harm, self.group.harm = self.group.harm, FaultRates()
         for node in self.group.nodes:
             node.start()
         self.group.elect(self.group.nodes[0])
@@ -117,19 +117,19 @@ class MixWorld(World):
         """Wait for the runs that are open now, and for the notifications of earlier failures."""
         deadline = self.loop.passed + DRAIN_S
         while (leader := self.group.leader) is None or leader.applied < len(self.referee.facts):
-            hold(self.loop.passed < deadline, "progress: no leader catches up with the log")
+            ensure(self.loop.passed < deadline, "progress: no leader catches up with the log")
             await self._wait(0.1)
         view, alerting = leader.replica.view, self.referee.alerting
         runs = [work.id for work in (*view.open_executions(), *view.event_batches())]
         while runs := [run for run in runs if view.execution(run) or view.event_batch(run)]:
             if self.loop.passed > deadline:
                 stuck = {run.id: run.waits_for for run in view.open_executions()}
-                hold(False, f"progress: {runs} never end; open runs wait for {stuck}")
+                ensure(False, f"progress: {runs} never end; open runs wait for {stuck}")
             await self._wait(0.5)
         deadline = self.loop.passed + DRAIN_S
         for job, at in alerting.failures():
             while not alerting.is_reported(job, at):
-                hold(self.loop.passed < deadline, f"alerts: {job.name} at {at} is never reported")
+                ensure(self.loop.passed < deadline, f"alerts: {job.name} at {at} is never reported")
                 await self._wait(0.5)
 
 

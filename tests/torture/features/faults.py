@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from tests.kit.cluster import ROOT, wait_for
-from tests.torture.faults import Fault, Field, fault
+from tests.torture.faults import Fault, FaultContext, fault
 from tests.torture.features.workload import WORKER_LABELS
 from tests.torture.nodes import KEY, PATIENCE_S, Node
 
@@ -56,7 +56,7 @@ class Worker:
 
 
 @dataclass(kw_only=True)
-class FieldWithWorker(Field):
+class FieldWithWorker(FaultContext):
     worker: Worker
 
 
@@ -66,13 +66,13 @@ class KillWorker(Fault):
     holds_s = (0.1, 6.0)
     signal_number = signal.SIGKILL
 
-    def begin(self, field: Field) -> str:
+    def begin(self, field: FaultContext) -> str:
         assert isinstance(field, FieldWithWorker)
         self._worker = field.worker
         self._worker.stop(self.signal_number)
         return f"the worker ended after {self.signal_number.name}"
 
-    def heal(self, field: Field) -> str:
+    def heal(self, field: FaultContext) -> str:
         self._worker.start()
         return "started the worker"
 
@@ -88,13 +88,13 @@ class RestartLeader(Fault):
 
     holds_s = (0.5, 3.0)
 
-    def begin(self, field: Field) -> str:
+    def begin(self, field: FaultContext) -> str:
         self._node = field.spared(field.leader())
         field.hurt.append(self._node)
         self._node.terminate()
         return f"{self._node.name} ended after SIGTERM"
 
-    def heal(self, field: Field) -> str:
+    def heal(self, field: FaultContext) -> str:
         self._node.start()
         wait_for(self._node.status, PATIENCE_S, f"{self._node.name} responds again")
         field.hurt.remove(self._node)

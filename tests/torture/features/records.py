@@ -13,9 +13,9 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from tests.torture.gather import read_rows
-from tests.torture.kept import ARRIVALS, evidence_of, read_lines, write_lines
 from tests.torture.nodes import Node
 from tests.torture.records import Evidence, Run
+from tests.torture.storage import ARRIVALS, load_evidence, read_lines, write_lines
 
 MESSAGES, COMMAND_LOG = "messages.jsonl", "commands.log"
 ENTRIES = (0, 1, 2)
@@ -128,7 +128,7 @@ def save_tables(folder: Path, node: Node, last_index: int) -> None:
 
 
 def load_records(folder: Path) -> Records:
-    evidence = evidence_of(folder)
+    evidence = load_evidence(folder)
     tables = {
         node: {table: read_lines(folder / f"{table}-{node}.jsonl") for table in _TABLES}
         for node in evidence.histories

@@ -10,9 +10,9 @@ from tests.torture.checker import decided_once
 from tests.torture.features.alert_checks import check_alerts, failures
 from tests.torture.features.records import Records, load_records
 from tests.torture.features.run_checks import check_runs
-from tests.torture.kept import facts_of, faults_of, findings_of
 from tests.torture.records import Finding
-from tests.torture.torture import Diary
+from tests.torture.storage import load_facts, load_faults, load_findings
+from tests.torture.torture import EventLog
 from tests.torture.verdict import SHOWN_MAX
 
 _KINDS = ("lost", "duplicated", "stuck", "unreported", "resolved while failing")
@@ -21,9 +21,9 @@ _WAITS = ("semaphore", "namespace", "earlier run", "worker", "to recover")
 
 def judge(folder: Path) -> list[Finding]:
     """Print the report, save it as `verdict.md`, and return the findings."""
-    records, facts = load_records(folder), facts_of(folder)
-    findings = sorted(findings_of(folder) + check_runs(records) + check_alerts(records))
-    faults = [entry["kind"] for entry in faults_of(folder) if entry["event"] == "begins"]
+    records, facts = load_records(folder), load_facts(folder)
+    findings = sorted(load_findings(folder) + check_runs(records) + check_alerts(records))
+    faults = [entry["kind"] for entry in load_faults(folder) if entry["event"] == "begins"]
     rows = {"seconds": f"{facts['seconds']:.0f}", "faults": _counts(faults), **_coverage(records)}
     rows["rejected requests"] = _counts(Counter(facts["rejections"]).elements())
     kinds = dict.fromkeys(_KINDS, 0) | Counter(finding.kind for finding in findings)
@@ -33,7 +33,7 @@ def judge(folder: Path) -> list[Finding]:
     details = [f"{finding.kind}: {finding.text}" for finding in findings]
     (folder / "verdict.md").write_text("\n".join([*lines, "", *details]))
     footer = [f"repeat: {facts['repeat']}", f"records: {folder}"]
-    Diary.say("\n".join(["", *lines, "", *details[:SHOWN_MAX], *footer]))
+    EventLog.say("\n".join(["", *lines, "", *details[:SHOWN_MAX], *footer]))
     return findings
 
 

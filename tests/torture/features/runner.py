@@ -15,11 +15,11 @@ from tests.torture.features.targets import serve_target
 from tests.torture.features.user import User
 from tests.torture.features.workload import Workload
 from tests.torture.gather import history_of
-from tests.torture.kept import ARRIVALS, FAULTS, keep_facts, keep_history, keep_writes
 from tests.torture.nemesis import Nemesis
 from tests.torture.nodes import PATIENCE_S, Group, Node
 from tests.torture.records import Finding, Write
-from tests.torture.torture import Diary, Options, open_ground
+from tests.torture.storage import ARRIVALS, FAULTS, save_facts, save_history, save_writes
+from tests.torture.torture import EventLog, Options, open_ground
 
 QUIET_S = (3.0, 12.0)
 """The pause between faults. It is long enough for workflows and incidents to make progress."""
@@ -36,7 +36,7 @@ def run_torture(options: Options) -> None:
     folder.mkdir(parents=True, exist_ok=True)
     for name in (ARRIVALS, MESSAGES, COMMAND_LOG):
         (folder / name).touch(exist_ok=False)
-    diary = Diary(folder / FAULTS)
+    diary = EventLog(folder / FAULTS)
     diary.say(f"{_command_line(options)} --keep {folder}")
     with (
         open_ground(options, diary) as ground,
@@ -69,7 +69,7 @@ def _command_line(options: Options) -> str:
 
 
 def _run_workload(
-    options: Options, diary: Diary, field: FieldWithWorker, workload: Workload
+    options: Options, diary: EventLog, field: FieldWithWorker, workload: Workload
 ) -> None:
     group, folder = field.group, options.keep
     writes = _create(group, workload)
@@ -94,10 +94,10 @@ def _run_workload(
     findings += _settle(group)
     last_index = _applied_index(group)
     for node in group.nodes:
-        keep_history(folder, node.name, history_of(node))
+        save_history(folder, node.name, history_of(node))
         save_tables(folder, node, last_index)
     field.worker.stop()
-    keep_writes(folder, writes + user.writes)
+    save_writes(folder, writes + user.writes)
     findings += user.findings
     findings += [Finding("process ended", line) for line in nemesis.ended + field.worker.crashes]
     pauses = request(group, "GET", "pauses?past=true")["pauses"]
@@ -112,7 +112,7 @@ def _run_workload(
         "rejections": user.rejections,
         "findings": [asdict(finding) for finding in findings],
     }
-    keep_facts(folder, facts)
+    save_facts(folder, facts)
 
 
 def _create(group: Group, workload: Workload) -> list[Write]:

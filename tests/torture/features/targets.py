@@ -20,8 +20,8 @@ from pathlib import Path
 from urllib.parse import parse_qsl, urlsplit
 
 from tests.torture.features.records import ENTRIES, MESSAGES
-from tests.torture.kept import ARRIVALS
 from tests.torture.sink import behaviour, drawn
+from tests.torture.storage import ARRIVALS
 
 OUTAGE_PERIOD_S, OUTAGE_S = 100, 40
 _BODY = json.dumps({"entries": ENTRIES}).encode()

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from app.api.problems import not_found
-from app.features.chatops.registry import Asked, command
+from app.features.chatops.registry import ChatContext, command
 from app.features.chatops.replies import ChatReply, ChatTime, chat_reply
 from app.features.notifications.writes import IncidentWrites
 
 
 @command("ack", "INCIDENT")
-async def acknowledge(asked: Asked, identity: str) -> ChatReply:
+async def acknowledge(asked: ChatContext, identity: str) -> ChatReply:
     """Acknowledge an incident, so that nobody else is paged."""
     matches = [
         candidate

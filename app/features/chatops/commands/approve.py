@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from starlette.concurrency import run_in_threadpool
 
 from app.api.problems import not_found
-from app.features.chatops.registry import Asked, command
+from app.features.chatops.registry import ChatContext, command
 from app.features.chatops.replies import ChatReply, chat_reply
 from engine.core.ids import ExecutionId
 from engine.model.jobs.job import Job
@@ -15,19 +15,19 @@ from engine.model.workflows.workflow import StepStatus, graph_of
 
 
 @command("approve", "RUN STEP")
-async def approve(asked: Asked, run: str, step: str) -> ChatReply:
+async def approve(asked: ChatContext, run: str, step: str) -> ChatReply:
     """Approve a waiting workflow step, so that the workflow continues."""
     return await _answer_approval(asked, run, step, is_approved=True)
 
 
 @command("reject", "RUN STEP")
-async def reject(asked: Asked, run: str, step: str) -> ChatReply:
+async def reject(asked: ChatContext, run: str, step: str) -> ChatReply:
     """Reject a workflow step that is waiting for approval, so that it fails."""
     return await _answer_approval(asked, run, step, is_approved=False)
 
 
 async def _answer_approval(
-    context: Asked, begun: str, step: str, *, is_approved: bool
+    context: ChatContext, begun: str, step: str, *, is_approved: bool
 ) -> ChatReply:
     runs = await run_in_threadpool(context.services.view.flows)
     matches = [run_id for run_id in runs if run_id.startswith(begun)]
@@ -47,7 +47,7 @@ async def _answer_approval(
     )
 
 
-def pending_approvals(context: Asked, job: Job) -> Iterator[tuple[ExecutionId, str, str]]:
+def pending_approvals(context: ChatContext, job: Job) -> Iterator[tuple[ExecutionId, str, str]]:
     """Yield the run ID, step name and message of each workflow step awaiting approval."""
     view = context.services.view
     for run in view.open_executions(job.id) if job.spec.is_workflow else ():

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from app.api.deps import instant
 from app.features.chatops.formatting import run_line
-from app.features.chatops.registry import SHOWN_MAX, Asked, command
+from app.features.chatops.registry import SHOWN_MAX, ChatContext, command
 from app.features.chatops.replies import ChatReply, ChatTime, chat_reply
 from app.features.executions.api import page_of_job
 
 
 @command("history", "JOB")
-async def history(asked: Asked, ref: str) -> ChatReply:
+async def history(asked: ChatContext, ref: str) -> ChatReply:
     """Show the results of a job's latest runs."""
     job = await asked.job(ref)
     page = await page_of_job(asked.services, job.id, None, SHOWN_MAX, None, 0)

@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 from app.features.chatops.formatting import pause_status_line
-from app.features.chatops.registry import Asked, command
+from app.features.chatops.registry import ChatContext, command
 from app.features.chatops.replies import Button, ChatReply, chat_reply
 from app.features.pauses.writes import PauseWrites
 from engine.model.pause import ScopeKind
 
 
 @command("pause", "JOB [for 2h]")
-async def pause(asked: Asked, ref: str, *length: str) -> ChatReply:
+async def pause(asked: ChatContext, ref: str, *length: str) -> ChatReply:
     """Pause a job for a given time, or until it is resumed."""
     job = await asked.job(ref)
     services, name = asked.services, f"{job.namespace}/{job.name}"

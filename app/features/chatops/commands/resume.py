@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from app.features.chatops.formatting import pause_status_line
-from app.features.chatops.registry import Asked, command
+from app.features.chatops.registry import ChatContext, command
 from app.features.chatops.replies import ChatReply, chat_reply
 from app.features.pauses.writes import PauseWrites
 from engine.core.ids import sub_request_id
@@ -11,7 +11,7 @@ from engine.model.pause import Scope, ScopeKind
 
 
 @command("resume", "JOB")
-async def resume(asked: Asked, ref: str) -> ChatReply:
+async def resume(asked: ChatContext, ref: str) -> ChatReply:
     """Resume a paused job."""
     job = await asked.job(ref)
     services = asked.services

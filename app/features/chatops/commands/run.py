@@ -6,7 +6,7 @@ from functools import partial
 from typing import Final
 
 from app.features.chatops.formatting import run_line
-from app.features.chatops.registry import Asked, command
+from app.features.chatops.registry import ChatContext, command
 from app.features.chatops.replies import ChatReply, chat_reply
 from app.features.executions.api import wait_for_end
 from engine.core.clock import SECOND_US
@@ -21,7 +21,7 @@ FOLLOW_UP_WAIT_US: Final = 25 * 60 * SECOND_US
 
 
 @command("run", "JOB")
-async def run(asked: Asked, ref: str) -> ChatReply:
+async def run(asked: ChatContext, ref: str) -> ChatReply:
     """Run a job now and report the result."""
     job = await asked.job(ref)
     execution = await asked.services.gate.executions.trigger(
@@ -31,7 +31,7 @@ async def run(asked: Asked, ref: str) -> ChatReply:
 
 
 async def _report_run(
-    context: Asked, job: Job, execution: Execution, patience_us: int
+    context: ChatContext, job: Job, execution: Execution, patience_us: int
 ) -> ChatReply:
     """Wait up to `patience_us` for a run to finish, then reply with its status."""
     ended = await wait_for_end(context.services, execution, patience_us)

@@ -8,21 +8,21 @@ from starlette.concurrency import run_in_threadpool
 
 from app.features.chatops.commands.approve import pending_approvals
 from app.features.chatops.formatting import pause_status_line
-from app.features.chatops.registry import ID_SHOWN, SHOWN_MAX, Asked, command
+from app.features.chatops.registry import ID_SHOWN, SHOWN_MAX, ChatContext, command
 from app.features.chatops.replies import Button, ChatReply, ChatTime, Line, Link, chat_reply
 from engine.model.incident import Incident
 from engine.model.jobs.job import Job
 
 
 @command("status", "[JOB]")
-async def status(asked: Asked, ref: str = "") -> ChatReply:
+async def status(asked: ChatContext, ref: str = "") -> ChatReply:
     """Show the status of a job, or a summary of all jobs and open incidents."""
     if ref:
         return _job_status(asked, await asked.job(ref))
     return await run_in_threadpool(_overall_status, asked)
 
 
-def _job_status(context: Asked, job: Job) -> ChatReply:
+def _job_status(context: ChatContext, job: Job) -> ChatReply:
     view = context.services.view
     last, next_us = view.last_run(job.id), view.next_run(job)
     name = f"{job.namespace}/{job.name}"
@@ -41,7 +41,7 @@ def _job_status(context: Asked, job: Job) -> ChatReply:
     return chat_reply(*lines, buttons=tuple(buttons))
 
 
-def _overall_status(context: Asked) -> ChatReply:
+def _overall_status(context: ChatContext) -> ChatReply:
     view = context.services.view
     total, enabled = view.count_jobs()
     failing, running = view.count_failing(), len(view.open_executions())
@@ -60,7 +60,7 @@ def _overall_status(context: Asked) -> ChatReply:
     )
 
 
-def _incident_line(context: Asked, incident: Incident) -> Line:
+def _incident_line(context: ChatContext, incident: Incident) -> Line:
     """Format an incident: its title, start time, and who acknowledged it or how to do so."""
     acknowledgement = (
         f"acknowledged by {incident.by}"

@@ -6,9 +6,9 @@ from collections.abc import Callable
 from typing import Final
 
 from app.auth.keys import is_past
+from app.features.compliance.checks import check
 from app.features.compliance.findings import Findings, listed
 from app.features.compliance.inventory import principals, valid_keys
-from app.features.compliance.checks import check
 from app.node.services import Services
 from engine.guard.access import Access
 from engine.guard.caller import KEY_NAME_PREFIX

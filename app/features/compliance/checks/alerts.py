@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+from app.features.compliance.checks import check
 from app.features.compliance.findings import Findings
 from app.features.compliance.inventory import full_name, jobs_and_steps
 from app.features.notifications.routing import Router
 from app.features.notifications.rules import rules_of
-from app.features.compliance.checks import check
 from app.node.services import Services
 from engine.model.incident import AlertKind, Message
 from engine.state.view import View

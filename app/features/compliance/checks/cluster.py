@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections import Counter
 
 from app.config.load import is_loopback, split_address
-from app.features.compliance.findings import Findings
 from app.features.compliance.checks import check
+from app.features.compliance.findings import Findings
 from app.node.services import Services
 
 

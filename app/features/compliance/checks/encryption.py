@@ -6,9 +6,9 @@ from typing import Final
 
 from app.config.component_settings import http_settings
 from app.config.load import is_loopback
+from app.features.compliance.checks import check
 from app.features.compliance.findings import Findings
 from app.features.compliance.inventory import full_name, jobs_and_steps
-from app.features.compliance.checks import check
 from app.node.services import Services
 from app.writes.resources import sealed_connection
 from engine.core.hosts import is_this_machine

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from functools import cache
 
+from app.features.compliance.checks import check
 from app.features.compliance.findings import Findings
 from app.features.compliance.inventory import full_name, job_versions, jobs_and_steps
-from app.features.compliance.checks import check
 from app.node.services import Services
 from engine.core.ids import Instant
 from engine.guard.policy.analysis import always_holds

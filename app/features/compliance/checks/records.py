@@ -8,8 +8,8 @@ from typing import Final
 from app.config.component_settings import retention
 from app.features.audit.status import audit_status
 from app.features.backups.metrics import is_failing
-from app.features.compliance.findings import Findings
 from app.features.compliance.checks import check
+from app.features.compliance.findings import Findings
 from app.node.services import Services
 from engine.core.clock import rfc3339, to_datetime
 from engine.history.retention.expiry import bind_condition

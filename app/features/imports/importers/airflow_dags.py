@@ -11,7 +11,7 @@ from functools import partial
 from typing import Any, Final, NamedTuple
 from zoneinfo import ZoneInfo
 
-from app.features.imports.importers.importer import FireTimeSource, Options
+from app.features.imports.importers.importer import FireTimeSource, ImportOptions
 from engine.core.clock import SECOND_US, from_datetime, to_datetime
 from engine.core.durations import format_duration
 from engine.core.ids import Instant
@@ -224,7 +224,7 @@ class _GraphBuilder:
 
 
 def steps_of(
-    dag_id: str, dag: Document, defaults: Document, timetable: Timetable, options: Options
+    dag_id: str, dag: Document, defaults: Document, timetable: Timetable, options: ImportOptions
 ) -> TaskGraph:
     """Convert a DAG's tasks to workflow steps.
 
@@ -295,7 +295,7 @@ def _type(task: Document) -> str:
 
 
 def _node(
-    dag_id: str, task: Document, timetable: Timetable, options: Options, graph: _GraphBuilder
+    dag_id: str, task: Document, timetable: Timetable, options: ImportOptions, graph: _GraphBuilder
 ) -> Document:
     """Convert a task to a workflow step: a plain command, or else `airflow tasks test`."""
     node: Document = {}

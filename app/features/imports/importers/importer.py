@@ -26,7 +26,7 @@ FireTimeSource: TypeAlias = Callable[[Instant, int], list[Instant]]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Options:
+class ImportOptions:
     """Options for converting the items of an export into jobs.
 
     Attributes:
@@ -43,7 +43,7 @@ class Options:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Found:
+class SourceJob:
     """A scheduled item in another system, and the job that it is converted into.
 
     Attributes:
@@ -95,7 +95,7 @@ class Importer:
     title: str
     things: str
     export: tuple[str, ...]
-    read: Callable[[Sequence[ImportFile], Options], Iterator[Found]]
+    read: Callable[[Sequence[ImportFile], ImportOptions], Iterator[SourceJob]]
     runs_by: Literal["connection", "command", ""] = ""
     remarks: tuple[str, ...] = ()
     origin: Callable[[Document], str] = lambda job: job["tags"].get(ORIGIN, "")
@@ -111,14 +111,16 @@ importers: Final = Registry[Importer](
 """Registry of all importers, by the name that users type."""
 
 
-def convert_or_refuse(name: str, read: Callable[[], Found | Iterator[Found]]) -> list[Found]:
+def convert_or_refuse(
+    name: str, read: Callable[[], SourceJob | Iterator[SourceJob]]
+) -> list[SourceJob]:
     """Convert one item of an export, marking it as refused if it is malformed.
 
     This prevents one malformed item from blocking the others.
     """
     try:
         converted = read()
-        return [converted] if isinstance(converted, Found) else [*converted]
+        return [converted] if isinstance(converted, SourceJob) else [*converted]
     except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError) as error:
         reason = (
             f"is not in the expected export format ({type(error).__name__}: {str(error)[:100]})"
@@ -126,6 +128,6 @@ def convert_or_refuse(name: str, read: Callable[[], Found | Iterator[Found]]) ->
         return [refused_job(name, reason, "export it again")]
 
 
-def refused_job(name: str, reason: str, hint: str, schedule: str = "") -> Found:
+def refused_job(name: str, reason: str, hint: str, schedule: str = "") -> SourceJob:
     """Return the result for an item that cannot be imported."""
-    return Found(name=name, schedule=schedule, reason=reason, hint=hint)
+    return SourceJob(name=name, schedule=schedule, reason=reason, hint=hint)

@@ -13,9 +13,9 @@ from app.features.imports.importers.files import ImportFile
 from app.features.imports.importers.importer import (
     ORIGIN,
     SOURCE,
-    Found,
     Importer,
-    Options,
+    ImportOptions,
+    SourceJob,
     importers,
 )
 from app.features.imports.importers.placement import JobPlacement
@@ -63,7 +63,7 @@ class ImportItem:
         same: the job from an earlier import of the item; `again` says how it is updated.
     """
 
-    found: Found
+    found: SourceJob
     outcome: Outcome
     job: str = ""
     document: Document | None = None
@@ -80,8 +80,8 @@ class ImportItem:
 
 
 def read_source_jobs(
-    importer: Importer, files: Sequence[ImportFile], options: Options
-) -> list[Found]:
+    importer: Importer, files: Sequence[ImportFile], options: ImportOptions
+) -> list[SourceJob]:
     """Read all scheduled items from the files of an export.
 
     Raises:
@@ -130,7 +130,7 @@ class ExistingJobs:
 
 def plan_import(
     system: str,
-    source_jobs: Sequence[Found],
+    source_jobs: Sequence[SourceJob],
     *,
     namespace: str,
     enabled: bool,
@@ -153,7 +153,7 @@ def plan_import(
         if job.spec.tags.get(SOURCE) == system and present.has_same_placement(job) is not False:
             jobs_by_origin[importer.origin(present.before(job))].append(job)
     names = {origin: same[0].name for origin, same in jobs_by_origin.items()}
-    used_names, chosen = {job.name for job in present.jobs}, list[tuple[Found, Job | None]]()
+    used_names, chosen = {job.name for job in present.jobs}, list[tuple[SourceJob, Job | None]]()
     for original, same in zip(
         source_jobs,
         _match_existing_jobs(source_jobs, jobs_by_origin, importer, present),
@@ -192,7 +192,7 @@ def plan_import(
 
 
 def _match_existing_jobs(
-    source_jobs: Sequence[Found],
+    source_jobs: Sequence[SourceJob],
     jobs_by_origin: dict[str, list[Job]],
     importer: Importer,
     present: ExistingJobs,
@@ -223,7 +223,7 @@ def _match_existing_jobs(
 
 
 def _removed_item(name: str, job: Job) -> ImportItem:
-    source_job = Found(
+    source_job = SourceJob(
         name=name,
         schedule=job.spec.schedule,
         reason="was imported earlier, but is no longer in the export",
@@ -271,7 +271,7 @@ def _allocate_name(preferred: str, used_names: set[str]) -> str:
 
 
 def _classify(
-    source_job: Found, document: Document, job: Job | None, present: ExistingJobs, now: Instant
+    source_job: SourceJob, document: Document, job: Job | None, present: ExistingJobs, now: Instant
 ) -> ImportItem:
     """Decide an item's outcome by comparing its original behaviour with the new job's."""
     try:

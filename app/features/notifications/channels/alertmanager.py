@@ -10,7 +10,7 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from app.features.notifications.http_delivery import post
-from app.features.notifications.sending import CHANNEL_BACKENDS, Note
+from app.features.notifications.sending import CHANNEL_BACKENDS, NotificationContent
 from engine.model.incident import NotificationReason
 
 ALERT_LIFETIME: Final = timedelta(days=30)
@@ -18,7 +18,7 @@ ALERT_LIFETIME: Final = timedelta(days=30)
 
 @CHANNEL_BACKENDS.register("alertmanager+http")
 @CHANNEL_BACKENDS.register("alertmanager+https")
-def send(address: str, note: Note) -> None:
+def send(address: str, note: NotificationContent) -> None:
     """Raise or resolve an alert in Alertmanager."""
     incident = note.document
     begins, ends = incident["opened_at"], incident["resolved_at"]

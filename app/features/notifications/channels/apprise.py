@@ -15,7 +15,12 @@ from typing import Final
 import msgspec
 
 from app.features.notifications.markup import break_mentions_and_links, escape_markdown
-from app.features.notifications.sending import CHANNEL_BACKENDS, Note, Undelivered, current_route
+from app.features.notifications.sending import (
+    CHANNEL_BACKENDS,
+    NotificationContent,
+    Undelivered,
+    current_route,
+)
 from engine.core.extras import missing_extra as lacks
 from engine.core.program import program
 from engine.dispatch.egress import Route
@@ -39,7 +44,7 @@ class _AppriseRequest(msgspec.Struct):
 
 
 @CHANNEL_BACKENDS.register("apprise")
-def send(address: str, note: Note) -> None:
+def send(address: str, note: NotificationContent) -> None:
     """Send one notification through an Apprise subprocess."""
     if missing_extra := lacks("notify"):
         raise Undelivered(missing_extra)
@@ -62,7 +67,7 @@ def send(address: str, note: Note) -> None:
         raise Undelivered(reason, is_final=done.returncode == HOST_REFUSED)
 
 
-def escaped_message(address: str, note: Note) -> dict[str, str]:
+def escaped_message(address: str, note: NotificationContent) -> dict[str, str]:
     """Return the escaped title and body of a notification for Apprise.
 
     Apprise escapes formatting for most services, but never mentions.

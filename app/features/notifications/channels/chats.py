@@ -13,7 +13,7 @@ from urllib.parse import parse_qsl, urlsplit
 
 from app.features.notifications import markup
 from app.features.notifications.http_delivery import post
-from app.features.notifications.sending import CHANNEL_BACKENDS, ChannelBackend, Note
+from app.features.notifications.sending import CHANNEL_BACKENDS, ChannelBackend, NotificationContent
 from engine.model.incident import NotificationReason
 from engine.model.jobs.job import Document
 
@@ -35,11 +35,11 @@ HOSTS: Final = {
 }
 """Chat services by the suffix of their host names."""
 
-PayloadBuilder: TypeAlias = Callable[[str, Note], tuple[str, Document]]
+PayloadBuilder: TypeAlias = Callable[[str, NotificationContent], tuple[str, Document]]
 """A function from an address and a notification to the URL and JSON body to post."""
 
 
-def _slack(url: str, note: Note) -> tuple[str, Document]:
+def _slack(url: str, note: NotificationContent) -> tuple[str, Document]:
     sections = [
         {"type": kind, "elements": elements}
         for kind, elements in (
@@ -59,7 +59,7 @@ def _slack(url: str, note: Note) -> tuple[str, Document]:
     return url, {"text": markup.slack_fallback(note.title), "blocks": blocks}
 
 
-def _discord(url: str, note: Note) -> tuple[str, Document]:
+def _discord(url: str, note: NotificationContent) -> tuple[str, Document]:
     title = markup.escape_markdown(" ".join(note.title.split()))
     text = f"**{title}**\n{markup.escape_markdown(note.summary, note.links)}"[:TEXT_MAX]
     if note.output:
@@ -68,7 +68,7 @@ def _discord(url: str, note: Note) -> tuple[str, Document]:
     return url, {"content": text, "username": "Chronos", "allowed_mentions": {"parse": []}}
 
 
-def _telegram(url: str, note: Note) -> tuple[str, Document]:
+def _telegram(url: str, note: NotificationContent) -> tuple[str, Document]:
     """Build a Telegram request. The address names the recipient in its `chat_id`.
 
     For example: `.../bot<token>/sendMessage?chat_id=-100123`.
@@ -86,14 +86,14 @@ def _telegram(url: str, note: Note) -> tuple[str, Document]:
     }
 
 
-def _ntfy(url: str, note: Note) -> tuple[str, Document]:
+def _ntfy(url: str, note: NotificationContent) -> tuple[str, Document]:
     server, _, topic = url.rstrip("/").rpartition("/")
     priority = 3 if note.news is NotificationReason.RESOLVED else 4
     body = {"topic": topic, "title": note.title, "message": note.text, "priority": priority}
     return f"{server}/", body | ({"click": note.link} if note.link else {})
 
 
-def _teams(url: str, note: Note) -> tuple[str, Document]:
+def _teams(url: str, note: NotificationContent) -> tuple[str, Document]:
     paragraphs = [[markup.teams_text_run(note.title) | {"size": "Medium", "weight": "Bolder"}]]
     for line in filter(None, note.summary.splitlines()):
         pieces = markup.split_links(line, note.links)
@@ -129,7 +129,7 @@ def payload_builder_for(address: str) -> PayloadBuilder | None:
 
 
 def _make_sender(form: PayloadBuilder) -> ChannelBackend:
-    def send(address: str, note: Note) -> None:
+    def send(address: str, note: NotificationContent) -> None:
         post(*form(address.partition("+")[2], note))
 
     return send

@@ -10,7 +10,7 @@ from typing import Final
 from urllib.parse import urlsplit
 
 from app.features.notifications.http_delivery import post
-from app.features.notifications.sending import CHANNEL_BACKENDS, Note
+from app.features.notifications.sending import CHANNEL_BACKENDS, NotificationContent
 from engine.model.incident import NotificationReason
 
 HOST: Final = "events.pagerduty.com"
@@ -19,7 +19,7 @@ SUMMARY_MAX: Final = 1_024
 
 @CHANNEL_BACKENDS.register("pagerduty")
 @CHANNEL_BACKENDS.register("pagerduty+http")
-def send(address: str, note: Note) -> None:
+def send(address: str, note: NotificationContent) -> None:
     """Trigger or resolve a PagerDuty incident."""
     scheme = "http" if address.startswith("pagerduty+http:") else "https"
     key, _, host = urlsplit(address).netloc.rpartition("@")

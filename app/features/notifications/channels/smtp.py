@@ -18,7 +18,12 @@ from email.utils import formatdate
 from typing import Final
 from urllib.parse import parse_qs, unquote, urlsplit
 
-from app.features.notifications.sending import CHANNEL_BACKENDS, Note, Undelivered, current_route
+from app.features.notifications.sending import (
+    CHANNEL_BACKENDS,
+    NotificationContent,
+    Undelivered,
+    current_route,
+)
 from engine.dispatch.credentials.tls import tls_context
 from engine.model.connection import Connection
 from engine.model.incident import NotificationReason
@@ -40,7 +45,7 @@ class _SmtpOverTls(smtplib.SMTP_SSL, _Smtp):
 
 @CHANNEL_BACKENDS.register("smtp")
 @CHANNEL_BACKENDS.register("smtps")
-def send(address: str, note: Note) -> None:
+def send(address: str, note: NotificationContent) -> None:
     """Send one notification as an email."""
     parts = urlsplit(address)
     host, query = parts.hostname or "", parse_qs(parts.query)

@@ -18,14 +18,14 @@ import orjson
 
 from app.features.notifications.channels.chats import payload_builder_for
 from app.features.notifications.http_delivery import post
-from app.features.notifications.sending import CHANNEL_BACKENDS, Note, Undelivered
+from app.features.notifications.sending import CHANNEL_BACKENDS, NotificationContent, Undelivered
 
 KEY: Final = "whsec_"
 
 
 @CHANNEL_BACKENDS.register("http")
 @CHANNEL_BACKENDS.register("https")
-def send(address: str, note: Note) -> None:
+def send(address: str, note: NotificationContent) -> None:
     """Post a notification, in a chat service's format if the URL belongs to one."""
     url, key = urldefrag(address)
     if form := payload_builder_for(url):
@@ -34,7 +34,7 @@ def send(address: str, note: Note) -> None:
         post(url, note.document, _headers(note, key))
 
 
-def _headers(note: Note, key: str) -> dict[str, str]:
+def _headers(note: NotificationContent, key: str) -> dict[str, str]:
     """Return the headers with which a receiver verifies the sender and detects duplicates."""
     timestamp = str(int(time.time()))
     headers = {"webhook-id": note.id, "webhook-timestamp": timestamp}

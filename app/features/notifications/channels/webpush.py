@@ -25,7 +25,7 @@ from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 from app.features.notifications.http_delivery import deliver
-from app.features.notifications.sending import CHANNEL_BACKENDS, Note, Undelivered
+from app.features.notifications.sending import CHANNEL_BACKENDS, NotificationContent, Undelivered
 from engine.model.incident import NotificationReason
 
 MESSAGE_TTL_S: Final = 86_400
@@ -42,7 +42,7 @@ _CURVE: Final = ec.SECP256R1()
 
 @CHANNEL_BACKENDS.register("webpush+http")
 @CHANNEL_BACKENDS.register("webpush+https")
-def send(address: str, note: Note) -> None:
+def send(address: str, note: NotificationContent) -> None:
     """Send a push notification, which replaces any earlier one for the same incident."""
     url, fragment = urldefrag(address.partition("+")[2])
     params = dict(parse_qsl(fragment))

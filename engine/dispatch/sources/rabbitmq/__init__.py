@@ -16,7 +16,14 @@ from aiormq.channel import Channel
 
 from engine.core.clock import rfc3339
 from engine.dispatch.protocols.rabbitmq import RabbitClient, client_of
-from engine.dispatch.source import PREFETCH_MAX, Came, Wanted, receive_batch, sources, truncate_body
+from engine.dispatch.source import (
+    PREFETCH_MAX,
+    SourceConfig,
+    SourceMessage,
+    receive_batch,
+    sources,
+    truncate_body,
+)
 from engine.dispatch.sources.rabbitmq.offsets import OFFSET, OffsetStore, is_stream
 
 
@@ -32,7 +39,7 @@ class RabbitSource:
         self._client = client
         self._channel = channel
         self._queue = queue
-        self._came: asyncio.Queue[tuple[int, Came]] = asyncio.Queue()
+        self._came: asyncio.Queue[tuple[int, SourceMessage]] = asyncio.Queue()
         self._tag = ""
         self._last_delivery_tag = 0
         """Delivery tag of the last message that was read on this channel."""
@@ -47,7 +54,7 @@ class RabbitSource:
     async def _take(self, message: DeliveredMessage) -> None:
         await self._came.put((message.delivery_tag or 0, _source_message(message)))
 
-    async def read(self) -> Sequence[Came]:
+    async def read(self) -> Sequence[SourceMessage]:
         """Return the next batch of messages from the RabbitMQ queue or stream."""
         deliveries = await receive_batch(self._came)
         if deliveries:
@@ -81,12 +88,12 @@ class RabbitSource:
         await self._client.close()
 
 
-def _source_message(message: DeliveredMessage) -> Came:
+def _source_message(message: DeliveredMessage) -> SourceMessage:
     about = message.header.properties
     headers = {name: str(value) for name, value in (about.headers or {}).items()}
     time = about.timestamp
     written = rfc3339(int(time.timestamp() * 1e6)) if isinstance(time, datetime) else None
-    return Came(
+    return SourceMessage(
         about.message_id or "",
         truncate_body(message.body),
         headers,
@@ -96,7 +103,7 @@ def _source_message(message: DeliveredMessage) -> Came:
 
 
 @sources.register("rabbitmq")
-async def open_rabbitmq(wanted: Wanted) -> RabbitSource:
+async def open_rabbitmq(wanted: SourceConfig) -> RabbitSource:
     """Connect to RabbitMQ and return a message source. The queue must already exist."""
     client = await client_of(wanted.server, wanted.limits)
     try:

@@ -15,7 +15,7 @@ from aiormq.channel import Channel
 
 from engine.core.clock import SECOND_US, to_datetime
 from engine.dispatch.protocols.rabbitmq import PERSISTENT, RabbitClient
-from engine.dispatch.source import Wanted
+from engine.dispatch.source import SourceConfig
 
 OFFSET: Final = "x-stream-offset"
 """Name of the consumer argument for the start position, and of a message's offset header."""
@@ -51,7 +51,7 @@ async def _ignore(_message: object) -> None:
 class OffsetStore:
     """Stores one reader's position in a RabbitMQ stream."""
 
-    def __init__(self, channel: Channel, config: Wanted):
+    def __init__(self, channel: Channel, config: SourceConfig):
         self._channel = channel
         self._config = config
 

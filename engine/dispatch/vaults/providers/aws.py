@@ -12,15 +12,15 @@ import msgspec
 
 from engine.core.clock import SECOND_US, to_datetime
 from engine.dispatch.credentials import sigv4
-from engine.dispatch.vaults.calls import ERROR_LENGTH_MAX, NoSecret, VaultUnreachable
+from engine.dispatch.vaults.calls import ERROR_LENGTH_MAX, SecretUnavailable, VaultUnreachable
 from engine.dispatch.vaults.provider import (
-    Found,
+    FetchedSecret,
     Provider,
     ProviderContext,
-    found_in,
     providers,
     secret_error,
     secret_from_base64,
+    secret_from_text,
 )
 from engine.model.credentials.vault import VaultAccess
 
@@ -59,15 +59,15 @@ class SecretsManager(Provider):
         self._role_keys: _Keys | None = None
         self._lock = asyncio.Lock()
 
-    async def read(self, path: str) -> Found:
+    async def read(self, path: str) -> FetchedSecret:
         """Return the current version of a secret in AWS Secrets Manager."""
         error, body = await self._ask(path)
         if error:
-            raise NoSecret(error)
+            raise SecretUnavailable(error)
         text = body.get("SecretString")
         if text is None:
             return secret_from_base64(body.get("SecretBinary", ""), path)
-        return found_in(text)
+        return secret_from_text(text)
 
     async def check(self) -> None:
         """Check the AWS login by reading a secret that does not exist.
@@ -76,7 +76,7 @@ class SecretsManager(Provider):
         """
         error, body = await self._ask(PROBE_SECRET_NAME)
         if error and _error_type(body) not in (MISSING, DENIED):
-            raise NoSecret(error)
+            raise SecretUnavailable(error)
 
     async def _ask(self, path: str) -> tuple[str, dict[str, Any]]:
         """Call GetSecretValue, and return an error message (or "") and the response body."""
@@ -135,7 +135,7 @@ class SecretsManager(Provider):
         fields = dict(_STS_FIELD.findall(response.content.decode(errors="replace")))
         if not response.is_good or "SessionToken" not in fields:
             detail = fields.get("Message") or f"HTTP {response.status}"
-            raise NoSecret(
+            raise SecretUnavailable(
                 f"the role {self.access.username} is refused: {detail[:ERROR_LENGTH_MAX]}"
             )
         ends_us = now_us + ROLE_KEYS_REUSE_US

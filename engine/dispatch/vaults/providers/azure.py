@@ -7,14 +7,14 @@ from typing import Final
 from urllib.parse import urlsplit
 
 from engine.dispatch.vaults.bearer import BearerToken
-from engine.dispatch.vaults.calls import NoSecret, StoreResponse
+from engine.dispatch.vaults.calls import SecretUnavailable, StoreResponse
 from engine.dispatch.vaults.provider import (
-    Found,
+    FetchedSecret,
     Provider,
     ProviderContext,
-    found_in,
     providers,
     secret_error,
+    secret_from_text,
 )
 from engine.model.connection import Connection
 from engine.model.credentials.vault import VaultAccess
@@ -36,12 +36,12 @@ class KeyVault(Provider):
         self._bearer = BearerToken(tools)
         self._server: Connection | None = None
 
-    async def read(self, path: str) -> Found:
+    async def read(self, path: str) -> FetchedSecret:
         """Return a secret from Azure Key Vault."""
         response = await self._get(f"secrets/{path}?{VERSION}")
         if not response.is_good:
             raise secret_error(response, path)
-        return found_in(str(response.body.get("value") or ""))
+        return secret_from_text(str(response.body.get("value") or ""))
 
     async def check(self) -> None:
         """Check the Azure login. Being forbidden to list secrets still shows that it is valid."""
@@ -73,12 +73,14 @@ class KeyVault(Provider):
         )
         vault_url, authority_url = urlsplit(self.access.url), urlsplit(authority)
         if not resource or authority_url.scheme not in ("https", vault_url.scheme):
-            raise NoSecret(f"{vault_url.netloc} did not return a login URL; is it a Key Vault?")
+            raise SecretUnavailable(
+                f"{vault_url.netloc} did not return a login URL; is it a Key Vault?"
+            )
         # Like Microsoft's clients, do not give a fake vault a token that is valid for a real one.
         if vault_url.scheme == "https" and not f".{vault_url.hostname}".endswith(
             f".{urlsplit(resource).hostname}"
         ):
-            raise NoSecret(
+            raise SecretUnavailable(
                 f"{vault_url.netloc} requested a token for {resource}, which is a different service"
             )
         return Connection(

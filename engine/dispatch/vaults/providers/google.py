@@ -6,7 +6,7 @@ from engine.dispatch.credentials.grants import GOOGLE_SCOPE
 from engine.dispatch.vaults.bearer import BearerToken
 from engine.dispatch.vaults.calls import StoreResponse
 from engine.dispatch.vaults.provider import (
-    Found,
+    FetchedSecret,
     Provider,
     ProviderContext,
     providers,
@@ -25,7 +25,7 @@ class SecretManager(Provider):
         super().__init__(access, tools)
         self._bearer = BearerToken(tools)
 
-    async def read(self, path: str) -> Found:
+    async def read(self, path: str) -> FetchedSecret:
         """Return the latest version of a Google secret, unless the path names a version."""
         version = path if "/versions/" in path else f"{path}/versions/latest"
         response = await self._get(f"secrets/{version}:access")

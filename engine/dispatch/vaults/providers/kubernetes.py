@@ -4,19 +4,27 @@ from __future__ import annotations
 
 from base64 import b64decode
 
-from engine.dispatch.vaults.calls import NoSecret, StoreResponse
-from engine.dispatch.vaults.provider import Found, Provider, fields_as_json, providers, secret_error
+from engine.dispatch.vaults.calls import SecretUnavailable, StoreResponse
+from engine.dispatch.vaults.provider import (
+    FetchedSecret,
+    Provider,
+    fields_as_json,
+    providers,
+    secret_error,
+)
 
 
 @providers.register("kubernetes")
 class KubernetesSecrets(Provider):
     """Reads Secrets from a Kubernetes cluster. A path is `namespace/name`."""
 
-    async def read(self, path: str) -> Found:
+    async def read(self, path: str) -> FetchedSecret:
         """Return a Kubernetes Secret with its fields decoded."""
         namespace, _, name = path.partition("/")
         if not name or "/" in name:
-            raise NoSecret(f"{path} is not a valid Kubernetes Secret path: use NAMESPACE/NAME")
+            raise SecretUnavailable(
+                f"{path} is not a valid Kubernetes Secret path: use NAMESPACE/NAME"
+            )
         response = await self._get(f"api/v1/namespaces/{namespace}/secrets/{name}")
         if not response.is_good:
             raise secret_error(response, path)
@@ -26,7 +34,7 @@ class KubernetesSecrets(Provider):
             key: b64decode(encoded).decode(errors="surrogateescape")
             for key, encoded in data.items()
         }
-        return Found(fields_as_json(fields), fields)
+        return FetchedSecret(fields_as_json(fields), fields)
 
     async def check(self) -> None:
         """Check the Kubernetes token. Every endpoint rejects an invalid one."""

@@ -10,9 +10,9 @@ from urllib.parse import quote
 import msgspec
 
 from engine.core.clock import SECOND_US
-from engine.dispatch.vaults.calls import NoSecret, StoreResponse, VaultUnreachable
+from engine.dispatch.vaults.calls import SecretUnavailable, StoreResponse, VaultUnreachable
 from engine.dispatch.vaults.provider import (
-    Found,
+    FetchedSecret,
     Provider,
     ProviderContext,
     fields_as_json,
@@ -43,7 +43,7 @@ class HashiCorpVault(Provider):
         self._login: _Login | None = None
         self._lock = asyncio.Lock()
 
-    async def read(self, path: str) -> Found:
+    async def read(self, path: str) -> FetchedSecret:
         """Return a secret, after querying the vault for the engine that is mounted at its path."""
         body = await self._request_json("GET", f"sys/internal/ui/mounts/{path}", path)
         mount, options = body["data"]["path"], body["data"].get("options") or {}
@@ -54,9 +54,9 @@ class HashiCorpVault(Provider):
         if is_versioned:
             data = data.get("data") or {}
         fields = stringify_fields(data)
-        return self._with_lease(body, Found(fields_as_json(fields), fields))
+        return self._with_lease(body, FetchedSecret(fields_as_json(fields), fields))
 
-    async def renew(self, path: str, found: Found) -> Found:
+    async def renew(self, path: str, found: FetchedSecret) -> FetchedSecret:
         """Renew a secret's lease, or read a new secret once renewals become much shorter."""
         if found.lease:
             body = {"lease_id": found.lease}
@@ -66,7 +66,7 @@ class HashiCorpVault(Provider):
                 )
             except VaultUnreachable:
                 raise
-            except NoSecret:
+            except SecretUnavailable:
                 return await self.read(path)
             if longer.lasts_s > found.lasts_s / 2:
                 return longer
@@ -81,7 +81,7 @@ class HashiCorpVault(Provider):
         if self._login is not None:
             await self._token()
 
-    def _with_lease(self, body: dict[str, Any], secret: Found) -> Found:
+    def _with_lease(self, body: dict[str, Any], secret: FetchedSecret) -> FetchedSecret:
         """Return a secret with its lease, which lasts at most until the login expires."""
         lease, lasts_s = body.get("lease_id") or "", float(body.get("lease_duration") or 0)
         if not lease or not lasts_s:

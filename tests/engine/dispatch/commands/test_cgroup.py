@@ -9,10 +9,10 @@ import pytest
 
 from engine.dispatch.commands.cgroup import Cgroup, folder_for_groups
 from engine.model.targets.command import Command
-from tests.kit.commands import boxed
+from tests.kit.commands import run_sandboxed
 
 
-def kernel(folder: Path, shared: str = "") -> Path:
+def fake_cgroup(folder: Path, shared: str = "") -> Path:
     """Create a directory that imitates a cgroup."""
     folder.mkdir(parents=True, exist_ok=True)
     (folder / "cgroup.controllers").write_text("cpu memory pids")
@@ -24,13 +24,13 @@ def test_cgroups_are_created_beside_the_current_one_or_at_the_root(tmp_path: Pat
     membership = tmp_path / "own"
     membership.write_text("0::/unit/node\n")
     assert folder_for_groups(tmp_path / "none", membership) is None
-    root = kernel(tmp_path / "root")
+    root = fake_cgroup(tmp_path / "root")
     name = f"chronos-commands-{os.getpid()}"
-    kernel(root / name)
+    fake_cgroup(root / name)
     assert folder_for_groups(root, membership) == root / name
     assert (root / "cgroup.subtree_control").read_text() == "+cpu +memory +pids"
-    kernel(root / "unit", "cpu memory pids")
-    kernel(root / "unit" / name, "cpu memory pids")
+    fake_cgroup(root / "unit", "cpu memory pids")
+    fake_cgroup(root / "unit" / name, "cpu memory pids")
     assert folder_for_groups(root, membership) == root / "unit" / name
 
 
@@ -61,6 +61,6 @@ async def test_a_command_starts_after_joining_its_cgroup(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("engine.dispatch.commands.sandboxed._folder", lambda: tmp_path)
-    result = await boxed("cat; exit 3", input="given")
+    result = await run_sandboxed("cat; exit 3", input="given")
     assert (result.output, result.exit_status, result.limits) == ("given", 3, "cgroup")
     assert int((tmp_path / "exe_1.1/cgroup.procs").read_text()) > 1

@@ -15,29 +15,31 @@ from msgspec import structs
 
 from engine.dispatch.commands import CommandSettings, run
 from engine.dispatch.commands.runner import CommandRunner
-from tests.kit.commands import ALL, boxed, order, ran
+from tests.kit.commands import ALL, order, run_line, run_sandboxed
 from tests.kit.programs import require_root
 
-OWN = pwd.getpwuid(os.geteuid())
+CURRENT_USER = pwd.getpwuid(os.geteuid())
 
 
-async def appeared(file: Path) -> None:
+async def wait_for_file(file: Path) -> None:
     """Wait until a command has created a file."""
     while not file.exists():  # noqa: ASYNC110, ASYNC240  # another process creates it
         await asyncio.sleep(0.01)
 
 
 async def test_a_command_has_the_same_environment_as_under_cron() -> None:
-    result = await ran("env; pwd; umask; ulimit -n; tty", env={"PATH": "/opt/bin:/usr/bin:/bin"})
+    result = await run_line(
+        "env; pwd; umask; ulimit -n; tty", env={"PATH": "/opt/bin:/usr/bin:/bin"}
+    )
     lines = result.output.splitlines()
     variables = dict(line.split("=", 1) for line in lines if "=" in line)
     assert variables.pop("PWD") == lines[-4]
     assert {name: variables[name] for name in ("SHELL", "PATH", "LOGNAME")} == {
         "SHELL": "/bin/sh",
         "PATH": "/opt/bin:/usr/bin:/bin",
-        "LOGNAME": OWN.pw_name,
+        "LOGNAME": CURRENT_USER.pw_name,
     }
-    assert variables["HOME"] == OWN.pw_dir == lines[-4]
+    assert variables["HOME"] == CURRENT_USER.pw_dir == lines[-4]
     assert lines[-3:] == ["0022", "1024", "not a tty"]
     assert variables["CHRONOS_EXECUTION_ID"] == "exe_1"
     assert variables["CHRONOS_JOB"] == "default/a"
@@ -49,7 +51,7 @@ async def test_the_node_environment_is_not_inherited(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setenv("CHRONOS_CLUSTER__RAFT__SECRET", "canary")
-    assert "canary" not in (await ran("env")).output
+    assert "canary" not in (await run_line("env")).output
 
 
 @pytest.mark.parametrize(
@@ -64,12 +66,12 @@ async def test_the_node_environment_is_not_inherited(
 async def test_the_exit_status_or_signal_is_recorded(
     line: str, status: int | None, number: int
 ) -> None:
-    result = await ran(line)
+    result = await run_line(line)
     assert (result.began, result.exit_status, result.signal) == (True, status, number)
 
 
 async def test_input_and_secrets_reach_the_command_and_secrets_are_redacted() -> None:
-    result = await ran(
+    result = await run_line(
         'cat; echo "and $TOKEN";\necho done',
         input="dear ${secret:a}\n",
         env={"TOKEN": "${secret:a}"},
@@ -79,16 +81,16 @@ async def test_input_and_secrets_reach_the_command_and_secrets_are_redacted() ->
 
 
 async def test_shell_and_directory_can_be_set(tmp_path: Path) -> None:
-    result = await ran(
+    result = await run_line(
         "[[ -d . ]] && pwd && echo $SHELL", shell="/bin/bash", directory=str(tmp_path)
     )
     assert result.output.split() == [str(tmp_path), "/bin/bash"]
-    lost = await ran("echo ran", directory="/not/there")
+    lost = await run_line("echo ran", directory="/not/there")
     assert (lost.exit_status, "ran" in lost.output) == (126, False)
 
 
 async def test_long_output_keeps_its_beginning_and_end() -> None:
-    result = await ran("seq 100000", output=1000)
+    result = await run_line("seq 100000", output=1000)
     assert len(result.output) == 1000
     assert result.output.startswith("1\n2\n")
     assert result.output.endswith("99999\n100000\n")
@@ -113,18 +115,18 @@ async def test_output_is_shown_while_the_command_runs() -> None:
 
 
 async def test_a_timeout_terminates_the_command_and_its_children(tmp_path: Path) -> None:
-    result = await ran(
+    result = await run_line(
         f"trap 'echo bye' TERM; sleep 60 & echo $! > {tmp_path}/child; wait; wait", timeout_s=0.5
     )
     assert (result.timed_out, result.output) == (True, "bye\n")
-    assert not _runs(tmp_path / "child")
+    assert not _is_running(tmp_path / "child")
 
 
 async def test_a_command_that_ignores_sigterm_is_killed(tmp_path: Path) -> None:
     line = f"trap '' TERM; echo $$ > {tmp_path}/own; while :; do sleep 1; done"
-    result = await ran(line, timeout_s=0.3)
+    result = await run_line(line, timeout_s=0.3)
     assert (result.timed_out, result.signal) == (True, signal.SIGKILL)
-    assert not _runs(tmp_path / "own")
+    assert not _is_running(tmp_path / "own")
 
 
 async def test_a_cancelled_run_leaves_nothing_behind(tmp_path: Path) -> None:
@@ -132,11 +134,11 @@ async def test_a_cancelled_run_leaves_nothing_behind(tmp_path: Path) -> None:
     running = asyncio.create_task(
         run(order(f"sleep 60 & echo $! > {file}.new; mv {file}.new {file}; wait"), ALL, print)
     )
-    await appeared(file)
+    await wait_for_file(file)
     running.cancel()
     with pytest.raises(asyncio.CancelledError):
         await running
-    assert not _runs(file)
+    assert not _is_running(file)
 
 
 ESCAPES = [
@@ -155,27 +157,27 @@ async def test_cancelling_terminates_children_outside_the_process_group(
     file = tmp_path / "child"
     child = shlex.quote(f"echo $$ > {file}.new; mv {file}.new {file}; exec sleep 60")
     running = asyncio.create_task(run(order(line.format(child=child)), ALL, print))
-    await appeared(file)
+    await wait_for_file(file)
     running.cancel()
     await asyncio.gather(running, return_exceptions=True)
-    assert not _runs(file)
+    assert not _is_running(file)
 
 
 async def test_a_timeout_kills_a_detached_child_that_ignores_sigterm(tmp_path: Path) -> None:
     child = f"echo $$ > {tmp_path}/child; exec sleep 60"
-    result = await ran(f"(trap '' TERM; setsid sh -c '{child}' &); sleep 60", timeout_s=1)
+    result = await run_line(f"(trap '' TERM; setsid sh -c '{child}' &); sleep 60", timeout_s=1)
     assert result.timed_out
-    assert not _runs(tmp_path / "child")
+    assert not _is_running(tmp_path / "child")
 
 
 async def test_the_children_of_a_killed_shell_are_terminated(tmp_path: Path) -> None:
-    result = await ran(f"sleep 60 & echo $! > {tmp_path}/child; kill -9 $$")
+    result = await run_line(f"sleep 60 & echo $! > {tmp_path}/child; kill -9 $$")
     assert result.signal == signal.SIGKILL
-    assert not _runs(tmp_path / "child")
+    assert not _is_running(tmp_path / "child")
 
 
 async def test_a_command_that_signals_its_process_group_does_not_hit_the_shim() -> None:
-    result = await ran("trap 'exit 7' USR1; kill -USR1 0")
+    result = await run_line("trap 'exit 7' USR1; kill -USR1 0")
     assert result.exit_status == 7
 
 
@@ -190,17 +192,17 @@ async def test_a_command_that_signals_its_process_group_does_not_hit_the_shim() 
 async def test_a_script_is_run_by_the_interpreter_in_its_shebang_line(
     script: str, output: str
 ) -> None:
-    assert (await ran(script, input="input")).output == output
+    assert (await run_line(script, input="input")).output == output
 
 
 async def test_a_secret_with_line_breaks_is_masked_when_the_shell_splits_it() -> None:
     secret = '{\n  "type": "account",\n\t"key":  "hunter2"\n}\n'
-    result = await ran("echo $J", env={"J": "${secret:a}"}, secrets={"default/a": secret})
+    result = await run_line("echo $J", env={"J": "${secret:a}"}, secrets={"default/a": secret})
     assert result.output.strip() == "***"
 
 
 @pytest.mark.external
-@pytest.mark.parametrize("runner", [ran, boxed])
+@pytest.mark.parametrize("runner", [run_line, run_sandboxed])
 async def test_another_user_can_open_the_standard_streams_and_a_script(runner) -> None:
     require_root()
     script = "#!/bin/bash\n[[ -d / ]] && echo error > /dev/stderr; cat /dev/stdin > /dev/stdout"
@@ -219,15 +221,15 @@ async def test_a_command_is_terminated_when_its_lease_expires(tmp_path: Path) ->
 
     result = await run(order(f"echo $$ > {file}; exec sleep 60"), ALL, print, lease)
     assert (result.is_lost, result.timed_out) == (True, False)
-    assert not _runs(file)
+    assert not _is_running(file)
 
 
 async def test_a_command_ends_when_its_shim_is_killed(tmp_path: Path) -> None:
     shim = f"[ $PPID != {os.getpid()} ] && kill -9 $PPID"
-    result = await ran(f"echo $$ > {tmp_path}/own; {shim} && exec sleep 60")
+    result = await run_line(f"echo $$ > {tmp_path}/own; {shim} && exec sleep 60")
     assert (result.began, result.signal) == (True, signal.SIGKILL)
     async with asyncio.timeout(20):
-        while _runs(tmp_path / "own"):  # noqa: ASYNC110  # not a child of this process
+        while _is_running(tmp_path / "own"):  # noqa: ASYNC110  # not a child of this process
             await asyncio.sleep(0.01)
 
 
@@ -240,7 +242,7 @@ async def test_a_command_waits_for_a_terminating_one_of_its_job_or_semaphore(
     line = "trap 'sleep 0.3; echo ended > file; exit' TERM; : > file; while :; do sleep 0.1; done"
     old = structs.replace(order(line, directory=folder), semaphores=semaphores)
     running = asyncio.create_task(runner.run(old, print))
-    await appeared(tmp_path / "file")
+    await wait_for_file(tmp_path / "file")
     running.cancel()
     new = order("cat file", directory=folder)
     new = structs.replace(new, execution_id="exe_2", job_id=job, semaphores=semaphores)
@@ -248,7 +250,7 @@ async def test_a_command_waits_for_a_terminating_one_of_its_job_or_semaphore(
     await asyncio.gather(running, return_exceptions=True)
 
 
-def _runs(file: Path) -> bool:
+def _is_running(file: Path) -> bool:
     """Return whether the process whose PID is in `file` exists and is not a zombie."""
     try:
         status = Path(f"/proc/{file.read_text().strip()}/stat").read_text()
@@ -261,9 +263,9 @@ async def test_a_background_process_is_neither_awaited_nor_killed(
     tmp_path: Path,
 ) -> None:
     line = f"(sleep 1; echo late; echo alive > {tmp_path}/late) & echo $! ; echo done"
-    result = await ran(line)
+    result = await run_line(line)
     assert result.output.endswith("done\n")
-    await appeared(tmp_path / "late")
+    await wait_for_file(tmp_path / "late")
 
 
 @pytest.mark.parametrize(
@@ -280,7 +282,7 @@ async def test_a_background_process_is_neither_awaited_nor_killed(
 async def test_a_disallowed_command_is_rejected_before_it_starts(
     settings: CommandSettings, options: dict[str, object], word: str, tmp_path: Path
 ) -> None:
-    result = await ran(f"touch {tmp_path}/ran", settings, **options)
+    result = await run_line(f"touch {tmp_path}/ran", settings, **options)
     assert (result.began, result.is_final) == (False, True)
     assert word in result.error
     assert not os.listdir(tmp_path)
@@ -288,7 +290,7 @@ async def test_a_disallowed_command_is_rejected_before_it_starts(
 
 @pytest.mark.external
 async def test_nothing_runs_as_root_in_a_sandbox() -> None:
-    result = await boxed("true", user="root")
+    result = await run_sandboxed("true", user="root")
     assert (result.began, result.is_final) == (False, True)
     assert "runs as root" in result.error
 
@@ -296,7 +298,9 @@ async def test_nothing_runs_as_root_in_a_sandbox() -> None:
 @pytest.mark.external
 async def test_another_user_has_their_own_home_and_groups() -> None:
     require_root()
-    result = await ran("id -un; id -Gn; echo $LOGNAME $HOME; cat /proc/self/status", user="nobody")
+    result = await run_line(
+        "id -un; id -Gn; echo $LOGNAME $HOME; cat /proc/self/status", user="nobody"
+    )
     nobody = pwd.getpwnam("nobody")
     lines = result.output.splitlines()
     assert lines[:3] == ["nobody", "nogroup", f"nobody {nobody.pw_dir}"]

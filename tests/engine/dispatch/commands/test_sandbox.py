@@ -21,7 +21,7 @@ import pytest
 
 from engine.dispatch.commands import CommandSettings
 from engine.dispatch.protocols.command import error_of
-from tests.kit.commands import ALL, boxed, ran
+from tests.kit.commands import ALL, run_line, run_sandboxed
 from tests.kit.programs import require_program
 
 pytestmark = pytest.mark.external
@@ -51,7 +51,7 @@ print("OUT")
 """A command that prints OUT if it can create a socket of a family. It connects nowhere."""
 
 
-class Place(NamedTuple):
+class HostFixtures(NamedTuple):
     """The files, servers and process that the tests have created on the host."""
 
     folder: Path
@@ -68,7 +68,7 @@ class Place(NamedTuple):
 
 
 @pytest.fixture(scope="module")
-def place() -> Iterator[Place]:
+def place() -> Iterator[HostFixtures]:
     """World-readable files, servers that respond with OUT, and a sleeping process."""
     require_program("bwrap", "bubblewrap")
     folder = Path(tempfile.mkdtemp(prefix="chronos-sandbox-"))
@@ -90,12 +90,12 @@ def place() -> Iterator[Place]:
     servers[3].bind(str(folder / "socket"))
     (folder / "socket").chmod(0o777)
     for server in servers[2:]:
-        server.check_silence()
+        server.listen()
     for server in servers:
         threading.Thread(target=_answer, args=[server], daemon=True).start()
     with subprocess.Popen(["sleep", "600"]) as sleeper:
         ports = [server.getsockname()[1] for server in servers[:2]]
-        yield Place(folder, ports[0], ports[1], abstract, sleeper.pid)
+        yield HostFixtures(folder, ports[0], ports[1], abstract, sleeper.pid)
         assert sleeper.poll() is None, "a signal got out"
         sleeper.terminate()
     for server in servers:
@@ -114,7 +114,7 @@ def _answer(server: socket.socket) -> None:
             connection.sendall(b"OUT")
 
 
-OPEN = [
+WORKS_ON_HOST = [
     # Network
     "<get> AF_INET 127.0.0.1 <port>",
     "<get> AF_INET6 ::1 <port6>",
@@ -134,7 +134,7 @@ OPEN = [
 ]
 """Commands that print OUT outside the sandbox."""
 
-SHUT: list[tuple[str, dict[str, Any]]] = [
+BLOCKED_IN_SANDBOX: list[tuple[str, dict[str, Any]]] = [
     # Files
     ("cat /proc/1/root<folder>/other/file", {}),
     ("touch /new && echo OUT", {}),
@@ -175,7 +175,7 @@ SHUT: list[tuple[str, dict[str, Any]]] = [
 
 
 @pytest.fixture
-def settings(place: Place) -> CommandSettings:
+def settings(place: HostFixtures) -> CommandSettings:
     return CommandSettings(
         modes=("host", "sandbox"), users=("*",), own=(str(place.folder / "shown/own"),)
     )
@@ -186,26 +186,26 @@ def canary(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("CHRONOS_SANDBOX_CANARY", "OUT")
 
 
-@pytest.mark.parametrize("line", OPEN)
+@pytest.mark.parametrize("line", WORKS_ON_HOST)
 async def test_commands_that_work_on_the_host_are_blocked_in_a_sandbox(
-    place: Place, settings: CommandSettings, line: str
+    place: HostFixtures, settings: CommandSettings, line: str
 ) -> None:
     line = place.filled(line)
-    assert "OUT" in (await ran(line)).output
-    result = await boxed(line, settings)
+    assert "OUT" in (await run_line(line)).output
+    result = await run_sandboxed(line, settings)
     assert result.began, result.error
     assert "OUT" not in result.output
 
 
-@pytest.mark.parametrize(("line", "options"), SHUT)
+@pytest.mark.parametrize(("line", "options"), BLOCKED_IN_SANDBOX)
 async def test_nothing_escapes_the_sandbox(
-    place: Place, settings: CommandSettings, line: str, options: dict[str, Any]
+    place: HostFixtures, settings: CommandSettings, line: str, options: dict[str, Any]
 ) -> None:
     filled = {
         name: [place.filled(path) for path in value] if isinstance(value, list) else value
         for name, value in options.items()
     }
-    result = await boxed(place.filled(line), settings, **filled)
+    result = await run_sandboxed(place.filled(line), settings, **filled)
     assert result.began, result.error
     assert "OUT" not in result.output
     assert (place.folder / "shown/own/secrets.key").read_text() == "OUT"
@@ -215,49 +215,57 @@ async def test_nothing_escapes_the_sandbox(
     "path", ["shown", "shown/own", "shown/own/secrets.key", "to-own", "missing"]
 )
 async def test_a_protected_or_missing_path_is_rejected(
-    place: Place, settings: CommandSettings, path: str
+    place: HostFixtures, settings: CommandSettings, path: str
 ) -> None:
-    result = await boxed("echo ran", settings, write=[str(place.folder / path)])
+    result = await run_sandboxed("echo ran", settings, write=[str(place.folder / path)])
     assert (result.began, result.output) == (False, "")
     assert path in result.error
 
 
-async def test_a_symlink_to_a_system_path_is_rejected(place: Place) -> None:
+async def test_a_symlink_to_a_system_path_is_rejected(place: HostFixtures) -> None:
     link = place.folder / "link-to-run"
     link.symlink_to("/run")
-    result = await boxed("echo ran", read=[str(link)])
+    result = await run_sandboxed("echo ran", read=[str(link)])
     assert "resolves to a protected system path" in result.error
 
 
-async def test_job_environment_does_not_affect_processes_outside_the_sandbox(place: Place) -> None:
+async def test_job_environment_does_not_affect_processes_outside_the_sandbox(
+    place: HostFixtures,
+) -> None:
     traces = place.folder / "written"
-    await boxed("true", env={"LD_DEBUG": "libs", "LD_DEBUG_OUTPUT": f"{traces}/ld"})
+    await run_sandboxed("true", env={"LD_DEBUG": "libs", "LD_DEBUG_OUTPUT": f"{traces}/ld"})
     assert not list(traces.iterdir())
 
 
-async def test_requested_paths_and_network_are_available(place: Place) -> None:
+async def test_requested_paths_and_network_are_available(place: HostFixtures) -> None:
     folder = place.folder
     line = f"cat {folder}/shown/file; echo kept > {folder}/written/file; pwd; echo $HOME; date"
-    result = await boxed(line, read=[f"{folder}/shown"], write=[f"{folder}/written"])
+    result = await run_sandboxed(line, read=[f"{folder}/shown"], write=[f"{folder}/written"])
     assert result.output.startswith("OUT/tmp\n/tmp\n")
     assert (folder / "written/file").read_text() == "kept\n"
     (folder / "written/file").unlink()
-    assert "OUT" in (await boxed(place.filled(OPEN[0]), network=True)).output
+    assert "OUT" in (await run_sandboxed(place.filled(WORKS_ON_HOST[0]), network=True)).output
 
 
 async def test_tmp_starts_empty_for_each_run() -> None:
-    assert (await boxed("touch /tmp/left; ls /tmp")).output == "left\n"
-    assert (await boxed("ls -A /tmp")).output == ""
+    assert (await run_sandboxed("touch /tmp/left; ls /tmp")).output == "left\n"
+    assert (await run_sandboxed("ls -A /tmp")).output == ""
 
 
-EAT = f"{PYTHON} -c 'import time; a = bytearray(40 << 20); time.sleep(5); print(\"OUT\")'"
+ALLOCATE_MEMORY = (
+    f"{PYTHON} -c 'import time; a = bytearray(40 << 20); time.sleep(5); print(\"OUT\")'"
+)
 
 
 @pytest.mark.parametrize(
     ("line", "options", "word"),
     [
         (f"{PYTHON} -c 'a = bytearray(200 << 20); print(\"OUT\")'", {"memory": 64}, "MemoryError"),
-        (f"{EAT} & {EAT} & {EAT} & wait; echo OUT", {"memory": 64}, "memory"),
+        (
+            f"{ALLOCATE_MEMORY} & {ALLOCATE_MEMORY} & {ALLOCATE_MEMORY} & wait; echo OUT",
+            {"memory": 64},
+            "memory",
+        ),
         ("head -c 100M /dev/zero > /tmp/a && echo OUT", {"memory": 64}, "No space"),
         ("head -c 100M /dev/zero > /dev/shm/a && echo OUT", {"memory": 64}, "No space"),
         ("for i in $(seq 50); do sleep 5 & done; echo OUT", {"processes": 20}, "fork"),
@@ -266,7 +274,7 @@ EAT = f"{PYTHON} -c 'import time; a = bytearray(40 << 20); time.sleep(5); print(
     ],
 )
 async def test_resource_limits_are_enforced(line: str, options: dict[str, Any], word: str) -> None:
-    result = await boxed(line, ALL, **options)
+    result = await run_sandboxed(line, ALL, **options)
     assert "OUT" not in result.output
     assert word in result.output + result.error
     assert result.limits in ("rlimits", "cgroup")
@@ -282,42 +290,42 @@ async def test_resource_limits_are_enforced(line: str, options: dict[str, Any], 
     ],
 )
 async def test_the_error_names_the_limits_whatever_the_command_prints(line):
-    result = await boxed(f"exec 2>/dev/null; {line}", memory=64, processes=20)
+    result = await run_sandboxed(f"exec 2>/dev/null; {line}", memory=64, processes=20)
     limits = "64 MiB of memory, 20 processes and 32 MiB in /tmp"
     assert result.error or limits in error_of(result, (0,), 0)
 
 
-async def test_a_directory_that_the_sandbox_cannot_see_must_be_listed(place: Place) -> None:
-    result = await boxed("true", directory=str(place.folder / "other"))
+async def test_a_directory_that_the_sandbox_cannot_see_must_be_listed(place: HostFixtures) -> None:
+    result = await run_sandboxed("true", directory=str(place.folder / "other"))
     assert (result.began, result.is_final) == (False, True)
     assert "list it under read or write" in result.error
 
 
-def _is_there(command: str) -> bool:
+def _is_running(command: str) -> bool:
     pgrep = require_program("pgrep", "procps")
     result = subprocess.run([pgrep, "-f", command], capture_output=True, check=False)
     return bool(result.stdout)
 
 
-async def test_a_timeout_terminates_every_process_in_the_sandbox(place: Place) -> None:
+async def test_a_timeout_terminates_every_process_in_the_sandbox(place: HostFixtures) -> None:
     mark = f"sleep 61{place.port}"
     line = f"trap 'echo bye; exit' TERM; (setsid {mark} &); {mark} & wait"
-    result = await boxed(line, timeout_s=0.7)
+    result = await run_sandboxed(line, timeout_s=0.7)
     assert (result.timed_out, result.output) == (True, "bye\n")
-    assert not _is_there(mark)
+    assert not _is_running(mark)
 
 
 async def test_without_bubblewrap_nothing_runs(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     monkeypatch.setattr("engine.dispatch.commands.sandbox.SYSTEM_PATH", str(tmp_path))
-    result = await boxed("echo ran")
+    result = await run_sandboxed("echo ran")
     assert (result.began, result.is_final, result.output) == (False, True, "")
     assert "no bubblewrap" in result.error
 
 
 @pytest.fixture
-def broken(monkeypatch: pytest.MonkeyPatch, place: Place) -> None:
+def broken(monkeypatch: pytest.MonkeyPatch, place: HostFixtures) -> None:
     """A bubblewrap that is not permitted to create a sandbox, as on some systems."""
     program = place.folder / "bwrap"
     program.write_text("#!/bin/sh\necho 'bwrap: setting up uid map: Permission denied'\nexit 1\n")
@@ -327,6 +335,6 @@ def broken(monkeypatch: pytest.MonkeyPatch, place: Place) -> None:
 
 @pytest.mark.usefixtures("broken")
 async def test_nothing_runs_if_the_sandbox_cannot_be_created() -> None:
-    result = await boxed("echo ran")
+    result = await run_sandboxed("echo ran")
     assert (result.began, result.is_final, result.output) == (False, True, "")
     assert "setting up uid map: Permission denied" in result.error

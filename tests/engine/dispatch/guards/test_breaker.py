@@ -28,7 +28,7 @@ MOVES = st.lists(
 )
 
 
-def broken(jobs: int = JOBS_MIN, now: int = 0) -> Breaker:
+def failing_breaker(jobs: int = JOBS_MIN, now: int = 0) -> Breaker:
     """Return a breaker after repeated failures of `jobs` jobs."""
     breaker = Breaker(PROBES, 0.75, now)
     for number in range(4 * CALLS_MIN):
@@ -39,7 +39,7 @@ def broken(jobs: int = JOBS_MIN, now: int = 0) -> Breaker:
 @settings(max_examples=150)
 @given(MOVES)
 def test_only_probes_are_sent_until_the_breaker_closes(moves: list[tuple[str, int, int]]) -> None:
-    breaker, now, number, round_of = broken(), 0, 0, 0
+    breaker, now, number, round_of = failing_breaker(), 0, 0, 0
     under_way: list[tuple[str, str]] = []
     for action, job, seconds in moves:
         before = breaker.state
@@ -72,12 +72,12 @@ def test_one_failing_job_does_not_open_the_breaker(failures: int, more: int, oth
 
 
 def test_a_minimum_number_of_jobs_must_fail_to_open_the_breaker() -> None:
-    assert broken(JOBS_MIN - 1).state is State.CLOSED
-    assert broken(JOBS_MIN).state is State.OPEN
+    assert failing_breaker(JOBS_MIN - 1).state is State.CLOSED
+    assert failing_breaker(JOBS_MIN).state is State.OPEN
 
 
 def test_breaker_opens_with_a_reason_and_backs_off_exponentially() -> None:
-    breaker, now = broken(), 0
+    breaker, now = failing_breaker(), 0
     assert breaker.state is State.OPEN
     assert breaker.reason == "10 of 10 calls failed, the last with no answer"
     for rest_us in (
@@ -98,7 +98,7 @@ def test_breaker_opens_with_a_reason_and_backs_off_exponentially() -> None:
 
 
 def test_breaker_closes_after_all_probes_succeed() -> None:
-    breaker = broken()
+    breaker = failing_breaker()
     breaker.tick(OPEN_DURATION_US)
     for number in range(PROBES):
         breaker.begun(f"probe{number}", OPEN_DURATION_US)
@@ -110,7 +110,7 @@ def test_breaker_closes_after_all_probes_succeed() -> None:
 
 
 def test_a_probe_timeout_reopens_the_breaker_but_a_late_success_counts() -> None:
-    breaker = broken()
+    breaker = failing_breaker()
     breaker.tick(OPEN_DURATION_US)
     breaker.begun("slow", OPEN_DURATION_US)
     breaker.tick(OPEN_DURATION_US + PROBE_TIMEOUT_US)
@@ -120,7 +120,7 @@ def test_a_probe_timeout_reopens_the_breaker_but_a_late_success_counts() -> None
 
 
 def test_an_idle_breaker_closes() -> None:
-    breaker = broken()
+    breaker = failing_breaker()
     breaker.tick(OPEN_DURATION_US)
     breaker.tick(OPEN_DURATION_US + IDLE_CLOSE_US - 1)
     assert breaker.state is State.HALF_OPEN

@@ -50,10 +50,10 @@ from tests.kit.door import LogStore
 from tests.kit.jobs import SECOND, new_job
 
 MILLI = SECOND // 1000
-DOWN, WELL = "down.example:80", "well.example:80"
+DOWN, HEALTHY = "down.example:80", "well.example:80"
 
 
-class Web:
+class FakeHttpDispatcher:
     """A dispatcher that counts requests and succeeds at once unless the target is down."""
 
     def __init__(self) -> None:
@@ -99,7 +99,7 @@ class Leader:
     """An in-memory log with a dispatch worker and a target coordinator."""
 
     def __init__(self) -> None:
-        self.web = Web()
+        self.web = FakeHttpDispatcher()
         self.replica = Replica(watermark=lambda: 0, on_gap=lambda *_: None)
         self.store = LogStore(self.replica, SystemClock())
         self.view = self.store.view
@@ -197,13 +197,13 @@ def leader(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Iterator[Leader]:
 
 def test_runs_wait_while_a_target_is_down_and_are_sent_when_it_recovers(leader: Leader) -> None:
     leader.jobs(12, DOWN)
-    leader.jobs(1, WELL)
+    leader.jobs(1, HEALTHY)
     leader.web.down.add(DOWN)
     runs = [leader.run(number, DOWN) for number in range(12)]
     leader.until(lambda: leader.view.circuits() and leader.waiting() >= 9)
     (circuit,) = leader.view.circuits()
     assert (circuit.target, circuit.is_open, circuit.by) == (DOWN, True, "")
-    well = leader.run(0, WELL)
+    well = leader.run(0, HEALTHY)
     leader.until(lambda: well in leader.ended)
 
     before = leader.web.seen[DOWN]
@@ -348,13 +348,13 @@ def test_a_run_is_skipped_after_the_maximum_wait(leader: Leader) -> None:
 
 
 def test_a_rate_limit_delays_runs_without_losing_any(leader: Leader) -> None:
-    leader.jobs(30, WELL)
-    written = KINDS["target"].read({"name": "w", "address": WELL, "rate": "100/s"})
+    leader.jobs(30, HEALTHY)
+    written = KINDS["target"].read({"name": "w", "address": HEALTHY, "rate": "100/s"})
     draft = Draft(kind="target", namespace="", name="w", body=written.body)
     leader.store.apply(ApplyResources(save=(draft,)))
     leader.turn()
     begun = leader.store.now_us()
-    runs = [leader.run(number, WELL) for number in range(30)]
+    runs = [leader.run(number, HEALTHY) for number in range(30)]
     leader.until(lambda: leader.ended.keys() >= {*runs})
     assert leader.store.now_us() - begun >= 28 * SECOND // 100
 

@@ -10,8 +10,8 @@ from engine.core.errors import InvalidDocument
 from tests.kit.jobs import spec
 
 JOB = "projects/shop/locations/europe-west1/jobs/nightly"
-AT = "arn:aws:{}:eu-west-1:123456789012:{}"
-QUEUE = AT.format("sqs", "orders")
+ARN_TEMPLATE = "arn:aws:{}:eu-west-1:123456789012:{}"
+QUEUE = ARN_TEMPLATE.format("sqs", "orders")
 
 
 def dispatched(name: str, options: dict[str, Any]) -> dict[str, Any]:
@@ -51,14 +51,22 @@ def test_the_history_url_names_the_called_resource() -> None:
         ("aws", {"arn": "orders"}, "is not an ARN"),
         (
             "aws",
-            {"arn": AT.format("ecs", "cluster/a")},
+            {"arn": ARN_TEMPLATE.format("ecs", "cluster/a")},
             "belongs to ecs; the supported services are sqs",
         ),
-        ("aws", {"arn": AT.format("events", "rule/a")}, "accepts messages"),
-        ("aws", {"arn": AT.format("kinesis", "stream/a")}, "has no PartitionKey"),
+        ("aws", {"arn": ARN_TEMPLATE.format("events", "rule/a")}, "accepts messages"),
+        ("aws", {"arn": ARN_TEMPLATE.format("kinesis", "stream/a")}, "has no PartitionKey"),
         ("aws", {"parameters": {"PartitionKey": "a"}}, "which sqs does not support"),
-        ("aws", {"arn": AT.format("states", "stateMachine:a"), "body": "x"}, "not a JSON object"),
-        ("aws", {"arn": AT.format("lambda", "function:a"), "headers": {"a": "b"}}, "cannot carry"),
+        (
+            "aws",
+            {"arn": ARN_TEMPLATE.format("states", "stateMachine:a"), "body": "x"},
+            "not a JSON object",
+        ),
+        (
+            "aws",
+            {"arn": ARN_TEMPLATE.format("lambda", "function:a"), "headers": {"a": "b"}},
+            "cannot carry",
+        ),
     ],
 )
 def test_invalid_options_are_rejected(name: str, options: dict[str, Any], reason: str) -> None:

@@ -19,7 +19,7 @@ def dispatched(**options: Any) -> dict[str, Any]:
     return {"webhook": None, "dispatch": {"type": "sql", "sql": document}}
 
 
-def fault(**options: Any) -> str:
+def problem_text(**options: Any) -> str:
     with pytest.raises(InvalidDocument) as refused:
         spec(**dispatched(**options))
     (problem,) = refused.value.problems
@@ -50,7 +50,7 @@ def test_the_history_shows_the_server_and_its_database() -> None:
     ],
 )
 def test_invalid_options_are_rejected(options: dict[str, Any], reason: str) -> None:
-    assert reason in fault(**options)
+    assert reason in problem_text(**options)
 
 
 def test_numeric_parameters_are_accepted() -> None:

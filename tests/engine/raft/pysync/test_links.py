@@ -12,7 +12,7 @@ from engine.raft.pysync.links import LinkFault
 from tests.engine.raft.pysync.group import Member, free_addresses, group, leader, stop, until
 
 
-def hears(member: Member) -> set[str]:
+def connected_peers(member: Member) -> set[str]:
     return {peer.address for peer in member.node.status().peers if peer.connected}
 
 
@@ -21,7 +21,7 @@ def members(tmp_path: Path) -> list[Member]:
     """Three connected members, with the leader first."""
     started = group(tmp_path, free_addresses(3), secret="thirty-two random characters !!!")
     head = leader(started)
-    until(lambda: all(len(hears(member)) == 2 for member in started), "all links")
+    until(lambda: all(len(connected_peers(member)) == 2 for member in started), "all links")
     return sorted(started, key=lambda member: member is not head)
 
 
@@ -29,7 +29,7 @@ def test_a_partitioned_leader_is_replaced_and_rejoins_as_a_follower(members: lis
     former, *followers = members
     links = LinkFault(frozenset(member.node.config.address for member in followers))
     former.node.links.give(links, 3 * SECOND_US)
-    until(lambda: not hears(former), "it is cut off")
+    until(lambda: not connected_peers(former), "it is cut off")
     until(lambda: any(member.node.lease_valid() for member in followers), "another leads")
     leader(followers).must(b"meanwhile")
     assert former.machine.commands() == []
@@ -41,7 +41,7 @@ def test_a_single_link_can_be_cut(members: list[Member]) -> None:
     head, first, second = members
     address = second.node.config.address
     first.node.links.give(LinkFault(frozenset({address})), 3600 * SECOND_US)
-    until(lambda: hears(first) == {head.node.config.address}, "the link is cut")
+    until(lambda: connected_peers(first) == {head.node.config.address}, "the link is cut")
     leader(members).must(b"x")
     until(lambda: all(member.machine.commands() == [b"x"] for member in members))
     stop(members)

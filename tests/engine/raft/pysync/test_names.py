@@ -49,13 +49,13 @@ def test_a_hanging_connection_attempt_does_not_block_the_link(
     old_address = ("127.0.0.2", int(a.rpartition(":")[2]))
     with socket.socket() as silent, socket.socket() as first, socket.socket() as next_:
         silent.bind(old_address)
-        silent.check_silence(0)
+        silent.listen(0)
         for caller in () if taken else (first, next_):
             caller.setblocking(False)
             caller.connect_ex(old_address)  # fills the backlog, so further connections hang
         hasty = {"heartbeat_timeout_us": 250_000, "election_timeout_us": 500_000}
         second = Member(tmp_path / b, b, (a,), secret=SECRET, **hasty)
-        until(lambda: _calls(old_address, ESTABLISHED if taken else SYN_SENT))
+        until(lambda: _has_connection(old_address, ESTABLISHED if taken else SYN_SENT))
         hosts["a.test"] = "127.0.0.1"
         member = Member(tmp_path / a, a, (b,), secret=SECRET)
         leader([member, second])
@@ -97,7 +97,7 @@ def test_a_name_that_points_to_another_member_does_not_disturb_that_member(
     stop(members)
 
 
-def _calls(address: tuple[str, int], state: str) -> bool:
+def _has_connection(address: tuple[str, int], state: str) -> bool:
     """Return whether a TCP connection to `address` is in the given state."""
     packed = bytes(reversed(socket.inet_aton(address[0]))).hex().upper()
     rows = Path("/proc/self/net/tcp").read_text().splitlines()

@@ -12,7 +12,7 @@ from pysyncobj.node import Node
 
 from engine.raft.pysync.library import Fatal
 from tests.engine.raft.pysync.group import Member, free_addresses, group, leader, stop, until
-from tests.kit.damage import WAYS
+from tests.kit.damage import CORRUPTIONS
 from tests.simulation.raft_sim.world import World, simulated
 
 
@@ -20,22 +20,22 @@ from tests.simulation.raft_sim.world import World, simulated
 def world(tmp_path: Path) -> Iterator[World]:
     """A stable group with one committed entry."""
     with simulated(1, tmp_path, names="ABC") as calm:
-        passed(calm, 5.0)
-        calm.propose(leading(calm))
-        passed(calm, 5.0)
+        run_for(calm, 5.0)
+        calm.propose(leader_name(calm))
+        run_for(calm, 5.0)
         yield calm
 
 
-def passed(world: World, seconds: float) -> None:
+def run_for(world: World, seconds: float) -> None:
     for _ in range(int(seconds / 0.05)):
         world.step(0.05, smooth=True)
 
 
-def leading(world: World) -> str:
+def leader_name(world: World) -> str:
     return next(name for name, replica in world.replicas.items() if replica.lease_ok())
 
 
-def emptied(world: World, name: str) -> None:
+def wipe_disk(world: World, name: str) -> None:
     """Restart a node with an empty disk."""
     world.crash(name, power=False)
     shutil.rmtree(world.folder / name)
@@ -43,9 +43,9 @@ def emptied(world: World, name: str) -> None:
 
 
 def test_node_with_a_replaced_disk_votes_again_after_catching_up(world: World) -> None:
-    head = leading(world)
+    head = leader_name(world)
     lost = next(name for name in world.names if name != head)
-    emptied(world, lost)
+    wipe_disk(world, lost)
     replica = world.replicas[lost]
     rejoined = False
     for _ in range(200):
@@ -58,26 +58,26 @@ def test_node_with_a_replaced_disk_votes_again_after_catching_up(world: World) -
 
 
 def test_rejoining_node_waits_until_every_peer_has_responded(world: World) -> None:
-    head = leading(world)
+    head = leader_name(world)
     lost, away = (name for name in world.names if name != head)
     for other in (head, lost):
         world.blocked.add(frozenset((away, other)))
         world.links.cut(*sorted((away, other)))
-    emptied(world, lost)
-    passed(world, 10.0)
+    wipe_disk(world, lost)
+    run_for(world, 10.0)
     replica = world.replicas[lost]
     assert replica.rejoining
     assert replica.unheard == [away]
     assert world.machines[lost].log == []
     assert not any(peer.lease_ok() for peer in world.replicas.values()), "one of three is none"
     world.blocked.clear()
-    passed(world, 10.0)
+    run_for(world, 10.0)
     assert not replica.rejoining
-    assert world.machines[lost].log == world.machines[leading(world)].log
+    assert world.machines[lost].log == world.machines[leader_name(world)].log
 
 
 def test_rejoining_node_neither_votes_nor_starts_an_election(world: World) -> None:
-    head = leading(world)
+    head = leader_name(world)
     lost, other = (name for name in world.names if name != head)
     replica = world.replicas[lost]
     replica.begin_rejoin("a test")
@@ -96,31 +96,31 @@ def test_rejoining_node_neither_votes_nor_starts_an_election(world: World) -> No
 def test_a_node_without_data_elects_its_only_peer(tmp_path: Path) -> None:
     """This is also how a single node grows to two."""
     with simulated(1, tmp_path, names="AB") as pair:
-        passed(pair, 5.0)
-        pair.propose(leading(pair))
-        passed(pair, 5.0)
+        run_for(pair, 5.0)
+        pair.propose(leader_name(pair))
+        run_for(pair, 5.0)
         log = list(pair.machines["A"].log)
         pair.crash("A", power=False)
-        emptied(pair, "B")
+        wipe_disk(pair, "B")
         pair.replicas["B"].begin_rejoin("a test")
         pair.start("A")
-        passed(pair, 15.0)
+        run_for(pair, 15.0)
         assert not pair.replicas["B"].rejoining
         assert pair.machines["B"].log == log != []
 
 
 def test_two_wiped_nodes_of_five_do_not_wait_for_each_other(tmp_path: Path) -> None:
     with simulated(3, tmp_path, names="ABCDE") as world:
-        passed(world, 5.0)
-        world.propose(leading(world))
-        passed(world, 5.0)
-        lost = [name for name in world.names if name != leading(world)][:2]
+        run_for(world, 5.0)
+        world.propose(leader_name(world))
+        run_for(world, 5.0)
+        lost = [name for name in world.names if name != leader_name(world)][:2]
         for name in lost:
-            emptied(world, name)
-        passed(world, 10.0)
+            wipe_disk(world, name)
+        run_for(world, 10.0)
         for name in lost:
             assert not world.replicas[name].rejoining
-            assert world.machines[name].log == world.machines[leading(world)].log
+            assert world.machines[name].log == world.machines[leader_name(world)].log
 
 
 def test_nodes_of_a_new_group_do_not_rejoin(tmp_path: Path) -> None:
@@ -134,7 +134,7 @@ FILES = ("raft.journal", "raft.snapshot")
 SNAPSHOTS = {"snapshot_threshold": 50, "snapshot_interval_us": 3_600 * 1_000_000}
 
 
-def filled(head: Member, holder: Member) -> int:
+def fill_log(head: Member, holder: Member) -> int:
     """Give `holder` a snapshot and later journal entries, and return the last index."""
     for number in range(60):
         head.must(b"%d" % number)
@@ -146,20 +146,20 @@ def test_damaged_files_are_quarantined_and_restored_from_peers(tmp_path: Path) -
     members = group(tmp_path, free_addresses(3), **SNAPSHOTS)
     head = leader(members)
     hurt = next(member for member in members if member is not head)
-    config, last = hurt.node.config, filled(head, hurt)
-    came_back(hurt, head)
-    for file, way in itertools.product(FILES, WAYS):
+    config, last = hurt.node.config, fill_log(head, hurt)
+    wait_for_rejoin(hurt, head)
+    for file, way in itertools.product(FILES, CORRUPTIONS):
         stop([hurt])
-        WAYS[way](config.data_dir / file)
+        CORRUPTIONS[way](config.data_dir / file)
         damaged = (config.data_dir / file).read_bytes() if way == "flipped" else b""
         hurt = Member(config.data_dir, config.address, config.peers, least=last, **SNAPSHOTS)
-        came_back(hurt, head)
+        wait_for_rejoin(hurt, head)
         if damaged:  # a torn tail may only hold entries that the snapshot also has
             (quarantined,) = [path for path in hurt.node.set_aside if f"{file}.corrupt-" in path]
             assert Path(quarantined).read_bytes() == damaged, "kept as it was found"
 
 
-def came_back(hurt: Member, head: Member) -> None:
+def wait_for_rejoin(hurt: Member, head: Member) -> None:
     until(lambda: hurt.machine.log == head.machine.log, "it has all")
     until(lambda: not hurt.node.status().rejoining, "it votes again")
 
@@ -167,12 +167,12 @@ def came_back(hurt: Member, head: Member) -> None:
 def test_single_node_with_damaged_files_refuses_to_start(tmp_path: Path) -> None:
     (address,) = free_addresses(1)
     intact = Member(tmp_path / "whole", address, **SNAPSHOTS)
-    last = filled(intact, intact)
+    last = fill_log(intact, intact)
     stop([intact])
-    for file, way in itertools.product(FILES, WAYS):
+    for file, way in itertools.product(FILES, CORRUPTIONS):
         folder = tmp_path / f"{file}-{way}"
         shutil.copytree(tmp_path / "whole", folder)
-        WAYS[way](folder / file)
+        CORRUPTIONS[way](folder / file)
         with pytest.raises(Fatal, match="chronos restore"):
             Member(folder, address, least=last)
         assert not list(folder.glob("*.corrupt-*")), "refused, and left alone"
@@ -192,12 +192,12 @@ def test_two_late_joiners_of_five_catch_up(tmp_path: Path) -> None:
         for name in "DE":
             world.crash(name, power=False)
             shutil.rmtree(world.folder / name)
-        passed(world, 5.0)
+        run_for(world, 5.0)
         world.propose("A")
-        passed(world, 2.0)
+        run_for(world, 2.0)
         assert world.acked
         for name in "DE":
             world.start(name)
-        passed(world, 15.0)
+        run_for(world, 15.0)
         assert not any(replica.rejoining for replica in world.replicas.values())
         assert len({machine.index for machine in world.machines.values()}) == 1

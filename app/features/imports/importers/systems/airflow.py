@@ -14,9 +14,9 @@ from app.features.imports.importers.airflow_dags import (
 )
 from app.features.imports.importers.files import ImportFile, documents_of
 from app.features.imports.importers.importer import (
-    Found,
     Importer,
-    Options,
+    ImportOptions,
+    SourceJob,
     convert_or_refuse,
     importers,
     refused_job,
@@ -32,7 +32,7 @@ _EXPORT: Final = (
 )
 
 
-def _read(files: Sequence[ImportFile], options: Options) -> Iterator[Found]:
+def _read(files: Sequence[ImportFile], options: ImportOptions) -> Iterator[SourceJob]:
     seen_names: set[str] = set()
     for document in documents_of(files, options.encoding):
         if not isinstance(document, dict):
@@ -59,7 +59,9 @@ def _unwrap_types(value: Any) -> Any:
     return [*map(_unwrap_types, value)] if isinstance(value, list) else value
 
 
-def _convert_dag(name: str, dag: Document, defaults: Document, options: Options) -> Iterator[Found]:
+def _convert_dag(
+    name: str, dag: Document, defaults: Document, options: ImportOptions
+) -> Iterator[SourceJob]:
     """Yield one workflow for each schedule of a DAG."""
     timetables = timetables_of(dag)
     if not timetables:
@@ -70,7 +72,7 @@ def _convert_dag(name: str, dag: Document, defaults: Document, options: Options)
     for number, timetable in enumerate(timetables, 1):
         steps = steps_of(name, dag, defaults, timetable, options)
         document = _document(name, dag, timetable) | {"nodes": steps.nodes, "edges": steps.edges}
-        yield Found(
+        yield SourceJob(
             name=name if number == 1 else f"{name} ({number})",
             schedule=timetable.shown,
             document=as_job(document),

@@ -12,9 +12,9 @@ from urllib.parse import urlsplit
 
 from app.features.imports.importers.files import ImportFile, documents_of
 from app.features.imports.importers.importer import (
-    Found,
     Importer,
-    Options,
+    ImportOptions,
+    SourceJob,
     convert_or_refuse,
     importers,
     refused_job,
@@ -25,13 +25,13 @@ _EVERY: Final = re.compile(r"every (\d+) (minute|min|hour)s?", re.IGNORECASE)
 _TOPICS: Final = "https://pubsub.googleapis.com"
 
 
-def _read(files: Sequence[ImportFile], options: Options) -> Iterator[Found]:
+def _read(files: Sequence[ImportFile], options: ImportOptions) -> Iterator[SourceJob]:
     for job in documents_of(files, options.encoding):
         if isinstance(job, dict) and "schedule" in job and "name" in job:
             yield from convert_or_refuse(str(job["name"]), partial(_convert_job, job))
 
 
-def _convert_job(job: Document) -> Found:
+def _convert_job(job: Document) -> SourceJob:
     name, schedule = str(job["name"]), str(job["schedule"])
     match = _EVERY.fullmatch(schedule)
     text = f"@every {match[1]}{match[2][0].lower()}" if match else schedule
@@ -69,7 +69,7 @@ def _convert_job(job: Document) -> Found:
         return refused_job(
             name, "has an App Engine target, which has a path but no URL", hint, schedule
         )
-    return Found(
+    return SourceJob(
         name=name,
         schedule=schedule,
         document={

@@ -10,9 +10,9 @@ from typing import Any, Final
 
 from app.features.imports.importers.files import ImportFile, documents_of
 from app.features.imports.importers.importer import (
-    Found,
     Importer,
-    Options,
+    ImportOptions,
+    SourceJob,
     convert_or_refuse,
     importers,
     refused_job,
@@ -34,7 +34,7 @@ _LINE: Final = re.compile(r"global/schedule/-?\d+ - (\{.*\})\s*")
 _PLACEHOLDER: Final = re.compile(r"\[/?[a-z_]+\]")
 
 
-def _read(files: Sequence[ImportFile], options: Options) -> Iterator[Found]:
+def _read(files: Sequence[ImportFile], options: ImportOptions) -> Iterator[SourceJob]:
     events = [entry for entry in _events(files, options.encoding) if entry.get("title")]
     titles = {str(entry.get("id")): str(entry["title"]) for entry in events}
     for event in events:
@@ -56,7 +56,7 @@ def _events(files: Sequence[ImportFile], encoding: str) -> Iterator[Document]:
             yield from (row for row in rows if isinstance(row, dict))
 
 
-def _convert_event(event: Document, titles: dict[Any, str], options: Options) -> Found:
+def _convert_event(event: Document, titles: dict[Any, str], options: ImportOptions) -> SourceJob:
     title = str(event["title"])
     name = str(event.get("id") or title)
     timing = event.get("timing")
@@ -99,7 +99,7 @@ def _convert_event(event: Document, titles: dict[Any, str], options: Options) ->
         differs.append(
             f"runs once, whereas Cronicle runs it on every server of {event.get('target')}"
         )
-    return Found(
+    return SourceJob(
         name=name,
         schedule=timing_text,
         document={

@@ -10,7 +10,13 @@ from app.features.imports.importers.crontab.commands import CommandRunner
 from app.features.imports.importers.crontab.rows import IMPORTED, NOTED, Row, line_of, read_crontab
 from app.features.imports.importers.crontab.rows import Options as CrontabOptions
 from app.features.imports.importers.files import ImportFile
-from app.features.imports.importers.importer import Found, Importer, Options, importers, refused_job
+from app.features.imports.importers.importer import (
+    Importer,
+    ImportOptions,
+    SourceJob,
+    importers,
+    refused_job,
+)
 from engine.model.jobs.job import Document
 from engine.model.jobs.programs import program_of
 
@@ -18,7 +24,7 @@ _CRON_FILE_NAME: Final = re.compile(r"(?:.*/)?[A-Za-z0-9_-]+")
 """Matches the file names that Debian's cron reads in a directory."""
 
 
-def _read(files: Sequence[ImportFile], options: Options) -> Iterator[Found]:
+def _read(files: Sequence[ImportFile], options: ImportOptions) -> Iterator[SourceJob]:
     placement = options.place
     commands = CommandRunner(
         labels=placement.labels,
@@ -47,12 +53,12 @@ def _read(files: Sequence[ImportFile], options: Options) -> Iterator[Found]:
             settings = []
 
 
-def _source_job(row: Row, settings: list[str]) -> Found:
+def _source_job(row: Row, settings: list[str]) -> SourceJob:
     """Convert a crontab row to an import item, with notes on the variables set above it."""
     line = line_of(f"crontab:1: {row.text.strip()}")
     if row.outcome != IMPORTED or row.document is None:
         return refused_job(line or row.text.strip()[:80], row.reason, row.hint)
-    return Found(name=line, document=row.document, notes=(*row.notes, *settings))
+    return SourceJob(name=line, document=row.document, notes=(*row.notes, *settings))
 
 
 def _origin(job: Document) -> str:

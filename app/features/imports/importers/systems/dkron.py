@@ -10,9 +10,9 @@ from typing import Final
 
 from app.features.imports.importers.files import ImportFile, documents_of
 from app.features.imports.importers.importer import (
-    Found,
     Importer,
-    Options,
+    ImportOptions,
+    SourceJob,
     convert_or_refuse,
     importers,
     refused_job,
@@ -24,7 +24,7 @@ _HASHED_FIELD: Final = re.compile(r"~(?:/(\d+))?")
 _GENERATIONS_MAX: Final = 100
 
 
-def _read(files: Sequence[ImportFile], options: Options) -> Iterator[Found]:
+def _read(files: Sequence[ImportFile], options: ImportOptions) -> Iterator[SourceJob]:
     rows = [
         document for document in documents_of(files, options.encoding) if isinstance(document, dict)
     ]
@@ -33,7 +33,9 @@ def _read(files: Sequence[ImportFile], options: Options) -> Iterator[Found]:
         yield from convert_or_refuse(name, partial(_convert_job, name, job, jobs, options))
 
 
-def _convert_job(name: str, job: Document, jobs: Mapping[str, Document], options: Options) -> Found:
+def _convert_job(
+    name: str, job: Document, jobs: Mapping[str, Document], options: ImportOptions
+) -> SourceJob:
     schedule = str(job.get("schedule") or "")
     first = _root_job(job, jobs)
     if first is None:
@@ -83,7 +85,7 @@ def _convert_job(name: str, job: Document, jobs: Mapping[str, Document], options
     differs = [
         f"runs once, whereas Dkron runs it on every node with {k}={v}" for k, v in spread.items()
     ]
-    return Found(
+    return SourceJob(
         name=name,
         schedule=schedule,
         document=document,
@@ -105,7 +107,7 @@ def _root_job(job: Document, jobs: Mapping[str, Document]) -> Document | None:
     return None
 
 
-def _timing(job: Document, options: Options) -> Document:
+def _timing(job: Document, options: ImportOptions) -> Document:
     """Convert a Dkron schedule to the schedule fields of a job.
 
     Dkron uses six fields with the seconds first, and derives `~` from the job's name.

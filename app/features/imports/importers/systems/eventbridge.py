@@ -11,9 +11,9 @@ from app.features.imports.importers.aws import UnsupportedTarget, convert_aws_ta
 from app.features.imports.importers.delays import window_of
 from app.features.imports.importers.files import ImportFile, documents_of
 from app.features.imports.importers.importer import (
-    Found,
     Importer,
-    Options,
+    ImportOptions,
+    SourceJob,
     convert_or_refuse,
     importers,
     refused_job,
@@ -38,7 +38,7 @@ _EXPORTS: Final = (
 )
 
 
-def _read(files: Sequence[ImportFile], options: Options) -> Iterator[Found]:
+def _read(files: Sequence[ImportFile], options: ImportOptions) -> Iterator[SourceJob]:
     for document in documents_of(files, options.encoding):
         if not isinstance(document, dict):
             continue
@@ -56,14 +56,14 @@ def _read(files: Sequence[ImportFile], options: Options) -> Iterator[Found]:
                 )
 
 
-def _convert_rule(rule: Document, targets: list[Document]) -> Iterator[Found]:
+def _convert_rule(rule: Document, targets: list[Document]) -> Iterator[SourceJob]:
     """Yield one job for each target of a scheduled EventBridge rule. Rules use UTC."""
     for target in targets:
         name = str(rule["Name"]) + (f"/{target.get('Id')}" if len(targets) > 1 else "")
         yield _convert_schedule({**rule, "Name": name, "GroupName": "rules", "Target": target})
 
 
-def _convert_schedule(schedule: Document) -> Found:
+def _convert_schedule(schedule: Document) -> SourceJob:
     name = f"{schedule.get('GroupName') or 'default'}/{schedule['Name']}"
     expression = str(schedule.get("ScheduleExpression") or "")
     target = schedule.get("Target") or {}
@@ -111,7 +111,7 @@ def _convert_schedule(schedule: Document) -> Found:
         window = window_of(timing, int(minutes) * _MINUTE_US)
         document["window"] = window.window
         differs += window.differs
-    return Found(
+    return SourceJob(
         name=name,
         schedule=expression,
         document=document,

@@ -10,9 +10,9 @@ from typing import Any, Final
 
 from app.features.imports.importers.files import ImportFile, files_with_suffix
 from app.features.imports.importers.importer import (
-    Found,
     Importer,
-    Options,
+    ImportOptions,
+    SourceJob,
     convert_or_refuse,
     importers,
     refused_job,
@@ -22,7 +22,7 @@ from app.formats.document import parse
 _BRANCH: Final = "main"
 
 
-def _read(files: Sequence[ImportFile], options: Options) -> Iterator[Found]:
+def _read(files: Sequence[ImportFile], options: ImportOptions) -> Iterator[SourceJob]:
     for file in files_with_suffix(files, ".yml", ".yaml"):
         for document in parse(file.text(options.encoding), file.name):
             if isinstance(document, dict) and "jobs" in document:
@@ -32,7 +32,9 @@ def _read(files: Sequence[ImportFile], options: Options) -> Iterator[Found]:
                 )
 
 
-def _convert_workflow(file: str, workflow: dict[str, Any], options: Options) -> Iterator[Found]:
+def _convert_workflow(
+    file: str, workflow: dict[str, Any], options: ImportOptions
+) -> Iterator[SourceJob]:
     """Yield one job for each schedule of a GitHub Actions workflow."""
     events = workflow.get("on")
     schedules = events.get("schedule") if isinstance(events, dict) else None
@@ -51,7 +53,7 @@ def _convert_workflow(file: str, workflow: dict[str, Any], options: Options) -> 
             "headers": {"Accept": "application/vnd.github+json"},
             "body": json.dumps({"ref": _BRANCH}),
         }
-        yield Found(
+        yield SourceJob(
             name=name,
             schedule=cron,
             document={

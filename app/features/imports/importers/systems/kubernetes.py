@@ -10,9 +10,9 @@ from typing import Any, Final
 
 from app.features.imports.importers.files import ImportFile, documents_of
 from app.features.imports.importers.importer import (
-    Found,
     Importer,
-    Options,
+    ImportOptions,
+    SourceJob,
     convert_or_refuse,
     importers,
     refused_job,
@@ -32,7 +32,7 @@ _MODES: Final = ("defaultMode", "mode")
 _CONCURRENCY: Final = {"Allow": "allow", "Forbid": "forbid", "Replace": "replace"}
 
 
-def _read(files: Sequence[ImportFile], options: Options) -> Iterator[Found]:
+def _read(files: Sequence[ImportFile], options: ImportOptions) -> Iterator[SourceJob]:
     for document in documents_of(files, options.encoding):
         for item in _list_items(document):
             if isinstance(item, dict) and item.get("kind") == "CronJob":
@@ -56,7 +56,7 @@ def _name(cronjob: Document) -> str:
     return f"{about.get('namespace') or 'default'}/{about.get('name') or ''}"
 
 
-def _convert_cronjob(cronjob: Document, options: Options) -> Found:
+def _convert_cronjob(cronjob: Document, options: ImportOptions) -> SourceJob:
     name = _name(cronjob)
     space, _, short_name = name.partition("/")
     spec = cronjob.get("spec") or {}
@@ -90,7 +90,9 @@ def _convert_cronjob(cronjob: Document, options: Options) -> Found:
     }
     if deadline:
         document["catch_up_window"] = f"{deadline}s"
-    return Found(name=name, schedule=schedule, document=document, is_off=bool(spec.get("suspend")))
+    return SourceJob(
+        name=name, schedule=schedule, document=document, is_off=bool(spec.get("suspend"))
+    )
 
 
 def _manifest(template: Document, space: str, name: str, secrets: ExtractedSecrets) -> Document:

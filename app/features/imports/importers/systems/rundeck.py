@@ -10,9 +10,9 @@ from typing import Any, Final
 
 from app.features.imports.importers.files import ImportFile, documents_of
 from app.features.imports.importers.importer import (
-    Found,
     Importer,
-    Options,
+    ImportOptions,
+    SourceJob,
     convert_or_refuse,
     importers,
     refused_job,
@@ -30,14 +30,14 @@ class _UnsupportedStep(ValueError):
     """A Rundeck step that has no equivalent in Chronos."""
 
 
-def _read(files: Sequence[ImportFile], options: Options) -> Iterator[Found]:
+def _read(files: Sequence[ImportFile], options: ImportOptions) -> Iterator[SourceJob]:
     rows = [entry for entry in documents_of(files, options.encoding) if isinstance(entry, dict)]
     for job in rows:
         if job.get("name") and "sequence" in job:
             yield from convert_or_refuse(str(job["name"]), partial(_convert_job, job, options))
 
 
-def _convert_job(job: Document, options: Options) -> Found:
+def _convert_job(job: Document, options: ImportOptions) -> SourceJob:
     group = f"{job['group']}/" if job.get("group") else ""
     name = f"{group}{job['name']}"
     schedule = _schedule(job.get("schedule") or {})
@@ -69,7 +69,7 @@ def _convert_job(job: Document, options: Options) -> Found:
         differs.append(
             "fails when a step fails, whereas Rundeck continues and reports the failure at the end"
         )
-    return Found(
+    return SourceJob(
         name=name,
         schedule=schedule if schedule != MANUALLY else "",
         document=document,
@@ -79,7 +79,7 @@ def _convert_job(job: Document, options: Options) -> Found:
     )
 
 
-def _document(job: Document, name: str, schedule: str, options: Options) -> Document:
+def _document(job: Document, name: str, schedule: str, options: ImportOptions) -> Document:
     document: Document = {
         "name": str(job["name"]),
         "description": str(job.get("description") or f"Rundeck {name}"),
@@ -115,7 +115,7 @@ def _schedule(schedule: Document) -> str:
     return " ".join(parts)
 
 
-def _step(step: Any, values: Mapping[str, str], options: Options) -> tuple[str, Document]:
+def _step(step: Any, values: Mapping[str, str], options: ImportOptions) -> tuple[str, Document]:
     """Return the protocol and options of a Rundeck step, using default option values."""
     if not isinstance(step, dict):
         raise _UnsupportedStep("has an empty or malformed step")

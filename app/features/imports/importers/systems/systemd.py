@@ -11,9 +11,9 @@ from typing import Final
 from app.features.imports.importers.delays import window_of
 from app.features.imports.importers.files import ImportFile
 from app.features.imports.importers.importer import (
-    Found,
     Importer,
-    Options,
+    ImportOptions,
+    SourceJob,
     convert_or_refuse,
     importers,
     refused_job,
@@ -38,7 +38,7 @@ _REPEATED: Final = {
 _ONCE: Final = ("OnBootSec", "OnStartupSec", "OnActiveSec", "OnClockChange", "OnTimezoneChange")
 
 
-def _read(files: Sequence[ImportFile], options: Options) -> Iterator[Found]:
+def _read(files: Sequence[ImportFile], options: ImportOptions) -> Iterator[SourceJob]:
     units = units_of(files, options.encoding)
     for name, timer in units.items():
         if name.endswith(".timer"):
@@ -46,8 +46,8 @@ def _read(files: Sequence[ImportFile], options: Options) -> Iterator[Found]:
 
 
 def _convert_timer(
-    name: str, timer: Unit, units: dict[str, Unit], options: Options
-) -> Iterator[Found]:
+    name: str, timer: Unit, units: dict[str, Unit], options: ImportOptions
+) -> Iterator[SourceJob]:
     """Yield the jobs for a timer: one, unless its events do not fit a single schedule."""
     unit = timer.last(_TIMER, "Unit") or name.removesuffix(".timer") + ".service"
     events = timer.all(_TIMER, "OnCalendar")
@@ -101,11 +101,13 @@ def _convert_timer(
             f"{_REPEATED[setting]}"
         )
         every = document | {"schedule": f"@every {period}", "timezone": "UTC"}
-        yield Found(name=source_name, schedule=schedule_text, document=every, differs=(differs,))
+        yield SourceJob(
+            name=source_name, schedule=schedule_text, document=every, differs=(differs,)
+        )
 
 
 def _document(
-    name: str, timer: Unit, unit: str, units: dict[str, Unit], options: Options
+    name: str, timer: Unit, unit: str, units: dict[str, Unit], options: ImportOptions
 ) -> Document:
     """Return the job fields that all jobs imported from one timer share."""
     wait = "--wait " if unit.endswith(".service") else ""
@@ -152,8 +154,8 @@ def _convert_calendar_event(
     schedule_text: str,
     common: Document,
     timer: Unit,
-    options: Options,
-) -> Found:
+    options: ImportOptions,
+) -> SourceJob:
     timezone = event.timezone or options.timezone
     try:
         timing = timing_of(event, timezone)
@@ -170,7 +172,7 @@ def _convert_calendar_event(
             differs.append(
                 "picks a new random delay for each run, whereas systemd picks one per machine"
             )
-    return Found(
+    return SourceJob(
         name=name,
         schedule=schedule_text,
         document=document,

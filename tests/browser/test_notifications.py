@@ -1,0 +1,69 @@
+"""Browser tests of heartbeat monitors, email alerts and acknowledgements."""
+
+from __future__ import annotations
+
+import subprocess
+
+import pytest
+from playwright.sync_api import Page, expect
+
+from tests.browser.test_console import accessibility_violations, fill, idle
+from tests.kit.cluster import Node, wait_for
+from tests.kit.mailbox import mailbox
+
+pytestmark = pytest.mark.browser
+
+
+def test_the_displayed_curl_command_reports_an_external_job(
+    node: Node, console: str, page: Page
+) -> None:
+    page.goto(f"{console}/editor")
+    idle(page)
+    fill(page, "Name", "offsite-backup")
+    fill(page, "Schedule", "0 3 * * *")
+    page.get_by_text("Runs elsewhere, reports here").click()
+    idle(page)
+    page.get_by_role("button", name="Save").click()
+    page.wait_for_url("**/job?id=*")
+    line = page.locator("code", has_text="COMMAND && curl").inner_text()
+    assert not accessibility_violations(page)
+    subprocess.run(["bash", "-c", line.replace("COMMAND", "true")], check=True, timeout=60)
+    expect(page.get_by_text("It has not run yet")).to_have_count(0)
+    (run,) = node.request("GET", "/api/v1/jobs/default%2Foffsite-backup/executions")["executions"]
+    assert (run["status"], run["node_id"]) == ("success", "127.0.0.1")
+
+
+def test_a_failure_sends_an_email_and_can_be_acknowledged(
+    node: Node, console: str, page: Page
+) -> None:
+    with mailbox() as box:
+        page.goto(f"{console}/notifications")
+        idle(page)
+        fill(page, "Name", "ops")
+        fill(page, "Address", f"smtp://127.0.0.1:{box.port}?to=ops@example.com")
+        page.get_by_role("button", name="Add", exact=True).click()
+        expect(page.get_by_text("smtp://127.0.0.1 to ops@example.com")).to_be_visible()
+        idle(page)
+        page.get_by_role("button", name="Add a rule").click()
+        form = page.get_by_test_id("stPopoverBody")
+        for label, text in (("Name", "backup-by-three"), ("Jobs", "backup"), ("Done by", "03:00")):
+            form.get_by_label(label, exact=True).fill(text)
+        page.get_by_role("button", name="Save").click()
+        expect(page.get_by_text("backup, done by 03:00: all channels")).to_be_visible()
+
+        document = {
+            "name": "backup",
+            "schedule": "@yearly",
+            "webhook": {"url": f"{node.url}/echo?status=507"},
+            "retry_policy": {"max_attempts": 1},
+            "enabled": True,
+        }
+        job = node.request("POST", "/api/v1/jobs", json=document)
+        node.request("POST", f"/api/v1/jobs/{job['id']}/trigger", params={"wait": "30s"})
+        wait_for(lambda: box.mails, what="the mail")
+        assert box.mails[0][1]["Subject"] == "backup failed"
+        expect(page.get_by_text("HTTP 507").first).to_be_visible()  # without a reload
+        idle(page)
+        page.get_by_role("button", name="Acknowledge").click()
+        expect(page.get_by_text("answered by")).to_be_visible()
+        assert not accessibility_violations(page)

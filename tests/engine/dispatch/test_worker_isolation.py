@@ -1,0 +1,212 @@
+"""A dispatcher that raises, hangs or invents results affects only its own jobs."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+
+import pytest
+from msgspec import structs
+
+from engine.core.clock import SystemClock
+from engine.dispatch import worker as module
+from engine.dispatch.dispatcher import Ended, Request, WorkerLimits, result_of
+from engine.dispatch.worker import Worker
+from engine.model.jobs.job import ReportOrder
+from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
+from tests.kit.cluster import wait_for
+from tests.kit.jobs import SECOND, known, spec
+
+MILLI = SECOND // 1000
+
+
+@dataclass
+class SucceedingDispatcher:
+    """A dispatcher whose attempts all succeed at the next `collect`."""
+
+    begun: list[Request] = field(default_factory=list)
+
+    def target(self, request: Request) -> str:
+        return request.job.id
+
+    def begin(self, request: Request) -> None:
+        self.begun.append(request)
+
+    def collect(self) -> Sequence[AttemptResult | Ended]:
+        ended, self.begun = self.begun, []
+        return [success(request) for request in ended]
+
+    def abort(self, request: Request) -> None:
+        self.begun.remove(request)
+
+    def close(self) -> None:
+        self.begun.clear()
+
+
+class FaultyDispatcher(SucceedingDispatcher):
+    """A dispatcher that misbehaves in the way that the job's name selects."""
+
+    def target(self, request: Request) -> str:
+        if request.job.name == "target":
+            raise RuntimeError("no target")
+        return super().target(request)
+
+    def begin(self, request: Request) -> None:
+        if request.job.name == "begin":
+            raise RuntimeError("no beginning")
+        super().begin(request)
+
+    def collect(self) -> Sequence[AttemptResult | Ended]:
+        names = {request.job.name for request in self.begun}
+        if "collect" in names:
+            raise RuntimeError("no end")
+        if "silent" in names:
+            return []
+        if "report" in names:
+            begun, self.begun = self.begun, []
+            return [
+                Ended(request.execution.id, request.execution.attempt, self._report)
+                for request in begun
+            ]
+        ended = super().collect()
+        invented = [structs.replace(result_of(entry), attempt=7) for entry in ended]
+        return [*invented, *ended]
+
+    def abort(self, request: Request) -> None:
+        super().abort(request)
+        raise RuntimeError("and no abort")
+
+    def _report(self) -> AttemptResult:
+        raise RuntimeError("no report")
+
+
+def success(request: Request) -> AttemptResult:
+    return AttemptResult(
+        execution_id=request.execution.id,
+        attempt=request.execution.attempt,
+        outcome=AttemptOutcome.SUCCESS,
+        started_us=1,
+        finished_us=2,
+    )
+
+
+def request(name: str, protocol: str) -> Request:
+    job = known(
+        f"job_{name}_{protocol}",
+        structs.replace(
+            spec(name),
+            report=ReportOrder(kind="weekly") if protocol == "rogue" else None,
+            timeout_us=100 * MILLI,
+        ),
+    )
+    run = Execution(
+        id=f"exe_{name}_{protocol}",
+        job_id=job.id,
+        job_version=1,
+        trigger=Trigger.SCHEDULE,
+        scheduled_us=1,
+        attempt_started_us=1,
+        status=Status.RUNNING,
+    )
+    return Request(execution=run, job=job)
+
+
+@dataclass
+class WorkerHarness:
+    worker: Worker
+    results: list[AttemptResult]
+
+    def outcomes(self) -> dict[str, AttemptResult]:
+        return {result.execution_id: result for result in tuple(self.results)}
+
+
+@pytest.fixture
+def bench(monkeypatch: pytest.MonkeyPatch) -> Iterator[WorkerHarness]:
+    monkeypatch.setattr(module, "OVERRUN_US", 100 * MILLI)
+    monkeypatch.setattr(module, "OVERDUE_CHECK_INTERVAL_US", 20 * MILLI)
+    monkeypatch.setattr(module, "IDLE_S", 0.02)
+    results: list[AttemptResult] = []
+    worker = Worker(
+        limits=WorkerLimits(in_flight_max=2),
+        clock=SystemClock(),
+        may_send=lambda: True,
+        on_results=results.extend,
+        own={"report": lambda *_: FaultyDispatcher(), "http": lambda *_: SucceedingDispatcher()},
+    )
+    worker.start()
+    yield WorkerHarness(worker, results)
+    worker.stop(SECOND)
+
+
+@pytest.mark.parametrize(
+    ("fault", "outcome", "words"),
+    [
+        ("target", AttemptOutcome.FAILED, "cannot be sent: no target"),
+        ("begin", AttemptOutcome.FAILED, "failed while sending: RuntimeError: no beginning"),
+        ("collect", AttemptOutcome.TIMEOUT, "did not end the attempt"),
+        ("silent", AttemptOutcome.TIMEOUT, "did not end the attempt"),
+        ("report", AttemptOutcome.FAILED, "failed to report the result: RuntimeError: no report"),
+        ("invents", AttemptOutcome.SUCCESS, ""),
+    ],
+)
+def test_a_dispatcher_error_ends_only_its_own_attempt(
+    bench: WorkerHarness, fault: str, outcome: AttemptOutcome, words: str
+) -> None:
+    healthy = [request(f"other{k}", "plain") for k in range(20)]
+    bench.worker.submit([request(fault, "rogue"), *healthy])
+    wait_for(lambda: len(bench.outcomes()) == 21)
+    result = bench.outcomes()[f"exe_{fault}_rogue"]
+    assert (result.outcome, words in result.error) == (outcome, True)
+    assert result.is_doubtful == (fault not in ("target", "invents"))
+    assert all(
+        reported.outcome is AttemptOutcome.SUCCESS
+        for reported in bench.results
+        if reported is not result
+    )
+    assert len(bench.results) == 21
+    wait_for(lambda: bench.worker.in_flight == 0)
+    assert not bench.worker.holds(("exe_other1_plain", 1)), "its place is free, too"
+
+
+def test_the_worker_reports_its_queue_and_the_longest_wait(bench: WorkerHarness) -> None:
+    stuck = [request(f"silent{k}", "rogue") for k in range(2)]
+    stuck = [
+        structs.replace(
+            attempt,
+            job=structs.replace(
+                attempt.job,
+                spec=structs.replace(attempt.job.spec, name="silent", timeout_us=SECOND),
+            ),
+        )
+        for attempt in stuck
+    ]
+    waiting = request("late", "plain")
+    bench.worker.submit([*stuck, waiting])
+    wait_for(lambda: bench.worker.waiting_since_us == 1)
+    assert (bench.worker.queued, bench.worker.in_flight) == (1, 2)
+    assert bench.worker.holds((waiting.execution.id, 1))
+    wait_for(lambda: bench.outcomes().get(waiting.execution.id) is not None)
+    wait_for(lambda: bench.worker.waiting_since_us is None)
+
+
+def test_stop_does_not_wait_for_a_hung_thread(
+    bench: WorkerHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(module, "ABORT_S", 0.1)
+    entered, release = threading.Event(), threading.Event()
+
+    def hang(*_: object) -> None:
+        entered.set()
+        release.wait()
+
+    monkeypatch.setattr(SucceedingDispatcher, "begin", hang)
+    bench.worker.submit([request("hang", "plain")])
+    wait_for(entered.is_set)
+    stopping = threading.Thread(target=bench.worker.stop, args=[MILLI], daemon=True)
+    stopping.start()
+    try:
+        wait_for(lambda: not stopping.is_alive(), what="the stop does not wait for it")
+        assert any(thread.name == "dispatch" for thread in threading.enumerate()), "it hangs on"
+    finally:
+        release.set()

@@ -1,0 +1,83 @@
+"""Tests that worker counts are sent when they change, and again after a failure."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import closing
+from pathlib import Path
+from typing import Any
+
+from app.features.autoscaling import decisions
+from app.features.autoscaling.applier import ScaleApplier
+from engine.dispatch.dispatcher import WorkerLimits
+from engine.dispatch.worker import Worker
+from engine.state.messages.executions import LoseAttempts, Lost
+from tests.kit.door import Door, open_door
+from tests.kit.event_receiver import EventReceiver
+
+SCALER = {"name": "workers", "namespace": "etl", "min_workers": 2}
+
+
+def make_applier(door: Door) -> ScaleApplier:
+    """Return the scale applier that the leader runs."""
+    clock = door.store.log_time
+    return ScaleApplier(
+        door.store.view,
+        door.services.decider,
+        door.clock,
+        lambda on_results: Worker(
+            limits=WorkerLimits(), clock=clock, may_send=lambda: True, on_results=on_results
+        ),
+    )
+
+
+async def wait_for_status(leader: ScaleApplier, key: str, **expected: Any) -> None:
+    """Wait until an autoscaler's status has the given values."""
+    async with asyncio.timeout(30):
+        # set by other threads
+        while not expected.items() <= leader.told.get(key, {}).items():  # noqa: ASYNC110
+            await asyncio.sleep(0.01)
+
+
+async def test_worker_count_is_sent_until_accepted_and_then_on_change(tmp_path: Path) -> None:
+    with closing(EventReceiver()) as program:
+        async with open_door(tmp_path) as (door, client):
+            document = SCALER | {"url": f"{program.url}/scale"}
+            assert (await client.post("/api/v1/scalers", json=document)).is_success
+            leader, key = make_applier(door), "scaler/etl/workers"
+            program.answer = lambda *_: 403
+            await leader.look()
+            await wait_for_status(leader, key, workers=None, fault="HTTP 403")
+            program.answer = lambda *_: 200
+            await leader.look()
+            await wait_for_status(leader, key, workers=2, fault="")
+            await leader.look()
+            await client.patch("/api/v1/scalers/etl%2Fworkers", json={"min_workers": 3})
+            await leader.look()
+            await wait_for_status(leader, key, workers=3)
+            received = program.came["/scale"]
+            assert [body["workers"] for body in received] == [2, 3]
+            assert received[0]["scaler"] == "etl/workers"
+            await client.delete("/api/v1/scalers/etl%2Fworkers")
+            await leader.look()
+            assert leader.told == {}
+
+
+async def test_a_run_that_is_recovered_during_a_decision_still_needs_a_worker(
+    tmp_path, monkeypatch
+):
+    async with open_door(tmp_path) as (door, client):
+        await client.post("/api/v1/scalers", json={"name": "workers", "namespace": "etl"})
+        job = {"name": "load", "namespace": "etl", "schedule": "@manually"}
+        await client.post("/api/v1/jobs", json=job | {"webhook": {"url": "http://127.0.0.1:9/"}})
+        run = (await client.post("/api/v1/jobs/etl/load/trigger")).json()["data"]["id"]
+        door.begin(run)
+        view, read_history = door.store.view, decisions.finished_run_intervals
+
+        def lose_the_attempt(*arguments):
+            door.store.apply(LoseAttempts(epoch=view.epoch, attempts=(Lost(run, 1),)))
+            return read_history(*arguments)
+
+        monkeypatch.setattr(decisions, "finished_run_intervals", lose_the_attempt)
+        scaler = view.resource("scaler/etl/workers")
+        assert door.services.decider.decide(scaler, door.clock.now_us()).workers == 1

@@ -1,0 +1,196 @@
+"""Tests that old attempts move to cold storage and remain readable by API and SQL."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator, Sequence
+from contextlib import asynccontextmanager
+from pathlib import Path
+from typing import Any
+
+import duckdb
+import httpx
+import pytest
+
+from app.features.cold_storage.mover import ColdStorageManager
+from engine.core.clock import SystemClock
+from engine.core.errors import InvalidDocument, NotReady
+from engine.guard.namespace_set import NamespaceSet
+from engine.guard.visibility import FULL_VISIBILITY, Visibility
+from engine.history.export.exporter import export_progress
+from engine.history.retention.policy import Retention, Rule
+from engine.history.sandbox.pool import SqlSandbox
+from engine.state.messages.executions import TriggerJob
+from tests.kit.cluster import wait_for
+from tests.kit.door import Door, open_door
+
+DAY_US = 86_400_000_000
+WEBHOOK = {"url": "http://127.0.0.1:9/"}
+
+
+class FutureClock(SystemClock):
+    """A clock that is at least 40 days ahead."""
+
+    ahead_us = 40 * DAY_US
+
+    def now_us(self) -> int:
+        return super().now_us() + self.ahead_us
+
+    def monotonic_us(self) -> int:
+        return super().monotonic_us() + self.ahead_us
+
+
+class Node:
+    """A node whose runs appear old to its cold storage manager."""
+
+    def __init__(self, door: Door, client: httpx.AsyncClient, folder: Path):
+        self.door, self.client = door, client
+        self.leads = True
+        self.clock = FutureClock()
+        history = door.history
+        self.sandbox = SqlSandbox(history.export_dir, history.elsewhere, seconds_max=60.0)
+        self.depots = ColdStorageManager(
+            "chronos-1",
+            door.store.view,
+            door.history,
+            leads=lambda: self.leads,
+            clock=self.clock,
+            egress=door.opener.egress,
+            folder=folder / "moving",
+            allowed=[folder],
+        )
+
+    async def run(self, name: str) -> str:
+        """Complete a run of a job and return the run's ID."""
+        job = self.door.store.view.job(f"default/{name}")
+        if job is None:
+            document = {"name": name, "schedule": "@yearly", "webhook": WEBHOOK}
+            assert (await self.client.post("/api/v1/jobs", json=document)).is_success
+            job = self.door.store.view.job(f"default/{name}")
+        assert job is not None
+        identity = f"exe_{self.door.store.index}"
+        self.door.store.apply(TriggerJob(job_id=job.id, execution_id=identity))
+        self.door.begin(identity)
+        self.door.finish(identity)
+        assert self.door.history.wait_for(self.door.store.index, 60)
+        return identity
+
+    async def read(self, path: str) -> Any:
+        response = await self.client.get(path)
+        assert response.is_success, response.text
+        return response.json()["data"]
+
+    async def ask(self, sql: str, sight: Visibility = FULL_VISIBILITY) -> list[list[Any]] | None:
+        return (await asyncio.to_thread(self.sandbox.query, sql, 100, sight=sight)).rows
+
+    async def exported(self) -> None:
+        """Wait until the whole history is exported and visible to user SQL."""
+        folder, index = self.door.history.export_dir, self.door.store.index
+        await asyncio.to_thread(
+            wait_for, lambda: export_progress(folder)[0] >= index, what="the export"
+        )
+
+    async def without_files(self) -> None:
+        """Wait until the export folder has no attempt files left."""
+        folder = self.door.history.export_dir / "attempts"
+        await asyncio.to_thread(wait_for, lambda: not [*folder.glob("d=*")], what="no files")
+
+    def attempts(self) -> int:
+        """Return the number of attempts in the node's local table."""
+        with self.door.history.cursor() as db:
+            row = db.execute("SELECT count(*) FROM attempts").fetchone()
+        assert row is not None
+        return int(row[0])
+
+
+@asynccontextmanager
+async def node_with_depot(tmp_path: Path, **spec: Any) -> AsyncIterator[Node]:
+    async with open_door(tmp_path / "node") as (door, client):
+        document = {"name": "old", "place": str(tmp_path / "depot"), **spec}
+        response = await client.post("/api/v1/depots", json=document)
+        assert response.is_success, response.text
+        node = Node(door, client, tmp_path)
+        yield node
+        node.sandbox.stop()
+
+
+async def test_archived_attempts_are_read_as_before(tmp_path: Path) -> None:
+    async with node_with_depot(tmp_path) as node:
+        identity = await node.run("nightly")
+        before = await node.read(f"/api/v1/executions/{identity}")
+        assert before["attempts_detail"][0]["steps"]
+        await node.exported()
+        await node.depots.look()
+        state = await node.read("/api/v1/depots/old/-/status")
+        assert (state["state"], state["days"], state["attempts"]) == ("kept", 1, 1), state
+        assert node.attempts() == 0
+        assert await node.read(f"/api/v1/executions/{identity}") == before
+        await node.without_files()
+        rows = await node.ask("SELECT execution_id, outcome FROM attempts")
+        assert rows == [[identity, "success"]]
+        rows = await node.ask("SELECT kind FROM steps JOIN executions e ON e.id = execution_id")
+        assert rows == [["request"], ["complete"]]
+        own_scope, other_scope = (
+            FULL_VISIBILITY._replace(runs=NamespaceSet(frozenset({name})))
+            for name in ("default", "other")
+        )
+        assert await node.ask("SELECT kind FROM steps", own_scope) == rows
+        assert await node.ask("SELECT kind FROM steps", other_scope) == []
+        assert await node.ask("FROM attempts WHERE d::VARCHAR::INT > 0", other_scope) == []
+        node.door.history.elsewhere.bytes_max = 1
+        assert await node.ask("FROM attempts WHERE d < DATE '2026-01-01'", own_scope) == []
+        with pytest.raises(InvalidDocument) as refused:
+            await node.ask("FROM attempts", other_scope)
+        assert not any(map(str.isdigit, str(refused.value))), "it names no size and no day"
+
+
+async def test_retention_also_applies_in_cold_storage(tmp_path: Path) -> None:
+    async with node_with_depot(tmp_path) as node:
+        short, long = await node.run("short"), await node.run("long")
+        rules = (Rule(days=None, job="default/long"),)
+        archive = tmp_path / "archive"
+        node.door.history.retention = Retention(days=41, rules=rules, archive=archive)
+        await node.depots.look()
+        before = sorted((tmp_path / "depot").rglob("*.parquet"))
+        for _ in range(3):
+            node.clock.ahead_us += DAY_US
+            await node.depots.look()
+        state = await node.read("/api/v1/depots/old/-/status")
+        assert state["state"] == "kept", state
+        assert attempts_in(tmp_path / "depot", before) == [long]
+        assert attempts_in(archive) == [short]
+        assert not any(file.exists() for file in before), "what is in no list goes later"
+        detail = await node.read(f"/api/v1/executions/{long}")
+        assert len(detail["attempts_detail"]) == 1
+
+
+async def test_unusable_cold_storage_reports_an_error_and_loses_nothing(tmp_path: Path) -> None:
+    async with node_with_depot(tmp_path, place="/srv/elsewhere") as node:
+        await node.run("nightly")
+        await node.depots.look()
+        state = await node.read("/api/v1/depots/old/-/status")
+        assert "cluster.backup_folders" in state["fault"]
+        assert node.attempts() == 1
+
+
+async def test_a_run_is_shown_without_its_unreadable_attempts(tmp_path: Path) -> None:
+    async with node_with_depot(tmp_path) as node:
+        identity = await node.run("nightly")
+        await node.depots.look()
+        await node.without_files()
+        for file in (tmp_path / "depot").rglob("*.parquet"):
+            file.write_bytes(b"x")
+        detail = await node.read(f"/api/v1/executions/{identity}")
+        assert detail["attempts_detail"] == []
+        assert "damaged" in detail["attempts_missing"]
+        assert await node.ask("SELECT * FROM attempts WHERE d < DATE '2026-01-01'") == []
+        with pytest.raises(NotReady, match="damaged"):
+            await node.ask("SELECT * FROM attempts")
+
+
+def attempts_in(folder: Path, without: Sequence[Path] = ()) -> list[str]:
+    """Return the run IDs of the attempts in a folder's Parquet files."""
+    files = [str(path) for path in folder.glob("attempts/*/*.parquet") if path not in without]
+    with duckdb.connect() as outside:
+        rows = outside.execute("SELECT execution_id FROM read_parquet(?)", [files]).fetchall()
+    return [identity for (identity,) in rows]

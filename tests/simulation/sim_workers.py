@@ -1,0 +1,154 @@
+"""Runs the real worker program with random kills and a lossy network.
+
+Only the network, the disk (which retains every write) and the commands are simulated.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from typing import TYPE_CHECKING, Any
+
+import msgspec
+
+from app.features.workers.agent.link import Denied, NoNodeAvailable
+from app.features.workers.agent.program import Settings, WorkerProgram
+from app.features.workers.exchange import Claim, FinishedCommand, Register, Report, ReportResponse
+from app.writes.refused import Refused
+from engine.core.errors import ChronosError
+from engine.dispatch.commands import OnOutput, Order, Ran
+from engine.model.runs.execution import AttemptOutcome
+from tests.simulation.node import SimNode, StrictSupervisor
+
+if TYPE_CHECKING:
+    from tests.simulation.world import World
+
+LABELS = {"w1": {"host": "db1"}, "w2": {"host": "db1", "disk": "ssd"}, "w3": {"host": "web"}}
+WANTED = ({"host": "db1"}, {"host": "db1"}, {"disk": "ssd"}, {"host": "web"})
+LOST = 0.1
+"""Share of requests, and of responses, that are lost while faults are active."""
+RESPONSE_TIMEOUT_S = 5.0
+
+
+class Disk:
+    """In-memory replacement for `Journal` that survives worker restarts."""
+
+    def __init__(self) -> None:
+        self._kept: dict[tuple[str, int], FinishedCommand] = {}
+
+    def __len__(self) -> int:
+        return len(self._kept)
+
+    def undelivered(self, most: int) -> list[FinishedCommand]:
+        return list(self._kept.values())[:most]
+
+    def add(self, ended: FinishedCommand) -> None:
+        self._kept[ended.execution_id, ended.attempt] = ended
+
+    def delivered(self, results: list[FinishedCommand]) -> None:
+        for result in results:
+            self._kept.pop((result.execution_id, result.attempt), None)
+
+
+class SimLink:
+    """Replacement for `Link` that calls the worker service of a random node."""
+
+    def __init__(self, world: World, name: str):
+        self._world, self._name = world, name
+
+    async def call(
+        self, method: str, path: str, body: Any, answer: type[Any], *, patience_s: float = 0.0
+    ) -> Any:
+        world = self._world
+        up = world.group.up()
+        if not up or self._is_lost():
+            await asyncio.sleep(0.1)
+            raise NoNodeAvailable("nobody answers")
+        node = world.random.choice(up)
+        # Round-trip through JSON, as in production.
+        sent = msgspec.json.encode(body)
+        task = node.spawn(self._ask(node, method, path, sent), asked=True)
+        done, _ = await asyncio.wait({task}, timeout=RESPONSE_TIMEOUT_S + patience_s)
+        if not done or task.cancelled() or self._is_lost():
+            task.cancel()
+            raise NoNodeAvailable("no answer came")
+        error = task.exception()
+        if isinstance(error, Refused):
+            field = error.problems[0].field if error.problems else ""
+            raise Denied(error.code, error.message, field)
+        if error is not None:
+            raise NoNodeAvailable(str(error))
+        return msgspec.json.decode(msgspec.json.encode(task.result()), type=answer)
+
+    def _is_lost(self) -> bool:
+        return self._world.hostile and self._world.random.random() < LOST
+
+    async def _ask(self, node: SimNode, method: str, path: str, sent: bytes) -> Any:
+        name = self._name
+        if method == "PUT":
+            registration = msgspec.json.decode(sent, type=Register)
+            await node.gate.workers.register(
+                name,
+                session=registration.session,
+                labels=registration.labels,
+                version=registration.version,
+                places=registration.places,
+                actor=name,
+                request_id=f"{name}-{registration.session}",
+            )
+            return {}
+        if method == "DELETE":
+            await node.desk.dismiss(name, path.partition("session=")[2], name)
+            return {}
+        if path.endswith("claim"):
+            return await node.desk.claim(name, msgspec.json.decode(sent, type=Claim), name)
+        report = msgspec.json.decode(sent, type=Report)
+        return ReportResponse(await node.desk.report(name, report, name))
+
+
+class SimWorker:
+    """One simulated worker across its restarts."""
+
+    def __init__(self, world: World, name: str):
+        self._world, self._name, self._disk = world, name, Disk()
+
+    async def live(self) -> None:
+        """Run the worker, killing and restarting it while faults are active."""
+        world = self._world
+        StrictSupervisor(world).activate()
+        while True:
+            program = WorkerProgram(
+                Settings(name=self._name, labels=LABELS[self._name], places=3),
+                SimLink(world, self._name),  # type: ignore[arg-type]  # a partial fake
+                self._disk,  # type: ignore[arg-type]  # as above
+                world.group.nodes[0].clock,
+                self._run,
+            )
+            process = world.loop.create_task(program.serve(asyncio.Event()))
+            life_s = world.random.uniform(0.2, 4.0) if world.hostile else 1e9
+            await asyncio.wait({process}, timeout=life_s)
+            if process.done() and not process.cancelled():
+                error = process.exception()
+                if error is not None and not isinstance(error, ChronosError):
+                    world.fails(error)
+            process.cancel()
+            with contextlib.suppress(BaseException):
+                await process
+            world.referee.seen["a worker is killed"] += 1
+            await asyncio.sleep(world.random.uniform(0.01, 1.0))
+
+    async def _run(self, order: Order, on_output: OnOutput, _lease: object) -> Ran:
+        """Simulate a command whose outcome depends on the job's `mood` tag."""
+        world = self._world
+        world.referee.runs_at(self._name, order.execution_id, order.attempt)
+        job = world.some_view().job(order.job_id)
+        mood = job.spec.tags.get("mood", "good") if job else "good"
+        seconds, effect, ended, status = world.targets.met(mood)
+        if effect is not None:
+            world.loop.call_later(effect, world.targets.effects.update, [order.execution_id])
+        on_output("begun")
+        await asyncio.sleep(seconds)
+        if ended is AttemptOutcome.TIMEOUT:
+            return Ran(began=True, timed_out=True)
+        good = ended is AttemptOutcome.SUCCESS
+        return Ran(began=True, exit_status=0 if good else 1 + status % 9)
