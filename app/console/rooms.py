@@ -14,12 +14,12 @@ from starlette.websockets import WebSocket, WebSocketDisconnect
 from websockets.asyncio.client import ClientConnection, connect
 from websockets.exceptions import ConnectionClosed, InvalidStatus, WebSocketException
 
+from app.api.websocket_limits import FRAME_MAX
 from app.client.reaching import reaching
 from app.config.environment import client_environment
 from app.console.cookie import session_cookie_name
 
 PATH: Final = "/live/rooms"
-FRAME_MAX: Final = 4 * 1024 * 1024
 SERVER_FAULT: Final = 500
 REJECTION_CODE_BASE: Final = 4000
 """Base of the close codes that report the node's HTTP errors: 403 becomes 4403."""

@@ -24,7 +24,7 @@ CLOCKS = ("mine", "job", "UTC")
 DEFAULT = "default"
 """The namespace that is used when none is specified."""
 CLIENTS_MAX = 500
-TOKEN = "_token"  # noqa: S105  # a session state key
+TOKEN = "_token"  # a session state key
 WHO = "_who"
 """Session state key for the current user's name and the scope of each permission."""
 _FLASH = "_flash"

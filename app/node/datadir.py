@@ -29,7 +29,7 @@ MANIFEST: Final = "manifest.json"
 FORMAT: Final = 1
 KEYS: Final = "secrets.key"
 """File with the key that decrypts the secrets in the Raft log. Backups leave it out."""
-ADMIN_PASSWORD: Final = "admin-password"  # noqa: S105  # a file name
+ADMIN_PASSWORD: Final = "admin-password"  # a file name
 """File with the first administrator's password. Backups leave it out."""
 AUDIT_ALARM: Final = "audit-alarm"
 """File that holds an audit log alarm until the cluster has recorded it."""

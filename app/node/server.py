@@ -20,8 +20,8 @@ from app.api.connections import (
     should_log_uvicorn_record,
 )
 from app.api.main import create_app
+from app.api.websocket_limits import FRAME_MAX
 from app.config.load import Config, split_address
-from app.features.collaboration.room import FRAME_MAX
 from app.node.services import Services
 from engine.core.supervisor import critical_thread
 

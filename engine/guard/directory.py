@@ -18,7 +18,7 @@ from engine.model.resource import Resource
 GRANTERS_MAX: Final = 3
 ACCESSES_MAX: Final = 10_000
 """Maximum number of users whose access is cached. An identity provider may have any number."""
-PASSWORD: Final = "password"  # noqa: S105  # a field name
+PASSWORD: Final = "password"  # a field name
 """Field of a user resource that holds the sealed password hash."""
 _GRANTING: Final = Need("admin:users")
 

@@ -12,7 +12,7 @@ from engine.core.value import Record
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.jobs.job import Document
 
-SECRET: Final = "secret"  # noqa: S105  # the name of a kind
+SECRET: Final = "secret"  # the name of a kind
 NAMESPACE: Final = "namespace"
 SEMAPHORE: Final = "semaphore"
 CONNECTION: Final = "connection"

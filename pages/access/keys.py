@@ -20,7 +20,7 @@ from pages.access.roles import role_choice
 CHOSEN: Final = "key"
 LIFETIMES: Final = ("90d", "30d", "365d", "for ever")
 OVERLAPS: Final = ("24h", "7d", "0s")
-_SECRET: Final = "_key_secret"  # noqa: S105  # a session state key
+_SECRET: Final = "_key_secret"  # a session state key
 
 
 def keys(console: Console, *, is_admin: bool) -> None:

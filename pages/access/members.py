@@ -20,7 +20,7 @@ from pages.access.roles import role_choice
 
 CHOSEN: Final = "person"
 PASSWORD_BYTES: Final = 12
-_PASSWORD: Final = "_first_password"  # noqa: S105  # a session state key
+_PASSWORD: Final = "_first_password"  # a session state key
 
 Json = dict[str, Any]
 

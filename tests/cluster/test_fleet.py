@@ -16,7 +16,8 @@ import pytest
 from app.features.fleet import enforcer, observer
 from app.features.fleet.enforcer import BaselineEnforcer
 from app.features.fleet.observer import FleetMonitor
-from app.features.fleet.states import GRACE_US
+from app.features.fleet.states import GRACE_US, fleet_states
+from app.node.remote_clusters import cluster_connector
 from tests.kit.access import ADMIN, config_with_auth
 from tests.kit.cluster import PATIENCE_S, Cluster, Node, free_ports, job, wait_for
 from tests.kit.door import Door, open_door
@@ -52,8 +53,16 @@ class ControlNode:
 
     def observer(self) -> FleetMonitor:
         door, services = self.door, self.door.services
-        keeper = BaselineEnforcer(services.view, door.gate, services.fleet, door.clock)
-        return FleetMonitor("chronos-1", door.store, services.fleet, services.dialer, keeper)
+        keeper = BaselineEnforcer(
+            services.view, door.gate, services.context.get(fleet_states), door.clock
+        )
+        return FleetMonitor(
+            "chronos-1",
+            door.store,
+            services.context.get(fleet_states),
+            services.context.get(cluster_connector),
+            keeper,
+        )
 
     async def join(self, urls: dict[str, str], **fields: Any) -> None:
         """Add these clusters to the fleet."""
@@ -124,7 +133,7 @@ async def test_an_unreachable_member_is_shown_with_time_and_reason(
         assert dying.url in unreachable["why"][0]
         assert unreachable["since"] == unreachable["seen_at"] is not None
         assert unreachable["version"], "what it said last stays"
-        states = control.door.services.fleet
+        states = control.door.context.get(fleet_states)
         assert not list(states.alarms()), "it may be back in a moment"
         states.known["us"].since_us -= GRACE_US
         assert "us cannot be reached" in next(states.alarms())

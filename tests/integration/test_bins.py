@@ -15,6 +15,7 @@ import httpx
 import pytest
 
 from analytics.advice.signatures import diagnose
+from app.features.webhook_studio.wiring import request_bins
 from engine.model.events.signatures import SCHEMES, Hook
 from tests.integration.test_http_dispatch import scripted_target
 from tests.kit.served import ServedNode
@@ -127,7 +128,7 @@ def test_a_burst_is_fully_captured_and_survives_a_restart(tmp_path: Path) -> Non
     assert len(sent) == number
     store = ServedNode(tmp_path)
     try:
-        capture_store = store.door.studio.store
+        capture_store = store.door.context.get(request_bins).store
         captures = {
             capture.id: capture for capture in capture_store.latest("default/burst", number + 1)
         }

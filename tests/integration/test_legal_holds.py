@@ -6,6 +6,7 @@ import asyncio
 
 import pytest
 
+from app.features.access.owner_writes import OwnershipWrites
 from engine.core.containment import ItemFailures, item_failures
 from engine.core.errors import NotReady
 from engine.guard.access import FULL_ACCESS
@@ -239,7 +240,7 @@ async def test_erasing_someone_else_does_not_take_a_job_out_of_a_hold(cluster):
     nodes = {"call": {"type": "job", "config": {"job": "shop/export"}}}
     await cluster.call("POST", "workflows", {"name": "flow", "nodes": nodes})
     flow = cluster.door.store.view.job("default/flow")
-    ownerships = cluster.door.gate.ownerships
+    ownerships = cluster.door.gate.writer(OwnershipWrites)
     await ownerships.transfer(
         [flow.id], "bob", actor=Caller("ann", FULL_ACCESS), request_id="transfer"
     )

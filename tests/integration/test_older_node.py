@@ -61,8 +61,8 @@ def test_responses_with_fewer_fields_are_shown(url: str, given: tuple[str, ...],
 @pytest.mark.parametrize(
     ("page", "params"),
     [
-        ("operate.jobs", {}),
-        ("operate.job", {"id": "default/a", "job_tab": "Why"}),
+        ("jobs.jobs", {}),
+        ("jobs.job", {"id": "default/a", "job_tab": "Why"}),
     ],
 )
 def test_pages_render(url: str, page: str, params: dict[str, str]) -> None:
@@ -74,7 +74,7 @@ def test_pages_render(url: str, page: str, params: dict[str, str]) -> None:
 
 def test_the_tag_selector_works_when_the_node_lists_no_tags(url: str) -> None:
     with closing(Client(url)) as client:
-        app_test = Pages(client).open("operate.pauses")
+        app_test = Pages(client).open("pauses.pauses")
         app_test.selectbox(key="pause_kind").set_value("tag").run()
         assert not app_test.exception
         assert app_test.selectbox(key="pause_tag").options == []
@@ -84,8 +84,8 @@ def test_bulk_actions_work(url: str) -> None:
     with closing(Client(url)) as client:
         jobs = [client.job("default/a"), client.job("default/b")]
         enable = next(action for action in ACTIONS if action.do == "enable")
-        Pages(client).open_part("operate.jobs", "ask", enable, jobs).button(
+        Pages(client).open_part("jobs.jobs", "ask", enable, jobs).button(
             key="bulk_really"
         ).click().run()
         assert [client.job(job["id"])["enabled"] for job in jobs] == [True, True]
-        assert not Pages(client).open_part("operate.jobs", "earlier_changes").exception
+        assert not Pages(client).open_part("jobs.jobs", "earlier_changes").exception

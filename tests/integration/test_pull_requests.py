@@ -13,6 +13,7 @@ from app.features.gitops.drift import Drift
 from app.features.gitops.drift_proposals import DriftProposer
 from app.features.gitops.fetcher import Fetcher
 from app.features.gitops.pulls import Forges, PullPlans
+from app.features.gitops.wiring import planner
 from engine.model.jobs.document import Defaults
 from tests.kit.cluster import wait_for
 from tests.kit.door import open_door
@@ -43,7 +44,7 @@ class Project(WorkTree):
         view, fetcher = door.store.view, Fetcher(door.opener.egress, folder / "plans")
         offers = DriftProposer(view, Drift(view, door.history), Defaults(), fetcher)
         forges = Forges(door.opener.egress, fetcher)
-        arguments = (door.planner, forges, offers, "http://console")
+        arguments = (door.context.get(planner), forges, offers, "http://console")
         self.plans = PullPlans(view, door.clock, *arguments)
 
     def push(self, branch: str, files: dict[str, str | None], onto: str = "main") -> str:

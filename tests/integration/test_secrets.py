@@ -380,7 +380,7 @@ def shown_on(page: AppTest) -> bytes:
 def pages(node: Node) -> Iterator[tuple[str, bytes]]:
     """Yield the console pages that show the failed jobs and their errors."""
     refused = {run["job_id"]: run["id"] for run in node.executions() if "-bad" in run["job_name"]}
-    to_open = [("operate.job", identity) for identity in refused]
+    to_open = [("jobs.job", identity) for identity in refused]
     to_open += [
         (f"operate.{name}", run_id)
         for run_id in refused.values()

@@ -1,8 +1,8 @@
-"""A node without Raft: the real machine, history, gate and REST application, on a log in memory."""
+"""A node without Raft: the real state machine, history and REST API on an in-memory log."""
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from functools import cache, partial
 from pathlib import Path
@@ -22,34 +22,19 @@ from app.config.component_settings import http_settings
 from app.config.load import Config, load_config
 from app.features.audit.holds import LegalHolds
 from app.features.audit.verifier import AuditVerifier
-from app.features.autoscaling.decisions import ScaleDecider
-from app.features.collaboration.rooms import FOLDER, Rooms
-from app.features.fleet.states import FleetStates
-from app.features.gitops.fetcher import Fetcher
-from app.features.gitops.preview import Planner
-from app.features.gitops.promotion import Promoter
-from app.features.gitops.pulls import Forges
 from app.features.notifications.sending import Sender
 from app.features.plugins.distribution import ModuleDistributor
 from app.features.plugins.hooks import Plugins
-from app.features.plugins.status import PluginStatusCollector
-from app.features.regions.coordinator import Regions
 from app.features.reports.reporter import Reporter
-from app.features.search.embeddings import EmbeddingStore
-from app.features.search.finder import Finder
-from app.features.triggers.metrics import SourceStates
-from app.features.webhook_studio.resend import CaptureSender
-from app.features.webhook_studio.studio import Studio
-from app.features.workers.reports import TargetReports
-from app.features.workers.worker_service import WorkerService
+from app.features.webhook_studio.wiring import capture_sender, request_bins
+from app.node.api_services import create_services
+from app.node.context import NodeContext
 from app.node.credential_resolver import CredentialResolver
 from app.node.datadir import KEYS
 from app.node.event_stream import LiveHub
 from app.node.health import HealthProblem
 from app.node.keyring import Keyring
-from app.node.remote_clusters import ClusterConnector
-from app.node.run_metrics import RunMetrics
-from app.node.services import Services
+from app.node.peers import Peers
 from app.node.task_monitor import TaskMonitor
 from app.writes.gate import Gate
 from engine.core.clock import Clock, SystemClock
@@ -57,6 +42,7 @@ from engine.core.errors import NotReady
 from engine.core.ids import Instant, sent_under
 from engine.core.supervisor import Supervisor
 from engine.core.version import LEVEL, VERSION
+from engine.dispatch.commands.live import LiveOutput
 from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.secrets.resolver import Resolver
 from engine.dispatch.worker import Worker
@@ -89,7 +75,7 @@ def _empty_history() -> bytes:
 
 
 class LogStore:
-    """A log of one node: what is proposed is applied at once."""
+    """An in-memory log that applies every proposal immediately."""
 
     def __init__(self, replica: Replica, clock: Clock):
         self.replica = replica
@@ -129,7 +115,7 @@ class LogStore:
 
 
 class Door:
-    """The REST application over a log in memory, and hands to play dispatcher with."""
+    """The REST API on an in-memory log, with methods that stand in for the dispatcher."""
 
     def __init__(self, data_dir: Path, config: Config | None = None):
         self.clock = SystemClock()
@@ -141,13 +127,6 @@ class Door:
         self.live = LiveHub(self.replica.view.job)
         self.replica.subscribe(self.live.take)
         self.queries = Queries(self.history)
-        self.run_metrics = RunMetrics(
-            self.replica.view,
-            epoch=lambda: self.replica.view.epoch,
-            jobs_max=self.config.metrics.prometheus.jobs_max,
-            successes=self.queries.last_successes,
-        )
-        self.replica.subscribe(self.run_metrics.take)
         self.sandbox = SqlSandbox(data_dir / "export", self.history.elsewhere)
         self.reporter = Reporter(data_dir / "export")
         self.transferred: list[str | None] = []
@@ -203,74 +182,64 @@ class Door:
             http_settings(self.config),
         )
         self.vaults = opener.vaults
-        self.desk = WorkerService(self.gate.proposer, view, self.clock, opener.secret)
-        self.replica.subscribe(self.desk.take)
         sessions = Sessions(self.keyring, self.clock)
         callers = Callers(self.config.auth, self.store, self.clock, sessions)
-        plans = Fetcher(opener.egress, data_dir / "plans")
-        self.planner = Planner(view, self.gate, self.clock, plans, self.history)
-        self.studio = Studio(data_dir, "chronos-1", self.clock, view=view, keyring=self.keyring)
-        self.services = Services(
+        self.context = NodeContext(
             config=self.config,
             clock=self.clock,
+            store=self.store,
+            view=view,
+            history=self.history,
+            keyring=self.keyring,
+            gate=self.gate,
+            egress=opener.egress,
+            epoch=lambda: view.epoch,
+            level=view.level,
+            peers=Peers(list, (), None),
+            peer_tokens=(),
+            leader=SimpleNamespace(is_here=True),
+            control=self,
+            tasks=TaskMonitor("chronos-1", Supervisor()),
             callers=callers,
             owners=Owners(self.config.auth, callers, view, self.clock),
             accounts=Accounts(callers, self.keyring, self.clock),
-            gate=self.gate,
-            view=self.store.view,
-            queries=self.queries,
-            history=self.history,
-            sandbox=self.sandbox,
-            reporter=self.reporter,
-            live=self.live,
-            run_metrics=self.run_metrics,
-            sources=SourceStates(self.clock),
-            fleet=FleetStates(self.clock),
-            dialer=(dialer := ClusterConnector(opener.egress)),
-            regions=Regions(
-                "chronos-1",
-                self.store,
-                RegionRouter(view, self.clock, lambda: None),
-                dialer,
-                SimpleNamespace(is_here=True),
-                leads=lambda: True,
-                epoch=lambda: view.epoch,
-                is_claiming=lambda: False,
-                clock=self.clock,
-                load=lambda: 0,
-                settings=self.config.dispatcher,
+            replication=SimpleNamespace(
+                queries=self.queries,
+                live=self.live,
+                attempts=self.attempts,
+                audit_tree=self.audit_tree,
+                audit_keeper=self.audit_keeper,
+                holds=self.holds,
+                raft=SimpleNamespace(
+                    lease_valid=lambda: True, status=lambda: SimpleNamespace(peers=())
+                ),
             ),
-            node=self,
-            tasks=TaskMonitor("chronos-1", Supervisor()),
-            keyring=self.keyring,
-            vaults=self.vaults,
-            egress=opener.egress,
-            sender=Sender(self.store.view, self.keyring, egress=opener.egress),
-            desk=self.desk,
-            target_reports=TargetReports(
-                self.gate.proposer, view, opener.secret, opener.connection
+            dispatch=SimpleNamespace(
+                reporter=self.reporter,
+                vaults=self.vaults,
+                opener=opener,
+                sender=Sender(view, self.keyring, egress=opener.egress),
+                outputs=LiveOutput(),
+                plugins=self.plugins,
+                modules=self.modules,
+                worker=SimpleNamespace(in_flight=0),
+                create_worker=self._make_worker,
             ),
-            attempts=self.attempts,
-            audit_tree=self.audit_tree,
-            audit_keeper=self.audit_keeper,
-            holds=self.holds,
-            decider=ScaleDecider(view, self.history),
-            planner=self.planner,
-            promoter=Promoter(self.planner, Forges(opener.egress, plans), plans),
-            finder=Finder(view, EmbeddingStore()),
-            studio=self.studio,
-            capture_sender=CaptureSender(self._make_worker, self.clock),
-            modules=self.modules,
-            gathering=PluginStatusCollector("chronos-1", self.plugins, list, ()),
-            rooms=Rooms(data_dir / FOLDER),
+            scheduler=SimpleNamespace(
+                regions=RegionRouter(view, self.clock, lambda: None), is_claiming=False
+            ),
         )
+        self.services = create_services(self.context, self.sandbox)
+        self.desk, self.run_metrics = self.services.desk, self.services.run_metrics
+        self.replica.subscribe(self.run_metrics.take)
+        self.replica.subscribe(self.desk.take)
         self.app = create_app(self.services)
 
-    def _make_worker(self, on_results: Callable[[list[AttemptResult]], None]) -> Worker:
+    def _make_worker(self, on_results, may_send=lambda: True) -> Worker:
         return Worker(
             limits=WorkerLimits(),
             clock=self.clock,
-            may_send=lambda: True,
+            may_send=may_send,
             on_results=on_results,
             resolver=Resolver(reach_of=self.store.view.reach),
         )
@@ -287,8 +256,8 @@ class Door:
 
     def stop(self) -> None:
         self.live.stop()
-        self.services.capture_sender.stop()
-        self.studio.store.stop()
+        self.context.get(capture_sender).stop()
+        self.context.get(request_bins).store.stop()
         self.desk.stop()
         self.plugins.stop()
         self.vaults.close()
@@ -297,7 +266,7 @@ class Door:
         self.history.stop()
 
     def begin(self, execution_id: str) -> None:
-        """Start the attempt that an execution waits for."""
+        """Start a run's pending attempt."""
         execution = self.store.view.execution(execution_id)
         assert execution is not None
         begin = Begin(execution_id, execution.attempt)
@@ -369,15 +338,6 @@ class Door:
     async def transfer(self, to: str | None, *, forward: bool = True) -> None:
         self.transferred.append(to)
 
-    async def trigger_sources(self, *, forward: bool = True) -> list[dict[str, Any]]:
-        return self.services.sources.told()
-
-    async def fleet_states(self, *, forward: bool = True) -> dict[str, dict[str, Any]]:
-        return self.services.fleet.told()
-
-    async def scaler_states(self, *, forward: bool = True) -> dict[str, dict[str, Any]]:
-        return {}
-
     def release(self) -> None:
         self.is_held = False
 
@@ -388,7 +348,7 @@ class Door:
         return self.history.export_range(after, upto, schema=schema)
 
     def export(self) -> None:
-        """Have SQL know all that happened; the exporter ends, since two would write one file."""
+        """Export the whole history for SQL. This stops the exporter, so only one writes files."""
         exporter = self.history._exporter
         assert exporter is not None
         exporter.stop()
@@ -401,7 +361,7 @@ class Door:
 async def open_door(
     data_dir: Path, config: Config | None = None
 ) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
-    """A running door and a client inside the same process."""
+    """Yield a running in-memory node, and an in-process client for it."""
     door = Door(data_dir, config)
     door.start()
     transport = httpx.ASGITransport(app=ResponseValidator(door.app))

@@ -26,7 +26,14 @@ from typing import IO, Any
 ROOT = Path(__file__).resolve().parents[2]
 ONE_THREAD = {"OPENBLAS_NUM_THREADS": "1", "JE_ARROW_MALLOC_CONF": "background_thread:false"}
 """Else NumPy and Arrow begin threads when they are imported, and a fork would lose them."""
-NODE_MODULES = ("app.node.process", "app.node.logs", "app.cli.cluster", "app.cli.console", "pandas")
+NODE_MODULES = (
+    "app.node.process",
+    "tests.kit.preload",
+    "app.node.logs",
+    "app.cli.cluster",
+    "app.cli.console",
+    "pandas",
+)
 """What `chronos serve` imports. Arrow imports pandas when the history writes its first row."""
 
 

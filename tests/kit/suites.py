@@ -11,8 +11,10 @@ EXTENDED = EXTERNAL | {"slow"}
 """A test with one of these markers is in the extended suite. All others are in the quick suite."""
 WAITING = ("tests/cluster/", "tests/contract/", "tests/integration/")
 """These tests spend much of their time waiting for fire times, elections and servers."""
+SHORT = ("tests/analytics/", "tests/app/", "tests/engine/", "tests/features/", "tests/kit/")
+"""These modules are short. They run last, so that the workers finish together."""
 WAITING_DONE_AT = 0.67
-"""After this share of the others, only unit tests remain, so that the workers finish together."""
+"""After this share of the others, only the short modules remain."""
 CHANGES_NETWORK = {
     "test_dispatchers.py": 1,
     "test_torture.py": 2,
@@ -45,6 +47,7 @@ def pytest_collection_modifyitems(config, items):
         suites["extended" if _has_marker(item, EXTENDED) else "quick"].append(item)
     items[:] = suites.pop(suite)
     config.hook.pytest_deselected(items=suites.popitem()[1])
+    items.sort(key=lambda item: item.nodeid.startswith(SHORT))
     if suite == "extended":
         _interleave(items)
 

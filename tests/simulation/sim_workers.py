@@ -14,6 +14,7 @@ import msgspec
 from app.features.workers.agent.link import Denied, NoNodeAvailable
 from app.features.workers.agent.program import Settings, WorkerProgram
 from app.features.workers.exchange import Claim, FinishedCommand, Register, Report, ReportResponse
+from app.features.workers.writes import WorkerWrites
 from app.writes.refused import Refused
 from engine.core.errors import ChronosError
 from engine.dispatch.commands import OnOutput, Order, Ran
@@ -87,7 +88,7 @@ class SimLink:
         name = self._name
         if method == "PUT":
             registration = msgspec.json.decode(sent, type=Register)
-            await node.gate.workers.register(
+            await node.gate.writer(WorkerWrites).register(
                 name,
                 session=registration.session,
                 labels=registration.labels,

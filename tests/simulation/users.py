@@ -10,6 +10,9 @@ from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
+from app.features.backfills.writes import BackfillWrites
+from app.features.calendars.writes import CalendarWrites
+from app.features.pauses.writes import PauseWrites
 from app.writes.gate import Gate
 from app.writes.refused import Refused
 from engine.core.errors import InvalidDocument
@@ -219,7 +222,7 @@ class Person:
         if rng.random() < 0.6:
             body["for"] = f"{rng.choice([1, 2, 4])}s"
         key, _, is_accepted = await self.ask(
-            lambda gate, key: gate.pauses.pause(body, actor=self._name, request_id=key)
+            lambda gate, key: gate.writer(PauseWrites).pause(body, actor=self._name, request_id=key)
         )
         if is_accepted:
             self._world.referee.was_told("paused", pause_id(key))
@@ -229,7 +232,9 @@ class Person:
         if pauses:
             identifier = self._world.random.choice(pauses).id
             await self.ask(
-                lambda gate, key: gate.pauses.resume(identifier, actor=self._name, request_id=key)
+                lambda gate, key: gate.writer(PauseWrites).resume(
+                    identifier, actor=self._name, request_id=key
+                )
             )
 
     async def _calendar(self) -> None:
@@ -241,7 +246,7 @@ class Person:
         free = [b for a, b in zip([None, *spans], spans, strict=False) if not a or a[1] < b[0]]
         calendar = Calendar(name=rng.choice(CALENDARS), spans=tuple(sorted(free)[:1]))
         await self.ask(
-            lambda gate, key: gate.calendars.save(
+            lambda gate, key: gate.writer(CalendarWrites).save(
                 calendar, if_version=None, actor=self._name, request_id=key
             )
         )
@@ -284,7 +289,7 @@ class Person:
         async def start(gate: Gate, key: str) -> None:
             backfill = replace(planned, id=backfill_id(key))
             self._world.referee.backfills[backfill.id] = fires
-            await gate.backfills.start(
+            await gate.writer(BackfillWrites).start(
                 backfill, generation=job.generation, actor=self._name, request_id=key
             )
 
@@ -295,7 +300,7 @@ class Person:
         if backfills and self._world.random.random() < 0.5:
             identifier = self._world.random.choice(backfills).id
             await self.ask(
-                lambda gate, key: gate.backfills.cancel(
+                lambda gate, key: gate.writer(BackfillWrites).cancel(
                     identifier, actor=self._name, request_id=key
                 )
             )
@@ -305,7 +310,7 @@ class Person:
         await self._define("namespace", {"name": "default", "quotas": {"max_concurrent_jobs": 3}})
         for pause in self._view().pauses():
             await self.ask(
-                lambda gate, key, identifier=pause.id: gate.pauses.resume(
+                lambda gate, key, identifier=pause.id: gate.writer(PauseWrites).resume(
                     identifier, actor=self._name, request_id=key
                 )
             )

@@ -32,10 +32,17 @@ PROGRAMS = {
     "": (
         "app/cli/main.py",
         "app/cli/serve.py",
-        "app/cli/commands/*.py",
+        "app/features/*/__init__.py",
+        "app/features/*/*cli.py",
         "app/features/workers/agent/*.py",
     ),
-    "node": ("app/node/process.py", "app/operate/*[!g]_worker.py", "engine/**/*.py"),
+    "node": (
+        "app/node/process.py",
+        "app/features/*/*api.py",
+        "app/features/*/wiring.py",
+        "app/features/*/*[!g]_worker.py",
+        "engine/**/*.py",
+    ),
     "search": ("app/features/search/embedding_worker.py",),
     "console": ("app/streamlit_app.py", "app/console_script.py", "pages/**/*.py"),
 }

@@ -14,7 +14,7 @@ import structlog
 from websockets.asyncio.client import ClientConnection, connect
 from websockets.exceptions import ConnectionClosed, WebSocketException
 
-from app.features.collaboration.room import FRAME_MAX
+from app.api.websocket_limits import FRAME_MAX
 from app.features.collaboration.wire import InvalidFrame
 from app.node.peers import peer_client_options
 from engine.core.errors import ChronosError

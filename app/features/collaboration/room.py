@@ -11,6 +11,7 @@ from typing import Any, Final
 
 from pycrdt import Doc
 
+from app.api.websocket_limits import FRAME_MAX
 from app.features.collaboration.draft_file import DraftFile
 from app.features.collaboration.presence import Presence
 from app.features.collaboration.wire import (
@@ -29,7 +30,6 @@ from app.features.collaboration.wire import (
     sync,
 )
 
-FRAME_MAX: Final = 4 * 1024 * 1024
 DRAFT_MAX: Final = FRAME_MAX - 64 * 1024
 """Maximum size of a draft in bytes, including deleted text. It must fit in a frame."""
 CLIENTS_PER_CONNECTION_MAX: Final = 100

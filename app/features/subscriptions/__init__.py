@@ -3,7 +3,7 @@
 from app.feature import Command, Feature, Heading, Routes, Service
 
 FEATURE = Feature(
-    requires=("jobs", "triggers"),
+    requires=("jobs",),
     routes=(Routes("api:router", under=("/api/v1/subscriptions/-", "/api/v1/subscriptions/*/-")),),
     commands=(Command("subscription", "cli:app", Heading.OPERATE),),
     pages=("subscriptions",),

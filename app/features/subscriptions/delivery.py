@@ -16,13 +16,12 @@ from typing import Final
 import orjson
 import structlog
 
-from app.features.triggers.internal_events import with_job
 from app.node.event_sender import EventRequestBuilder, EventSender
 from engine.core.clock import SECOND_US
 from engine.core.containment import describe_error, report_item_failure
 from engine.core.ids import event_mark, started_execution_id
 from engine.dispatch.guards.guard import target_error_of
-from engine.history.queries.journal import JournalEvent, LogPosition
+from engine.history.queries.journal import JournalEvent, LogPosition, with_job
 from engine.model.events.event import HOPS, hops_of
 from engine.model.expressions.expression import ExpressionError, as_text, evaluate
 from engine.model.kinds.subscription import SubscriptionSpec

@@ -7,7 +7,7 @@ of leader therefore loses none, and events that are read again start nothing twi
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 import structlog
@@ -23,10 +23,10 @@ from engine.history.queries.journal import (
     LogPosition,
     entry_before,
     events_after,
+    with_job,
 )
 from engine.history.readable import Readable
 from engine.model.events.event import CLUSTER_EVENT_PREFIX, Event
-from engine.model.jobs.job import Job
 from engine.raft.store import Store
 from engine.state.messages.events import HearJobs
 
@@ -118,23 +118,6 @@ class InternalEventReader:
         )
         first = min(since, default=None)
         return None if first is None else first - EDIT_LOOKBACK_US
-
-
-def with_job(entry: JournalEvent, find_job: Callable[[str], Job | None]) -> JournalEvent | None:
-    """Add a job's name and namespace to its event, or return None if the job was deleted."""
-    if not entry.job_id:
-        return entry
-    job = find_job(entry.job_id)
-    if job is None:
-        return None
-    about = {"job": job.name, "namespace": job.namespace}
-    source = f"/jobs/{job.namespace}/{job.name}"
-    event = entry.event | {
-        "source": source,
-        "subject": job.name,
-        "data": entry.event["data"] | about,
-    }
-    return entry._replace(namespace=job.namespace, event=event)
 
 
 def _internal_events(events: Iterable[Event]) -> Iterator[Event]:

@@ -25,7 +25,7 @@ _TIMESTAMPED_SIGNATURE_HEADERS: Final = frozenset(
     for name in (scheme.header, scheme.at, scheme.identity)
     if scheme.at and name
 )
-SECRET: Final = "WEBHOOK_SECRET"  # noqa: S105  # the name of an environment variable
+SECRET: Final = "WEBHOOK_SECRET"  # the name of an environment variable
 
 
 class ConvertedCapture(NamedTuple):

@@ -11,7 +11,7 @@ from app.node.keyring import Keyring, KeyringError
 from engine.core.ids import ExecutionId
 from engine.dispatch.http.async_targets import Callback
 
-_TOKEN: Final = "attempt"  # noqa: S105  # the encryption label, not a password
+_TOKEN: Final = "attempt"  # the encryption label, not a password
 _STATUS: Final = "status"
 
 

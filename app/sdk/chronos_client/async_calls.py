@@ -19,10 +19,23 @@ if TYPE_CHECKING:
 class AsyncAssistant(AsyncAsking):
     """Assistant: see the methods."""
 
+    async def explain_schedule(
+        self, document: types.Schedule, *, idempotency_key: str | None = None
+    ) -> types.ExplainedSchedule:
+        """Describe a schedule in words, with its next ten fire times and daylight saving
+        effects.
+        """
+        found: types.ExplainedSchedule = await self._asks(
+            "POST", "/api/v1/assistant/explain-schedule", document=document, key=idempotency_key
+        )
+        return found
+
     async def parse_sentence(
         self, document: types.Sentence, *, idempotency_key: str | None = None
     ) -> types.Parsed:
-        """Draft the job that a sentence describes, and plan it; nothing is written."""
+        """Draft and plan the job that a natural-language sentence describes. Nothing is
+        written.
+        """
         found: types.Parsed = await self._asks(
             "POST", "/api/v1/assistant/parse", document=document, key=idempotency_key
         )
@@ -31,7 +44,10 @@ class AsyncAssistant(AsyncAsking):
     async def parse_simply(
         self, document: types.Sentence, *, idempotency_key: str | None = None
     ) -> types.ParseResult:
-        """The same in short: the schedule, and each part of the sentence as text."""
+        """Parse a sentence into a schedule and the other job fields, each as plain text.
+
+        This is a simplified form of `POST /api/v1/assistant/parse`.
+        """
         found: types.ParseResult = await self._asks(
             "POST", "/api/v1/assistant/parse-simple", document=document, key=idempotency_key
         )
@@ -40,11 +56,11 @@ class AsyncAssistant(AsyncAsking):
     async def plan_job(
         self, document: types.ToPlan, *, idempotency_key: str | None = None
     ) -> types.JobPlan:
-        """Say what a new job, or a change of one, would do; nothing is written.
+        """Preview what creating or changing a job would do. Nothing is written.
 
-        The answer has what policies say, the next ten fire times and what the clocks do to them.
-        To carry it out, send its `document`: `POST /api/v1/jobs` for a new job, otherwise `PATCH
-        /api/v1/jobs/{job_id}` with its `version` as `If-Match`.
+        The response includes policy results, the next ten fire times and the effect of daylight
+        saving changes. To apply the plan, send its `document` to `POST /api/v1/jobs` for a new
+        job, or to `PATCH /api/v1/jobs/{job_id}` with its `version` as `If-Match`.
         """
         found: types.JobPlan = await self._asks(
             "POST", "/api/v1/assistant/plan", document=document, key=idempotency_key
@@ -54,69 +70,126 @@ class AsyncAssistant(AsyncAsking):
     async def ask_history(
         self, document: types.Question, *, idempotency_key: str | None = None
     ) -> types.Statement:
-        """Write the SQL that answers a question about the past; `POST /api/v1/sql` runs it."""
+        """Translate a question about run history into SQL. Run it with `POST /api/v1/sql`."""
         found: types.Statement = await self._asks(
             "POST", "/api/v1/assistant/query", document=document, key=idempotency_key
-        )
-        return found
-
-    async def troubleshoot(
-        self, document: types.Trouble, *, idempotency_key: str | None = None
-    ) -> types.Repairs:
-        """Say what would mend a job that fails, and how many of its failures speak for it.
-
-        Without a job, what an error alone says. `change` is a merge patch: `POST
-        /api/v1/assistant/plan` shows what it would do, and `PATCH /api/v1/jobs/{job_id}` carries
-        it out.
-        """
-        found: types.Repairs = await self._asks(
-            "POST", "/api/v1/assistant/troubleshoot", document=document, key=idempotency_key
         )
         return found
 
     async def suggest_fix(
         self, document: types.Problem, *, idempotency_key: str | None = None
     ) -> types.Repairs:
-        """The same for a problem in somebody's own words: its job, status code and error are
-        found.
+        """Suggest fixes for a problem described in free text.
+
+        The job name, status code and error are extracted from the text.
         """
         found: types.Repairs = await self._asks(
             "POST", "/api/v1/assistant/suggest-fix", document=document, key=idempotency_key
         )
         return found
 
-    async def explain_schedule(
-        self, document: types.Schedule, *, idempotency_key: str | None = None
-    ) -> types.ExplainedSchedule:
-        """Put a schedule into words, with its next ten fire times and what clock changes do to
-        it.
+    async def suggest_schedule(
+        self, document: types.WorkToSchedule, *, idempotency_key: str | None = None
+    ) -> types.Suggested:
+        """Suggest schedules for a described task, at minutes when few other jobs start."""
+        found: types.Suggested = await self._asks(
+            "POST", "/api/v1/assistant/suggest-schedule", document=document, key=idempotency_key
+        )
+        return found
+
+    async def troubleshoot(
+        self, document: types.Trouble, *, idempotency_key: str | None = None
+    ) -> types.Repairs:
+        """Suggest fixes for a failing job, each with the number of failures that support it.
+
+        Without a job, the suggestions are based on the error alone. `change` is a merge patch:
+        preview it with `POST /api/v1/assistant/plan`, and apply it with `PATCH
+        /api/v1/jobs/{job_id}`.
         """
-        found: types.ExplainedSchedule = await self._asks(
-            "POST", "/api/v1/assistant/explain-schedule", document=document, key=idempotency_key
+        found: types.Repairs = await self._asks(
+            "POST", "/api/v1/assistant/troubleshoot", document=document, key=idempotency_key
         )
         return found
 
     async def validate_schedule(
         self, document: types.Schedule, *, idempotency_key: str | None = None
     ) -> types.CheckedSchedule:
-        """Say whether a schedule is one: what it means, or what is wrong with it."""
+        """Validate a schedule, and explain what it means or what is wrong with it."""
         found: types.CheckedSchedule = await self._asks(
             "POST", "/api/v1/assistant/validate-schedule", document=document, key=idempotency_key
-        )
-        return found
-
-    async def suggest_schedule(
-        self, document: types.WorkToSchedule, *, idempotency_key: str | None = None
-    ) -> types.Suggested:
-        """Suggest schedules for what a job does, at minutes in which few other jobs start."""
-        found: types.Suggested = await self._asks(
-            "POST", "/api/v1/assistant/suggest-schedule", document=document, key=idempotency_key
         )
         return found
 
 
 class AsyncAudit(AsyncAsking):
     """Audit: see the methods."""
+
+    async def prove_consistency(
+        self, *, before: int | None = None, size: int | None = None
+    ) -> types.ConsistencyProof:
+        """Return a Merkle proof that an earlier state of the audit log has not been altered.
+
+        Args:
+            before: Size of the earlier tree.
+            size: Size of the later tree. Defaults to all records.
+        """
+        found: types.ConsistencyProof = await self._asks(
+            "GET", "/api/v1/audit/consistency", {"before": before, "size": size}
+        )
+        return found
+
+    async def erase_person(
+        self, document: types.ErasePerson, *, idempotency_key: str | None = None
+    ) -> types.PersonErased:
+        """Erase a former user's name and addresses, and those of their API keys, from the
+        audit.
+        """
+        found: types.PersonErased = await self._asks(
+            "POST", "/api/v1/audit/erase", document=document, key=idempotency_key
+        )
+        return found
+
+    async def show_head(self) -> types.AuditState:
+        """Show the size and root hash of this node's audit log, and the latest signed head."""
+        found: types.AuditState = await self._asks("GET", "/api/v1/audit/head")
+        return found
+
+    async def prove_inclusion(
+        self, *, record: str | None = None, size: int | None = None
+    ) -> types.InclusionProof:
+        """Return a Merkle proof that a record is included in the audit log.
+
+        Args:
+            record: ID of the audit record to prove.
+            size: Size of the tree to prove against. Defaults to the latest signed size.
+        """
+        found: types.InclusionProof = await self._asks(
+            "GET", "/api/v1/audit/inclusion", {"record": record, "size": size}
+        )
+        return found
+
+    async def resolve_alarm(
+        self, document: types.ResolveAuditAlarm, *, idempotency_key: str | None = None
+    ) -> types.AuditVerdict:
+        """Close the alarms about an altered audit log. It only verifies again once it is
+        repaired.
+        """
+        found: types.AuditVerdict = await self._asks(
+            "POST", "/api/v1/audit/resolve", document=document, key=idempotency_key
+        )
+        return found
+
+    async def show_status(self, *, thorough: bool | None = None) -> types.AuditVerdict:
+        """Show whether the audit log passes verification on all nodes, and the reason.
+
+        Args:
+            thorough: Re-read all of this node's audit records before responding, however many
+                there are.
+        """
+        found: types.AuditVerdict = await self._asks(
+            "GET", "/api/v1/audit/status", {"thorough": thorough}
+        )
+        return found
 
     def list(
         self,
@@ -132,17 +205,18 @@ class AsyncAudit(AsyncAsking):
         end_time: str | None = None,
         q: str | None = None,
     ) -> AsyncPages[types.AuditRecord, types.AuditRecords]:
-        """List what was done, refused or read, the latest first.
+        """List audit records of changes, refusals and reads, newest first.
 
         Args:
-            limit: At most so many rows.
-            user_id: Who did it.
-            action: Such as update_job.
-            resource: What it was about: a job, by id or namespace/name; an execution.
-            success: false: what was refused.
-            start_time: RFC 3339; from then on.
-            end_time: RFC 3339; before then.
-            q: Words that all stand in it.
+            limit: Maximum number of rows to return.
+            user_id: Only records of actions by this user or API key.
+            action: Only records of this action, such as update_job.
+            resource: Only records about this resource: a job's ID or namespace/name, or an
+                execution ID.
+            success: Set to false for refused actions only, or true for successful ones only.
+            start_time: Only records at or after this time (RFC 3339).
+            end_time: Only records before this time (RFC 3339).
+            q: Only records that contain all of these words.
         """
         return AsyncPages(
             self._asks,
@@ -162,113 +236,29 @@ class AsyncAudit(AsyncAsking):
             "records",
         )
 
-    async def show_head(self) -> types.AuditState:
-        """Show how many records this node has, and what was signed last."""
-        found: types.AuditState = await self._asks("GET", "/api/v1/audit/head")
-        return found
-
-    async def show_status(self, *, thorough: bool | None = None) -> types.AuditVerdict:
-        """Show whether the audit log verifies on all nodes, and why.
-
-        Args:
-            thorough: Read all of this node's records first, however many there are.
-        """
-        found: types.AuditVerdict = await self._asks(
-            "GET", "/api/v1/audit/status", {"thorough": thorough}
-        )
-        return found
-
-    async def resolve_alarm(
-        self, document: types.ResolveAuditAlarm, *, idempotency_key: str | None = None
-    ) -> types.AuditVerdict:
-        """Close the alarms about an altered audit log, which verifies again only if it is
-        repaired.
-        """
-        found: types.AuditVerdict = await self._asks(
-            "POST", "/api/v1/audit/resolve", document=document, key=idempotency_key
-        )
-        return found
-
-    async def prove_inclusion(
-        self, *, record: str | None = None, size: int | None = None
-    ) -> types.InclusionProof:
-        """Prove that a record stands in the tree.
-
-        Args:
-            record: The id of a record.
-            size: In the tree of so many; else what was signed last.
-        """
-        found: types.InclusionProof = await self._asks(
-            "GET", "/api/v1/audit/inclusion", {"record": record, "size": size}
-        )
-        return found
-
-    async def prove_consistency(
-        self, *, before: int | None = None, size: int | None = None
-    ) -> types.ConsistencyProof:
-        """Prove that nothing of an earlier tree was changed since.
-
-        Args:
-            before: The size of the earlier tree.
-            size: Of the later one; else all.
-        """
-        found: types.ConsistencyProof = await self._asks(
-            "GET", "/api/v1/audit/consistency", {"before": before, "size": size}
-        )
-        return found
-
-    async def erase_person(
-        self, document: types.ErasePerson, *, idempotency_key: str | None = None
-    ) -> types.PersonErased:
-        """Erase the name and addresses of a person who is no longer a user, and of their API
-        keys.
-        """
-        found: types.PersonErased = await self._asks(
-            "POST", "/api/v1/audit/erase", document=document, key=idempotency_key
-        )
-        return found
-
 
 class AsyncAuth(AsyncAsking):
     """Auth: see the methods."""
 
-    async def whoami(self) -> types.WhoAmI:
-        """Show who calls, and where each permission holds."""
-        found: types.WhoAmI = await self._asks("GET", "/api/v1/auth/whoami")
-        return found
-
     async def can_i(
         self, *, permission: str | None = None, namespace: str | None = None
     ) -> types.CanI:
-        """Tell whether the caller has a permission, and who could grant it.
+        """Check whether the caller has a permission and, if not, list who can grant it.
 
         Args:
-            permission: Such as job:delete.
-            namespace: Where; in the whole cluster if none is named.
+            permission: The permission to check, such as job:delete.
+            namespace: The namespace to check. If omitted, the permission is checked for the whole
+                cluster.
         """
         found: types.CanI = await self._asks(
             "GET", "/api/v1/auth/can-i", {"permission": permission, "namespace": namespace}
         )
         return found
 
-    async def who_can(
-        self, *, permission: str | None = None, namespace: str | None = None
-    ) -> types.WhoCan:
-        """List the people and keys that have a permission.
-
-        Args:
-            permission: Such as job:delete.
-            namespace: Where; in the whole cluster if none is named.
-        """
-        found: types.WhoCan = await self._asks(
-            "GET", "/api/v1/auth/who-can", {"permission": permission, "namespace": namespace}
-        )
-        return found
-
     async def log_in(
         self, document: types.Credentials, *, idempotency_key: str | None = None
     ) -> types.LoggedIn:
-        """Begin a session of a local account; its `token` is shown like a key."""
+        """Log in with a local account. Send the returned `token` in the same way as an API key."""
         found: types.LoggedIn = await self._asks(
             "POST", "/api/v1/auth/login", document=document, key=idempotency_key
         )
@@ -277,10 +267,30 @@ class AsyncAuth(AsyncAsking):
     async def log_out(
         self, *, everywhere: bool | None = None, idempotency_key: str | None = None
     ) -> types.LoggedOut:
-        """End the session that the call shows, or all of its person."""
+        """End the current session, or all of the user's sessions if `everywhere` is set."""
         found: types.LoggedOut = await self._asks(
             "POST", "/api/v1/auth/logout", {"everywhere": everywhere}, key=idempotency_key
         )
+        return found
+
+    async def who_can(
+        self, *, permission: str | None = None, namespace: str | None = None
+    ) -> types.WhoCan:
+        """List the users and API keys that have a permission.
+
+        Args:
+            permission: The permission to check, such as job:delete.
+            namespace: The namespace to check. If omitted, the permission is checked for the whole
+                cluster.
+        """
+        found: types.WhoCan = await self._asks(
+            "GET", "/api/v1/auth/who-can", {"permission": permission, "namespace": namespace}
+        )
+        return found
+
+    async def whoami(self) -> types.WhoAmI:
+        """Show the caller's name and the namespaces in which they have each permission."""
+        found: types.WhoAmI = await self._asks("GET", "/api/v1/auth/whoami")
         return found
 
 
@@ -288,21 +298,21 @@ class AsyncBackfills(AsyncAsking):
     """Backfills: see the methods."""
 
     async def list(self, *, job: str | None = None) -> types.Backfills:
-        """List backfills, the newest first.
+        """List backfills, newest first.
 
         Args:
-            job: An id, or namespace/name.
+            job: Only backfills of this job, given by ID or namespace/name.
         """
         found: types.Backfills = await self._asks("GET", "/api/v1/backfills", {"job": job})
         return found
 
     async def read(self, identity: str) -> types.Backfill:
-        """Show how far a backfill is."""
+        """Show a backfill's progress."""
         found: types.Backfill = await self._asks("GET", f"/api/v1/backfills/{identity}")
         return found
 
     async def cancel(self, identity: str, *, idempotency_key: str | None = None) -> types.Backfill:
-        """Begin no more of a backfill; what runs goes on."""
+        """Cancel a backfill. No more runs are started, and runs in progress continue."""
         found: types.Backfill = await self._asks(
             "DELETE", f"/api/v1/backfills/{identity}", key=idempotency_key
         )
@@ -313,45 +323,31 @@ class AsyncBackups(AsyncKind["types.BackupRequest", "types.BackupRequestPatch", 
     """Backups: see the methods."""
 
     async def list_states(self) -> types.BackupStates:
-        """Say how far each backup is."""
+        """Show the status of every backup."""
         found: types.BackupStates = await self._asks("GET", "/api/v1/backups/-/status")
         return found
 
-    async def status(self, ref: str) -> types.BackupStatus:
-        """Say how far a backup is."""
-        found: types.BackupStatus = await self._asks("GET", f"/api/v1/backups/{ref}/-/status")
-        return found
-
     async def run(self, ref: str, *, idempotency_key: str | None = None) -> types.BackupStatus:
-        """Copy the state now, and compare the copy."""
+        """Back up the cluster state now, and verify the copy."""
         found: types.BackupStatus = await self._asks(
             "POST", f"/api/v1/backups/{ref}/-/run", key=idempotency_key
         )
+        return found
+
+    async def status(self, ref: str) -> types.BackupStatus:
+        """Show a backup's status and the period that it covers."""
+        found: types.BackupStatus = await self._asks("GET", f"/api/v1/backups/{ref}/-/status")
         return found
 
 
 class AsyncBalance(AsyncAsking):
     """Balance: see the methods."""
 
-    async def read(
-        self, *, switched_off: bool | None = None, namespace: str | None = None
-    ) -> types.BalancePlan:
-        """Show the coming week's herds before and after the moves that the jobs' windows allow.
-
-        Args:
-            switched_off: Count jobs that are switched off, too.
-            namespace: Move jobs of this namespace only.
-        """
-        found: types.BalancePlan = await self._asks(
-            "GET", "/api/v1/balance", {"switched_off": switched_off, "namespace": namespace}
-        )
-        return found
-
     async def apply(
         self, document: types.BalanceRequest, *, idempotency_key: str | None = None
     ) -> types.BalanceDone:
-        """Move all jobs of the plan, or those given; jobs that changed meanwhile are left
-        alone.
+        """Apply the planned moves to all jobs or the given ones, skipping jobs that have
+        changed.
         """
         found: types.BalanceDone = await self._asks(
             "POST", "/api/v1/balance/apply", document=document, key=idempotency_key
@@ -361,9 +357,24 @@ class AsyncBalance(AsyncAsking):
     async def undo(
         self, document: types.BalanceUndo, *, idempotency_key: str | None = None
     ) -> types.BalanceDone:
-        """Take a batch of moves back; jobs that were edited since are left alone."""
+        """Undo a batch of moves. Jobs that were edited since then are skipped."""
         found: types.BalanceDone = await self._asks(
             "POST", "/api/v1/balance/undo", document=document, key=idempotency_key
+        )
+        return found
+
+    async def read(
+        self, *, switched_off: bool | None = None, namespace: str | None = None
+    ) -> types.BalancePlan:
+        """Show next week's start peaks, and the moves within start windows that would reduce
+        them.
+
+        Args:
+            switched_off: Include disabled jobs.
+            namespace: Only move jobs in this namespace.
+        """
+        found: types.BalancePlan = await self._asks(
+            "GET", "/api/v1/balance", {"switched_off": switched_off, "namespace": namespace}
         )
         return found
 
@@ -374,7 +385,7 @@ class AsyncBaselines(
     """Baselines: see the methods."""
 
     async def plan(self, ref: str) -> types.BaselinePlan:
-        """Ask each selected cluster what a push of the baseline would change."""
+        """Show what pushing a baseline would change on each of the clusters that it selects."""
         found: types.BaselinePlan = await self._asks("GET", f"/api/v1/baselines/{ref}/-/plan")
         return found
 
@@ -399,70 +410,53 @@ class AsyncBaselines(
 class AsyncBins(AsyncKind["types.BinRequest", "types.BinRequestPatch", "types.Bin"]):
     """Bins: see the methods."""
 
-    async def list_captures(
+    async def diagnose_capture(
         self,
         ref: str,
+        capture: str,
+        document: types.DiagnosisRequest | None = None,
         *,
-        limit: int | None = None,
-        after: Sequence[str] | None = None,
-        wait: str | None = None,
-    ) -> types.Captures:
-        """List what came to a bin, on whatever node: the newest first, or what followed.
-
-        Args:
-            limit: At most so many rows.
-            after: Ids: only what came later, the oldest first; name the latest of each node.
-            wait: So long an answer waits for one, up to 10m.
-        """
-        found: types.Captures = await self._asks(
-            "GET", f"/api/v1/bins/{ref}/-/captures", {"limit": limit, "after": after, "wait": wait}
-        )
-        return found
-
-    async def capture_job_request(
-        self, ref: str, document: types.JobToAsk, *, idempotency_key: str | None = None
-    ) -> types.CaptureDocument:
-        """Put into a bin what a job would send now; nothing leaves the node, and secrets stay
-        names.
-        """
-        found: types.CaptureDocument = await self._asks(
-            "POST", f"/api/v1/bins/{ref}/-/captures", document=document, key=idempotency_key
-        )
-        return found
-
-    async def clear(self, ref: str, *, idempotency_key: str | None = None) -> types.Bin:
-        """Throw away what came to a bin so far, on all nodes."""
-        found: types.Bin = await self._asks(
-            "DELETE", f"/api/v1/bins/{ref}/-/captures", key=idempotency_key
-        )
-        return found
-
-    async def read_capture(
-        self, ref: str, capture: str, *, revealed: bool | None = None
-    ) -> types.CaptureDocument:
-        """Show a request that came to a bin.
-
-        Args:
-            revealed: Show credentials, which needs capture:reveal.
-        """
-        found: types.CaptureDocument = await self._asks(
-            "GET", f"/api/v1/bins/{ref}/-/captures/{capture}", {"revealed": revealed}
+        idempotency_key: str | None = None,
+    ) -> types.SignatureDiagnosis:
+        """Verify a captured request's webhook signature, and explain what is wrong if it fails."""
+        found: types.SignatureDiagnosis = await self._asks(
+            "POST",
+            f"/api/v1/bins/{ref}/-/captures/{capture}/diagnosis",
+            document=document,
+            key=idempotency_key,
         )
         return found
 
     async def compare_captures(
         self, ref: str, capture: str, *, other: str | None = None, revealed: bool | None = None
     ) -> types.CaptureDifferences:
-        """Say where two requests differ: in line, headers and body.
+        """Compare two captured requests by request line, headers and body.
 
         Args:
-            other: The id of another capture of this bin.
-            revealed: Show credentials, which needs capture:reveal.
+            other: ID of another captured request in the same bin.
+            revealed: Show credentials instead of redacting them. Requires capture:reveal.
         """
         found: types.CaptureDifferences = await self._asks(
             "GET",
             f"/api/v1/bins/{ref}/-/captures/{capture}/differences",
             {"other": other, "revealed": revealed},
+        )
+        return found
+
+    async def send_capture(
+        self,
+        ref: str,
+        capture: str,
+        document: types.SendRequest,
+        *,
+        idempotency_key: str | None = None,
+    ) -> types.TestResponse:
+        """Resend a captured request, optionally with changes and a new signature."""
+        found: types.TestResponse = await self._asks(
+            "POST",
+            f"/api/v1/bins/{ref}/-/captures/{capture}/send",
+            document=document,
+            key=idempotency_key,
         )
         return found
 
@@ -476,12 +470,12 @@ class AsyncBins(AsyncKind["types.BinRequest", "types.BinRequestPatch", "types.Bi
         url: str | None = None,
         job: str | None = None,
     ) -> types.TurnedCapture:
-        """Make a job, a trigger, a test or a command of a request; nothing is saved.
+        """Convert a captured request to a job, trigger, curl command or test. Nothing is saved.
 
         Args:
-            name: Of what is made; else that of the bin.
-            url: What it calls; else the bin.
-            job: What a trigger starts.
+            name: Name of the generated job, trigger or test. Defaults to the bin's name.
+            url: URL that the generated request calls. Defaults to the bin's URL.
+            job: Job that a generated trigger starts.
         """
         found: types.TurnedCapture = await self._asks(
             "GET",
@@ -490,44 +484,63 @@ class AsyncBins(AsyncKind["types.BinRequest", "types.BinRequestPatch", "types.Bi
         )
         return found
 
-    async def diagnose_capture(
+    async def list_captures(
         self,
         ref: str,
-        capture: str,
-        document: types.DiagnosisRequest | None = None,
         *,
-        idempotency_key: str | None = None,
-    ) -> types.SignatureDiagnosis:
-        """Say whether a request is signed as its sender does it, and else what is wrong."""
-        found: types.SignatureDiagnosis = await self._asks(
-            "POST",
-            f"/api/v1/bins/{ref}/-/captures/{capture}/diagnosis",
-            document=document,
-            key=idempotency_key,
+        limit: int | None = None,
+        after: Sequence[str] | None = None,
+        wait: str | None = None,
+    ) -> types.Captures:
+        """List the requests that a bin captured on any node, newest first or after given IDs.
+
+        Args:
+            limit: Maximum number of rows to return.
+            after: Only requests captured after these capture IDs, oldest first. Give the latest ID
+                from each node.
+            wait: How long to wait for a new request to arrive, up to 10m.
+        """
+        found: types.Captures = await self._asks(
+            "GET", f"/api/v1/bins/{ref}/-/captures", {"limit": limit, "after": after, "wait": wait}
         )
         return found
 
-    async def send_capture(
-        self,
-        ref: str,
-        capture: str,
-        document: types.SendRequest,
-        *,
-        idempotency_key: str | None = None,
-    ) -> types.TestResponse:
-        """Send a request again, as it came or changed, and signed anew where that is asked for."""
-        found: types.TestResponse = await self._asks(
-            "POST",
-            f"/api/v1/bins/{ref}/-/captures/{capture}/send",
-            document=document,
-            key=idempotency_key,
+    async def capture_job_request(
+        self, ref: str, document: types.JobToAsk, *, idempotency_key: str | None = None
+    ) -> types.CaptureDocument:
+        """Store in a request bin the request that a job would send now.
+
+        Nothing leaves the node, and secret references are not resolved.
+        """
+        found: types.CaptureDocument = await self._asks(
+            "POST", f"/api/v1/bins/{ref}/-/captures", document=document, key=idempotency_key
+        )
+        return found
+
+    async def clear(self, ref: str, *, idempotency_key: str | None = None) -> types.Bin:
+        """Delete all requests that a bin has captured so far, on all nodes."""
+        found: types.Bin = await self._asks(
+            "DELETE", f"/api/v1/bins/{ref}/-/captures", key=idempotency_key
         )
         return found
 
     async def renew_address(self, ref: str, *, idempotency_key: str | None = None) -> types.Bin:
-        """Give a bin another address; at the old one nothing is taken any more."""
+        """Give a request bin a new URL. The old URL stops accepting requests."""
         found: types.Bin = await self._asks(
             "POST", f"/api/v1/bins/{ref}/-/renew", key=idempotency_key
+        )
+        return found
+
+    async def read_capture(
+        self, ref: str, capture: str, *, revealed: bool | None = None
+    ) -> types.CaptureDocument:
+        """Show a request that a request bin captured.
+
+        Args:
+            revealed: Show credentials instead of redacting them. Requires capture:reveal.
+        """
+        found: types.CaptureDocument = await self._asks(
+            "GET", f"/api/v1/bins/{ref}/-/captures/{capture}", {"revealed": revealed}
         )
         return found
 
@@ -536,7 +549,7 @@ class AsyncBulk(AsyncAsking):
     """Bulk: see the methods."""
 
     async def list_batches(self) -> types.BulkBatches:
-        """List the changes of many jobs that can be taken back, the newest first."""
+        """List the bulk changes that can be undone, newest first."""
         found: types.BulkBatches = await self._asks("GET", "/api/v1/bulk")
         return found
 
@@ -547,9 +560,7 @@ class AsyncBulk(AsyncAsking):
         dry_run: bool | None = None,
         idempotency_key: str | None = None,
     ) -> types.BulkDone:
-        """Change, run, enable, disable, pause or delete jobs; with `dry_run` only say what it
-        means.
-        """
+        """Change, run, enable, disable, pause or delete many jobs. `dry_run` only previews it."""
         found: types.BulkDone = await self._asks(
             "POST", "/api/v1/bulk", {"dry_run": dry_run}, document=document, key=idempotency_key
         )
@@ -559,8 +570,13 @@ class AsyncBulk(AsyncAsking):
 class AsyncCalendars(AsyncAsking):
     """Calendars: see the methods."""
 
+    async def list_countries(self) -> types.Countries:
+        """List the countries whose public holidays are available, with their subdivision codes."""
+        found: types.Countries = await self._asks("GET", "/api/v1/calendars/countries")
+        return found
+
     async def list(self) -> types.BusinessCalendars:
-        """List calendars by name, without what they close."""
+        """List business calendars by name, without their closed periods."""
         found: types.BusinessCalendars = await self._asks("GET", "/api/v1/calendars")
         return found
 
@@ -571,7 +587,7 @@ class AsyncCalendars(AsyncAsking):
         dry_run: bool | None = None,
         idempotency_key: str | None = None,
     ) -> types.BusinessCalendar:
-        """Keep a new calendar; with `dry_run` only show what it would close (200)."""
+        """Create a business calendar. With `dry_run`, only show its closed periods (200)."""
         found: types.BusinessCalendar = await self._asks(
             "POST",
             "/api/v1/calendars",
@@ -581,13 +597,8 @@ class AsyncCalendars(AsyncAsking):
         )
         return found
 
-    async def list_countries(self) -> types.Countries:
-        """List the countries whose public holidays are known, and the codes of their parts."""
-        found: types.Countries = await self._asks("GET", "/api/v1/calendars/countries")
-        return found
-
     async def read(self, name: str) -> types.BusinessCalendar:
-        """Show a calendar, what it closes, and which jobs observe it."""
+        """Show a business calendar, its closed periods and the jobs that use it."""
         found: types.BusinessCalendar = await self._asks("GET", f"/api/v1/calendars/{name}")
         return found
 
@@ -599,7 +610,7 @@ class AsyncCalendars(AsyncAsking):
         if_match: int | str | None = None,
         idempotency_key: str | None = None,
     ) -> types.BusinessCalendar:
-        """Replace a calendar; the jobs that observe it fire by it from now on."""
+        """Replace a business calendar. The jobs that use it follow the new version from now on."""
         found: types.BusinessCalendar = await self._asks(
             "PUT",
             f"/api/v1/calendars/{name}",
@@ -617,7 +628,7 @@ class AsyncCalendars(AsyncAsking):
         if_match: int | str | None = None,
         idempotency_key: str | None = None,
     ) -> types.BusinessCalendar:
-        """Change some fields of a calendar and keep the rest: a merge patch (RFC 7396)."""
+        """Update some fields of a business calendar with a merge patch (RFC 7396)."""
         found: types.BusinessCalendar = await self._asks(
             "PATCH",
             f"/api/v1/calendars/{name}",
@@ -630,7 +641,7 @@ class AsyncCalendars(AsyncAsking):
     async def delete(
         self, name: str, *, idempotency_key: str | None = None
     ) -> types.BusinessCalendar:
-        """Forget a calendar that no job observes."""
+        """Delete a business calendar that no job uses."""
         found: types.BusinessCalendar = await self._asks(
             "DELETE", f"/api/v1/calendars/{name}", key=idempotency_key
         )
@@ -639,40 +650,6 @@ class AsyncCalendars(AsyncAsking):
 
 class AsyncCapacity(AsyncAsking):
     """Capacity: see the methods."""
-
-    async def plan(
-        self,
-        *,
-        scaler: str | None = None,
-        namespace: Sequence[str] | None = None,
-        tag: Sequence[str] | None = None,
-        target: str | None = None,
-        runs_per_worker: int | None = None,
-        max_workers: int | None = None,
-    ) -> types.CapacityPlan:
-        """Say how many workers are needed in the next 24 hours, and for what.
-
-        Args:
-            scaler: By its name or namespace/name; else what follows.
-            namespace: Only jobs of it; repeat for more.
-            tag: key:value; jobs with one of these.
-            target: Only jobs that call this.
-            runs_per_worker: 1, if left out.
-            max_workers: 100, if left out.
-        """
-        found: types.CapacityPlan = await self._asks(
-            "GET",
-            "/api/v1/capacity/plan",
-            {
-                "scaler": scaler,
-                "namespace": namespace,
-                "tag": tag,
-                "target": target,
-                "runs_per_worker": runs_per_worker,
-                "max_workers": max_workers,
-            },
-        )
-        return found
 
     async def backtest(
         self,
@@ -685,23 +662,58 @@ class AsyncCapacity(AsyncAsking):
         runs_per_worker: int | None = None,
         max_workers: int | None = None,
     ) -> types.CapacityBacktest:
-        """Play the last days through: by the plan, and by the usual rule, which follows what
-        runs.
+        """Simulate recent days to compare planned autoscaling with reactive autoscaling.
 
         Args:
-            days: So many whole days at most.
-            scaler: By its name or namespace/name; else what follows.
-            namespace: Only jobs of it; repeat for more.
-            tag: key:value; jobs with one of these.
-            target: Only jobs that call this.
-            runs_per_worker: 1, if left out.
-            max_workers: 100, if left out.
+            days: Maximum number of full days to simulate.
+            scaler: Name or namespace/name of an autoscaler (a `scaler` resource). If omitted, the
+                other parameters are used.
+            namespace: Only jobs in this namespace. Repeat for several namespaces.
+            tag: Only jobs with this tag, as key:value. Repeat to match any of several tags.
+            target: Only jobs that call this target.
+            runs_per_worker: Number of runs that one worker handles at once. Defaults to 1.
+            max_workers: Maximum number of workers. Defaults to 100.
         """
         found: types.CapacityBacktest = await self._asks(
             "GET",
             "/api/v1/capacity/backtest",
             {
                 "days": days,
+                "scaler": scaler,
+                "namespace": namespace,
+                "tag": tag,
+                "target": target,
+                "runs_per_worker": runs_per_worker,
+                "max_workers": max_workers,
+            },
+        )
+        return found
+
+    async def plan(
+        self,
+        *,
+        scaler: str | None = None,
+        namespace: Sequence[str] | None = None,
+        tag: Sequence[str] | None = None,
+        target: str | None = None,
+        runs_per_worker: int | None = None,
+        max_workers: int | None = None,
+    ) -> types.CapacityPlan:
+        """Forecast how many workers are needed in the next 24 hours, and for which jobs.
+
+        Args:
+            scaler: Name or namespace/name of an autoscaler (a `scaler` resource). If omitted, the
+                other parameters are used.
+            namespace: Only jobs in this namespace. Repeat for several namespaces.
+            tag: Only jobs with this tag, as key:value. Repeat to match any of several tags.
+            target: Only jobs that call this target.
+            runs_per_worker: Number of runs that one worker handles at once. Defaults to 1.
+            max_workers: Maximum number of workers. Defaults to 100.
+        """
+        found: types.CapacityPlan = await self._asks(
+            "GET",
+            "/api/v1/capacity/plan",
+            {
                 "scaler": scaler,
                 "namespace": namespace,
                 "tag": tag,
@@ -719,7 +731,7 @@ class AsyncChannels(
     """Channels: see the methods."""
 
     async def test(self, ref: str, *, idempotency_key: str | None = None) -> types.Sent:
-        """Send a message to a channel now, and say what came of it."""
+        """Send a test message to a notification channel, and report whether it was delivered."""
         found: types.Sent = await self._asks(
             "POST", f"/api/v1/channels/{ref}/-/test", key=idempotency_key
         )
@@ -729,41 +741,41 @@ class AsyncChannels(
 class AsyncCluster(AsyncAsking):
     """Cluster: see the methods."""
 
-    async def status(self) -> types.ClusterStatus:
-        """Show this node, its peers, the log and what runs next."""
-        found: types.ClusterStatus = await self._asks("GET", "/api/v1/cluster/status")
+    async def release_node(
+        self, document: types.Release, *, idempotency_key: str | None = None
+    ) -> types.Released:
+        """Release a standby node, started with `--held`, so that it begins to run jobs.
+
+        By default it catches up on missed runs. With `from_now`, it skips them and cancels open
+        runs.
+        """
+        found: types.Released = await self._asks(
+            "POST", "/api/v1/cluster/release", document=document, key=idempotency_key
+        )
         return found
 
     async def set_time_back(self, *, idempotency_key: str | None = None) -> types.SetBack:
-        """Have schedules go by the cluster's time at once, where a wrong clock had put them
-        ahead.
-        """
+        """Reset schedules to the cluster's current time after a wrong clock moved them ahead."""
         found: types.SetBack = await self._asks(
             "POST", "/api/v1/cluster/set-time-back", key=idempotency_key
         )
         return found
 
+    async def status(self) -> types.ClusterStatus:
+        """Show the status of this node, its peers and the Raft log, and the next runs."""
+        found: types.ClusterStatus = await self._asks("GET", "/api/v1/cluster/status")
+        return found
+
     async def transfer_leadership(
         self, document: types.Transfer, *, idempotency_key: str | None = None
     ) -> types.Transferred:
-        """Ask the leader to hand over, to a named node or to whichever is most current.
+        """Transfer leadership to the named node, or to the most up-to-date one.
 
-        This is best effort: nothing happens while the successor lacks the newest entry. Check
-        `leader`, and repeat.
+        This is best effort: nothing happens while the successor lacks the newest log entry. Check
+        `leader` in the response, and repeat if necessary.
         """
         found: types.Transferred = await self._asks(
             "POST", "/api/v1/cluster/transfer", document=document, key=idempotency_key
-        )
-        return found
-
-    async def release_node(
-        self, document: types.Release, *, idempotency_key: str | None = None
-    ) -> types.Released:
-        """Have a node that was started with `--held` run jobs: what was missed, too, or from
-        now on.
-        """
-        found: types.Released = await self._asks(
-            "POST", "/api/v1/cluster/release", document=document, key=idempotency_key
         )
         return found
 
@@ -772,7 +784,7 @@ class AsyncComments(AsyncAsking):
     """Comments: see the methods."""
 
     async def list(self, *, about: str | None = None) -> types.Comments:
-        """Show what people said of something, the oldest first.
+        """List the comments on a job, run or anomaly, oldest first.
 
         Args:
             about: job/ID, run/ID or finding/ID.
@@ -783,7 +795,7 @@ class AsyncComments(AsyncAsking):
     async def add(
         self, document: types.NewComment, *, idempotency_key: str | None = None
     ) -> types.Said:
-        """Say something, and call those who are mentioned as @NAME."""
+        """Add a comment, and notify the users who are mentioned as @NAME."""
         found: types.Said = await self._asks(
             "POST", "/api/v1/comments", document=document, key=idempotency_key
         )
@@ -792,7 +804,7 @@ class AsyncComments(AsyncAsking):
     async def remove(
         self, comment_id: str, *, about: str | None = None, idempotency_key: str | None = None
     ) -> types.Comments:
-        """Remove a comment: one's own, or any with `discussion:delete`.
+        """Delete one of your own comments, or any comment if you have `discussion:delete`.
 
         Args:
             about: job/ID, run/ID or finding/ID.
@@ -807,17 +819,17 @@ class AsyncCompliance(AsyncAsking):
     """Compliance: see the methods."""
 
     async def list_frameworks(self) -> types.Frameworks:
-        """List the frameworks, with the number of controls in each status."""
+        """List the compliance frameworks, with the number of controls in each status."""
         found: types.Frameworks = await self._asks("GET", "/api/v1/compliance")
         return found
 
     async def read_framework(
         self, framework: str, *, format: str | None = None
     ) -> types.FrameworkReport:
-        """Evaluate the controls of a framework, and return them with their evidence.
+        """Evaluate the controls of a compliance framework, and return them with their evidence.
 
         Args:
-            format: json, html, pdf, xlsx or csv.
+            format: Output format: json, html, pdf, xlsx or csv.
         """
         found: types.FrameworkReport = await self._asks(
             "GET", f"/api/v1/compliance/{framework}", {"format": format}
@@ -833,9 +845,10 @@ class AsyncConnections(
     async def test(
         self, ref: str, *, idempotency_key: str | None = None
     ) -> types.WorkingConnection:
-        """Connect to a server from this node and log in there; a conflict says what is wrong.
+        """Test a connection by connecting and logging in to its server from this node.
 
-        Only the server that the connection names is reached, and no job is sent to it.
+        A failure is returned as 409 with the reason. Only the connection's own server is
+        contacted, and no job is sent to it.
         """
         found: types.WorkingConnection = await self._asks(
             "POST", f"/api/v1/connections/{ref}/-/test", key=idempotency_key
@@ -846,59 +859,34 @@ class AsyncConnections(
 class AsyncCost(AsyncAsking):
     """Cost: see the methods."""
 
-    async def summary(
-        self, *, period: str | None = None, timezone: str | None = None
-    ) -> types.CostSummary:
-        """Say what a period cost, and of what.
+    async def job(
+        self, ref: str, *, period: str | None = None, timezone: str | None = None
+    ) -> types.JobCost:
+        """Show a job's cost in a period and its breakdown.
 
         Args:
-            period: day, week, month, quarter or year, so far; or such as 2026-11 or 2026.
-            timezone: Whose days count.
+            period: The period: day, week, month, quarter or year for the current one so far, or a
+                date such as 2026-11 or 2026.
+            timezone: IANA time zone that defines days and periods.
         """
-        found: types.CostSummary = await self._asks(
-            "GET", "/api/v1/cost/summary", {"period": period, "timezone": timezone}
+        found: types.JobCost = await self._asks(
+            "GET", f"/api/v1/cost/jobs/{ref}/report", {"period": period, "timezone": timezone}
         )
         return found
 
-    async def reasons(
-        self, *, period: str | None = None, timezone: str | None = None, limit: int | None = None
-    ) -> types.CostReasons:
-        """Say why a period is dearer, or cheaper, than as long a part of the one before.
+    async def list_alerts(self, *, unacknowledged: bool | None = None) -> types.CostAlerts:
+        """List budget alerts. They are incidents, and are acknowledged like any other incident.
 
         Args:
-            period: day, week, month, quarter or year, so far; or such as 2026-11 or 2026.
-            timezone: Whose days count.
-            limit: At most so many.
+            unacknowledged: Only alerts that have not been acknowledged.
         """
-        found: types.CostReasons = await self._asks(
-            "GET", "/api/v1/cost/reasons", {"period": period, "timezone": timezone, "limit": limit}
+        found: types.CostAlerts = await self._asks(
+            "GET", "/api/v1/cost/alerts", {"unacknowledged": unacknowledged}
         )
-        return found
-
-    async def chargeback(
-        self, *, group_by: str | None = None, period: str | None = None, timezone: str | None = None
-    ) -> types.ChargebackReport:
-        """Say what each group cost; together they are the whole.
-
-        Args:
-            group_by: job, team, namespace, target, rate, or tag:KEY.
-            period: day, week, month, quarter or year, so far; or such as 2026-11 or 2026.
-            timezone: Whose days count.
-        """
-        found: types.ChargebackReport = await self._asks(
-            "GET",
-            "/api/v1/cost/chargeback",
-            {"group_by": group_by, "period": period, "timezone": timezone},
-        )
-        return found
-
-    async def list_prices(self) -> types.PriceBooks:
-        """List the services of the price books, with source and day of each price."""
-        found: types.PriceBooks = await self._asks("GET", "/api/v1/cost/prices")
         return found
 
     async def list_budget_states(self) -> types.BudgetStates:
-        """Say where each budget stands, and on which day it will be exceeded."""
+        """Show each budget's spending, and the day on which it is forecast to be exceeded."""
         found: types.BudgetStates = await self._asks("GET", "/api/v1/cost/budgets")
         return found
 
@@ -910,13 +898,13 @@ class AsyncCost(AsyncAsking):
         since: str | None = None,
         until: str | None = None,
     ) -> types.Calibration:
-        """Compare a bill with what the runs of a rate cost by it; nothing is changed.
+        """Compare a real bill with the computed cost of a rate's runs. Nothing is changed.
 
         Args:
-            rate: Whose runs the bill is for.
+            rate: Name of the `rate` resource whose runs the bill covers.
             billed: Dollars.
-            since: When the time begins that was billed.
-            until: When it ends.
+            since: Start of the billed period (RFC 3339).
+            until: End of the billed period (RFC 3339).
         """
         found: types.Calibration = await self._asks(
             "GET",
@@ -925,40 +913,69 @@ class AsyncCost(AsyncAsking):
         )
         return found
 
+    async def chargeback(
+        self, *, group_by: str | None = None, period: str | None = None, timezone: str | None = None
+    ) -> types.ChargebackReport:
+        """Show a period's cost by group. The groups add up to the total.
+
+        Args:
+            group_by: How to group costs: job, team, namespace, target, rate or tag:KEY.
+            period: The period: day, week, month, quarter or year for the current one so far, or a
+                date such as 2026-11 or 2026.
+            timezone: IANA time zone that defines days and periods.
+        """
+        found: types.ChargebackReport = await self._asks(
+            "GET",
+            "/api/v1/cost/chargeback",
+            {"group_by": group_by, "period": period, "timezone": timezone},
+        )
+        return found
+
+    async def list_prices(self) -> types.PriceBooks:
+        """List the cloud services in the price books, with the source and date of each price."""
+        found: types.PriceBooks = await self._asks("GET", "/api/v1/cost/prices")
+        return found
+
+    async def reasons(
+        self, *, period: str | None = None, timezone: str | None = None, limit: int | None = None
+    ) -> types.CostReasons:
+        """Explain why a period cost more or less than the same part of the previous period.
+
+        Args:
+            period: The period: day, week, month, quarter or year for the current one so far, or a
+                date such as 2026-11 or 2026.
+            timezone: IANA time zone that defines days and periods.
+            limit: Maximum number of reasons to return.
+        """
+        found: types.CostReasons = await self._asks(
+            "GET", "/api/v1/cost/reasons", {"period": period, "timezone": timezone, "limit": limit}
+        )
+        return found
+
     async def list_savings(self) -> types.Savings:
-        """Say what would save how much; each was tested on a later part of the past."""
+        """List suggested cost savings. Each was backtested on later runs."""
         found: types.Savings = await self._asks("GET", "/api/v1/cost/savings")
         return found
 
+    async def summary(
+        self, *, period: str | None = None, timezone: str | None = None
+    ) -> types.CostSummary:
+        """Show the total cost of a period and its breakdown.
+
+        Args:
+            period: The period: day, week, month, quarter or year for the current one so far, or a
+                date such as 2026-11 or 2026.
+            timezone: IANA time zone that defines days and periods.
+        """
+        found: types.CostSummary = await self._asks(
+            "GET", "/api/v1/cost/summary", {"period": period, "timezone": timezone}
+        )
+        return found
+
     async def execution(self, execution_id: str) -> types.ExecutionCost:
-        """Say what one execution cost that is over, and of what."""
+        """Show the cost of a finished run and its breakdown."""
         found: types.ExecutionCost = await self._asks(
             "GET", f"/api/v1/cost/executions/{execution_id}"
-        )
-        return found
-
-    async def job(
-        self, ref: str, *, period: str | None = None, timezone: str | None = None
-    ) -> types.JobCost:
-        """Say what a job cost in a period, and of what.
-
-        Args:
-            period: day, week, month, quarter or year, so far; or such as 2026-11 or 2026.
-            timezone: Whose days count.
-        """
-        found: types.JobCost = await self._asks(
-            "GET", f"/api/v1/cost/jobs/{ref}/report", {"period": period, "timezone": timezone}
-        )
-        return found
-
-    async def list_alerts(self, *, unacknowledged: bool | None = None) -> types.CostAlerts:
-        """List what was reported of budgets; these are incidents, and answered as such.
-
-        Args:
-            unacknowledged: Only those that nobody answered.
-        """
-        found: types.CostAlerts = await self._asks(
-            "GET", "/api/v1/cost/alerts", {"unacknowledged": unacknowledged}
         )
         return found
 
@@ -969,10 +986,10 @@ class AsyncDemo(AsyncAsking):
     async def load(
         self, *, history: str | None = None, idempotency_key: str | None = None
     ) -> types.DemoLoaded:
-        """Create the demo jobs that are not there yet, all in the namespace `demo`.
+        """Create the demo jobs that do not exist yet, in the namespace `demo`.
 
         Args:
-            history: Synthetic history too, so long: 1d to 90d, e.g. 90d.
+            history: Also load this much synthetic history, from 1d to 90d.
         """
         found: types.DemoLoaded = await self._asks(
             "POST", "/api/v1/demo", {"history": history}, key=idempotency_key
@@ -980,7 +997,7 @@ class AsyncDemo(AsyncAsking):
         return found
 
     async def clear(self, *, idempotency_key: str | None = None) -> types.DemoCleared:
-        """Delete the jobs that carry the demo's label and no others; all history stays."""
+        """Delete the jobs that have the demo tag. Other jobs and all history are kept."""
         found: types.DemoCleared = await self._asks("DELETE", "/api/v1/demo", key=idempotency_key)
         return found
 
@@ -989,18 +1006,42 @@ class AsyncDepots(AsyncKind["types.DepotRequest", "types.DepotRequestPatch", "ty
     """Depots: see the methods."""
 
     async def list_states(self) -> types.DepotStates:
-        """Say what each depot has."""
+        """Show the status of every cold storage location and how much history it holds."""
         found: types.DepotStates = await self._asks("GET", "/api/v1/depots/-/status")
         return found
 
     async def status(self, ref: str) -> types.DepotStatus:
-        """Say what a depot has."""
+        """Show the status of a cold storage location and how much history it holds."""
         found: types.DepotStatus = await self._asks("GET", f"/api/v1/depots/{ref}/-/status")
         return found
 
 
 class AsyncEvents(AsyncAsking):
     """Events: see the methods."""
+
+    async def recent(
+        self,
+        *,
+        after: str | None = None,
+        limit: int | None = None,
+        kind: Sequence[str] | None = None,
+        namespace: str | None = None,
+        q: str | None = None,
+    ) -> types.Events:
+        """List the most recent events in this node's buffer, newest first.
+
+        Args:
+            after: Only events after the event with this ID, like `Last-Event-ID`.
+            limit: Maximum number of events to return. The newest are kept.
+            kind: Only events of these kinds. Repeat the parameter or separate kinds with commas.
+            q: Only events with these words in the job name or the text.
+        """
+        found: types.Events = await self._asks(
+            "GET",
+            "/api/v1/events/recent",
+            {"after": after, "limit": limit, "kind": kind, "namespace": namespace, "q": q},
+        )
+        return found
 
     async def send(
         self,
@@ -1012,16 +1053,17 @@ class AsyncEvents(AsyncAsking):
         dry_run: bool | None = None,
         idempotency_key: str | None = None,
     ) -> types.ReceivedEvents:
-        """Send events, which start the jobs of the triggers that they pass.
+        """Send events, which start the jobs of all matching triggers.
 
-        CloudEvents in binary, structured or batched form; or any JSON, which is the event's `data`
-        unless it has `type` and `data` itself. Each starts a thing once, however often it is sent.
+        The body can be CloudEvents in binary, structured or batched mode. Any other JSON becomes
+        the `data` of an event, unless it has `type` and `data` fields of its own. Sending the same
+        event again does not start its jobs again.
 
         Args:
-            namespace: Only the triggers there.
-            source: Of events that say none.
+            namespace: Deliver the events only to triggers in this namespace.
+            source: Default `source` for events that do not specify one.
             type: Likewise.
-            dry_run: Say what would come of it.
+            dry_run: Show what the events would trigger, without starting anything.
         """
         found: types.ReceivedEvents = await self._asks(
             "POST",
@@ -1029,30 +1071,6 @@ class AsyncEvents(AsyncAsking):
             {"namespace": namespace, "source": source, "type": type, "dry_run": dry_run},
             document=document,
             key=idempotency_key,
-        )
-        return found
-
-    async def recent(
-        self,
-        *,
-        after: str | None = None,
-        limit: int | None = None,
-        kind: Sequence[str] | None = None,
-        namespace: str | None = None,
-        q: str | None = None,
-    ) -> types.Events:
-        """Show the newest events that this node remembers, newest first.
-
-        Args:
-            after: An event's id: what follows it, as `Last-Event-ID` does.
-            limit: The newest so many.
-            kind: One or several, repeated or with commas.
-            q: Found in the job's name or in the text.
-        """
-        found: types.Events = await self._asks(
-            "GET",
-            "/api/v1/events/recent",
-            {"after": after, "limit": limit, "kind": kind, "namespace": namespace, "q": q},
         )
         return found
 
@@ -1065,7 +1083,10 @@ class AsyncExceptions(
     async def approve(
         self, ref: str, *, idempotency_key: str | None = None
     ) -> types.PolicyException:
-        """Have an exception hold until its end; who asked for it, or owns it, may not."""
+        """Approve a policy exception, which then applies until it expires.
+
+        The user who requested or owns the exception cannot approve it.
+        """
         found: types.PolicyException = await self._asks(
             "POST", f"/api/v1/exceptions/{ref}/-/approve", key=idempotency_key
         )
@@ -1074,6 +1095,96 @@ class AsyncExceptions(
 
 class AsyncExecutions(AsyncAsking):
     """Executions: see the methods."""
+
+    async def cancel(
+        self, execution_id: str, *, idempotency_key: str | None = None
+    ) -> types.CancelledExecution:
+        """Cancel an open run.
+
+        A running command is terminated first. If its node or worker does not confirm that within a
+        few seconds, the run is returned as still running, and is cancelled shortly afterwards.
+        """
+        found: types.CancelledExecution = await self._asks(
+            "POST", f"/api/v1/executions/{execution_id}/cancel", key=idempotency_key
+        )
+        return found
+
+    async def read_output(
+        self, execution_id: str, *, after: str | None = None, wait: str | None = None
+    ) -> types.Output:
+        """Show a command's live output, while it runs and for a short time afterwards.
+
+        Only the node that runs the command has this output. The part that is stored permanently is
+        in the run's `response`.
+
+        Args:
+            after: The `next` value from the previous response.
+            wait: How long to wait for more output, at most 10m.
+        """
+        found: types.Output = await self._asks(
+            "GET", f"/api/v1/executions/{execution_id}/output", {"after": after, "wait": wait}
+        )
+        return found
+
+    async def replay(
+        self,
+        execution_id: str,
+        document: types.ReplayRequest | None = None,
+        *,
+        dry_run: bool | None = None,
+        idempotency_key: str | None = None,
+    ) -> types.Replayed:
+        """Run the job of a finished run again, either unchanged or with a modified request.
+
+        With `dry_run`, nothing runs: the response shows the request that would be sent and how it
+        differs from the original.
+        """
+        found: types.Replayed = await self._asks(
+            "POST",
+            f"/api/v1/executions/{execution_id}/replay",
+            {"dry_run": dry_run},
+            document=document,
+            key=idempotency_key,
+        )
+        return found
+
+    async def read_recording(
+        self, execution_id: str, *, first: int | None = None, limit: int | None = None
+    ) -> types.ReplayRecording:
+        """Show a run as a sequence of steps, each with the run's state after that step.
+
+        Args:
+            first: Number of the first step to return.
+            limit: Maximum number of steps to return. By default, all steps are returned.
+        """
+        found: types.ReplayRecording = await self._asks(
+            "GET", f"/api/v1/executions/{execution_id}/replay", {"first": first, "limit": limit}
+        )
+        return found
+
+    async def download_written_report(
+        self, execution_id: str, *, format: str | None = None, table: str | None = None
+    ) -> types.ReportDocument:
+        """Download the report that a run of a report job generated, in any format.
+
+        The report covers the same runs whichever node serves the request.
+
+        Args:
+            format: Output format: one of the `formats` that GET /api/v1/reports lists.
+            table: For csv and parquet, the single table to return. By default, all tables are
+                returned in a zip file.
+        """
+        found: types.ReportDocument = await self._asks(
+            "GET", f"/api/v1/executions/{execution_id}/report", {"format": format, "table": table}
+        )
+        return found
+
+    async def compare(self, execution_id: str, other: str) -> types.ExecutionsCompared:
+        """Compare two runs side by side and identify their first difference."""
+        found: types.ExecutionsCompared = await self._asks(
+            "GET", f"/api/v1/executions/{execution_id}/compare/{other}"
+        )
+        return found
 
     def list(
         self,
@@ -1086,15 +1197,16 @@ class AsyncExecutions(AsyncAsking):
         q: str | None = None,
         limit: int | None = None,
     ) -> AsyncPages[types.Execution, types.Executions]:
-        """List executions, newest first; those under way come before those that ended.
+        """List runs, newest first. Open runs come before finished ones.
 
         Args:
-            status: One or several, repeated or with commas.
-            job_id: A job's id, or namespace/name.
-            since: RFC 3339; ended or due since then.
-            until: RFC 3339; ended or due before then.
-            q: Words in the job's name, the reason, the error or the id.
-            limit: At most so many rows.
+            status: Only runs with these statuses. Repeat the parameter or separate statuses with
+                commas.
+            job_id: Only runs of this job, given by ID or namespace/name.
+            since: Only runs that ended or were due since this time (RFC 3339).
+            until: Only runs that ended or were due before this time (RFC 3339).
+            q: Only runs with these words in the job name, reason, error or ID.
+            limit: Maximum number of rows to return.
         """
         return AsyncPages(
             self._asks,
@@ -1112,94 +1224,8 @@ class AsyncExecutions(AsyncAsking):
         )
 
     async def read(self, execution_id: str) -> types.ExecutionDetail:
-        """Show an execution with its attempts and their recorded steps."""
+        """Show a run with its attempts and their recorded steps."""
         found: types.ExecutionDetail = await self._asks("GET", f"/api/v1/executions/{execution_id}")
-        return found
-
-    async def read_output(
-        self, execution_id: str, *, after: str | None = None, wait: str | None = None
-    ) -> types.Output:
-        """Show what a command has written so far, while it runs and a while longer.
-
-        Only the node that runs it knows; `response` of the execution holds what is kept of it.
-
-        Args:
-            after: `next` of the answer before.
-            wait: Wait so long for more, at most 10m.
-        """
-        found: types.Output = await self._asks(
-            "GET", f"/api/v1/executions/{execution_id}/output", {"after": after, "wait": wait}
-        )
-        return found
-
-    async def cancel(
-        self, execution_id: str, *, idempotency_key: str | None = None
-    ) -> types.CancelledExecution:
-        """End an open execution as cancelled.
-
-        A running command is terminated first. If its node or worker does not confirm that within a
-        few seconds, the execution is returned as still running, and is cancelled shortly
-        afterwards.
-        """
-        found: types.CancelledExecution = await self._asks(
-            "POST", f"/api/v1/executions/{execution_id}/cancel", key=idempotency_key
-        )
-        return found
-
-    async def read_recording(
-        self, execution_id: str, *, first: int | None = None, limit: int | None = None
-    ) -> types.ReplayRecording:
-        """Show an execution as one line of steps, each with the state after it.
-
-        Args:
-            first: The number of the first step to show.
-            limit: At most so many steps; else all.
-        """
-        found: types.ReplayRecording = await self._asks(
-            "GET", f"/api/v1/executions/{execution_id}/replay", {"first": first, "limit": limit}
-        )
-        return found
-
-    async def replay(
-        self,
-        execution_id: str,
-        document: types.ReplayRequest | None = None,
-        *,
-        dry_run: bool | None = None,
-        idempotency_key: str | None = None,
-    ) -> types.Replayed:
-        """Run a finished execution's job again, as it is or with a change.
-
-        With `dry_run` only show what would be sent, and how it differs from what was.
-        """
-        found: types.Replayed = await self._asks(
-            "POST",
-            f"/api/v1/executions/{execution_id}/replay",
-            {"dry_run": dry_run},
-            document=document,
-            key=idempotency_key,
-        )
-        return found
-
-    async def compare(self, execution_id: str, other: str) -> types.ExecutionsCompared:
-        """Show two executions side by side, with the first difference named."""
-        found: types.ExecutionsCompared = await self._asks(
-            "GET", f"/api/v1/executions/{execution_id}/compare/{other}"
-        )
-        return found
-
-    async def download_written_report(
-        self, execution_id: str, *, format: str | None = None, table: str | None = None
-    ) -> types.ReportDocument:
-        """The report that an execution wrote, in any format: of the same runs, on every node.
-
-        Args:
-            format: One of `formats`.
-            table: For csv and parquet: this table alone; else a zip of all.
-        """
-        found: types.ReportDocument = await self._asks(
-            "GET", f"/api/v1/executions/{execution_id}/report", {"format": format, "table": table}
-        )
         return found
 
 
@@ -1209,42 +1235,42 @@ class AsyncExperiments(
     """Experiments: see the methods."""
 
     async def list_states(self) -> types.ExperimentStates:
-        """Say how each experiment went last."""
+        """Show the result of the latest run of every chaos experiment."""
         found: types.ExperimentStates = await self._asks("GET", "/api/v1/experiments/-/status")
         return found
 
     async def stop_all(self, *, idempotency_key: str | None = None) -> types.ExperimentStates:
-        """End all experiments at once."""
+        """Stop all chaos experiments immediately."""
         found: types.ExperimentStates = await self._asks(
             "POST", "/api/v1/experiments/-/stop-all", key=idempotency_key
         )
         return found
 
-    async def status(self, ref: str) -> types.ExperimentStatus:
-        """Say how an experiment went last."""
-        found: types.ExperimentStatus = await self._asks(
-            "GET", f"/api/v1/experiments/{ref}/-/status"
-        )
-        return found
-
-    async def timeline(self, ref: str) -> types.ExperimentTimeline:
-        """Show how late and how well runs went over time, and when something was broken."""
-        found: types.ExperimentTimeline = await self._asks(
-            "GET", f"/api/v1/experiments/{ref}/-/timeline"
-        )
-        return found
-
     async def run(self, ref: str, *, idempotency_key: str | None = None) -> types.ExperimentStatus:
-        """Begin an experiment."""
+        """Start a chaos experiment."""
         found: types.ExperimentStatus = await self._asks(
             "POST", f"/api/v1/experiments/{ref}/-/run", key=idempotency_key
         )
         return found
 
+    async def status(self, ref: str) -> types.ExperimentStatus:
+        """Show the result of a chaos experiment's latest run."""
+        found: types.ExperimentStatus = await self._asks(
+            "GET", f"/api/v1/experiments/{ref}/-/status"
+        )
+        return found
+
     async def stop(self, ref: str, *, idempotency_key: str | None = None) -> types.ExperimentStatus:
-        """End an experiment at once."""
+        """Stop a chaos experiment immediately."""
         found: types.ExperimentStatus = await self._asks(
             "POST", f"/api/v1/experiments/{ref}/-/stop", key=idempotency_key
+        )
+        return found
+
+    async def timeline(self, ref: str) -> types.ExperimentTimeline:
+        """Show run delays and failures over a chaos experiment, and when its fault was active."""
+        found: types.ExperimentTimeline = await self._asks(
+            "GET", f"/api/v1/experiments/{ref}/-/timeline"
         )
         return found
 
@@ -1255,12 +1281,13 @@ class AsyncFindings(AsyncAsking):
     def list(
         self, *, state: str | None = None, job_id: str | None = None, limit: int | None = None
     ) -> AsyncPages[types.Finding, types.Findings]:
-        """List the findings that are not forgotten, the latest first.
+        """List the retained anomalies, newest first.
 
         Args:
-            state: open, acknowledged, muted or resolved; several by commas.
-            job_id: A job's id, or namespace/name.
-            limit: At most so many rows.
+            state: Only anomalies in these states, separated by commas: open, acknowledged, muted
+                or resolved.
+            job_id: Only anomalies of this job, given by ID or namespace/name.
+            limit: Maximum number of rows to return.
         """
         return AsyncPages(
             self._asks,
@@ -1270,7 +1297,7 @@ class AsyncFindings(AsyncAsking):
         )
 
     async def read(self, finding_id: str) -> types.Finding:
-        """Show a finding."""
+        """Show an anomaly."""
         found: types.Finding = await self._asks("GET", f"/api/v1/findings/{finding_id}")
         return found
 
@@ -1282,10 +1309,11 @@ class AsyncFindings(AsyncAsking):
         note: str | None = None,
         idempotency_key: str | None = None,
     ) -> types.Finding:
-        """Say what becomes of a finding; a muted one stays out of the way until it ends.
+        """Acknowledge, mute, resolve or reopen an anomaly. A muted one stays hidden until it
+        ends.
 
         Args:
-            note: Why; kept with the finding.
+            note: A note on the reason, stored with the anomaly.
         """
         found: types.Finding = await self._asks(
             "POST", f"/api/v1/findings/{finding_id}/{action}", {"note": note}, key=idempotency_key
@@ -1296,13 +1324,8 @@ class AsyncFindings(AsyncAsking):
 class AsyncFleet(AsyncAsking):
     """Fleet: see the methods."""
 
-    async def show(self) -> types.Fleet:
-        """Show each cluster of the fleet, first what is wrong."""
-        found: types.Fleet = await self._asks("GET", "/api/v1/fleet")
-        return found
-
     async def upgrade_order(self, *, version: str | None = None) -> types.UpgradeOrder:
-        """Say which clusters may be upgraded now, and what the others wait for.
+        """Show which clusters can be upgraded now, and what the others are waiting for.
 
         Args:
             version: The target version. Defaults to this node's version.
@@ -1312,20 +1335,14 @@ class AsyncFleet(AsyncAsking):
         )
         return found
 
+    async def show(self) -> types.Fleet:
+        """Show the status of each cluster in the fleet, starting with those that have problems."""
+        found: types.Fleet = await self._asks("GET", "/api/v1/fleet")
+        return found
+
 
 class AsyncForecasts(AsyncAsking):
     """Forecasts: see the methods."""
-
-    async def load(self, *, horizon: str | None = None) -> types.LoadForecast:
-        """Tell the load of the coming hours of all jobs together, beside the last seven days.
-
-        Args:
-            horizon: How far to look ahead: 1h to 14d; of a job, 7d.
-        """
-        found: types.LoadForecast = await self._asks(
-            "GET", "/api/v1/forecasts/load", {"horizon": horizon}
-        )
-        return found
 
     async def batch(
         self,
@@ -1341,19 +1358,19 @@ class AsyncForecasts(AsyncAsking):
         disabled: bool | None = None,
         all_day: bool | None = None,
     ) -> types.BatchForecast:
-        """Tell when the jobs that fire in a span will be over, and which of them decides.
+        """Forecast when the jobs that fire in a time window finish, and which finishes last.
 
         Args:
-            tag: key:value; repeat for all of.
-            namespace: Only jobs of it.
-            job: Only this job; repeat for more.
-            hours: The night under way or the next, such as 20:00-06:00.
-            timezone: Of `hours`, an IANA name.
-            since: RFC 3339; else now.
-            until: RFC 3339; else 12 h after since.
+            tag: Only jobs with this tag, as key:value. Repeat to require several tags.
+            namespace: Only jobs in this namespace.
+            job: Only this job. Repeat to select several jobs.
+            hours: Daily time window, such as 20:00-06:00. Its current or next occurrence is used.
+            timezone: IANA time zone of `hours`.
+            since: Start of the window (RFC 3339). Defaults to now.
+            until: End of the window (RFC 3339). Defaults to 12 hours after `since`.
             by: A deadline, RFC 3339.
-            disabled: Take in jobs that are off, as if on.
-            all_day: Take in jobs that run all day long; named ones always are.
+            disabled: Include disabled jobs, as if they were enabled.
+            all_day: Include jobs that run all day. Jobs selected by name are always included.
         """
         found: types.BatchForecast = await self._asks(
             "GET",
@@ -1373,12 +1390,23 @@ class AsyncForecasts(AsyncAsking):
         )
         return found
 
+    async def load(self, *, horizon: str | None = None) -> types.LoadForecast:
+        """Forecast the cluster's hourly load, and show the last seven days for comparison.
+
+        Args:
+            horizon: How far ahead to forecast: 1h to 14d for the cluster, or up to 7d for a job.
+        """
+        found: types.LoadForecast = await self._asks(
+            "GET", "/api/v1/forecasts/load", {"horizon": horizon}
+        )
+        return found
+
 
 class AsyncImports(AsyncAsking):
     """Imports: see the methods."""
 
     async def list_systems(self) -> types.ImportSystems:
-        """List the systems that jobs come from, and how each exports them."""
+        """List the systems that jobs can be imported from, and how to export from each."""
         found: types.ImportSystems = await self._asks("GET", "/api/v1/imports")
         return found
 
@@ -1400,21 +1428,23 @@ class AsyncImports(AsyncAsking):
         user: str | None = None,
         idempotency_key: str | None = None,
     ) -> types.ImportReport:
-        """Make jobs of what another system exports, all in one step.
+        """Import jobs from another scheduler's export, all in one step.
 
-        What is a job already gets what changed there since the last import. With `dry_run` nothing
-        is written.
+        Jobs that were imported before receive the changes made in the source since the last
+        import. With `dry_run`, nothing is written.
 
         Args:
-            timezone: Of schedules that name none.
-            encoding: Of text that is not Unicode.
-            name: Of the file, for what is said of it.
-            enabled: Let the jobs fire at once.
-            overwrite: Take from the file also what people changed here.
-            here: Commands run on the node that leads.
-            host: Commands run by the worker with the label `host=...`.
-            connection: To the cluster or cloud; or to a host with SSH, for commands.
-            user: As whom commands run that name nobody.
+            timezone: Time zone for schedules that do not specify one.
+            encoding: Character encoding of the file, if it is not Unicode.
+            name: Name of the file, used in messages about it.
+            enabled: Enable the imported jobs immediately.
+            overwrite: Overwrite fields with the file's values, even if users changed them in
+                Chronos.
+            here: Run imported commands on the leader node.
+            host: Run imported commands on the worker with the label `host=...`.
+            connection: The connection that imported jobs use: to a cluster or cloud, or to an SSH
+                host for commands.
+            user: The user to run commands as, if the source does not specify one.
         """
         found: types.ImportReport = await self._asks(
             "POST",
@@ -1444,12 +1474,13 @@ class AsyncIncidents(AsyncAsking):
     async def list(
         self, *, state: str | None = None, job_id: str | None = None, limit: int | None = None
     ) -> types.Incidents:
-        """List incidents, the latest first.
+        """List incidents, newest first.
 
         Args:
-            state: open, acknowledged or resolved; with commas.
-            job_id: An id, or namespace/name.
-            limit: At most so many rows.
+            state: Only incidents in these states, separated by commas: open, acknowledged or
+                resolved.
+            job_id: Only incidents that involve this job, given by ID or namespace/name.
+            limit: Maximum number of rows to return.
         """
         found: types.Incidents = await self._asks(
             "GET", "/api/v1/incidents", {"state": state, "job_id": job_id, "limit": limit}
@@ -1457,7 +1488,7 @@ class AsyncIncidents(AsyncAsking):
         return found
 
     async def read(self, incident_id: str) -> types.Incident:
-        """Show an incident."""
+        """Show an incident and the notifications sent for it."""
         found: types.Incident = await self._asks("GET", f"/api/v1/incidents/{incident_id}")
         return found
 
@@ -1469,10 +1500,10 @@ class AsyncIncidents(AsyncAsking):
         note: str | None = None,
         idempotency_key: str | None = None,
     ) -> types.Incident:
-        """Say that somebody has seen it, so that nobody else is called; or that it is over.
+        """Acknowledge an incident, so that nobody else is paged, or resolve it.
 
         Args:
-            note: Kept with the incident.
+            note: A note to store with the incident.
         """
         found: types.Incident = await self._asks(
             "POST", f"/api/v1/incidents/{incident_id}/{action}", {"note": note}, key=idempotency_key
@@ -1483,134 +1514,6 @@ class AsyncIncidents(AsyncAsking):
 class AsyncJobs(AsyncAsking):
     """Jobs: see the methods."""
 
-    async def apply(
-        self,
-        document: types.ApplyRequest,
-        *,
-        dry_run: bool | None = None,
-        detail: bool | None = None,
-        idempotency_key: str | None = None,
-    ) -> types.Applied:
-        """Create or update up to 1,000 jobs by their names; all are checked before any is
-        written.
-
-        With `dry_run` nothing is written; with `detail`, too, those that change are shown before
-        and after.
-        """
-        found: types.Applied = await self._asks(
-            "POST",
-            "/api/v1/jobs/apply",
-            {"dry_run": dry_run, "detail": detail},
-            document=document,
-            key=idempotency_key,
-        )
-        return found
-
-    def list_executions(
-        self, ref: str, *, status: Sequence[str] | None = None, limit: int | None = None
-    ) -> AsyncPages[types.Execution, types.Executions]:
-        """List the executions of a job, newest first.
-
-        Args:
-            limit: At most so many rows.
-        """
-        return AsyncPages(
-            self._asks,
-            f"/api/v1/jobs/{ref}/executions",
-            {"status": status, "limit": limit},
-            "executions",
-        )
-
-    async def read_execution(self, ref: str, execution_id: str) -> types.ExecutionDetail:
-        """Show an execution of a job with its attempts and their recorded steps."""
-        found: types.ExecutionDetail = await self._asks(
-            "GET", f"/api/v1/jobs/{ref}/executions/{execution_id}"
-        )
-        return found
-
-    async def trigger(
-        self,
-        ref: str,
-        document: types.RunInputs | None = None,
-        *,
-        wait: str | None = None,
-        version: int | None = None,
-        idempotency_key: str | None = None,
-    ) -> types.ExecutionDetail | types.Execution:
-        """Run a job now; with `wait` answer 200 once it ended, 202 if it has not by then.
-
-        `inputs` are what its request, or the steps of a workflow, take as `${{ inputs.NAME }}`.
-
-        Args:
-            wait: Wait so long for its end, at most 10m; then 200.
-            version: Of two in use: 0 is the one before.
-        """
-        found: types.ExecutionDetail | types.Execution = await self._asks(
-            "POST",
-            f"/api/v1/jobs/{ref}/trigger",
-            {"wait": wait, "version": version},
-            document=document,
-            key=idempotency_key,
-        )
-        return found
-
-    async def replay_execution(
-        self,
-        ref: str,
-        execution_id: str,
-        document: types.ReplayRequest | None = None,
-        *,
-        dry_run: bool | None = None,
-        idempotency_key: str | None = None,
-    ) -> types.Replayed:
-        """Run a finished execution's job again, as it is or with a change.
-
-        With `dry_run` only show what would be sent, and how it differs from what was.
-        """
-        found: types.Replayed = await self._asks(
-            "POST",
-            f"/api/v1/jobs/{ref}/executions/{execution_id}/replay",
-            {"dry_run": dry_run},
-            document=document,
-            key=idempotency_key,
-        )
-        return found
-
-    async def list_versions(self, ref: str) -> types.JobVersions:
-        """List the versions of a job, newest first."""
-        found: types.JobVersions = await self._asks("GET", f"/api/v1/jobs/{ref}/versions")
-        return found
-
-    async def read_version(self, ref: str, number: int) -> types.JobVersion:
-        """Show one version of a job."""
-        found: types.JobVersion = await self._asks("GET", f"/api/v1/jobs/{ref}/versions/{number}")
-        return found
-
-    async def roll_back(
-        self, ref: str, number: int, *, idempotency_key: str | None = None
-    ) -> types.RolledBack:
-        """Make an earlier version the newest; secrets stay as they are stored now."""
-        found: types.RolledBack = await self._asks(
-            "POST", f"/api/v1/jobs/{ref}/rollback/{number}", key=idempotency_key
-        )
-        return found
-
-    async def start_canary(
-        self, ref: str, document: types.CanaryRequest, *, idempotency_key: str | None = None
-    ) -> types.Job:
-        """Try a new version of a job on a share of its fires; the present one goes on with the
-        rest.
-        """
-        found: types.Job = await self._asks(
-            "POST", f"/api/v1/jobs/{ref}/canary", document=document, key=idempotency_key
-        )
-        return found
-
-    async def read_canary(self, ref: str) -> types.Canary:
-        """Compare both versions by their runs since the new one began."""
-        found: types.Canary = await self._asks("GET", f"/api/v1/jobs/{ref}/canary")
-        return found
-
     async def raise_canary(
         self,
         ref: str,
@@ -1618,7 +1521,7 @@ class AsyncJobs(AsyncAsking):
         *,
         idempotency_key: str | None = None,
     ) -> types.Job:
-        """Give the new version its next share, without waiting until its rule does."""
+        """Advance a canary to its next share of runs now, without waiting for its rule."""
         found: types.Job = await self._asks(
             "POST", f"/api/v1/jobs/{ref}/canary/next", document=document, key=idempotency_key
         )
@@ -1631,7 +1534,7 @@ class AsyncJobs(AsyncAsking):
         *,
         idempotency_key: str | None = None,
     ) -> types.Job:
-        """Give all runs to the new version."""
+        """Promote a canary, so that the new version of the job handles all runs."""
         found: types.Job = await self._asks(
             "POST", f"/api/v1/jobs/{ref}/canary/promote", document=document, key=idempotency_key
         )
@@ -1644,20 +1547,136 @@ class AsyncJobs(AsyncAsking):
         *,
         idempotency_key: str | None = None,
     ) -> types.Job:
-        """Give all runs to the version before again, which becomes the newest."""
+        """Roll back a canary. The previous version becomes the newest and handles all runs."""
         found: types.Job = await self._asks(
             "POST", f"/api/v1/jobs/{ref}/canary/rollback", document=document, key=idempotency_key
+        )
+        return found
+
+    async def apply_recommendations(
+        self,
+        ref: str,
+        *,
+        part: Literal["all", "schedule", "retry"] | None = None,
+        note: str | None = None,
+        if_match: int | str | None = None,
+        idempotency_key: str | None = None,
+    ) -> types.AppliedAdvice:
+        """Apply the recommendations as a new version of the job.
+
+        Roll back to the previous version to undo the change.
+
+        Args:
+            part: Which part of the recommendation to apply.
+            note: Reason for the change, stored with the new job version.
+        """
+        found: types.AppliedAdvice = await self._asks(
+            "POST",
+            f"/api/v1/jobs/{ref}/recommendations/apply",
+            {"part": part, "note": note},
+            key=idempotency_key,
+            if_match=if_match,
+        )
+        return found
+
+    async def preview_recommendations(self, ref: str) -> types.WhatIf:
+        """Simulate a job's last 30 days with the recommended schedule.
+
+        The response shows which fire times would move, and the expected load and risk of failure.
+        """
+        found: types.WhatIf = await self._asks("GET", f"/api/v1/jobs/{ref}/recommendations/preview")
+        return found
+
+    async def upgrade(
+        self, ref: str, document: types.UpgradeRequest, *, idempotency_key: str | None = None
+    ) -> types.TemplateUpgrade:
+        """Upgrade a job to another version of its template or to other values.
+
+        Local edits to the job are preserved. With `dry_run`, the response only shows what would
+        change and which fields both sides changed. Otherwise the request is refused until every
+        such conflict is decided in `resolve`, such as `{"timeout": "mine", "*": "theirs"}`.
+
+        `base` is the old template version with its values filled in, `mine` is the current job,
+        and `theirs` is the new version with its values filled in. `needs` lists the variables that
+        must first be given in `values`.
+        """
+        found: types.TemplateUpgrade = await self._asks(
+            "POST", f"/api/v1/jobs/{ref}/template/upgrade", document=document, key=idempotency_key
+        )
+        return found
+
+    async def replay_execution(
+        self,
+        ref: str,
+        execution_id: str,
+        document: types.ReplayRequest | None = None,
+        *,
+        dry_run: bool | None = None,
+        idempotency_key: str | None = None,
+    ) -> types.Replayed:
+        """Run the job of a finished run again, either unchanged or with a modified request.
+
+        With `dry_run`, nothing runs: the response shows the request that would be sent and how it
+        differs from the original.
+        """
+        found: types.Replayed = await self._asks(
+            "POST",
+            f"/api/v1/jobs/{ref}/executions/{execution_id}/replay",
+            {"dry_run": dry_run},
+            document=document,
+            key=idempotency_key,
+        )
+        return found
+
+    async def apply(
+        self,
+        document: types.ApplyRequest,
+        *,
+        dry_run: bool | None = None,
+        detail: bool | None = None,
+        idempotency_key: str | None = None,
+    ) -> types.Applied:
+        """Create or update up to 1,000 jobs by name. All are validated before any is written.
+
+        With `dry_run`, nothing is written. If `detail` is also set, each changed job is shown
+        before and after the change.
+        """
+        found: types.Applied = await self._asks(
+            "POST",
+            "/api/v1/jobs/apply",
+            {"dry_run": dry_run, "detail": detail},
+            document=document,
+            key=idempotency_key,
+        )
+        return found
+
+    async def create_batch(
+        self,
+        document: types.Batch,
+        *,
+        dry_run: bool | None = None,
+        idempotency_key: str | None = None,
+    ) -> types.Created:
+        """Create up to 10,000 jobs atomically. Errors name fields like `jobs[3].schedule`."""
+        found: types.Created = await self._asks(
+            "POST",
+            "/api/v1/jobs/batch",
+            {"dry_run": dry_run},
+            document=document,
+            key=idempotency_key,
         )
         return found
 
     async def anomalies(
         self, ref: str, *, detector: str | None = None, runs: int | None = None
     ) -> types.Anomalies:
-        """Judge a job's latest runs by one detector: the band, the runs, what left it, and
-        deploys.
+        """Score a job's latest runs with one anomaly detector.
+
+        The response has each run's value and expected range, which runs were outside it, and the
+        job's version changes.
 
         Args:
-            detector: A detector's name; else the best.
+            detector: Name of the detector. Defaults to the one that suits the job best.
         """
         found: types.Anomalies = await self._asks(
             "GET", f"/api/v1/jobs/{ref}/anomalies", {"detector": detector, "runs": runs}
@@ -1672,8 +1691,9 @@ class AsyncJobs(AsyncAsking):
         dry_run: bool | None = None,
         idempotency_key: str | None = None,
     ) -> types.BackfillPreview | types.Backfill:
-        """Run past fire times of a job, a few at a time; with `dry_run` only tell what that
-        means.
+        """Start a backfill that runs a job's past fire times, a few at a time.
+
+        With `dry_run`, only preview the backfill.
         """
         found: types.BackfillPreview | types.Backfill = await self._asks(
             "POST",
@@ -1684,84 +1704,172 @@ class AsyncJobs(AsyncAsking):
         )
         return found
 
-    async def read_statistics(self, ref: str) -> types.JobStatistics:
-        """Tell what all scheduled runs of a job came to, by hour of its week, and where it is
-        going.
+    async def start_canary(
+        self, ref: str, document: types.CanaryRequest, *, idempotency_key: str | None = None
+    ) -> types.Job:
+        """Start a canary: run a new version of a job for a share of its fire times.
+
+        The current version handles the rest.
         """
-        found: types.JobStatistics = await self._asks("GET", f"/api/v1/jobs/{ref}/statistics")
+        found: types.Job = await self._asks(
+            "POST", f"/api/v1/jobs/{ref}/canary", document=document, key=idempotency_key
+        )
         return found
 
-    async def forecast(self, ref: str, *, horizon: str | None = None) -> types.JobForecast:
-        """Tell a job's load of the coming hours, and how long its coming runs take
-        (milliseconds).
+    async def read_canary(self, ref: str) -> types.Canary:
+        """Compare a job's canary with its previous version, using the runs since it started."""
+        found: types.Canary = await self._asks("GET", f"/api/v1/jobs/{ref}/canary")
+        return found
+
+    async def disable(self, ref: str, *, idempotency_key: str | None = None) -> types.Job:
+        """Disable a job. Running attempts finish, and runs waiting for a retry are cancelled."""
+        found: types.Job = await self._asks(
+            "POST", f"/api/v1/jobs/{ref}/disable", key=idempotency_key
+        )
+        return found
+
+    async def enable(self, ref: str, *, idempotency_key: str | None = None) -> types.Job:
+        """Enable a job, so that it runs on its schedule. Has no effect if it is already
+        enabled.
+        """
+        found: types.Job = await self._asks(
+            "POST", f"/api/v1/jobs/{ref}/enable", key=idempotency_key
+        )
+        return found
+
+    def list_executions(
+        self, ref: str, *, status: Sequence[str] | None = None, limit: int | None = None
+    ) -> AsyncPages[types.Execution, types.Executions]:
+        """List a job's runs, newest first.
 
         Args:
-            horizon: How far to look ahead: 1h to 14d; of a job, 7d.
+            limit: Maximum number of rows to return.
+        """
+        return AsyncPages(
+            self._asks,
+            f"/api/v1/jobs/{ref}/executions",
+            {"status": status, "limit": limit},
+            "executions",
+        )
+
+    async def forecast(self, ref: str, *, horizon: str | None = None) -> types.JobForecast:
+        """Forecast a job's hourly load and the duration of its upcoming runs, in milliseconds.
+
+        Args:
+            horizon: How far ahead to forecast: 1h to 14d for the cluster, or up to 7d for a job.
         """
         found: types.JobForecast = await self._asks(
             "GET", f"/api/v1/jobs/{ref}/forecast", {"horizon": horizon}
         )
         return found
 
-    async def risk(self, ref: str) -> types.JobRisks:
-        """Tell how likely a job's next run fails, or is slow or late, and why."""
-        found: types.JobRisks = await self._asks("GET", f"/api/v1/jobs/{ref}/risk")
+    async def next_fires(
+        self, ref: str, *, count: int | None = None, past: int | None = None
+    ) -> types.NextFires:
+        """List a job's upcoming fire times, even if the job is disabled.
+
+        Args:
+            past: Number of past fire times to include.
+        """
+        found: types.NextFires = await self._asks(
+            "GET", f"/api/v1/jobs/{ref}/next", {"count": count, "past": past}
+        )
         return found
 
     async def recommendations(self, ref: str) -> types.Recommendations:
-        """Say what a job's past advises; with too few runs, that there are too few."""
+        """Recommend a schedule and retry policy for a job, based on its run history.
+
+        If the job has too few runs for a recommendation, the response says so.
+        """
         found: types.Recommendations = await self._asks(
             "GET", f"/api/v1/jobs/{ref}/recommendations"
         )
         return found
 
-    async def preview_recommendations(self, ref: str) -> types.WhatIf:
-        """Show the last 30 days with the suggested schedule: which fires move, what load, what
-        risk.
+    async def risk(self, ref: str) -> types.JobRisks:
+        """Show the probability that a job's next run fails or is slow or late, with the
+        reasons.
         """
-        found: types.WhatIf = await self._asks("GET", f"/api/v1/jobs/{ref}/recommendations/preview")
+        found: types.JobRisks = await self._asks("GET", f"/api/v1/jobs/{ref}/risk")
         return found
 
-    async def apply_recommendations(
+    async def read_statistics(self, ref: str) -> types.JobStatistics:
+        """Show statistics of a job's scheduled runs: totals, by hour of the week, and trend."""
+        found: types.JobStatistics = await self._asks("GET", f"/api/v1/jobs/{ref}/statistics")
+        return found
+
+    async def stats(self, ref: str, *, window: str | None = None) -> types.JobStats:
+        """Show a job's run statistics for a time window that ends now."""
+        found: types.JobStats = await self._asks(
+            "GET", f"/api/v1/jobs/{ref}/stats", {"window": window}
+        )
+        return found
+
+    async def trigger(
         self,
         ref: str,
+        document: types.RunInputs | None = None,
         *,
-        part: Literal["all", "schedule", "retry"] | None = None,
-        note: str | None = None,
-        if_match: int | str | None = None,
+        wait: str | None = None,
+        version: int | None = None,
         idempotency_key: str | None = None,
-    ) -> types.AppliedAdvice:
-        """Follow the advice in a new version of the job; a rollback undoes it.
+    ) -> types.ExecutionDetail | types.Execution:
+        """Run a job now.
+
+        With `wait`, respond with 200 once the run has finished, or with 202 if it has not finished
+        in time. The job's request or workflow steps can use `inputs` as `${{ inputs.NAME }}`.
 
         Args:
-            part: What of the advice to follow.
-            note: Why; kept with the version.
+            wait: How long to wait for the run to finish, at most 10m. If it does, the status is
+                200.
+            version: The job version to run during a canary. 0 means the previous version.
         """
-        found: types.AppliedAdvice = await self._asks(
+        found: types.ExecutionDetail | types.Execution = await self._asks(
             "POST",
-            f"/api/v1/jobs/{ref}/recommendations/apply",
-            {"part": part, "note": note},
+            f"/api/v1/jobs/{ref}/trigger",
+            {"wait": wait, "version": version},
+            document=document,
             key=idempotency_key,
-            if_match=if_match,
         )
         return found
 
-    async def upgrade(
-        self, ref: str, document: types.UpgradeRequest, *, idempotency_key: str | None = None
-    ) -> types.TemplateUpgrade:
-        """Move a job to another version of its template, or to other values; local edits are
-        kept.
+    async def list_versions(self, ref: str) -> types.JobVersions:
+        """List the versions of a job, newest first."""
+        found: types.JobVersions = await self._asks("GET", f"/api/v1/jobs/{ref}/versions")
+        return found
 
-        With `dry_run` it only says what would change, and which fields both sides changed.
-        Without, it is refused while such a conflict is not decided in `resolve`, such as
-        `{"timeout": "mine", "*": "theirs"}`.
+    async def explain(self, ref: str, *, at: str | None = None) -> types.Why:
+        """Explain from recorded facts why a job did or did not run at a time, or whether it
+        will.
 
-        `base` is the old version, filled, `mine` the job, and `theirs` the new version, filled.
-        `needs` names variables whose values must be given in `values` first.
+        Args:
+            at: The time to explain (RFC 3339). Defaults to the job's latest fire time.
         """
-        found: types.TemplateUpgrade = await self._asks(
-            "POST", f"/api/v1/jobs/{ref}/template/upgrade", document=document, key=idempotency_key
+        found: types.Why = await self._asks("GET", f"/api/v1/jobs/{ref}/why", {"at": at})
+        return found
+
+    async def read_execution(self, ref: str, execution_id: str) -> types.ExecutionDetail:
+        """Show one of a job's runs with its attempts and their recorded steps."""
+        found: types.ExecutionDetail = await self._asks(
+            "GET", f"/api/v1/jobs/{ref}/executions/{execution_id}"
         )
+        return found
+
+    async def roll_back(
+        self, ref: str, number: int, *, idempotency_key: str | None = None
+    ) -> types.RolledBack:
+        """Restore an earlier version of a job as its newest version.
+
+        Secrets keep their current values.
+        """
+        found: types.RolledBack = await self._asks(
+            "POST", f"/api/v1/jobs/{ref}/rollback/{number}", key=idempotency_key
+        )
+        return found
+
+    async def read_version(self, ref: str, number: int) -> types.JobVersion:
+        """Show one version of a job."""
+        found: types.JobVersion = await self._asks("GET", f"/api/v1/jobs/{ref}/versions/{number}")
         return found
 
     def list(
@@ -1785,13 +1893,13 @@ class AsyncJobs(AsyncAsking):
         recent: int | None = None,
         limit: int | None = None,
     ) -> AsyncPages[types.ListedJob, types.Jobs]:
-        """List jobs, filtered and sorted; by namespace and name unless `sort` says otherwise.
+        """List jobs with optional filters. The default order is by namespace and name.
 
         Args:
-            tag: `key:value`, or `key`; all must hold.
-            q: Found in name, description, URL or tags.
-            recent: Add `words` and so many `recent_runs` to each job.
-            limit: At most so many rows.
+            tag: Only jobs with this tag, as `key:value` or `key`. Repeat to require several tags.
+            q: Only jobs with these words in their name, description, URL or tags.
+            recent: Add this many `recent_runs`, and the schedule description `words`, to each job.
+            limit: Maximum number of rows to return.
         """
         return AsyncPages(
             self._asks,
@@ -1815,81 +1923,21 @@ class AsyncJobs(AsyncAsking):
         dry_run: bool | None = None,
         idempotency_key: str | None = None,
     ) -> types.EditedJob | types.Job:
-        """Create a job; with `dry_run` only check it and show what it would be (200)."""
+        """Create a job. With `dry_run`, only validate it and show the result (200)."""
         found: types.EditedJob | types.Job = await self._asks(
             "POST", "/api/v1/jobs", {"dry_run": dry_run}, document=document, key=idempotency_key
         )
         return found
 
-    async def create_batch(
-        self,
-        document: types.Batch,
-        *,
-        dry_run: bool | None = None,
-        idempotency_key: str | None = None,
-    ) -> types.Created:
-        """Create up to 10,000 jobs, all or none; faults are named `jobs[3].schedule`."""
-        found: types.Created = await self._asks(
-            "POST",
-            "/api/v1/jobs/batch",
-            {"dry_run": dry_run},
-            document=document,
-            key=idempotency_key,
-        )
-        return found
-
-    async def next_fires(
-        self, ref: str, *, count: int | None = None, past: int | None = None
-    ) -> types.NextFires:
-        """Tell the coming fire times of a job, whether it is enabled or not.
-
-        Args:
-            past: So many that passed, too.
-        """
-        found: types.NextFires = await self._asks(
-            "GET", f"/api/v1/jobs/{ref}/next", {"count": count, "past": past}
-        )
-        return found
-
-    async def explain(self, ref: str, *, at: str | None = None) -> types.Why:
-        """Tell why a job ran at a moment or did not, from recorded facts; or whether it will.
-
-        Args:
-            at: The moment, RFC 3339; the latest fire time.
-        """
-        found: types.Why = await self._asks("GET", f"/api/v1/jobs/{ref}/why", {"at": at})
-        return found
-
-    async def stats(self, ref: str, *, window: str | None = None) -> types.JobStats:
-        """Tell how a job went in a window that ends now."""
-        found: types.JobStats = await self._asks(
-            "GET", f"/api/v1/jobs/{ref}/stats", {"window": window}
-        )
-        return found
-
-    async def enable(self, ref: str, *, idempotency_key: str | None = None) -> types.Job:
-        """Let a job fire by its schedule; does nothing to an enabled one."""
-        found: types.Job = await self._asks(
-            "POST", f"/api/v1/jobs/{ref}/enable", key=idempotency_key
-        )
-        return found
-
-    async def disable(self, ref: str, *, idempotency_key: str | None = None) -> types.Job:
-        """Stop a job from firing; what runs ends, what waits for a retry is cancelled."""
-        found: types.Job = await self._asks(
-            "POST", f"/api/v1/jobs/{ref}/disable", key=idempotency_key
-        )
-        return found
-
     async def read(self, ref: str) -> types.Job:
-        """Show a job by id or `namespace/name`."""
+        """Show a job, given by ID or `namespace/name`."""
         found: types.Job = await self._asks("GET", f"/api/v1/jobs/{ref}")
         return found
 
     async def delete(
         self, ref: str, *, if_match: int | str | None = None, idempotency_key: str | None = None
     ) -> types.Job:
-        """Delete a job and cancel what it has open; its history stays."""
+        """Delete a job and cancel its open runs. Its history is kept."""
         found: types.Job = await self._asks(
             "DELETE", f"/api/v1/jobs/{ref}", key=idempotency_key, if_match=if_match
         )
@@ -1905,13 +1953,14 @@ class AsyncJobs(AsyncAsking):
         if_match: int | str | None = None,
         idempotency_key: str | None = None,
     ) -> types.EditedJob:
-        """Replace a job; what the document leaves out returns to its default.
+        """Replace a job. Fields that the document omits are reset to their defaults.
 
-        With `dry_run` only check it: the version of the answer is the present one if nothing would
-        change, `next` are the fires to come, and `effect` what changes in the next 24 hours.
+        With `dry_run`, the document is only validated. The response then has the current version
+        number if nothing would change, the upcoming fire times in `next`, and the changes within
+        the next 24 hours in `effect`.
 
         Args:
-            comment: Kept with the version.
+            comment: A comment to store with the new job version.
         """
         found: types.EditedJob = await self._asks(
             "PUT",
@@ -1933,13 +1982,12 @@ class AsyncJobs(AsyncAsking):
         if_match: int | str | None = None,
         idempotency_key: str | None = None,
     ) -> types.EditedJob:
-        """Change some fields of a job and keep the rest: a merge patch (RFC 7396), null resets
-        a field.
+        """Update some fields of a job with a merge patch (RFC 7396). Null resets a field.
 
-        `dry_run` as with `PUT`.
+        `dry_run` works as it does for `PUT`.
 
         Args:
-            comment: Kept with the version.
+            comment: A comment to store with the new job version.
         """
         found: types.EditedJob = await self._asks(
             "PATCH",
@@ -1958,10 +2006,12 @@ class AsyncKeys(AsyncKind["types.KeyRequest", "types.KeyRequestPatch", "types.Ke
     async def rotate(
         self, name: str, *, overlap: str | None = None, idempotency_key: str | None = None
     ) -> types.KeySecret:
-        """Give a key another text, shown once; the old one works on for the overlap.
+        """Rotate an API key's secret and return the new one once.
+
+        The old secret remains valid for the `overlap` period.
 
         Args:
-            overlap: So long the old text works, too; 0s ends it now.
+            overlap: How long the old secret remains valid. 0s revokes it immediately.
         """
         found: types.KeySecret = await self._asks(
             "POST", f"/api/v1/keys/{name}/-/rotate", {"overlap": overlap}, key=idempotency_key
@@ -1972,6 +2022,18 @@ class AsyncKeys(AsyncKind["types.KeyRequest", "types.KeyRequestPatch", "types.Ke
 class AsyncModels(AsyncAsking):
     """Models: see the methods."""
 
+    async def train(
+        self, document: types.Training, *, idempotency_key: str | None = None
+    ) -> types.TrainingAsked:
+        """Request immediate training of one job's models, or of all models.
+
+        The leader trains them in the background, and the results appear in the model cards.
+        """
+        found: types.TrainingAsked = await self._asks(
+            "POST", "/api/v1/models/train", document=document, key=idempotency_key
+        )
+        return found
+
     def list(
         self,
         *,
@@ -1980,13 +2042,13 @@ class AsyncModels(AsyncAsking):
         job: str | None = None,
         limit: int | None = None,
     ) -> AsyncPages[types.ModelCard, types.Models]:
-        """List the latest card of each kind and job, those trained last first.
+        """List the latest model card for each kind and job, most recently trained first.
 
         Args:
-            kind: What it foretells; several by commas.
-            verdict: What its test led to; likewise.
-            job: A job's id, or namespace/name.
-            limit: At most so many rows.
+            kind: Only models of these kinds, separated by commas.
+            verdict: Only models with these backtest verdicts, separated by commas.
+            job: Only models of this job, given by ID or namespace/name.
+            limit: Maximum number of rows to return.
         """
         return AsyncPages(
             self._asks,
@@ -1996,17 +2058,8 @@ class AsyncModels(AsyncAsking):
         )
 
     async def read(self, model_id: str) -> types.ModelDetail:
-        """Show a card with its numbers and the versions beside it."""
+        """Show a model card with its parameters and the other versions of the model."""
         found: types.ModelDetail = await self._asks("GET", f"/api/v1/models/{model_id}")
-        return found
-
-    async def train(
-        self, document: types.Training, *, idempotency_key: str | None = None
-    ) -> types.TrainingAsked:
-        """Ask the leader to train now: a job's models, or all; look at the cards for what came."""
-        found: types.TrainingAsked = await self._asks(
-            "POST", "/api/v1/models/train", document=document, key=idempotency_key
-        )
         return found
 
 
@@ -2016,7 +2069,7 @@ class AsyncNamespaces(
     """Namespaces: see the methods."""
 
     async def use_of(self) -> types.NamespacesUse:
-        """Say of each namespace what it uses of its quotas, and how many of its runs wait."""
+        """Show each namespace's quota usage and its number of waiting runs."""
         found: types.NamespacesUse = await self._asks("GET", "/api/v1/namespaces/-/usage")
         return found
 
@@ -2024,28 +2077,29 @@ class AsyncNamespaces(
 class AsyncOwners(AsyncAsking):
     """Owners: see the methods."""
 
+    async def transfer_ownership(
+        self, document: types.TransferRequest, *, idempotency_key: str | None = None
+    ) -> types.OwnedResources:
+        """Transfer jobs and resources to a new owner, and resume any that are suspended.
+
+        The new owner must have the permissions that they use.
+        """
+        found: types.OwnedResources = await self._asks(
+            "POST", "/api/v1/owners/-/transfer", document=document, key=idempotency_key
+        )
+        return found
+
     async def list_owned_resources(
         self, *, owner: str | None = None, suspended: bool | None = None
     ) -> types.OwnedResources:
         """List the jobs and resources that act with their owner's permissions.
 
         Args:
-            owner: Only those of this owner.
-            suspended: Only those that are suspended.
+            owner: Only jobs and resources of this owner.
+            suspended: Only jobs and resources that are suspended.
         """
         found: types.OwnedResources = await self._asks(
             "GET", "/api/v1/owners", {"owner": owner, "suspended": suspended}
-        )
-        return found
-
-    async def transfer_ownership(
-        self, document: types.TransferRequest, *, idempotency_key: str | None = None
-    ) -> types.OwnedResources:
-        """Give jobs and resources to a new owner, who must have their permissions, and resume
-        them.
-        """
-        found: types.OwnedResources = await self._asks(
-            "POST", "/api/v1/owners/-/transfer", document=document, key=idempotency_key
         )
         return found
 
@@ -2054,8 +2108,9 @@ class AsyncPauses(AsyncAsking):
     """Pauses: see the methods."""
 
     async def list(self, *, past: bool | None = None) -> types.Pauses:
-        """List the pauses that hold or are planned, the latest first; with `past` those over,
-        too.
+        """List active and planned pauses, newest first.
+
+        Set `past` to include pauses that have ended.
         """
         found: types.Pauses = await self._asks("GET", "/api/v1/pauses", {"past": past})
         return found
@@ -2063,8 +2118,9 @@ class AsyncPauses(AsyncAsking):
     async def jobs(
         self, document: types.PauseRequest, *, idempotency_key: str | None = None
     ) -> types.Pause:
-        """Hold back a job, the jobs with a tag, a namespace or all, now or from a later moment
-        on.
+        """Pause one job, all jobs with a tag, a namespace, or every job.
+
+        The pause starts now or at a later time.
         """
         found: types.Pause = await self._asks(
             "POST", "/api/v1/pauses", document=document, key=idempotency_key
@@ -2072,7 +2128,10 @@ class AsyncPauses(AsyncAsking):
         return found
 
     async def end(self, identity: str, *, idempotency_key: str | None = None) -> types.Pause:
-        """End a pause; one that has not begun is taken back. The answer is as it was before."""
+        """End a pause, or cancel it if it has not started yet.
+
+        The response shows the pause as it was before this request.
+        """
         found: types.Pause = await self._asks(
             "DELETE", f"/api/v1/pauses/{identity}", key=idempotency_key
         )
@@ -2082,55 +2141,67 @@ class AsyncPauses(AsyncAsking):
 class AsyncPlugins(AsyncKind["types.PluginRequest", "types.PluginRequestPatch", "types.Plugin"]):
     """Plugins: see the methods."""
 
-    async def list_states(self) -> types.PluginStates:
-        """Say how plugins do on all nodes, and what each costs in time."""
-        found: types.PluginStates = await self._asks("GET", "/api/v1/plugins/-/status")
-        return found
-
     async def send_module(
         self, document: str, *, idempotency_key: str | None = None
     ) -> types.PluginModule:
-        """Keep a module on the nodes; a plugin then names it by its SHA-256.
+        """Upload a WebAssembly module to the nodes, so that a plugin can use it by SHA-256.
 
-        The same bytes can be sent again. 503 says that it is still being compiled, too.
+        Uploading the same bytes again is safe. A 503 response can also mean that the module is
+        still being compiled.
         """
         found: types.PluginModule = await self._asks(
             "POST", "/api/v1/plugins/-/modules", document=document, key=idempotency_key
         )
         return found
 
+    async def list_states(self) -> types.PluginStates:
+        """Show the status of each plugin on all nodes, and how much time it takes."""
+        found: types.PluginStates = await self._asks("GET", "/api/v1/plugins/-/status")
+        return found
+
 
 class AsyncPolicies(AsyncKind["types.PolicyRequest", "types.PolicyRequestPatch", "types.Policy"]):
     """Policies: see the methods."""
 
+    async def list_library(self) -> types.PolicyShelf:
+        """List the policies bundled with Chronos, as documents that are ready to save."""
+        found: types.PolicyShelf = await self._asks("GET", "/api/v1/policies/-/library")
+        return found
+
     async def preview(
         self, document: types.PolicyRequest, *, idempotency_key: str | None = None
     ) -> types.PolicyPreview:
-        """Say what a policy would do to what exists, and which of its rules are odd; saves
-        nothing.
+        """Preview a policy's effect on existing jobs or resources, without saving it.
 
-        It looks at 50,000 jobs at most.
+        The response also points out rules that look mistaken. At most 50,000 jobs are checked.
         """
         found: types.PolicyPreview = await self._asks(
             "POST", "/api/v1/policies/-/preview", document=document, key=idempotency_key
         )
         return found
 
-    async def list_library(self) -> types.PolicyShelf:
-        """List the policies that come with this build, as documents to save."""
-        found: types.PolicyShelf = await self._asks("GET", "/api/v1/policies/-/library")
-        return found
-
 
 class AsyncQueries(AsyncAsking):
     """Queries: see the methods."""
 
+    async def run(
+        self, name: str, document: types.QueryRun, *, idempotency_key: str | None = None
+    ) -> types.SqlRows:
+        """Run a saved query.
+
+        The `Accept` header selects the format of the rows, as it does for ad hoc SQL.
+        """
+        found: types.SqlRows = await self._asks(
+            "POST", f"/api/v1/queries/{name}/run", document=document, key=idempotency_key
+        )
+        return found
+
     async def list(self, *, q: str | None = None, namespace: str | None = None) -> types.Queries:
-        """List saved queries: the cluster's own, then the built-in ones.
+        """List saved queries, with user-defined queries before the built-in ones.
 
         Args:
-            q: Words in name, title or description.
-            namespace: Own queries of this namespace.
+            q: Only queries whose name, title or description contains all of these words.
+            namespace: Only user-defined queries in this namespace.
         """
         found: types.Queries = await self._asks(
             "GET", "/api/v1/queries", {"q": q, "namespace": namespace}
@@ -2159,8 +2230,10 @@ class AsyncQueries(AsyncAsking):
         if_match: int | str | None = None,
         idempotency_key: str | None = None,
     ) -> types.Query:
-        """Edit a saved query; `If-Match`, else `version` in the body, is the version that was
-        read.
+        """Replace a saved query.
+
+        To detect concurrent edits, send the version that you read in the `If-Match` header or,
+        failing that, as `version` in the body.
         """
         found: types.Query = await self._asks(
             "PUT",
@@ -2179,7 +2252,7 @@ class AsyncQueries(AsyncAsking):
         if_match: int | str | None = None,
         idempotency_key: str | None = None,
     ) -> types.Query:
-        """Change some fields of a saved query and keep the rest: a merge patch (RFC 7396)."""
+        """Update some fields of a saved query with a JSON merge patch (RFC 7396)."""
         found: types.Query = await self._asks(
             "PATCH",
             f"/api/v1/queries/{name}",
@@ -2198,15 +2271,6 @@ class AsyncQueries(AsyncAsking):
         )
         return found
 
-    async def run(
-        self, name: str, document: types.QueryRun, *, idempotency_key: str | None = None
-    ) -> types.SqlRows:
-        """Run a saved query; `Accept` chooses the form of the rows, as with ad hoc SQL."""
-        found: types.SqlRows = await self._asks(
-            "POST", f"/api/v1/queries/{name}/run", document=document, key=idempotency_key
-        )
-        return found
-
 
 class AsyncRedrives(AsyncAsking):
     """Redrives: see the methods."""
@@ -2218,8 +2282,9 @@ class AsyncRedrives(AsyncAsking):
         dry_run: bool | None = None,
         idempotency_key: str | None = None,
     ) -> types.Redrive:
-        """Send dead letters again, so many a minute; with `dry_run` only say how many and how
-        long.
+        """Start a redrive, which reruns dead letters at a limited rate per minute.
+
+        With `dry_run`, only report how many runs there are and how long they would take.
         """
         found: types.Redrive = await self._asks(
             "POST", "/api/v1/redrives", {"dry_run": dry_run}, document=document, key=idempotency_key
@@ -2227,12 +2292,12 @@ class AsyncRedrives(AsyncAsking):
         return found
 
     async def list(self) -> types.Redrives:
-        """List redrives, the newest first."""
+        """List redrives, newest first."""
         found: types.Redrives = await self._asks("GET", "/api/v1/redrives")
         return found
 
     async def cancel(self, identity: str, *, idempotency_key: str | None = None) -> types.Redrive:
-        """Begin no more of a redrive; what was begun goes on."""
+        """Cancel a redrive. No more runs are started, and runs in progress continue."""
         found: types.Redrive = await self._asks(
             "DELETE", f"/api/v1/redrives/{identity}", key=idempotency_key
         )
@@ -2242,9 +2307,46 @@ class AsyncRedrives(AsyncAsking):
 class AsyncRegions(AsyncKind["types.RegionRequest", "types.RegionRequestPatch", "types.Region"]):
     """Regions: see the methods."""
 
-    async def states(self) -> types.RegionStates:
-        """Say how each region is, and how many jobs it runs."""
-        found: types.RegionStates = await self._asks("GET", "/api/v1/regions/-/status")
+    async def conflicts(self, *, limit: int | None = None) -> types.RegionConflicts:
+        """List conflicts between concurrent edits in different regions, with their outcomes."""
+        found: types.RegionConflicts = await self._asks(
+            "GET", "/api/v1/regions/-/conflicts", {"limit": limit}
+        )
+        return found
+
+    async def decide_conflict(
+        self, document: types.Decision, *, idempotency_key: str | None = None
+    ) -> types.DecidedConflict:
+        """Resolve an edit conflict in all regions.
+
+        Either keep the current document (`present`) or apply the edit that was overruled (`edit`).
+        """
+        found: types.DecidedConflict = await self._asks(
+            "POST", "/api/v1/regions/-/conflicts", document=document, key=idempotency_key
+        )
+        return found
+
+    async def shared_documents(
+        self, document: types.Things, *, idempotency_key: str | None = None
+    ) -> types.SharedDocuments:
+        """Return shared documents that another region is missing.
+
+        The response may omit some; the calling region then requests those again.
+        """
+        found: types.SharedDocuments = await self._asks(
+            "POST", "/api/v1/regions/-/documents", document=document, key=idempotency_key
+        )
+        return found
+
+    async def edits(self, *, after: int | None = None) -> types.RegionEdits:
+        """List the edits made in this region or received from others, for replication.
+
+        Args:
+            after: Cursor: the `upto` value of the previous response.
+        """
+        found: types.RegionEdits = await self._asks(
+            "GET", "/api/v1/regions/-/edits", {"after": after}
+        )
         return found
 
     async def placed_jobs(
@@ -2256,13 +2358,13 @@ class AsyncRegions(AsyncKind["types.RegionRequest", "types.RegionRequestPatch", 
         owner: str | None = None,
         limit: int | None = None,
     ) -> types.PlacedJobs:
-        """Say in which regions jobs run, and why there.
+        """List the region in which each job runs, and the reason for that placement.
 
         Args:
-            job: Only this one, as namespace/name.
-            q: Found in namespace/name.
-            region: Only those that run there; `-` for those that run nowhere.
-            owner: Only those of that region, wherever they run.
+            job: Only this job, given as namespace/name.
+            q: Only jobs whose namespace/name contains this text.
+            region: Only jobs that run in this region. Use `-` for jobs that run in no region.
+            owner: Only jobs owned by this region, wherever they currently run.
         """
         found: types.PlacedJobs = await self._asks(
             "GET",
@@ -2271,63 +2373,32 @@ class AsyncRegions(AsyncKind["types.RegionRequest", "types.RegionRequestPatch", 
         )
         return found
 
-    async def edits(self, *, after: int | None = None) -> types.RegionEdits:
-        """Tell another region what was edited here, or has come here from others.
-
-        Args:
-            after: `upto` of the answer before.
-        """
-        found: types.RegionEdits = await self._asks(
-            "GET", "/api/v1/regions/-/edits", {"after": after}
-        )
-        return found
-
-    async def shared_documents(
-        self, document: types.Things, *, idempotency_key: str | None = None
-    ) -> types.SharedDocuments:
-        """Give another region documents that it lacks; it asks again for those left out."""
-        found: types.SharedDocuments = await self._asks(
-            "POST", "/api/v1/regions/-/documents", document=document, key=idempotency_key
-        )
-        return found
-
-    async def conflicts(self, *, limit: int | None = None) -> types.RegionConflicts:
-        """Show edits that were made at once in several regions, and what came of them."""
-        found: types.RegionConflicts = await self._asks(
-            "GET", "/api/v1/regions/-/conflicts", {"limit": limit}
-        )
-        return found
-
-    async def decide_conflict(
-        self, document: types.Decision, *, idempotency_key: str | None = None
-    ) -> types.DecidedConflict:
-        """Let a document be as it is, or as an overruled edit had it; in all regions."""
-        found: types.DecidedConflict = await self._asks(
-            "POST", "/api/v1/regions/-/conflicts", document=document, key=idempotency_key
-        )
+    async def states(self) -> types.RegionStates:
+        """Show the status of each region and the number of jobs that it runs."""
+        found: types.RegionStates = await self._asks("GET", "/api/v1/regions/-/status")
         return found
 
 
 class AsyncReports(AsyncAsking):
     """Reports: see the methods."""
 
-    async def list(self) -> types.ReportKinds:
-        """List the kinds of reports, the formats, and the parameters."""
-        found: types.ReportKinds = await self._asks("GET", "/api/v1/reports")
-        return found
-
     async def list_written(
         self, *, job: str | None = None, limit: int | None = None
     ) -> types.WrittenReports:
-        """List the reports that jobs wrote on schedule, newest first.
+        """List the reports generated by scheduled report jobs, newest first.
 
         Args:
-            job: Only of this report job.
-            limit: At most so many rows.
+            job: Only reports generated by this job.
+            limit: Maximum number of rows to return.
         """
         found: types.WrittenReports = await self._asks(
             "GET", "/api/v1/reports/written", {"job": job, "limit": limit}
         )
+        return found
+
+    async def list(self) -> types.ReportKinds:
+        """List the available report types, output formats and parameters."""
+        found: types.ReportKinds = await self._asks("GET", "/api/v1/reports")
         return found
 
     async def write(
@@ -2344,17 +2415,19 @@ class AsyncReports(AsyncAsking):
         slo: float | None = None,
         table: str | None = None,
     ) -> types.ReportDocument:
-        """Write one report over this node's history, some seconds behind it at most.
+        """Generate a report from this node's run history, which lags by a few seconds at most.
 
         Args:
-            format: One of `formats`.
-            from_: RFC 3339; else seven days before `to`.
-            to: RFC 3339; else now.
-            zone: IANA zone on whose clock days and hours are; UTC by default.
-            tag: `key:value`, or `key`; all must hold.
-            job: Only runs of this job, by id or `namespace/name`.
-            slo: Share of runs that should succeed, above 0 and below 1; 0.99 by default.
-            table: For csv and parquet: this table alone; else a zip of all.
+            format: Output format: one of the `formats` that GET /api/v1/reports lists.
+            from_: Start of the report period (RFC 3339). Defaults to seven days before `to`.
+            to: End of the report period (RFC 3339). Defaults to now.
+            zone: IANA time zone in which days and hours are counted. Defaults to UTC.
+            tag: Only runs with this tag, as `key:value` or `key`. If repeated, all tags must
+                match.
+            job: Only runs of this job, given by ID or as `namespace/name`.
+            slo: Target fraction of successful runs, above 0 and below 1. Defaults to 0.99.
+            table: For csv and parquet, the single table to return. By default, all tables are
+                returned in a zip file.
         """
         found: types.ReportDocument = await self._asks(
             "GET",
@@ -2380,23 +2453,15 @@ class AsyncRepositories(
     """Repositories: see the methods."""
 
     async def list_states(self) -> types.RepositoryStates:
-        """Say how far the cluster is with each repository."""
+        """Show the sync status of every Git repository."""
         found: types.RepositoryStates = await self._asks("GET", "/api/v1/repositories/-/status")
         return found
 
-    async def status(self, ref: str) -> types.RepositoryStatus:
-        """Say how far the cluster is with a repository, and what differs from it."""
-        found: types.RepositoryStatus = await self._asks(
-            "GET", f"/api/v1/repositories/{ref}/-/status"
-        )
-        return found
-
     async def plan(self, ref: str, *, branch: str | None = None) -> types.RepositoryPlan:
-        """Say what the latest commit would do, and do nothing.
+        """Show what syncing a repository's latest commit would change, without applying it.
 
         Args:
-            branch: What another branch would change once it is merged, or a ref such as
-                refs/pull/7/head.
+            branch: Branch to plan as if it were merged, or a ref such as refs/pull/7/head.
         """
         found: types.RepositoryPlan = await self._asks(
             "GET", f"/api/v1/repositories/{ref}/-/plan", {"branch": branch}
@@ -2406,16 +2471,23 @@ class AsyncRepositories(
     async def promote_branch(
         self, ref: str, document: types.Promote, *, idempotency_key: str | None = None
     ) -> types.Promotion:
-        """Bring another branch to that of a repository, by a pull request or merged at once."""
+        """Promote another branch into the repository's branch, by pull request or direct merge."""
         found: types.Promotion = await self._asks(
             "POST", f"/api/v1/repositories/{ref}/-/promote", document=document, key=idempotency_key
+        )
+        return found
+
+    async def status(self, ref: str) -> types.RepositoryStatus:
+        """Show a Git repository's sync status and how the cluster has drifted from it."""
+        found: types.RepositoryStatus = await self._asks(
+            "GET", f"/api/v1/repositories/{ref}/-/status"
         )
         return found
 
     async def sync(
         self, ref: str, document: types.Sync, *, idempotency_key: str | None = None
     ) -> types.RepositoryStatus:
-        """Look at a repository now, and remove what somebody has agreed to."""
+        """Sync a Git repository now, and carry out the deletions that a user has confirmed."""
         found: types.RepositoryStatus = await self._asks(
             "POST", f"/api/v1/repositories/{ref}/-/sync", document=document, key=idempotency_key
         )
@@ -2426,12 +2498,12 @@ class AsyncScalers(AsyncKind["types.ScalerRequest", "types.ScalerRequestPatch", 
     """Scalers: see the methods."""
 
     async def list_states(self) -> types.ScalerStates:
-        """Say how many workers each scaler asks for."""
+        """List all autoscalers with the number of workers that each one requests."""
         found: types.ScalerStates = await self._asks("GET", "/api/v1/scalers/-/status")
         return found
 
     async def status(self, ref: str) -> types.ScalerStatus:
-        """Say how many workers a scaler asks for."""
+        """Show the number of workers that an autoscaler requests."""
         found: types.ScalerStatus = await self._asks("GET", f"/api/v1/scalers/{ref}/-/status")
         return found
 
@@ -2446,7 +2518,7 @@ class AsyncSecrets(AsyncKind["types.SecretRequest", "types.SecretRequestPatch", 
         dry_run: bool | None = None,
         idempotency_key: str | None = None,
     ) -> types.MovedSecretList:
-        """Keep the secrets that stand in jobs apart, and have the jobs name them."""
+        """Move inline secrets from jobs to the secret store, replacing them with references."""
         found: types.MovedSecretList = await self._asks(
             "POST",
             "/api/v1/secrets/-/move",
@@ -2463,7 +2535,7 @@ class AsyncSemaphores(
     """Semaphores: see the methods."""
 
     async def use_of(self) -> types.SemaphoresUse:
-        """Say of each semaphore which runs have a permit and which wait for one."""
+        """Show which runs hold a permit of each semaphore, and which are waiting for one."""
         found: types.SemaphoresUse = await self._asks("GET", "/api/v1/semaphores/-/usage")
         return found
 
@@ -2471,38 +2543,42 @@ class AsyncSemaphores(
 class AsyncSql(AsyncAsking):
     """Sql: see the methods."""
 
+    async def list_running(self) -> types.SqlRunning:
+        """List the SQL queries that are running on this node, oldest first."""
+        found: types.SqlRunning = await self._asks("GET", "/api/v1/sql/running")
+        return found
+
+    async def describe_tables(self, *, facts: bool | None = None) -> types.SqlSchema:
+        """Describe the stable tables and columns that SQL queries can use.
+
+        Args:
+            facts: Also return each table's row count, time range and sample values.
+        """
+        found: types.SqlSchema = await self._asks("GET", "/api/v1/sql/schema", {"facts": facts})
+        return found
+
     async def run(
         self, document: types.SqlQuestion, *, idempotency_key: str | None = None
     ) -> types.SqlRows:
-        """Run one read-only statement, or show its plan; `Accept` chooses the form of the rows.
+        """Run one read-only SQL statement, or show its query plan.
 
-        It is JSON, `text/csv`, `application/vnd.apache.arrow.stream` or
-        `application/vnd.apache.parquet`. `as_of`, or the header `X-Chronos-As-Of`, is the time of
-        the export that the rows show.
+        The `Accept` header selects the result format: JSON, `text/csv`,
+        `application/vnd.apache.arrow.stream` or `application/vnd.apache.parquet`. Queries read an
+        export of the history. `as_of`, or the `X-Chronos-As-Of` header, gives the time of that
+        export.
         """
         found: types.SqlRows = await self._asks(
             "POST", "/api/v1/sql", document=document, key=idempotency_key
         )
         return found
 
-    async def describe_tables(self, *, facts: bool | None = None) -> types.SqlSchema:
-        """Describe every table and column that SQL can rely on.
-
-        Args:
-            facts: Also how many rows there are, of what time, and samples.
-        """
-        found: types.SqlSchema = await self._asks("GET", "/api/v1/sql/schema", {"facts": facts})
-        return found
-
-    async def list_running(self) -> types.SqlRunning:
-        """List the queries that this node is answering, the oldest first."""
-        found: types.SqlRunning = await self._asks("GET", "/api/v1/sql/running")
-        return found
-
     async def cancel(
         self, query_id: str, *, idempotency_key: str | None = None
     ) -> types.SqlCancelled:
-        """Kill the process of a running query at once; ask the node that runs it."""
+        """Cancel a running SQL query by killing its process.
+
+        Send this request to the node that is running the query.
+        """
         found: types.SqlCancelled = await self._asks(
             "DELETE", f"/api/v1/sql/{query_id}", key=idempotency_key
         )
@@ -2515,27 +2591,27 @@ class AsyncSubscriptions(
     """Subscriptions: see the methods."""
 
     async def list_states(self) -> types.SubscriptionStates:
-        """Say how far events were delivered to each subscription."""
+        """Show the delivery status of every event subscription."""
         found: types.SubscriptionStates = await self._asks("GET", "/api/v1/subscriptions/-/status")
-        return found
-
-    async def status(self, ref: str, *, limit: int | None = None) -> types.SubscriptionStatus:
-        """Say how far events were delivered, and which were given up.
-
-        Args:
-            limit: At most so many rows.
-        """
-        found: types.SubscriptionStatus = await self._asks(
-            "GET", f"/api/v1/subscriptions/{ref}/-/status", {"limit": limit}
-        )
         return found
 
     async def resend_events(
         self, ref: str, document: types.Resend, *, idempotency_key: str | None = None
     ) -> types.SubscriptionStatus:
-        """Deliver events once more: all since a time, or those that were given up."""
+        """Redeliver a subscription's events: all since a given time, or only the failed ones."""
         found: types.SubscriptionStatus = await self._asks(
             "POST", f"/api/v1/subscriptions/{ref}/-/resend", document=document, key=idempotency_key
+        )
+        return found
+
+    async def status(self, ref: str, *, limit: int | None = None) -> types.SubscriptionStatus:
+        """Show a subscription's delivery status and the events that could not be delivered.
+
+        Args:
+            limit: Maximum number of rows to return.
+        """
+        found: types.SubscriptionStatus = await self._asks(
+            "GET", f"/api/v1/subscriptions/{ref}/-/status", {"limit": limit}
         )
         return found
 
@@ -2544,10 +2620,10 @@ class AsyncTargets(AsyncKind["types.TargetRequest", "types.TargetRequestPatch", 
     """Targets: see the methods."""
 
     async def use_of(self, *, target: str | None = None) -> types.TargetsUse:
-        """Say of each target that was called lately how it does, and how many runs wait for it.
+        """Show the health and number of waiting runs of each recently called target.
 
         Args:
-            target: Only this one, with all jobs that call it.
+            target: Show only this target, with all of the jobs that call it.
         """
         found: types.TargetsUse = await self._asks(
             "GET", "/api/v1/targets/-/usage", {"target": target}
@@ -2561,7 +2637,11 @@ class AsyncTargets(AsyncKind["types.TargetRequest", "types.TargetRequestPatch", 
         *,
         idempotency_key: str | None = None,
     ) -> types.Switched:
-        """Send no runs to a target for a while: they wait. Or send all, whatever comes of it."""
+        """Open or close a target's circuit breaker manually, for a limited time.
+
+        While it is open, runs for the target wait. While it is closed, all runs are sent even if
+        they fail.
+        """
         found: types.Switched = await self._asks(
             "POST", f"/api/v1/targets/-/{action}", document=document, key=idempotency_key
         )
@@ -2571,6 +2651,71 @@ class AsyncTargets(AsyncKind["types.TargetRequest", "types.TargetRequestPatch", 
 class AsyncTemplates(AsyncAsking):
     """Templates: see the methods."""
 
+    async def list_instances(
+        self, *, template: str | None = None, namespace: str | None = None
+    ) -> types.TemplateInstances:
+        """List the jobs created from templates, and whether each can be upgraded.
+
+        Args:
+            template: `category/name`.
+        """
+        found: types.TemplateInstances = await self._asks(
+            "GET", "/api/v1/templates/instances", {"template": template, "namespace": namespace}
+        )
+        return found
+
+    async def install(
+        self,
+        category: str,
+        name: str,
+        document: types.TemplateRequest,
+        *,
+        namespace: str | None = None,
+        idempotency_key: str | None = None,
+    ) -> types.Job:
+        """Create a job from a template and the given values.
+
+        The job's tags record which template it came from.
+
+        Args:
+            namespace: Namespace whose custom templates to use. They take precedence over built-in
+                templates.
+        """
+        found: types.Job = await self._asks(
+            "POST",
+            f"/api/v1/templates/{category}/{name}/install",
+            {"namespace": namespace},
+            document=document,
+            key=idempotency_key,
+        )
+        return found
+
+    async def preview(
+        self,
+        category: str,
+        name: str,
+        document: types.TemplateRequest,
+        *,
+        namespace: str | None = None,
+        idempotency_key: str | None = None,
+    ) -> types.TemplatePreview:
+        """Preview the job that a template would create from the given values.
+
+        The response includes the job's next fire times. Nothing is created.
+
+        Args:
+            namespace: Namespace whose custom templates to use. They take precedence over built-in
+                templates.
+        """
+        found: types.TemplatePreview = await self._asks(
+            "POST",
+            f"/api/v1/templates/{category}/{name}/preview",
+            {"namespace": namespace},
+            document=document,
+            key=idempotency_key,
+        )
+        return found
+
     async def list(
         self,
         *,
@@ -2579,11 +2724,12 @@ class AsyncTemplates(AsyncAsking):
         tag: str | None = None,
         namespace: str | None = None,
     ) -> types.Templates:
-        """List templates: built-in ones, and own ones of a namespace or of all.
+        """List the built-in templates, and the custom templates of one or all namespaces.
 
         Args:
-            q: Words in name, title, tags or description.
-            namespace: Own templates of this namespace; they come before built-in ones.
+            q: Words to search for in the template's name, title, tags or description.
+            namespace: Namespace whose custom templates to use. They take precedence over built-in
+                templates.
         """
         found: types.Templates = await self._asks(
             "GET",
@@ -2600,12 +2746,14 @@ class AsyncTemplates(AsyncAsking):
         dry_run: bool | None = None,
         idempotency_key: str | None = None,
     ) -> types.TemplateDetail:
-        """Publish a template, or a later version of one, as a namespace's own; YAML or JSON.
+        """Publish a custom template, or a new version of one, in a namespace.
 
-        With `dry_run` it is only checked (200).
+        The body is YAML or JSON. With `dry_run`, the template is only validated and the status is
+        200.
 
         Args:
-            namespace: Own templates of this namespace; they come before built-in ones.
+            namespace: Namespace whose custom templates to use. They take precedence over built-in
+                templates.
         """
         found: types.TemplateDetail = await self._asks(
             "POST",
@@ -2616,28 +2764,15 @@ class AsyncTemplates(AsyncAsking):
         )
         return found
 
-    async def list_instances(
-        self, *, template: str | None = None, namespace: str | None = None
-    ) -> types.TemplateInstances:
-        """List the jobs that were made from templates, and whether a later version waits for
-        them.
-
-        Args:
-            template: `category/name`.
-        """
-        found: types.TemplateInstances = await self._asks(
-            "GET", "/api/v1/templates/instances", {"template": template, "namespace": namespace}
-        )
-        return found
-
     async def read(
         self, category: str, name: str, *, namespace: str | None = None, version: str | None = None
     ) -> types.TemplateDetail:
-        """Show a template with its variables, its job and its earlier versions.
+        """Show a template with its variables, its job definition and its earlier versions.
 
         Args:
-            namespace: Own templates of this namespace; they come before built-in ones.
-            version: A version of the template; the newest if left out.
+            namespace: Namespace whose custom templates to use. They take precedence over built-in
+                templates.
+            version: Version of the template. Defaults to the newest.
         """
         found: types.TemplateDetail = await self._asks(
             "GET",
@@ -2655,61 +2790,17 @@ class AsyncTemplates(AsyncAsking):
         version: str | None = None,
         idempotency_key: str | None = None,
     ) -> types.TemplateWithdrawn:
-        """Withdraw an own template, or one version of it; jobs that were made from it stay.
+        """Withdraw a custom template, or one version of it.
+
+        Jobs that were created from the template are not affected.
 
         Args:
-            version: One version; all if left out.
+            version: The version to withdraw. By default, all versions are withdrawn.
         """
         found: types.TemplateWithdrawn = await self._asks(
             "DELETE",
             f"/api/v1/templates/{category}/{name}",
             {"namespace": namespace, "version": version},
-            key=idempotency_key,
-        )
-        return found
-
-    async def preview(
-        self,
-        category: str,
-        name: str,
-        document: types.TemplateRequest,
-        *,
-        namespace: str | None = None,
-        idempotency_key: str | None = None,
-    ) -> types.TemplatePreview:
-        """Show the job that the values would make, and when it would run; nothing is created.
-
-        Args:
-            namespace: Own templates of this namespace; they come before built-in ones.
-        """
-        found: types.TemplatePreview = await self._asks(
-            "POST",
-            f"/api/v1/templates/{category}/{name}/preview",
-            {"namespace": namespace},
-            document=document,
-            key=idempotency_key,
-        )
-        return found
-
-    async def install(
-        self,
-        category: str,
-        name: str,
-        document: types.TemplateRequest,
-        *,
-        namespace: str | None = None,
-        idempotency_key: str | None = None,
-    ) -> types.Job:
-        """Create the job that the values make; it remembers the template in its tags.
-
-        Args:
-            namespace: Own templates of this namespace; they come before built-in ones.
-        """
-        found: types.Job = await self._asks(
-            "POST",
-            f"/api/v1/templates/{category}/{name}/install",
-            {"namespace": namespace},
-            document=document,
             key=idempotency_key,
         )
         return found
@@ -2721,18 +2812,19 @@ class AsyncTriggers(
     """Triggers: see the methods."""
 
     async def list_sources(self) -> types.TriggerSources:
-        """Say how the servers do that triggers read, and to which triggers nothing comes any
-        more.
+        """Show the status of the servers that triggers read, and which triggers have gone
+        silent.
         """
         found: types.TriggerSources = await self._asks("GET", "/api/v1/triggers/-/sources")
         return found
 
     async def list_events(self, ref: str, *, limit: int | None = None) -> types.TriggerEvents:
-        """List the latest events that a trigger took, or looked at and left: one a second of
-        these.
+        """List the latest events that a trigger accepted or ignored.
+
+        At most one ignored event per second is recorded.
 
         Args:
-            limit: At most so many rows.
+            limit: Maximum number of rows to return.
         """
         found: types.TriggerEvents = await self._asks(
             "GET", f"/api/v1/triggers/{ref}/-/events", {"limit": limit}
@@ -2746,9 +2838,9 @@ class AsyncUsers(AsyncKind["types.UserRequest", "types.UserRequestPatch", "types
     async def set_password(
         self, name: str, document: types.NewPassword, *, idempotency_key: str | None = None
     ) -> types.LoggedIn:
-        """Give a person a password, which ends their sessions; oneself, with the old one.
+        """Set a user's password, which ends all of that user's sessions.
 
-        Who changes their own gets a new session.
+        Users who change their own password must send the old one, and receive a new session.
         """
         found: types.LoggedIn = await self._asks(
             "PUT", f"/api/v1/users/{name}/-/password", document=document, key=idempotency_key
@@ -2760,7 +2852,10 @@ class AsyncVaults(AsyncKind["types.VaultRequest", "types.VaultRequestPatch", "ty
     """Vaults: see the methods."""
 
     async def ask(self, *, name: str | None = None) -> types.VaultAnswers:
-        """Have this node log in to all vaults at once, or to one, and read nothing there."""
+        """Test that this node can log in to one vault, or to all vaults in parallel.
+
+        No secrets are read.
+        """
         found: types.VaultAnswers = await self._asks(
             "GET", "/api/v1/vaults/-/answers", {"name": name}
         )
@@ -2770,6 +2865,77 @@ class AsyncVaults(AsyncKind["types.VaultRequest", "types.VaultRequestPatch", "ty
 class AsyncWorkflows(AsyncAsking):
     """Workflows: see the methods."""
 
+    async def approve_step(
+        self,
+        ref: str,
+        run: str,
+        node: str,
+        document: types.StepAnswer | None = None,
+        *,
+        idempotency_key: str | None = None,
+    ) -> types.WorkflowRun:
+        """Approve a workflow step that is waiting for approval, so that the run continues."""
+        found: types.WorkflowRun = await self._asks(
+            "POST",
+            f"/api/v1/workflows/{ref}/runs/{run}/nodes/{node}/approve",
+            document=document,
+            key=idempotency_key,
+        )
+        return found
+
+    async def reject_step(
+        self,
+        ref: str,
+        run: str,
+        node: str,
+        document: types.StepAnswer | None = None,
+        *,
+        idempotency_key: str | None = None,
+    ) -> types.WorkflowRun:
+        """Reject a workflow step that is waiting for approval, which makes the step fail."""
+        found: types.WorkflowRun = await self._asks(
+            "POST",
+            f"/api/v1/workflows/{ref}/runs/{run}/nodes/{node}/reject",
+            document=document,
+            key=idempotency_key,
+        )
+        return found
+
+    async def cancel_run(
+        self, ref: str, run: str, *, idempotency_key: str | None = None
+    ) -> types.WorkflowRun:
+        """Cancel a workflow run and its steps.
+
+        If the workflow has a `cleanup_timeout`, the run stays open until its cleanup steps have
+        ended. Cancelling the run a second time also stops the cleanup steps.
+        """
+        found: types.WorkflowRun = await self._asks(
+            "POST", f"/api/v1/workflows/{ref}/runs/{run}/cancel", key=idempotency_key
+        )
+        return found
+
+    async def restart_run(
+        self,
+        ref: str,
+        run: str,
+        document: types.Restart | None = None,
+        *,
+        idempotency_key: str | None = None,
+    ) -> types.WorkflowRun:
+        """Resume a finished workflow run as a new run of the workflow's current version.
+
+        Steps and fan-out entries that succeeded are reused, also inside sub-workflows, unless they
+        were compensated or follow a step listed in `from`. Resuming the same run a second time
+        requires `force`.
+        """
+        found: types.WorkflowRun = await self._asks(
+            "POST",
+            f"/api/v1/workflows/{ref}/runs/{run}/restart",
+            document=document,
+            key=idempotency_key,
+        )
+        return found
+
     async def plan(
         self,
         document: types.WorkflowDocument,
@@ -2778,14 +2944,15 @@ class AsyncWorkflows(AsyncAsking):
         by: str | None = None,
         idempotency_key: str | None = None,
     ) -> types.WorkflowPlan:
-        """Tell when each step will run, the critical path, and what it takes to be done in
-        time.
+        """Predict a workflow's step times, its critical path and how to meet a deadline.
 
-        Nothing runs. Steps take as long as they usually do in the workflow of this name.
+        Nothing is run. Step durations are the typical durations in the saved workflow of the same
+        name.
 
         Args:
-            begins: RFC 3339; else its next fire time, or now.
-            by: A deadline: RFC 3339, or 06:00 on the workflow's clock.
+            begins: Start of the run (RFC 3339). Defaults to the next fire time, or now.
+            by: Deadline for the run: an RFC 3339 time, or a time such as 06:00 in the workflow's
+                time zone.
         """
         found: types.WorkflowPlan = await self._asks(
             "POST",
@@ -2796,14 +2963,44 @@ class AsyncWorkflows(AsyncAsking):
         )
         return found
 
+    def list_runs(
+        self, ref: str, *, status: Sequence[str] | None = None, limit: int | None = None
+    ) -> AsyncPages[types.WorkflowRun, types.WorkflowRuns]:
+        """List the runs of a workflow, newest first.
+
+        Args:
+            limit: Maximum number of rows to return.
+        """
+        return AsyncPages(
+            self._asks, f"/api/v1/workflows/{ref}/runs", {"status": status, "limit": limit}, "runs"
+        )
+
+    async def trigger(
+        self,
+        ref: str,
+        document: types.RunInputs | None = None,
+        *,
+        idempotency_key: str | None = None,
+    ) -> types.WorkflowRun:
+        """Run a workflow now, with the inputs given in the request body."""
+        found: types.WorkflowRun = await self._asks(
+            "POST", f"/api/v1/workflows/{ref}/trigger", document=document, key=idempotency_key
+        )
+        return found
+
+    async def read_run(self, ref: str, run: str) -> types.WorkflowRun:
+        """Show a workflow run and the state of each of its steps."""
+        found: types.WorkflowRun = await self._asks("GET", f"/api/v1/workflows/{ref}/runs/{run}")
+        return found
+
     async def list(
         self, *, namespace: str | None = None, q: str | None = None, limit: int | None = None
     ) -> types.Workflows:
-        """List workflows by namespace and name.
+        """List workflows, sorted by namespace and name.
 
         Args:
-            q: Words in the name.
-            limit: At most so many rows.
+            q: Only workflows whose name contains all of these words.
+            limit: Maximum number of rows to return.
         """
         found: types.Workflows = await self._asks(
             "GET", "/api/v1/workflows", {"namespace": namespace, "q": q, "limit": limit}
@@ -2817,7 +3014,10 @@ class AsyncWorkflows(AsyncAsking):
         dry_run: bool | None = None,
         idempotency_key: str | None = None,
     ) -> types.Workflow:
-        """Create a workflow; with `dry_run` only check it (200)."""
+        """Create a workflow.
+
+        With `dry_run`, the workflow is only validated and the status is 200.
+        """
         found: types.Workflow = await self._asks(
             "POST",
             "/api/v1/workflows",
@@ -2837,10 +3037,12 @@ class AsyncWorkflows(AsyncAsking):
         if_match: int | str | None = None,
         idempotency_key: str | None = None,
     ) -> types.Workflow:
-        """Replace a workflow; runs that are under way end by the version that they began with.
+        """Replace a workflow.
+
+        Runs in progress finish with the version that they started with.
 
         Args:
-            comment: Kept with the version.
+            comment: A comment to store with the new job version.
         """
         found: types.Workflow = await self._asks(
             "PUT",
@@ -2862,10 +3064,10 @@ class AsyncWorkflows(AsyncAsking):
         if_match: int | str | None = None,
         idempotency_key: str | None = None,
     ) -> types.Workflow:
-        """Change some fields of a workflow: a merge patch (RFC 7396), also of single nodes.
+        """Update some fields of a workflow or its nodes with a JSON merge patch (RFC 7396).
 
         Args:
-            comment: Kept with the version.
+            comment: A comment to store with the new job version.
         """
         found: types.Workflow = await self._asks(
             "PATCH",
@@ -2883,109 +3085,9 @@ class AsyncWorkflows(AsyncAsking):
         return found
 
     async def delete(self, ref: str, *, idempotency_key: str | None = None) -> types.Workflow:
-        """Delete a workflow and cancel its runs; their history stays."""
+        """Delete a workflow and cancel its runs. The run history is retained."""
         found: types.Workflow = await self._asks(
             "DELETE", f"/api/v1/workflows/{ref}", key=idempotency_key
-        )
-        return found
-
-    async def trigger(
-        self,
-        ref: str,
-        document: types.RunInputs | None = None,
-        *,
-        idempotency_key: str | None = None,
-    ) -> types.WorkflowRun:
-        """Run a workflow now, with these inputs."""
-        found: types.WorkflowRun = await self._asks(
-            "POST", f"/api/v1/workflows/{ref}/trigger", document=document, key=idempotency_key
-        )
-        return found
-
-    def list_runs(
-        self, ref: str, *, status: Sequence[str] | None = None, limit: int | None = None
-    ) -> AsyncPages[types.WorkflowRun, types.WorkflowRuns]:
-        """List the runs of a workflow, newest first.
-
-        Args:
-            limit: At most so many rows.
-        """
-        return AsyncPages(
-            self._asks, f"/api/v1/workflows/{ref}/runs", {"status": status, "limit": limit}, "runs"
-        )
-
-    async def read_run(self, ref: str, run: str) -> types.WorkflowRun:
-        """Show a run and where each of its steps stands."""
-        found: types.WorkflowRun = await self._asks("GET", f"/api/v1/workflows/{ref}/runs/{run}")
-        return found
-
-    async def cancel_run(
-        self, ref: str, run: str, *, idempotency_key: str | None = None
-    ) -> types.WorkflowRun:
-        """Cancel a run and its steps.
-
-        If the workflow has a `cleanup_timeout`, the run stays open until its cleanup steps have
-        ended. Cancelling it again stops those, too.
-        """
-        found: types.WorkflowRun = await self._asks(
-            "POST", f"/api/v1/workflows/{ref}/runs/{run}/cancel", key=idempotency_key
-        )
-        return found
-
-    async def restart_run(
-        self,
-        ref: str,
-        run: str,
-        document: types.Restart | None = None,
-        *,
-        idempotency_key: str | None = None,
-    ) -> types.WorkflowRun:
-        """Resume a finished run as a new run of the workflow as it is now.
-
-        Steps and fan-out entries that succeeded are reused, also inside sub-workflows, unless they
-        were compensated or follow a step in `from`. A second resume of the same run needs `force`.
-        """
-        found: types.WorkflowRun = await self._asks(
-            "POST",
-            f"/api/v1/workflows/{ref}/runs/{run}/restart",
-            document=document,
-            key=idempotency_key,
-        )
-        return found
-
-    async def approve_step(
-        self,
-        ref: str,
-        run: str,
-        node: str,
-        document: types.StepAnswer | None = None,
-        *,
-        idempotency_key: str | None = None,
-    ) -> types.WorkflowRun:
-        """Have a run go on that waits for somebody's approval."""
-        found: types.WorkflowRun = await self._asks(
-            "POST",
-            f"/api/v1/workflows/{ref}/runs/{run}/nodes/{node}/approve",
-            document=document,
-            key=idempotency_key,
-        )
-        return found
-
-    async def reject_step(
-        self,
-        ref: str,
-        run: str,
-        node: str,
-        document: types.StepAnswer | None = None,
-        *,
-        idempotency_key: str | None = None,
-    ) -> types.WorkflowRun:
-        """Have a step fail that waits for somebody's approval."""
-        found: types.WorkflowRun = await self._asks(
-            "POST",
-            f"/api/v1/workflows/{ref}/runs/{run}/nodes/{node}/reject",
-            document=document,
-            key=idempotency_key,
         )
         return found
 
@@ -3087,151 +3189,33 @@ class AsyncCalls(AsyncAsking):
         self.vaults = AsyncVaults(asks, "vaults")
         self.workflows = AsyncWorkflows(asks)
 
-    async def health(self) -> types.Health:
-        """Say whether this node can serve: it knows a leader and follows the log.
+    async def import_history(
+        self, document: types.HistoryImport, *, idempotency_key: str | None = None
+    ) -> types.HistoryImported:
+        """Import a batch of past runs into the history, skipping invalid rows and duplicates.
 
-        A failing background task sets `degraded`. It changes neither the HTTP status nor `status`,
-        because the node restarts the task itself and can still serve.
+        A batch may have up to 5,000 runs and 4 MB. Each run is imported once per label.
+        `completed_at` is required, and `refusals` lists the invalid rows. A 409 means that another
+        import with the same label is in progress: retry.
         """
-        found: types.Health = await self._asks("GET", "/health")
-        return found
-
-    async def apply_documents(
-        self,
-        document: types.DocumentsToApply,
-        *,
-        dry_run: bool | None = None,
-        detail: bool | None = None,
-        idempotency_key: str | None = None,
-    ) -> types.AppliedDocuments:
-        """Create or update up to 1,000 things by their names; all are checked before any is
-        written.
-
-        Those that are no jobs are written first, all or none. With `dry_run` nothing is written;
-        with `detail`, too, those that change are shown before and after.
-        """
-        found: types.AppliedDocuments = await self._asks(
-            "POST",
-            "/api/v1/apply",
-            {"dry_run": dry_run, "detail": detail},
-            document=document,
-            key=idempotency_key,
+        found: types.HistoryImported = await self._asks(
+            "POST", "/api/v1/history/import", document=document, key=idempotency_key
         )
         return found
 
     async def evaluate_replay(
         self, document: types.ReplayQuestion, *, idempotency_key: str | None = None
     ) -> types.ReplayPlace:
-        """Move a walk and tell where it stands; nothing is kept here.
+        """Move the cursor of a replay session and return the state at the new position.
 
-        A `session` may have 100,000 steps and 64 MiB. Later the `recording` that the answer names
-        will do; where that is `NOT_FOUND`, send the session again.
+        The server does not store the cursor. A `session` can have up to 100,000 steps and 64 MiB.
+        Later requests can send the `recording` name from the response instead. If that returns
+        `NOT_FOUND`, send the session again.
         """
         found: types.ReplayPlace = await self._asks(
             "POST", "/api/v1/replay/evaluate", document=document, key=idempotency_key
         )
         return found
-
-    async def list_dead_letters(
-        self,
-        *,
-        target: str | None = None,
-        namespace: str | None = None,
-        job: str | None = None,
-        since: str | None = None,
-        until: str | None = None,
-        recovered: bool | None = None,
-        limit: int | None = None,
-    ) -> types.DeadLetters:
-        """List runs that failed for good and were not run again, the newest first, and by
-        target.
-
-        Args:
-            target: Host and port, or a connection.
-            job: An id, or namespace/name.
-            since: RFC 3339; ended since then. A week ago.
-            until: RFC 3339; ended before then.
-            recovered: Only those whose jobs have gone well since, or have not.
-            limit: At most so many rows.
-        """
-        found: types.DeadLetters = await self._asks(
-            "GET",
-            "/api/v1/dead-letters",
-            {
-                "target": target,
-                "namespace": namespace,
-                "job": job,
-                "since": since,
-                "until": until,
-                "recovered": recovered,
-                "limit": limit,
-            },
-        )
-        return found
-
-    async def search(self, *, q: str | None = None, limit: int | None = None) -> types.Found:
-        """Find jobs, runs, findings, templates, pages of the manual and actions, the best
-        first.
-
-        Nothing is done: an action leads to where it is confirmed.
-
-        Args:
-            q: Words and filters, such as `failing nightly backups of team shop`, or an execution's
-                id or its beginning.
-        """
-        found: types.Found = await self._asks("GET", "/api/v1/search", {"q": q, "limit": limit})
-        return found
-
-    async def read_manual(self, name: str) -> types.ManualPage:
-        """Show a page of the manual, as Markdown."""
-        found: types.ManualPage = await self._asks("GET", f"/api/v1/manual/{name}")
-        return found
-
-    async def list_groups(self, *, limit: int | None = None) -> types.Groups:
-        """List the namespaces and the tags that jobs have, the largest groups first.
-
-        Args:
-            limit: Of each kind.
-        """
-        found: types.Groups = await self._asks("GET", "/api/v1/groups", {"limit": limit})
-        return found
-
-    async def list_missed(
-        self, *, since: str | None = None, job: str | None = None
-    ) -> types.Missed:
-        """List the fire times that nobody could decide in time and that were not made up for.
-
-        Args:
-            since: RFC 3339; recorded since. A week ago.
-            job: An id, or namespace/name.
-        """
-        found: types.Missed = await self._asks(
-            "GET", "/api/v1/missed", {"since": since, "job": job}
-        )
-        return found
-
-    def list_risks(
-        self,
-        *,
-        outcome: str | None = None,
-        enabled: bool | None = None,
-        namespace: str | None = None,
-        limit: int | None = None,
-    ) -> AsyncPages[types.JobRisk, types.Risks]:
-        """Rank the next runs of all jobs by their risk; of a job that is off, as if it were on.
-
-        Args:
-            outcome: fails or slow; else both.
-            enabled: Only jobs that are, or are not.
-            namespace: Only jobs of it.
-            limit: At most so many rows.
-        """
-        return AsyncPages(
-            self._asks,
-            "/api/v1/risks",
-            {"outcome": outcome, "enabled": enabled, "namespace": namespace, "limit": limit},
-            "risks",
-        )
 
     async def preview_schedule(
         self,
@@ -3249,14 +3233,14 @@ class AsyncCalls(AsyncAsking):
         job: str | None = None,
         count: int | None = None,
     ) -> types.Preview:
-        """Put a schedule into words, with its coming fires and what the next clock change does
-        to it.
+        """Describe a schedule in words and list its upcoming fire times.
 
-        With `job`, what is drawn is drawn for that job, and `effect` tells what the edit would
-        change in the next 24 hours.
+        The response also shows how the next daylight saving time change affects the schedule. With
+        `job`, pseudo-random offsets are computed for that job, and `effect` shows what the edit
+        would change in the next 24 hours.
 
         Args:
-            job: The job that it is for, by id or name.
+            job: The job that the schedule is meant for, by ID or name.
         """
         found: types.Preview = await self._asks(
             "GET",
@@ -3278,17 +3262,181 @@ class AsyncCalls(AsyncAsking):
         )
         return found
 
+    async def send_test_request(
+        self, document: types.TestRequest, *, idempotency_key: str | None = None
+    ) -> types.TestResponse:
+        """Send a test HTTP request as a job in the namespace would, and return the response."""
+        found: types.TestResponse = await self._asks(
+            "POST", "/api/v1/webhooks/test", document=document, key=idempotency_key
+        )
+        return found
+
+    async def apply_documents(
+        self,
+        document: types.DocumentsToApply,
+        *,
+        dry_run: bool | None = None,
+        detail: bool | None = None,
+        idempotency_key: str | None = None,
+    ) -> types.AppliedDocuments:
+        """Create or update up to 1,000 jobs and resources by name.
+
+        All documents are validated before any is written. Resources other than jobs are written
+        first, atomically. With `dry_run`, nothing is written. If `detail` is also set, each
+        changed document is shown before and after the change.
+        """
+        found: types.AppliedDocuments = await self._asks(
+            "POST",
+            "/api/v1/apply",
+            {"dry_run": dry_run, "detail": detail},
+            document=document,
+            key=idempotency_key,
+        )
+        return found
+
+    async def read_year(
+        self,
+        *,
+        year: int | None = None,
+        zone: str | None = None,
+        job_id: str | None = None,
+        namespace: str | None = None,
+    ) -> types.Calendar:
+        """Count a year's runs by day and by hour of the week, in a given time zone.
+
+        Args:
+            year: The year to show. Defaults to the current year.
+            zone: IANA time zone that defines days and hours.
+            job_id: Only runs of this job, given by ID or namespace/name.
+        """
+        found: types.Calendar = await self._asks(
+            "GET",
+            "/api/v1/calendar",
+            {"year": year, "zone": zone, "job_id": job_id, "namespace": namespace},
+        )
+        return found
+
+    async def list_dead_letters(
+        self,
+        *,
+        target: str | None = None,
+        namespace: str | None = None,
+        job: str | None = None,
+        since: str | None = None,
+        until: str | None = None,
+        recovered: bool | None = None,
+        limit: int | None = None,
+    ) -> types.DeadLetters:
+        """List permanently failed runs that were not rerun, newest first, with totals by
+        target.
+
+        Args:
+            target: Only runs with this target: a host and port, or a connection.
+            job: Only runs of this job, given by ID or namespace/name.
+            since: Only runs that ended since this time (RFC 3339). Default: a week ago.
+            until: Only runs that ended before this time (RFC 3339).
+            recovered: If true, only runs whose job has succeeded since. If false, only the others.
+            limit: Maximum number of rows to return.
+        """
+        found: types.DeadLetters = await self._asks(
+            "GET",
+            "/api/v1/dead-letters",
+            {
+                "target": target,
+                "namespace": namespace,
+                "job": job,
+                "since": since,
+                "until": until,
+                "recovered": recovered,
+                "limit": limit,
+            },
+        )
+        return found
+
+    async def list_groups(self, *, limit: int | None = None) -> types.Groups:
+        """List the namespaces and tags in use, starting with those that have the most jobs.
+
+        Args:
+            limit: Maximum number of namespaces, and of tags, to return.
+        """
+        found: types.Groups = await self._asks("GET", "/api/v1/groups", {"limit": limit})
+        return found
+
+    async def list_kinds(self) -> types.Kinds:
+        """List the resource kinds, each with the JSON Schema of its fields.
+
+        Kinds that only newer nodes support are listed under `unknown`. Their resources are kept,
+        and can be viewed on those nodes.
+        """
+        found: types.Kinds = await self._asks("GET", "/api/v1/kinds")
+        return found
+
+    async def list_missed(
+        self, *, since: str | None = None, job: str | None = None
+    ) -> types.Missed:
+        """List the fire times that the scheduler missed and did not catch up on.
+
+        Args:
+            since: Only missed fire times recorded since this time (RFC 3339). Default: a week ago.
+            job: Only missed fire times of this job, given by ID or namespace/name.
+        """
+        found: types.Missed = await self._asks(
+            "GET", "/api/v1/missed", {"since": since, "job": job}
+        )
+        return found
+
     async def overview(
         self, *, window: str | None = None, timeline: bool | None = None
     ) -> types.Overview:
-        """Summarise a window that ends now: 15m, 1h, 6h, 24h, or any duration from 1m to 31d.
+        """Summarize the cluster's runs in a window that ends now, from 1m to 31d long.
 
         Args:
-            timeline: The latest runs of the busiest jobs; else an empty list.
+            timeline: Include the latest runs of the busiest jobs. If false, that list is empty.
         """
         found: types.Overview = await self._asks(
             "GET", "/api/v1/overview", {"window": window, "timeline": timeline}
         )
+        return found
+
+    async def list_protocols(self) -> types.Protocols:
+        """List the protocols that jobs can use besides HTTP and reports, with option schemas."""
+        found: types.Protocols = await self._asks("GET", "/api/v1/protocols")
+        return found
+
+    def list_risks(
+        self,
+        *,
+        outcome: str | None = None,
+        enabled: bool | None = None,
+        namespace: str | None = None,
+        limit: int | None = None,
+    ) -> AsyncPages[types.JobRisk, types.Risks]:
+        """Rank the next runs of all jobs by risk. Disabled jobs are treated as if enabled.
+
+        Args:
+            outcome: The risk to rank by: fails or slow. Defaults to both.
+            enabled: If true, only enabled jobs. If false, only disabled jobs.
+            namespace: Only jobs in this namespace.
+            limit: Maximum number of rows to return.
+        """
+        return AsyncPages(
+            self._asks,
+            "/api/v1/risks",
+            {"outcome": outcome, "enabled": enabled, "namespace": namespace, "limit": limit},
+            "risks",
+        )
+
+    async def search(self, *, q: str | None = None, limit: int | None = None) -> types.Found:
+        """Search jobs, runs, anomalies, templates, the manual and actions, best match first.
+
+        Searching never performs an action. An action result links to the page where the user
+        confirms it.
+
+        Args:
+            q: Search terms and filters, such as `failing nightly backups of team shop`, or an
+                execution ID or its prefix.
+        """
+        found: types.Found = await self._asks("GET", "/api/v1/search", {"q": q, "limit": limit})
         return found
 
     async def timeline(
@@ -3303,20 +3451,23 @@ class AsyncCalls(AsyncAsking):
         status: Sequence[str] | None = None,
         lanes: int | None = None,
     ) -> types.Timeline:
-        """Draw a window: runs that overlap it, merged where a lane has many, and coming fires.
+        """Return Gantt chart data for the runs and upcoming fire times in a time window.
 
-        It covers at most 366 days, and has at most 40 lanes, those with failures first, and 600
-        marks. In a busy lane a mark stands for all `runs` that began within `cell_s` seconds, with
-        the status and id of the gravest.
+        The window covers at most 366 days. The response has at most 600 marks (bars) and 40 lanes,
+        preferring lanes with failures. In a busy lane, one mark represents all `runs` that started
+        within `cell_s` seconds, and carries the status and ID of the run with the most severe
+        status.
 
         Args:
-            since: RFC 3339; else an hour before `until`.
-            until: RFC 3339; else now. May be ahead.
-            by: What a lane is: `job`, `namespace`, or `tag:<key>`.
-            tag: `key:value`, or `key`; all must hold.
-            q: Found in namespace/name of the job.
-            status: One or several, repeated or with commas; `planned` is one, too.
-            lanes: At most so many.
+            since: Start of the time window (RFC 3339). Defaults to one hour before `until`.
+            until: End of the time window (RFC 3339). Defaults to now, and can be in the future.
+            by: How to group runs into lanes: `job`, `namespace` or `tag:<key>`.
+            tag: Only jobs with this tag, as `key:value` or `key`. If repeated, all tags must
+                match.
+            q: Only jobs whose namespace/name contains this text.
+            status: Only runs with these statuses, repeated or separated by commas. Use `planned`
+                for future runs.
+            lanes: Maximum number of lanes to return.
         """
         found: types.Timeline = await self._asks(
             "GET",
@@ -3334,66 +3485,21 @@ class AsyncCalls(AsyncAsking):
         )
         return found
 
-    async def read_year(
-        self,
-        *,
-        year: int | None = None,
-        zone: str | None = None,
-        job_id: str | None = None,
-        namespace: str | None = None,
-    ) -> types.Calendar:
-        """Count what ran by day of a year and by hour of the week, on the clock of a zone.
-
-        Args:
-            year: Else this one.
-            zone: The wall clock that days follow.
-            job_id: A job's id, or namespace/name.
-        """
-        found: types.Calendar = await self._asks(
-            "GET",
-            "/api/v1/calendar",
-            {"year": year, "zone": zone, "job_id": job_id, "namespace": namespace},
-        )
-        return found
-
     async def list_workers(self) -> types.Workers:
-        """List the workers, and the labels for which runs wait in vain."""
+        """List the workers, and the labels that waiting runs need but no worker has."""
         found: types.Workers = await self._asks("GET", "/api/v1/workers")
         return found
 
-    async def import_history(
-        self, document: types.HistoryImport, *, idempotency_key: str | None = None
-    ) -> types.HistoryImported:
-        """Take a batch of executions into the history; the good ones, each once for the label.
-
-        There may be 5,000 at a time, of 4 MB. `completed_at` is required; `refusals` lists faulty
-        rows. 409 means that somebody else is importing under the same label: repeat.
-        """
-        found: types.HistoryImported = await self._asks(
-            "POST", "/api/v1/history/import", document=document, key=idempotency_key
-        )
+    async def read_manual(self, name: str) -> types.ManualPage:
+        """Return a page of the manual as Markdown."""
+        found: types.ManualPage = await self._asks("GET", f"/api/v1/manual/{name}")
         return found
 
-    async def send_test_request(
-        self, document: types.TestRequest, *, idempotency_key: str | None = None
-    ) -> types.TestResponse:
-        """Send a request as a job of a namespace would, and show what comes back."""
-        found: types.TestResponse = await self._asks(
-            "POST", "/api/v1/webhooks/test", document=document, key=idempotency_key
-        )
-        return found
+    async def health(self) -> types.Health:
+        """Report whether this node can serve requests: it knows the leader and follows the log.
 
-    async def list_kinds(self) -> types.Kinds:
-        """List the kinds, each with the JSON Schema of its own fields.
-
-        Those that only newer nodes know are `unknown`: their things are kept, and shown there.
+        A failing background task sets `degraded`. It changes neither the HTTP status nor `status`,
+        because the node restarts the task itself and can still serve.
         """
-        found: types.Kinds = await self._asks("GET", "/api/v1/kinds")
-        return found
-
-    async def list_protocols(self) -> types.Protocols:
-        """List the protocols that jobs can name beside HTTP and reports, with their options'
-        schema.
-        """
-        found: types.Protocols = await self._asks("GET", "/api/v1/protocols")
+        found: types.Health = await self._asks("GET", "/health")
         return found

@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 AGE_S_MAX: Final = 300
-SECRET: Final = "whsec_"  # noqa: S105  # a prefix, not a secret
+SECRET: Final = "whsec_"  # a prefix, not a secret
 PUBLIC_KEY: Final = "whpk_"
 
 

@@ -9,21 +9,28 @@ from typing import Any, Literal, NotRequired, TypedDict
 
 
 class Acceptance(TypedDict):
-    """How long a target may work on that answered 202: in all, and without a word ("0s": any)."""
+    """Time limits for a target that responded with 202 and continues in the background.
+
+    `timeout` limits the total time. `silence` limits the time between the target's reports, and
+    "0s" means no limit.
+    """
 
     timeout: NotRequired[str]
     silence: NotRequired[str]
 
 
 class AcceptancePatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     timeout: NotRequired[str | None]
     silence: NotRequired[str | None]
 
 
 class AdviceBackTest(TypedDict):
-    """How the suggestion did on runs that it was not learned from; gains are shares."""
+    """How a recommendation performed on runs that were not used to derive it.
+
+    The savings are fractions.
+    """
 
     learned: int
     judged: int
@@ -34,14 +41,17 @@ class AdviceBackTest(TypedDict):
 
 
 class Anomalies(TypedDict):
-    """A job's latest runs as a detector judges them; `score` 1 is the edge of the band."""
+    """A job's latest runs, as scored by an anomaly detector.
+
+    A `score` of 1 is the edge of the expected range.
+    """
 
     job_id: str
     job_name: str
     namespace: str
     imported: bool
     timezone: NotRequired[str]
-    """Of the job; empty of an imported one."""
+    """The job's time zone. Empty for an imported job."""
     detector: str
     unit: str
     least: int
@@ -55,13 +65,16 @@ class Anomalies(TypedDict):
 
 
 class Applied(TypedDict):
-    """What came of each document, in order."""
+    """The result of applying each job document, in request order."""
 
     jobs: list[AppliedJob]
 
 
 class AppliedAdvice(TypedDict):
-    """The job after the advice; `rolled_back_by` undoes it."""
+    """A job after recommendations were applied to it.
+
+    `rolled_back_by` is the request that undoes the change.
+    """
 
     job: Job
     previous_version: int
@@ -70,7 +83,10 @@ class AppliedAdvice(TypedDict):
 
 
 class AppliedDocument(TypedDict):
-    """What came of one document; the rest stands there with `detail`, of what changes."""
+    """The result of applying one job or resource document.
+
+    `before` and `after` are set only if it changes, and only if `detail` was requested.
+    """
 
     kind: str
     name: str
@@ -80,13 +96,16 @@ class AppliedDocument(TypedDict):
 
 
 class AppliedDocuments(TypedDict):
-    """What came of each document, in order."""
+    """The result of applying each job or resource document, in request order."""
 
     documents: list[AppliedDocument]
 
 
 class AppliedJob(TypedDict):
-    """What came of one document; the rest stands there with `detail`, of a job that changes."""
+    """The result of applying one job document.
+
+    The optional fields are set only for a job that changes, and only if `detail` was requested.
+    """
 
     job: str
     result: Literal["created", "updated", "unchanged"]
@@ -98,13 +117,13 @@ class AppliedJob(TypedDict):
 
 
 class ApplyRequest(TypedDict):
-    """Jobs as they should be, each known by its namespace and name."""
+    """The desired state of several jobs, each identified by namespace and name."""
 
     jobs: list[JobDocument]
 
 
 class AttemptDetail(TypedDict):
-    """One try of an execution."""
+    """One attempt of a run, with its outcome and recorded steps."""
 
     attempt: int
     node_id: str
@@ -127,18 +146,18 @@ class Attestation(TypedDict):
     updated_at: str | None
     updated_by: str
     set_by: dict[str, str]
-    """Who wrote each field last."""
+    """Who last wrote each field."""
     used_by: list[str]
-    """Jobs as namespace/name, others as kind/namespace/name."""
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     deed: Literal["access_review", "restore", "incident_drill", "risk_assessment"]
-    """What was done."""
+    """The compliance activity that was performed."""
     done_on: str
-    """Such as 2026-12-01."""
+    """The date on which the activity was performed, such as 2026-12-01."""
     evidence: str
-    """What came of it, or where it lies."""
+    """The result of the activity, or where its evidence is stored."""
 
 
 class AttestationRequest(TypedDict):
@@ -146,15 +165,15 @@ class AttestationRequest(TypedDict):
 
     name: str
     deed: Literal["access_review", "restore", "incident_drill", "risk_assessment"]
-    """What was done."""
+    """The compliance activity that was performed."""
     done_on: str
-    """Such as 2026-12-01."""
+    """The date on which the activity was performed, such as 2026-12-01."""
     evidence: str
-    """What came of it, or where it lies."""
+    """The result of the activity, or where its evidence is stored."""
 
 
 class AttestationRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     deed: NotRequired[
@@ -165,7 +184,7 @@ class AttestationRequestPatch(TypedDict):
 
 
 class AttributionAlert(TypedDict):
-    """What was reported of a budget; `id` is that of the incident."""
+    """An alert about a budget. `id` is the ID of the corresponding incident."""
 
     id: str
     budget_id: str
@@ -180,7 +199,7 @@ class AttributionAlert(TypedDict):
 
 
 class AttributionFilters(TypedDict):
-    """Which jobs count; all without any."""
+    """Filters that select the jobs of a budget. Without filters, all jobs count."""
 
     job_ids: list[str]
     namespaces: list[str]
@@ -189,43 +208,43 @@ class AttributionFilters(TypedDict):
 
 
 class AuditChange(TypedDict):
-    """A field that a command changed; secrets are hidden."""
+    """A field that an audited command changed. Secrets are redacted."""
 
     of: str
-    """What it belongs to, such as default/backup."""
+    """The job or resource that the field belongs to, such as default/backup."""
     field: str
     before: Any
     after: Any
 
 
 class AuditRecord(TypedDict):
-    """Something that was done, refused or read."""
+    """An audit log record of a change, a refused request or a read."""
 
     id: str
-    """Its place in the log."""
+    """Position of the record in the log."""
     timestamp: str
     user_id: str
-    """Who; once they are erased, what stands for them."""
+    """The user who acted, or their pseudonym if their personal data was erased."""
     person: str
-    """What stands for them in the proof."""
+    """The pseudonym that represents the user in audit proofs."""
     ip_address: str
     action: str
     resource: str
     resource_name: str
-    """Of a job, its latest name."""
+    """Name of the affected resource. For a job, this is its latest name."""
     namespace: str
-    """Empty where it was not about one alone."""
+    """Namespace of the action. Empty if it did not concern exactly one namespace."""
     success: bool
     error: str
-    """Why it was refused."""
+    """Why the request was refused."""
     times: int
-    """How often, where equal ones were counted."""
+    """Number of identical events that this record represents."""
     changes: list[AuditChange]
     details: dict[str, Any]
 
 
 class AuditRecords(TypedDict):
-    """Records, the latest first."""
+    """A page of audit records, newest first."""
 
     records: list[AuditRecord]
     total: int
@@ -233,7 +252,7 @@ class AuditRecords(TypedDict):
 
 
 class AuditState(TypedDict):
-    """How many records this node has, and what was signed of them last."""
+    """The number of audit records on this node, and the latest signed tree head."""
 
     size: int
     root: str
@@ -241,53 +260,51 @@ class AuditState(TypedDict):
 
 
 class AuditVerdict(TypedDict):
-    """Whether the audit log of the whole cluster verifies."""
+    """The result of verifying the audit log across the whole cluster."""
 
     verified: bool | None
-    """Null if that is not known."""
+    """Whether the audit log passed verification. Null if unknown."""
     reason: str
     alarms: list[str]
-    """The alarms that nobody has resolved yet."""
+    """Audit alarms that have not been resolved yet."""
 
 
 class Aws(TypedDict):
-    """What gets the message, and what its service wants to know besides."""
+    """Options for sending a message to an AWS resource."""
 
     connection: NotRequired[str]
-    """The name of a connection, which says where the server is."""
+    """The name of the connection that provides the server's address."""
     url: NotRequired[str]
-    """Where the server is, if no connection says it; a password in it is written as
-    ${secret:NAME}.
-    """
+    """The server's URL, if no connection is set. Write a password in it as ${secret:NAME}."""
     body: NotRequired[str]
-    """The message; <aws.scheduler.scheduled-time>, .execution-id, .attempt-number and
-    .schedule-arn in it become those of the run. Without any, an event that says which job
-    fired.
+    """The message body. The placeholders <aws.scheduler.scheduled-time>, .execution-id,
+    .attempt-number and .schedule-arn are replaced with the run's values. If empty, an event
+    that names the job is sent.
     """
     headers: NotRequired[dict[str, str]]
-    """Sent beside those that name the run."""
+    """The headers to send, in addition to those that identify the run."""
     cloudevent: NotRequired[dict[str, str]]
-    """Sends each run as a CloudEvent: type, source, subject, dataschema and extensions, and as
-    mode binary or structured. Any of them turns it on.
+    """Sends each run as a CloudEvent. Set type, source, subject, dataschema, extensions, or
+    mode (binary or structured). Setting any of them turns this on.
     """
     arn: str
-    """Of a queue (SQS), a topic (SNS), an event bus, a stream (Kinesis, Firehose), a function
-    (Lambda) or a state machine (Step Functions).
+    """The ARN of a queue (SQS), topic (SNS), event bus, stream (Kinesis, Firehose), function
+    (Lambda) or state machine (Step Functions).
     """
     parameters: NotRequired[dict[str, str]]
-    """MessageGroupId of a queue or a topic, Source and DetailType of an event, PartitionKey of
-    a stream.
+    """Service parameters: MessageGroupId for a queue or topic, Source and DetailType for an
+    event bus, PartitionKey for a stream.
     """
     max_age: NotRequired[str]
-    """So long after its first attempt a run is not tried again."""
+    """Stop retrying a run this long after its first attempt."""
     role: NotRequired[str]
-    """The role that clients of EventBridge Scheduler name. It is kept for them; the connection
-    logs in.
+    """The IAM role that EventBridge Scheduler clients specify. It is only stored for them; the
+    connection provides the credentials.
     """
 
 
 class AwsPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     connection: NotRequired[str | None]
     url: NotRequired[str | None]
@@ -323,7 +340,10 @@ Backfill = TypedDict(
         "ended_at": "str | None",
     },
 )
-"""A backfill; `next` is the first fire time that was not begun."""
+"""A backfill, which runs a job for past fire times.
+
+`next` is the first fire time that has not been started.
+"""
 
 
 BackfillPreview = TypedDict(
@@ -352,7 +372,7 @@ BackfillPreview = TypedDict(
         "lasts": "str | None",
     },
 )
-"""What a backfill would do: its first fire times, and how long it would take."""
+"""A preview of a backfill, with its first fire times and estimated duration."""
 
 
 BackfillRequest = TypedDict(
@@ -365,11 +385,11 @@ BackfillRequest = TypedDict(
         "note": "NotRequired[str]",
     },
 )
-"""Past fire times that are to be run; the job's schedule of today names them."""
+"""A request to run a job for past fire times, computed from its current schedule."""
 
 
 class Backfills(TypedDict):
-    """Backfills, the newest first."""
+    """A list of backfills, newest first."""
 
     backfills: list[Backfill]
     total: int
@@ -384,24 +404,24 @@ class Backup(TypedDict):
     updated_at: str | None
     updated_by: str
     set_by: dict[str, str]
-    """Who wrote each field last."""
+    """Who last wrote each field."""
     used_by: list[str]
-    """Jobs as namespace/name, others as kind/namespace/name."""
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     place: str
-    """A bucket and a folder in it, such as backups/chronos; without a connection, a folder that
-    all nodes share, such as /mnt/backups/chronos.
+    """The storage location: a bucket and prefix, such as backups/chronos. Without a connection,
+    a directory that all nodes share, such as /mnt/backups/chronos.
     """
     connection: NotRequired[str]
-    """The storage that speaks S3, with auth: aws."""
+    """The connection to S3-compatible storage, with auth: aws."""
     every: NotRequired[str]
-    """So often the whole state is copied, and compared. What happens in between is copied each
-    minute.
+    """How often a full snapshot of the cluster is copied and verified. Changes in between are
+    copied every minute.
     """
     keep: NotRequired[str]
-    """How far back one can restore, at least."""
+    """The minimum period for which backups are retained and can be restored."""
     enabled: NotRequired[bool]
     description: NotRequired[str]
 
@@ -411,23 +431,23 @@ class BackupRequest(TypedDict):
 
     name: str
     place: str
-    """A bucket and a folder in it, such as backups/chronos; without a connection, a folder that
-    all nodes share, such as /mnt/backups/chronos.
+    """The storage location: a bucket and prefix, such as backups/chronos. Without a connection,
+    a directory that all nodes share, such as /mnt/backups/chronos.
     """
     connection: NotRequired[str]
-    """The storage that speaks S3, with auth: aws."""
+    """The connection to S3-compatible storage, with auth: aws."""
     every: NotRequired[str]
-    """So often the whole state is copied, and compared. What happens in between is copied each
-    minute.
+    """How often a full snapshot of the cluster is copied and verified. Changes in between are
+    copied every minute.
     """
     keep: NotRequired[str]
-    """How far back one can restore, at least."""
+    """The minimum period for which backups are retained and can be restored."""
     enabled: NotRequired[bool]
     description: NotRequired[str]
 
 
 class BackupRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     place: NotRequired[str | None]
@@ -439,31 +459,31 @@ class BackupRequestPatch(TypedDict):
 
 
 class BackupStates(TypedDict):
-    """All backups."""
+    """The status of all backups."""
 
     backups: list[BackupStatus]
     total: int
 
 
 class BackupStatus(TypedDict):
-    """How far a backup is."""
+    """The status of a backup, including the period that can be restored from it."""
 
     backup: str
     state: str
-    """kept, failing, new or off."""
+    """State of the backup: kept (up to date), failing, new or off."""
     since: str | None
-    """Any moment from here on can be restored,."""
+    """Earliest point in time that can be restored."""
     through: str | None
-    """up to this one."""
+    """Latest point in time that can be restored."""
     checked_at: str | None
-    """When a copy of the state was last restored, and found equal."""
+    """When a snapshot was last test-restored and found to match the cluster's state."""
     size_bytes: int
     fault: str
-    """Why nothing was added since."""
+    """The error that has stopped the backup from progressing, if any."""
 
 
 class BalanceBatch(TypedDict):
-    """Moves that were applied together."""
+    """A batch of job start time changes that were applied together to spread load."""
 
     batch: str
     at: str
@@ -473,7 +493,7 @@ class BalanceBatch(TypedDict):
 
 
 class BalanceDone(TypedDict):
-    """What was changed, and what was left alone, and why."""
+    """The jobs that a balancing request changed, and those that it skipped with reasons."""
 
     batch: str
     changed: list[dict[str, Any]]
@@ -481,7 +501,7 @@ class BalanceDone(TypedDict):
 
 
 class BalanceMove(TypedDict):
-    """A job that would start later within its window, whose end stays."""
+    """A proposal to start a job later within its start window, keeping the window's end."""
 
     job_id: str
     job_name: str
@@ -495,7 +515,7 @@ class BalanceMove(TypedDict):
 
 
 class BalancePeak(TypedDict):
-    """A week minute by minute, told by its fullest minutes."""
+    """The peak load of one week, measured by its busiest minutes."""
 
     starts: int
     load: int
@@ -504,8 +524,10 @@ class BalancePeak(TypedDict):
 
 
 class BalancePlan(TypedDict):
-    """Herds before and after; `per_minute` is the day of today's fullest minute, from 00:00
-    UTC.
+    """A plan to spread out jobs that start in the same minute, with peaks before and after.
+
+    `per_minute` covers the day that has the busiest minute under the current schedules, starting
+    at 00:00 UTC.
     """
 
     since: str
@@ -521,16 +543,18 @@ class BalancePlan(TypedDict):
 
 
 class BalanceRequest(TypedDict):
-    """What to apply: all moves, or those of the jobs named, as they were seen."""
+    """A request to apply a balancing plan, for all jobs or for the listed job versions."""
 
     jobs: NotRequired[list[dict[str, Any]] | None]
-    """{"id": ..., "version": ...}; without a version, whatever it is."""
+    """Jobs to move, each as {"id": ..., "version": ...}. If the version is omitted, any version
+    is accepted.
+    """
     switched_off: NotRequired[bool]
     namespace: NotRequired[str | None]
 
 
 class BalanceUndo(TypedDict):
-    """Which moves to take back."""
+    """A request to undo a batch of start time changes made by load balancing."""
 
     batch: str
 
@@ -544,29 +568,35 @@ class Baseline(TypedDict):
     updated_at: str | None
     updated_by: str
     set_by: dict[str, str]
-    """Who wrote each field last."""
+    """Who last wrote each field."""
     used_by: list[str]
-    """Jobs as namespace/name, others as kind/namespace/name."""
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     documents: list[dict[str, Any]]
-    """As chronosctl apply takes them, each with its kind; secrets are named."""
+    """The documents to apply, in the format of chronosctl apply and each with its kind. Refer
+    to secrets by name.
+    """
     clusters: NotRequired[dict[str, str]]
-    """Only those with these labels; all, where none is named."""
+    """Apply the baseline only to clusters with these labels. If empty, apply it to all
+    clusters.
+    """
     drift: NotRequired[Literal["heal", "report"]]
-    """heal: what others change there is set back. report: it is shown."""
+    """What to do when a cluster's copy is changed. heal: revert the change. report: only show
+    it.
+    """
     description: NotRequired[str]
 
 
 class BaselinePlan(TypedDict):
-    """What pushing a baseline changes, cluster by cluster."""
+    """The changes that pushing a baseline would make, for each cluster."""
 
     baseline: str
     version: int
-    """Of the baseline; send it with the push."""
+    """Version of the baseline. Send it with the push request."""
     plan_id: str
-    """Identifies the baseline's content and its clusters."""
+    """An ID that identifies the baseline's content and its selected clusters."""
     clusters: list[ClusterPlan]
 
 
@@ -575,16 +605,22 @@ class BaselineRequest(TypedDict):
 
     name: str
     documents: list[dict[str, Any]]
-    """As chronosctl apply takes them, each with its kind; secrets are named."""
+    """The documents to apply, in the format of chronosctl apply and each with its kind. Refer
+    to secrets by name.
+    """
     clusters: NotRequired[dict[str, str]]
-    """Only those with these labels; all, where none is named."""
+    """Apply the baseline only to clusters with these labels. If empty, apply it to all
+    clusters.
+    """
     drift: NotRequired[Literal["heal", "report"]]
-    """heal: what others change there is set back. report: it is shown."""
+    """What to do when a cluster's copy is changed. heal: revert the change. report: only show
+    it.
+    """
     description: NotRequired[str]
 
 
 class BaselineRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     documents: NotRequired[list[dict[str, Any]] | None]
@@ -594,24 +630,27 @@ class BaselineRequestPatch(TypedDict):
 
 
 class BaselineStatus(TypedDict):
-    """The status of a baseline on the clusters of its last push, and on those it selects now."""
+    """The status of a baseline on each cluster that it was last pushed to or now selects."""
 
     baseline: str
     is_pushed: bool
-    """Whether the last push has its current content and clusters."""
+    """Whether the last push matches the baseline's current content and clusters."""
     pushed_version: int | None
-    """The version that is enforced."""
+    """The version of the baseline that is being enforced."""
     clusters: list[ClusterKeeps]
 
 
 class Batch(TypedDict):
-    """Up to 10,000 jobs, created all or none."""
+    """Up to 10,000 jobs to create atomically: either all are created or none."""
 
     jobs: list[JobDocument]
 
 
 class BatchForecast(TypedDict):
-    """When the batch is over; times are null where no job of it has both fires and runs."""
+    """A forecast of when a batch of jobs will finish.
+
+    The times are null if no job in the batch has both upcoming fire times and past runs.
+    """
 
     since: str
     until: str
@@ -625,14 +664,17 @@ class BatchForecast(TypedDict):
     deciders: list[dict[str, Any]]
     unknown: list[dict[str, Any]]
     ends: list[BatchJobEnd]
-    """Each job of it, the earliest to begin first."""
+    """The forecast for each job in the batch, ordered by start time."""
     all_day: list[dict[str, Any]]
-    """Left out: they run all day long."""
+    """Jobs that are excluded from the batch because they run throughout the day."""
     why: str
 
 
 class BatchJobEnd(TypedDict):
-    """A job's part of the batch: over by `p50` in half of the nights, by `p90` in nine of ten."""
+    """The forecast end of one job in a batch of jobs.
+
+    The job finishes by `p50` on half of all nights, and by `p90` on nine nights out of ten.
+    """
 
     job_id: str
     job_name: str
@@ -652,17 +694,17 @@ class Bin(TypedDict):
     updated_at: str | None
     updated_by: str
     set_by: dict[str, str]
-    """Who wrote each field last."""
+    """Who last wrote each field."""
     used_by: list[str]
-    """Jobs as namespace/name, others as kind/namespace/name."""
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     namespace: str
     answers: NotRequired[list[PlayedAnswer]]
-    """What is answered, one after the other, and the last one from then on: status, headers,
-    body, delay, body_time, drop. Each node counts for itself, and anew after an edit. 200
-    without any.
+    """The responses to send, in order; the last one repeats. Each can set status, headers,
+    body, delay, body_time and drop. Each node follows the list separately, and starts again
+    after an edit. If empty, the bin responds with 200.
     """
     webhook: NotRequired[
         Literal[""]
@@ -670,17 +712,19 @@ class Bin(TypedDict):
             "github", "gitlab", "stripe", "standard", "bitbucket", "shopify", "token", "slack"
         ]
     ]
-    """Who sends, where signatures are to be checked as they come."""
+    """The webhook sender whose signatures are verified as requests arrive."""
     secret: NotRequired[str]
     keep: NotRequired[int]
-    """So many requests are kept, by each node."""
+    """The number of requests that each node retains for this bin."""
     keep_for: NotRequired[str]
-    """So long they are kept, up to 90d."""
+    """How long recorded requests are retained, up to 90d."""
     rate: NotRequired[str]
-    """So many are taken by each node, such as 100/m or off; others are answered 429."""
+    """The rate limit per node, such as 100/m, or off. Requests over the limit get a 429
+    response.
+    """
     description: NotRequired[str]
     capture_path: str
-    """The bin's secret path; empty without `bin:update`."""
+    """The request bin's secret path. Empty if the caller lacks `bin:update`."""
 
 
 class BinRequest(TypedDict):
@@ -689,9 +733,9 @@ class BinRequest(TypedDict):
     name: str
     namespace: NotRequired[str]
     answers: NotRequired[list[PlayedAnswer]]
-    """What is answered, one after the other, and the last one from then on: status, headers,
-    body, delay, body_time, drop. Each node counts for itself, and anew after an edit. 200
-    without any.
+    """The responses to send, in order; the last one repeats. Each can set status, headers,
+    body, delay, body_time and drop. Each node follows the list separately, and starts again
+    after an edit. If empty, the bin responds with 200.
     """
     webhook: NotRequired[
         Literal[""]
@@ -699,20 +743,22 @@ class BinRequest(TypedDict):
             "github", "gitlab", "stripe", "standard", "bitbucket", "shopify", "token", "slack"
         ]
     ]
-    """Who sends, where signatures are to be checked as they come."""
+    """The webhook sender whose signatures are verified as requests arrive."""
     secret: NotRequired[str]
-    """By which that one signs."""
+    """The secret with which the webhook sender signs its requests."""
     keep: NotRequired[int]
-    """So many requests are kept, by each node."""
+    """The number of requests that each node retains for this bin."""
     keep_for: NotRequired[str]
-    """So long they are kept, up to 90d."""
+    """How long recorded requests are retained, up to 90d."""
     rate: NotRequired[str]
-    """So many are taken by each node, such as 100/m or off; others are answered 429."""
+    """The rate limit per node, such as 100/m, or off. Requests over the limit get a 429
+    response.
+    """
     description: NotRequired[str]
 
 
 class BinRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     namespace: NotRequired[str | None]
@@ -732,7 +778,7 @@ class BinRequestPatch(TypedDict):
 
 
 class BrokenThing(TypedDict):
-    """Something that exists and breaks a rule."""
+    """An existing job or resource that violates a policy."""
 
     name: str
     excepted_until: str | None
@@ -748,26 +794,26 @@ class Budget(TypedDict):
     updated_at: str | None
     updated_by: str
     set_by: dict[str, str]
-    """Who wrote each field last."""
+    """Who last wrote each field."""
     used_by: list[str]
-    """Jobs as namespace/name, others as kind/namespace/name."""
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     amount: float
-    """Dollars in each period."""
+    """The budget for each period, in dollars."""
     period: NotRequired[Literal["day", "week", "month", "quarter", "year"]]
     timezone: NotRequired[str]
     namespaces: NotRequired[list[str]]
-    """Whose jobs count."""
+    """Count only the jobs in these namespaces."""
     teams: NotRequired[list[str]]
-    """Those of whose namespaces count."""
+    """Count only the jobs in namespaces that these teams own."""
     jobs: NotRequired[list[str]]
-    """Names such as etl/*; without a /, of any namespace."""
+    """Job name patterns such as etl/*. A pattern without a / matches in any namespace."""
     tags: NotRequired[list[str]]
-    """Jobs with one of these, such as team:data."""
+    """Selects jobs that have one of these tags, such as team:data."""
     alert_at: NotRequired[int]
-    """Percent of it from which it is reported."""
+    """The percentage of the budget at which an alert is raised."""
     description: NotRequired[str]
 
 
@@ -776,24 +822,24 @@ class BudgetRequest(TypedDict):
 
     name: str
     amount: float
-    """Dollars in each period."""
+    """The budget for each period, in dollars."""
     period: NotRequired[Literal["day", "week", "month", "quarter", "year"]]
     timezone: NotRequired[str]
     namespaces: NotRequired[list[str]]
-    """Whose jobs count."""
+    """Count only the jobs in these namespaces."""
     teams: NotRequired[list[str]]
-    """Those of whose namespaces count."""
+    """Count only the jobs in namespaces that these teams own."""
     jobs: NotRequired[list[str]]
-    """Names such as etl/*; without a /, of any namespace."""
+    """Job name patterns such as etl/*. A pattern without a / matches in any namespace."""
     tags: NotRequired[list[str]]
-    """Jobs with one of these, such as team:data."""
+    """Selects jobs that have one of these tags, such as team:data."""
     alert_at: NotRequired[int]
-    """Percent of it from which it is reported."""
+    """The percentage of the budget at which an alert is raised."""
     description: NotRequired[str]
 
 
 class BudgetRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     amount: NotRequired[float | None]
@@ -808,7 +854,7 @@ class BudgetRequestPatch(TypedDict):
 
 
 class BudgetState(TypedDict):
-    """A budget in the period that is under way."""
+    """The state of a budget in its current period."""
 
     id: str
     name: str
@@ -820,24 +866,27 @@ class BudgetState(TypedDict):
     current_spend: float
     percent_used: float
     forecast_spend: float
-    """What will be spent at the end of the period."""
+    """Predicted spending at the end of the period."""
     exceeded_on: str | None
-    """The day on which it is, or will be, exceeded."""
+    """The day on which the budget was, or is predicted to be, exceeded."""
     state: str
-    """kept, nearly spent, will be exceeded or exceeded."""
+    """One of kept (within budget), nearly spent, will be exceeded or exceeded."""
     words: str
     filters: AttributionFilters
 
 
 class BudgetStates(TypedDict):
-    """All budgets."""
+    """The state of all budgets."""
 
     budgets: list[BudgetState]
     total: int
 
 
 class BulkBatch(TypedDict):
-    """Jobs that were changed together; `undoable` of them are as that left them."""
+    """A batch of jobs that were changed in one bulk operation.
+
+    `undoable` counts the jobs that have not been edited since.
+    """
 
     batch: str
     at: str
@@ -848,13 +897,16 @@ class BulkBatch(TypedDict):
 
 
 class BulkBatches(TypedDict):
-    """Changes that can be taken back, the newest first."""
+    """Bulk operations that can be undone, newest first."""
 
     batches: list[BulkBatch]
 
 
 class BulkChanged(TypedDict):
-    """A job that was changed, or would be; `differences` are the fields of its document."""
+    """A job that a bulk operation changed, or would change in a dry run.
+
+    `differences` lists the changed fields.
+    """
 
     job_id: str
     job: str
@@ -863,7 +915,10 @@ class BulkChanged(TypedDict):
 
 
 class BulkDone(TypedDict):
-    """What came of it; `undo` is the request that takes it back, where there is a way."""
+    """The result of a bulk operation.
+
+    `undo` is the request that reverts the operation, if it can be reverted.
+    """
 
     changed: list[BulkChanged]
     skipped: list[BulkSkipped]
@@ -871,23 +926,23 @@ class BulkDone(TypedDict):
 
 
 class BulkRequest(TypedDict):
-    """What to do to which jobs."""
+    """A bulk action and the jobs to apply it to."""
 
     do: Literal["change", "run", "enable", "disable", "pause", "delete", "undo"]
     jobs: NotRequired[list[str]]
-    """Ids, or namespace/name; 1,000 at most."""
+    """The jobs, each by ID or as namespace/name. At most 1,000."""
     change: NotRequired[dict[str, Any] | None]
-    """A merge patch (RFC 7396) of a job's document: null resets a field."""
+    """A JSON merge patch (RFC 7396) to apply to each job. A null value resets a field."""
     pause: NotRequired[dict[str, str] | None]
-    """`for` or `until`, and `note`."""
+    """Settings for the `pause` action: `for` or `until`, and `note`."""
     batch: NotRequired[str | None]
-    """What `undo` takes back."""
+    """The batch that the `undo` action reverts."""
     note: NotRequired[str]
-    """Kept with each version."""
+    """Comment stored with each new job version."""
 
 
 class BulkSkipped(TypedDict):
-    """A job that was left alone."""
+    """A job that a bulk operation skipped, with the reason."""
 
     job_id: str
     job: str
@@ -895,22 +950,24 @@ class BulkSkipped(TypedDict):
 
 
 class BusinessCalendar(TypedDict):
-    """A calendar, what it closes through a year, and the jobs that observe it."""
+    """A business calendar, with its closures for a year and the jobs that use it."""
 
     name: str
     description: NotRequired[str]
     weekend: NotRequired[list[str]]
-    """Weekdays closed each week, such as SAT."""
+    """Days of the week that are always closed, such as SAT."""
     country: NotRequired[str]
-    """Whose public holidays are closed; ISO 3166 alpha-2."""
+    """Country whose public holidays are closed days, as an ISO 3166 alpha-2 code."""
     subdivision: NotRequired[str]
-    """And those of this part of it."""
+    """State or province of the country whose public holidays are also closed days."""
     dates: NotRequired[list[str]]
-    """Further closed days, ISO dates."""
+    """Additional closed days, as ISO dates."""
     open_dates: NotRequired[list[str]]
-    """Days that are open all the same."""
+    """Days that are open even if a weekend or holiday would close them."""
     ics: NotRequired[str]
-    """Events as iCalendar: all-day ones close days, timed ones spans."""
+    """Closures in iCalendar format. All-day events close whole days, and timed events close
+    time ranges.
+    """
     closed: NotRequired[list[ClosedDay]]
     spans: NotRequired[list[ClosedSpan]]
     through: int | None
@@ -921,14 +978,17 @@ class BusinessCalendar(TypedDict):
 
 
 class BusinessCalendars(TypedDict):
-    """Calendars by name, without what they close."""
+    """A list of business calendars sorted by name, without their closures."""
 
     calendars: list[BusinessCalendar]
     total: int
 
 
 class Calendar(TypedDict):
-    """A year by day, and by hour of the week (0 is Monday), on the clock of a zone."""
+    """A year's run counts by day and by hour of the week, in a given time zone.
+
+    The week starts at 0 on Monday.
+    """
 
     year: int
     zone: str
@@ -940,26 +1000,28 @@ class Calendar(TypedDict):
 
 
 class CalendarRequest(TypedDict):
-    """What a person writes of a calendar."""
+    """The user-editable fields of a business calendar."""
 
     name: str
     description: NotRequired[str]
     weekend: NotRequired[list[str]]
-    """Weekdays closed each week, such as SAT."""
+    """Days of the week that are always closed, such as SAT."""
     country: NotRequired[str]
-    """Whose public holidays are closed; ISO 3166 alpha-2."""
+    """Country whose public holidays are closed days, as an ISO 3166 alpha-2 code."""
     subdivision: NotRequired[str]
-    """And those of this part of it."""
+    """State or province of the country whose public holidays are also closed days."""
     dates: NotRequired[list[str]]
-    """Further closed days, ISO dates."""
+    """Additional closed days, as ISO dates."""
     open_dates: NotRequired[list[str]]
-    """Days that are open all the same."""
+    """Days that are open even if a weekend or holiday would close them."""
     ics: NotRequired[str]
-    """Events as iCalendar: all-day ones close days, timed ones spans."""
+    """Closures in iCalendar format. All-day events close whole days, and timed events close
+    time ranges.
+    """
 
 
 class CalendarRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     description: NotRequired[str | None]
@@ -972,7 +1034,7 @@ class CalendarRequestPatch(TypedDict):
 
 
 class Calibration(TypedDict):
-    """A bill beside what the runs of a rate cost by it."""
+    """A comparison of an actual bill with the cost that Chronos computed from a price."""
 
     rate: str
     start_date: str
@@ -980,42 +1042,44 @@ class Calibration(TypedDict):
     currency: str
     billed_cost: float
     computed_cost: float
-    """Without what waiting cost."""
+    """The cost that Chronos computed, excluding the cost of waiting."""
     execution_count: int
     discount: float
-    """Of the rate, in percent."""
+    """The discount currently set on the price (`rate`), in percent."""
     suggested_discount: float | None
-    """By which both are the same; None where they are, or a discount is not enough."""
+    """The discount that would make the computed cost match the bill. Null if they already match
+    or no discount would be enough.
+    """
     words: str
 
 
 class CalledRequest(TypedDict):
-    """The request that an execution made, secrets hidden."""
+    """The request that a run sent to its target, with secrets redacted."""
 
     url: str
     method: str
     headers: NotRequired[dict[str, str]]
     body: NotRequired[str]
     options: NotRequired[dict[str, Any] | None]
-    """What else another protocol than HTTP was told."""
+    """Additional options of the request, for protocols other than HTTP."""
 
 
 class CanI(TypedDict):
-    """Whether something is allowed."""
+    """Whether the caller is allowed to perform an action."""
 
     allowed: bool
     ask: list[str]
-    """Some who can grant it."""
+    """Some of the users who can grant the permission."""
 
 
 class Canary(TypedDict):
-    """Two versions of a job in use, and how they compare."""
+    """A canary in progress, comparing the old and new versions of a job."""
 
     job_id: str
     percent: int
     steps: list[int]
     step: int
-    """Which of them it is at, from 1."""
+    """The current step of the rollout, counted from 1."""
     started_at: str
     after_runs: int
     after: str
@@ -1025,61 +1089,69 @@ class Canary(TypedDict):
     new: CanarySide
     is_worse: bool
     words: str
-    """What is known by now."""
+    """A plain-language summary of the comparison so far."""
 
 
 class CanaryMove(TypedDict):
-    """Why a person raises or ends a canary."""
+    """The user's reason for advancing or ending a canary."""
 
     reason: NotRequired[str]
 
 
 class CanaryRequest(TypedDict):
-    """What a new version changes, and how it is tried."""
+    """A request to start a canary: the changes to a job and how to roll them out."""
 
     changes: dict[str, Any]
-    """A merge patch (RFC 7396) of the job's document."""
+    """A JSON merge patch (RFC 7396) that turns the job into the new version."""
     steps: NotRequired[list[int]]
-    """The shares of the fires that it takes in turn, in percent; then all."""
+    """Percentage of runs that use the new version at each step. After the last step, all runs
+    use it.
+    """
     after_runs: NotRequired[int]
-    """Good runs that end a step; 0: not by their number."""
+    """Number of successful runs after which the canary advances a step. 0 disables this
+    condition.
+    """
     after: NotRequired[str]
-    """What ends a step, such as "24h"; empty: not by time."""
+    """Time after which the canary advances a step, such as "24h". Empty disables this
+    condition.
+    """
     roll_back: NotRequired[bool]
-    """Take it back by itself once it is clearly worse."""
+    """Roll back automatically once the new version is clearly worse than the old one."""
     may_take: NotRequired[float]
-    """It is worse if it takes more than so many times as long; 0: never."""
+    """The new version counts as worse if it takes more than this multiple of the old version's
+    duration. 0 disables this check.
+    """
     comment: NotRequired[str]
-    """Kept with the version."""
+    """Comment stored with the new job version."""
 
 
 class CanarySide(TypedDict):
-    """The runs of one version since the canary began."""
+    """Run statistics for one of the two job versions since the canary started."""
 
     version: int
     runs: int
     failed: int
     success_rate: Interval | None
     median_ms: Interval | None
-    """Of runs that went well; null for fewer than 6."""
+    """Median duration of successful runs. Null if there are fewer than 6."""
 
 
 class CancelledExecution(TypedDict):
-    """An execution that was ended, with its attempts where the history has them already."""
+    """A cancelled run, with its attempts if they are already in the history."""
 
     id: str
     job_id: str
     job_name: str
     namespace: str
     timezone: NotRequired[str]
-    """Of the job as it ran; empty if imported."""
+    """The job's time zone at the time of the run. Empty for imported runs."""
     job_version: NotRequired[int]
-    """That was run; 0 if imported."""
+    """The job version that was run. 0 for imported runs."""
     scheduled_time: str
     scheduled_until: NotRequired[str | None]
-    """Last fire time of a skipped stretch."""
+    """Last fire time covered, if this record represents a range of skipped fire times."""
     fires: NotRequired[int]
-    """How many fire times it stands for."""
+    """Number of fire times that this record represents."""
     lateness_ms: NotRequired[float | None]
     started_at: str | None
     completed_at: str | None
@@ -1095,14 +1167,17 @@ class CancelledExecution(TypedDict):
     request: CalledRequest | None
     replay_of: str
     change: NotRequired[ChangeDocument | None]
-    """Of a replay with a change."""
+    """The changes to the request, if this run is a modified replay."""
     replay_count: int
     injected: NotRequired[Injected | None]
     attempts_detail: NotRequired[list[AttemptDetail]]
 
 
 class CapacityBacktest(TypedDict):
-    """The cluster's own past, played through by the plan and by what runs and waits."""
+    """A simulation of the cluster's past runs with planned and with reactive scaling.
+
+    Reactive scaling follows only the runs that are currently running or waiting.
+    """
 
     scaler: str | None
     strategy: str
@@ -1114,7 +1189,7 @@ class CapacityBacktest(TypedDict):
 
 
 class CapacityDay(TypedDict):
-    """A day of the past, by both rules."""
+    """One past day, simulated with both reactive and planned scaling."""
 
     day: str
     runs: int
@@ -1123,7 +1198,7 @@ class CapacityDay(TypedDict):
 
 
 class CapacityHour(TypedDict):
-    """What begins in an hour; the jobs with the most work come first."""
+    """The runs that start in one hour of a capacity plan, with the heaviest jobs first."""
 
     at: str
     workers: int
@@ -1132,18 +1207,18 @@ class CapacityHour(TypedDict):
 
 
 class CapacityJob(TypedDict):
-    """Runs of a job that are due in an hour."""
+    """The runs of one job that are due in one hour of a capacity plan."""
 
     job_id: str
     job_name: str
     namespace: str
     runs: int
     busy_minutes: float
-    """How long they take together, on average."""
+    """Expected total duration of these runs, in minutes."""
 
 
 class CapacityPlan(TypedDict):
-    """The workers of the next day."""
+    """A plan of how many workers are needed over the next day."""
 
     scaler: str | None
     strategy: str
@@ -1152,43 +1227,45 @@ class CapacityPlan(TypedDict):
     jobs: int
     runs: int
     unlearned: int
-    """Jobs that never ran: they count as others on the whole."""
+    """Number of jobs that have never run. They are assumed to behave like the other jobs
+    overall.
+    """
     most: int
     worker_hours: float
     cost: float | None
-    """By the scaler's `price`, if it has one."""
+    """Cost of the plan at the autoscaler's `price`. Null if it has no price."""
     points: list[CapacityPoint]
     hours: list[CapacityHour]
 
 
 class CapacityPoint(TypedDict):
-    """A stretch of time; workers are the most of its minutes."""
+    """The predicted need for workers in one interval, taken from its busiest minute."""
 
     at: str
     workers: int
-    """To ask for, within the limits."""
+    """Number of workers to request, within the configured limits."""
     mean: float
-    """Needed on average, without limits."""
+    """Average number of workers needed, ignoring the limits."""
     low: float
-    """Between `low` and `high` the need lies nine times of ten."""
+    """Lower bound of the need for workers, which is between `low` and `high` 90% of the time."""
     high: float
 
 
 class CapacityResult(TypedDict):
-    """What came of a rule on the runs of the past."""
+    """How a scaling strategy would have performed on past runs."""
 
     worker_hours: float
     wait_mean_s: float
     wait_p95_s: float
-    """The mean of the days' 95th percentiles."""
+    """Mean of the daily 95th percentiles of waiting time, in seconds."""
     late: float
-    """The share of runs that waited for longer than they may."""
+    """Fraction of runs that waited longer than allowed."""
     changes: int
-    """How often the number of workers changed."""
+    """Number of times that the worker count changed."""
 
 
 class CaptureDifference(TypedDict):
-    """A field of which two captures say other things; null where one lacks it."""
+    """A field that differs between two captured requests. A missing value is null."""
 
     field: str
     left: Any
@@ -1196,7 +1273,7 @@ class CaptureDifference(TypedDict):
 
 
 class CaptureDifferences(TypedDict):
-    """Where two captures differ."""
+    """The differences between two captured requests."""
 
     left: CaptureSummary
     right: CaptureSummary
@@ -1204,71 +1281,74 @@ class CaptureDifferences(TypedDict):
 
 
 class CaptureDocument(TypedDict):
-    """A request that came to a bin; credentials read `***` unless `revealed` is asked for."""
+    """A request captured by a request bin.
+
+    Credentials are shown as `***` unless `revealed` is set.
+    """
 
     id: str
     at: str
     node_id: str
-    """The node that received it, and keeps it."""
+    """The node that received and stores the captured request."""
     bin: str
     """As namespace/name."""
     method: str
     path: str
-    """What followed the bin's address."""
+    """The part of the URL that followed the request bin's address."""
     content_type: str
     size: int
-    """Bytes of its body."""
+    """Size of the request body, in bytes."""
     client: str
-    """Who sent it, as an address."""
+    """IP address of the client that sent the request."""
     status: int | None
-    """What was answered; null where nothing was."""
+    """HTTP status that the request bin returned. Null if it sent no response."""
     signed: bool | None
-    """Whether it is; null where the bin has no secret."""
+    """Whether the request has a valid signature. Null if the request bin has no secret."""
     http: str
-    """The version of HTTP."""
+    """HTTP version of the request."""
     headers: list[list[Any]]
-    """In their order, repeated ones too."""
+    """Request headers in their original order, including repeated ones."""
     body: str | None
-    """null where it is no text."""
+    """The request body. Null if it is not text."""
     body_base64: str | None
-    """Where it is no text."""
+    """The request body in Base64, if it is not text."""
     cut: bool
-    """Whether the body is longer; its bytes are under /raw."""
+    """Whether the body was truncated here. The raw bytes are available under /raw."""
 
 
 class CaptureSummary(TypedDict):
-    """A request that came to a bin, as a list shows it."""
+    """A summary of a request captured by a request bin, as shown in lists."""
 
     id: str
     at: str
     node_id: str
-    """The node that received it, and keeps it."""
+    """The node that received and stores the captured request."""
     bin: str
     """As namespace/name."""
     method: str
     path: str
-    """What followed the bin's address."""
+    """The part of the URL that followed the request bin's address."""
     content_type: str
     size: int
-    """Bytes of its body."""
+    """Size of the request body, in bytes."""
     client: str
-    """Who sent it, as an address."""
+    """IP address of the client that sent the request."""
     status: int | None
-    """What was answered; null where nothing was."""
+    """HTTP status that the request bin returned. Null if it sent no response."""
     signed: bool | None
-    """Whether it is; null where the bin has no secret."""
+    """Whether the request has a valid signature. Null if the request bin has no secret."""
 
 
 class Captures(TypedDict):
-    """Requests that came to a bin."""
+    """A list of requests captured by a request bin."""
 
     captures: list[CaptureSummary]
     missing: list[str]
-    """Nodes that did not answer; they may have more."""
+    """Nodes that did not respond and may hold more captured requests."""
 
 
 class Change(TypedDict):
-    """What becomes of a thing."""
+    """The change that a baseline would make to one job or resource."""
 
     thing: str
     """As kind/namespace/name."""
@@ -1276,17 +1356,20 @@ class Change(TypedDict):
 
 
 class ChangeDocument(TypedDict):
-    """Only what is set is changed; `headers` is the whole set that is sent."""
+    """Changes to a job's request for one replay. Fields that are not set stay unchanged.
+
+    `headers` replaces the whole set of headers.
+    """
 
     url: NotRequired[str | None]
     method: NotRequired[str | None]
     headers: NotRequired[dict[str, str] | None]
-    """`***` keeps a stored secret."""
+    """All headers to send. The value `***` keeps a stored secret."""
     body: NotRequired[str | None]
     timeout: NotRequired[str | None]
-    """Such as 30s."""
+    """Timeout of the replay, such as 30s."""
     options: NotRequired[dict[str, Any] | None]
-    """Others of a protocol than HTTP, such as the subject of a message."""
+    """Options of a protocol other than HTTP, such as the subject of a message."""
 
 
 class Channel(TypedDict):
@@ -1298,16 +1381,16 @@ class Channel(TypedDict):
     updated_at: str | None
     updated_by: str
     set_by: dict[str, str]
-    """Who wrote each field last."""
+    """Who last wrote each field."""
     used_by: list[str]
-    """Jobs as namespace/name, others as kind/namespace/name."""
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     namespace: str
     address: NotRequired[str]
     where: NotRequired[str]
-    """What of the address is no secret."""
+    """The part of the channel's address that is not secret."""
     description: NotRequired[str]
 
 
@@ -1317,14 +1400,14 @@ class ChannelRequest(TypedDict):
     name: str
     namespace: NotRequired[str]
     address: str
-    """Written, and never shown."""
+    """The URL to which notifications are sent. Write-only."""
     where: NotRequired[str]
-    """What of the address is no secret."""
+    """The part of the channel's address that is not secret."""
     description: NotRequired[str]
 
 
 class ChannelRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     namespace: NotRequired[str | None]
@@ -1334,7 +1417,7 @@ class ChannelRequestPatch(TypedDict):
 
 
 class ChargebackEntry(TypedDict):
-    """What a group cost."""
+    """The cost of one group of jobs in a chargeback report."""
 
     name: str
     cost: float
@@ -1344,7 +1427,7 @@ class ChargebackEntry(TypedDict):
 
 
 class ChargebackReport(TypedDict):
-    """A period by group; the entries sum to the whole."""
+    """A period's cost broken down by group of jobs. The entries add up to the total."""
 
     period: str
     timezone: str
@@ -1365,11 +1448,11 @@ class Chat(TypedDict):
     updated_at: str | None
     updated_by: str
     set_by: dict[str, str]
-    """Who wrote each field last."""
+    """Who last wrote each field."""
     used_by: list[str]
-    """Jobs as namespace/name, others as kind/namespace/name."""
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     service: Literal["slack", "teams"]
     secret: NotRequired[str]
@@ -1382,14 +1465,14 @@ class ChatRequest(TypedDict):
     name: str
     service: Literal["slack", "teams"]
     secret: str
-    """Of Slack the signing secret of the app, of Teams the security token of the outgoing
-    webhook. Written, and never shown.
+    """The Slack app's signing secret, or the security token of the Teams outgoing webhook.
+    Write-only.
     """
     description: NotRequired[str]
 
 
 class ChatRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     service: NotRequired[Literal["slack", "teams"] | None]
@@ -1398,7 +1481,10 @@ class ChatRequestPatch(TypedDict):
 
 
 class CheckedSchedule(TypedDict):
-    """Whether a schedule is one; `explanation` says what it means, or what is wrong."""
+    """The result of validating a schedule.
+
+    `explanation` describes the schedule if it is valid, and the error if it is not.
+    """
 
     schedule: str
     valid: bool
@@ -1407,9 +1493,10 @@ class CheckedSchedule(TypedDict):
 
 
 class ClockChange(TypedDict):
-    """The next change of a zone's offset (seconds east of UTC), and what it does to a job.
+    """The next daylight saving time change in a job's time zone, and its effect on the job.
 
-    `times` of the job are skipped or come twice, the first of them being `examples`.
+    Offsets are in seconds east of UTC. `times` counts the job's fire times that are skipped or
+    occur twice, and `examples` lists the first of them.
     """
 
     at: str
@@ -1430,7 +1517,7 @@ ClosedDay = TypedDict(
         "label": "str",
     },
 )
-"""Closed days, first and last included, and what they are called."""
+"""A labeled range of closed days in a calendar, including the first and last day."""
 
 
 ClosedSpan = TypedDict(
@@ -1441,32 +1528,32 @@ ClosedSpan = TypedDict(
         "label": "str",
     },
 )
-"""A closed time, from a moment until another that is open again."""
+"""A closed time range in a calendar. The start is inclusive and the end is exclusive."""
 
 
 class CloudRun(TypedDict):
-    """Which job is run, and what is other than it says itself."""
+    """Options for running a Google Cloud Run job, with overrides of its own settings."""
 
     connection: NotRequired[str]
-    """The name of a connection, which says where the server is."""
+    """The name of the connection that provides the server's address."""
     url: NotRequired[str]
-    """Where the server is, if no connection says it; a password in it is written as
-    ${secret:NAME}.
-    """
+    """The server's URL, if no connection is set. Write a password in it as ${secret:NAME}."""
     job: str
-    """Such as projects/shop/locations/europe-west1/jobs/nightly."""
+    """The Cloud Run job's full name, such as projects/shop/locations/europe-west1/jobs/nightly."""
     args: NotRequired[list[str]]
-    """Instead of the job's own."""
+    """Arguments that replace those of the Cloud Run job."""
     env: NotRequired[dict[str, Any]]
-    """Beside the job's own, and what names the run."""
+    """Environment variables added to the Cloud Run job's own and to those that identify the
+    run.
+    """
     tasks: NotRequired[int | None]
-    """How many; as the job says if empty."""
+    """The number of tasks to run. If empty, the Cloud Run job's setting applies."""
     container: NotRequired[str]
-    """Which one gets args and env, if the job has several."""
+    """The container that receives args and env, if the Cloud Run job has several."""
 
 
 class CloudRunPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     connection: NotRequired[str | None]
     url: NotRequired[str | None]
@@ -1486,22 +1573,28 @@ class Cluster(TypedDict):
     updated_at: str | None
     updated_by: str
     set_by: dict[str, str]
-    """Who wrote each field last."""
+    """Who last wrote each field."""
     used_by: list[str]
-    """Jobs as namespace/name, others as kind/namespace/name."""
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     connection: str
-    """Where its nodes are, with commas between them, and an API key of it as the password."""
+    """The connection to the cluster. It lists the node addresses, separated by commas, and has
+    one of that cluster's API keys as its password.
+    """
     console: NotRequired[str]
-    """The URL of its console."""
+    """The URL of the cluster's console."""
     labels: NotRequired[dict[str, str]]
-    """Such as region: eu."""
+    """Labels used to select the cluster, such as region: eu."""
     wave: NotRequired[int]
-    """Upgrades begin with the lowest; equal ones go at once."""
+    """The cluster's upgrade wave. Lower waves go first, and clusters in the same wave are
+    upgraded together.
+    """
     proof: NotRequired[str]
-    """So long it must do well on a new version before the next wave."""
+    """How long the cluster must stay healthy on a new version before the next upgrade wave
+    starts.
+    """
     description: NotRequired[str]
 
 
@@ -1510,29 +1603,31 @@ class ClusterKeeps(TypedDict):
 
     cluster: str
     state: Literal["synced", "drifted", "failing", "waiting", "unpushed", "unknown"]
-    """waiting: it has not received the push yet. unpushed: a push is needed. unknown: it could
-    not be checked.
+    """`waiting` means that the cluster has not received the push yet, `unpushed` that a push is
+    needed, and `unknown` that the cluster could not be checked.
     """
     why: str
     drifted: list[str]
-    """The documents that differ on the cluster."""
+    """The documents that differ from the baseline on the cluster."""
     checked_at: str | None
-    """When the leader last checked it."""
+    """When the leader last compared the cluster with the baseline."""
 
 
 class ClusterPart(TypedDict):
-    """The part of a cluster in an upgrade."""
+    """The state of one cluster in a fleet upgrade."""
 
     cluster: str
     wave: int
     version: str | None
     state: Literal["done", "proving", "next", "waits"]
-    """next: it may be upgraded now. proving: it has the version, and must do well for a while."""
+    """`next` means that the cluster can be upgraded now. `proving` means that it has the new
+    version and must stay healthy for a while.
+    """
     why: str
 
 
 class ClusterPlan(TypedDict):
-    """What a baseline changes in one cluster."""
+    """The changes that pushing a baseline would make in one cluster."""
 
     cluster: str
     changes: list[Change]
@@ -1547,20 +1642,26 @@ class ClusterRequest(TypedDict):
 
     name: str
     connection: str
-    """Where its nodes are, with commas between them, and an API key of it as the password."""
+    """The connection to the cluster. It lists the node addresses, separated by commas, and has
+    one of that cluster's API keys as its password.
+    """
     console: NotRequired[str]
-    """The URL of its console."""
+    """The URL of the cluster's console."""
     labels: NotRequired[dict[str, str]]
-    """Such as region: eu."""
+    """Labels used to select the cluster, such as region: eu."""
     wave: NotRequired[int]
-    """Upgrades begin with the lowest; equal ones go at once."""
+    """The cluster's upgrade wave. Lower waves go first, and clusters in the same wave are
+    upgraded together.
+    """
     proof: NotRequired[str]
-    """So long it must do well on a new version before the next wave."""
+    """How long the cluster must stay healthy on a new version before the next upgrade wave
+    starts.
+    """
     description: NotRequired[str]
 
 
 class ClusterRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     connection: NotRequired[str | None]
@@ -1572,101 +1673,105 @@ class ClusterRequestPatch(TypedDict):
 
 
 class ClusterStatus(TypedDict):
-    """This node, its peers and the log."""
+    """The status of this node, its peers and the Raft log."""
 
     is_leader: bool
     jobs_total: int
     running: int
     pending: NotRequired[int]
-    """Executions that wait for their next attempt."""
+    """Number of runs that are waiting for their next attempt."""
     next_runs: list[dict[str, Any]]
     node_id: str
     leader: str | None
     term: int
     nodes: list[dict[str, Any]]
-    """This node first. `clock_offset_us`: how far a node's clock is ahead of the cluster's
-    time, where this node knows it; `clock_agrees`: whether that is near enough to lead.
-    `version`: the version that the node reported when it last started; null if it has never
-    joined. `failing_tasks`: its failing background tasks, each with `name`, `state`,
-    `restarts`, `error` and `failing_items`; null if the node is unreachable or runs an older
-    release.
+    """The cluster's nodes, this node first. `clock_offset_us` is how far a node's clock is
+    ahead of the cluster's time, if this node knows. `clock_agrees` is whether that offset is
+    small enough for the node to lead. `version` is the version that the node reported when
+    it last started, or null if it has never joined. `failing_tasks` lists its failing
+    background tasks, each with `name`, `state`, `restarts`, `error` and `failing_items`, and
+    is null if the node is unreachable or runs an older release.
     """
     history: HistoryStatus
-    """How far the history follows the log."""
+    """How up to date this node's run history is with the Raft log."""
     uptime_s: NotRequired[float]
     version: NotRequired[str]
     epoch: NotRequired[int]
-    """The log's index at which the present leader began."""
+    """Raft log index at which the current leader took over."""
     leader_silence_s: NotRequired[float]
-    """Since the leader was heard; 0 at itself."""
+    """Seconds since this node last heard from the leader. 0 on the leader itself."""
     commit_index: NotRequired[int]
     applied_index: NotRequired[int]
     log_entries: NotRequired[int]
     lease_valid: NotRequired[bool]
-    """Whether this node may lead at this moment."""
+    """Whether this node currently holds a valid leader lease."""
     level: NotRequired[int]
-    """Up to where this node understands the log."""
+    """Highest log format level that this node understands."""
     cluster_level: NotRequired[int]
-    """The least of its members'."""
+    """Lowest log format level among the cluster's nodes."""
     dispatch: NotRequired[DispatchStatus | None]
-    """What a leading node sends."""
+    """The attempts that this node is dispatching as leader."""
     healthy: NotRequired[bool]
-    """Whether this node can serve; as /health says it."""
+    """Whether this node can serve requests, as reported by /health."""
     held: NotRequired[bool]
-    """Whether this node runs no job until it is released."""
+    """Whether this node is on standby, and so runs no jobs until it is released."""
     alarms: NotRequired[list[str]]
-    """What of this node somebody should look at, a sentence each."""
+    """Problems on this node that need an operator's attention, one sentence each."""
     traces: NotRequired[TracesStatus | None]
-    """What this node exported of runs; null where it exports none."""
+    """Statistics of the run traces that this node exported. Null if trace export is off."""
     planning_faults: NotRequired[list[dict[str, str]]]
-    """Jobs that the leader cannot plan: a fault of ours; the others go on."""
+    """Jobs that the leader cannot schedule because of a bug in Chronos. Other jobs are
+    unaffected.
+    """
     clock_steps: NotRequired[list[dict[str, Any]]]
-    """When the time was set while this node led, and by how many seconds."""
+    """Clock jumps that occurred while this node was leader, with their time and size in
+    seconds.
+    """
 
 
 class Command(TypedDict):
-    """A line for the shell, where it runs, and what it may do there."""
+    """Options for a shell command: what to run, where, and with which restrictions."""
 
     run: str
-    """Given to the shell as it stands; it may have several lines."""
+    """The command, passed to the shell unchanged. It may span several lines."""
     directory: NotRequired[str]
-    """Where it begins; if left out, the user's home."""
+    """The command's working directory. Defaults to the user's home directory."""
     env: NotRequired[dict[str, str]]
-    """Its environment. A secret is written as ${secret:NAME}."""
+    """The command's environment variables. Write a secret as ${secret:NAME}."""
     input: NotRequired[str]
-    """What it reads from standard input."""
+    """The command's standard input."""
     shell: NotRequired[str]
-    """Run with -c."""
+    """The shell that runs the command, invoked with -c."""
     success_codes: NotRequired[list[int]]
     """Exit statuses that count as success."""
     output: NotRequired[int]
-    """How many bytes of what it writes are kept, from the beginning and the end."""
+    """How many bytes of the command's output are stored, taken from its beginning and end."""
     labels: NotRequired[dict[str, str]]
-    """Of the worker that runs it, such as host: db1. Without any, the node that leads the
-    cluster does.
+    """The labels of the worker that runs the command, such as host: db1. If empty, the
+    cluster's leader runs it.
     """
     user: NotRequired[str]
-    """As whom it runs; if left out, as whoever runs the node or worker."""
+    """The user to run the command as. Defaults to the user that runs the node or worker."""
     mode: NotRequired[Literal["host", "sandbox"]]
-    """host: as cron runs it. sandbox: sees the machine's programs and what is named here, and
-    nothing else.
+    """How the command is isolated. host: not at all, as with cron. sandbox: it sees only the
+    machine's programs and the paths listed here.
     """
     network: NotRequired[bool]
-    """In a sandbox: whether it has the network."""
+    """Whether a sandboxed command has network access."""
     read: NotRequired[list[str]]
-    """In a sandbox: paths that it may read."""
+    """The paths that a sandboxed command may read."""
     write: NotRequired[list[str]]
-    """In a sandbox: paths that it may change."""
+    """The paths that a sandboxed command may modify."""
     cpus: NotRequired[float]
-    """In a sandbox: how many processors it may use."""
+    """The number of CPUs that a sandboxed command may use."""
     memory: NotRequired[int]
-    """In a sandbox: how many MiB it may use."""
+    """The memory that a sandboxed command may use, in MiB."""
     processes: NotRequired[int]
-    """In a sandbox: how many processes and threads."""
+    """The maximum number of processes and threads in a sandboxed command."""
 
 
 class CommandPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     run: NotRequired[str | None]
     directory: NotRequired[str | None]
@@ -1687,7 +1792,7 @@ class CommandPatch(TypedDict):
 
 
 class Comment(TypedDict):
-    """What somebody said."""
+    """A comment on a job, run or anomaly."""
 
     id: str
     by: str
@@ -1696,7 +1801,7 @@ class Comment(TypedDict):
 
 
 class Comments(TypedDict):
-    """Comments on one thing, the oldest first."""
+    """The comments on one job, run or anomaly, oldest first."""
 
     about: str
     comments: list[Comment]
@@ -1714,7 +1819,7 @@ Condition = TypedDict(
         "not": "NotRequired[Condition | None]",
     },
 )
-"""What must hold: a comparison, or others together. All that stands in one must hold."""
+"""A policy condition: a comparison, nested conditions, or both. All parts must be true."""
 
 
 class Connection(TypedDict):
@@ -1726,50 +1831,51 @@ class Connection(TypedDict):
     updated_at: str | None
     updated_by: str
     set_by: dict[str, str]
-    """Who wrote each field last."""
+    """Who last wrote each field."""
     used_by: list[str]
-    """Jobs as namespace/name, others as kind/namespace/name."""
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     namespace: str
     url: str
-    """Such as nats://host:4222 or amqps://host/vhost; some protocols take several hosts, with
-    commas between them.
+    """The server's URL, such as nats://host:4222 or amqps://host/vhost. Some protocols accept
+    several hosts, separated by commas.
     """
     auth: NotRequired[Literal["password", "bearer", "header", "oauth2", "aws", "google", "azure"]]
-    """How to log in. bearer: the password is a token. header: it is sent in the header that
-    username names. oauth2: client credentials. aws: requests are signed (SigV4). google,
-    azure: as a service account or an application. All but password are for HTTP.
+    """The authentication method. bearer: the password is a token. header: the password is sent
+    in the header named by username. oauth2: client credentials. aws: requests are signed
+    with SigV4. google, azure: a service account or an application. All methods except
+    password are for HTTP only.
     """
     username: NotRequired[str]
-    """Or the client id (oauth2, azure), the access key id (aws), the name of a header."""
+    """The user name, client ID (oauth2, azure), access key ID (aws) or header name (header)."""
     password: NotRequired[str]
     token_url: NotRequired[str]
-    """Where oauth2 gets tokens."""
+    """The URL from which oauth2 authentication requests tokens."""
     tenant: NotRequired[str]
-    """The directory (azure)."""
+    """The Azure directory (tenant) to authenticate with."""
     scope: NotRequired[str]
-    """What a token is for (oauth2, google, azure). For aws region and service, such as
-    eu-west-1/sqs, where the host does not say them.
+    """The scope of the access token (oauth2, google, azure). For aws, the region and service,
+    such as eu-west-1/sqs, if the host name does not contain them.
     """
     audience: NotRequired[str]
-    """Whom a token is for, where the server wants to know (oauth2, google)."""
+    """The audience of the access token, if the server requires one (oauth2, google)."""
     ca: NotRequired[str]
-    """Authorities that are trusted besides, as PEM."""
+    """Additional trusted certificate authorities, as PEM."""
     certificate: NotRequired[str]
-    """What the client shows, as PEM."""
+    """The TLS client certificate, as PEM."""
     private_key: NotRequired[str]
     host_keys: NotRequired[str]
-    """By which an SSH server is known: fingerprints such as SHA256:..., or lines as in
-    known_hosts, also with @cert-authority.
+    """The SSH server's trusted keys: fingerprints such as SHA256:..., or known_hosts lines,
+    including @cert-authority lines.
     """
     descriptors: NotRequired[str]
-    """Of a gRPC server without reflection: the file that protoc --include_imports
-    --descriptor_set_out writes; in documents as base64.
+    """The descriptor set for a gRPC server without reflection, as written by protoc
+    --include_imports --descriptor_set_out. In documents, encode it as base64.
     """
     description: NotRequired[str]
-    """What is there."""
+    """A description of the server."""
 
 
 class ConnectionRequest(TypedDict):
@@ -1778,52 +1884,53 @@ class ConnectionRequest(TypedDict):
     name: str
     namespace: NotRequired[str]
     url: str
-    """Such as nats://host:4222 or amqps://host/vhost; some protocols take several hosts, with
-    commas between them.
+    """The server's URL, such as nats://host:4222 or amqps://host/vhost. Some protocols accept
+    several hosts, separated by commas.
     """
     auth: NotRequired[Literal["password", "bearer", "header", "oauth2", "aws", "google", "azure"]]
-    """How to log in. bearer: the password is a token. header: it is sent in the header that
-    username names. oauth2: client credentials. aws: requests are signed (SigV4). google,
-    azure: as a service account or an application. All but password are for HTTP.
+    """The authentication method. bearer: the password is a token. header: the password is sent
+    in the header named by username. oauth2: client credentials. aws: requests are signed
+    with SigV4. google, azure: a service account or an application. All methods except
+    password are for HTTP only.
     """
     username: NotRequired[str]
-    """Or the client id (oauth2, azure), the access key id (aws), the name of a header."""
+    """The user name, client ID (oauth2, azure), access key ID (aws) or header name (header)."""
     password: NotRequired[str]
-    """Or a token, the client secret (oauth2, azure), the secret access key (aws), the JSON key
-    of a service account (google), the passphrase of an SSH key. Written, and never shown.
+    """The password, token, client secret (oauth2, azure), secret access key (aws), service
+    account JSON key (google) or SSH key passphrase. Write-only.
     """
     token_url: NotRequired[str]
-    """Where oauth2 gets tokens."""
+    """The URL from which oauth2 authentication requests tokens."""
     tenant: NotRequired[str]
-    """The directory (azure)."""
+    """The Azure directory (tenant) to authenticate with."""
     scope: NotRequired[str]
-    """What a token is for (oauth2, google, azure). For aws region and service, such as
-    eu-west-1/sqs, where the host does not say them.
+    """The scope of the access token (oauth2, google, azure). For aws, the region and service,
+    such as eu-west-1/sqs, if the host name does not contain them.
     """
     audience: NotRequired[str]
-    """Whom a token is for, where the server wants to know (oauth2, google)."""
+    """The audience of the access token, if the server requires one (oauth2, google)."""
     ca: NotRequired[str]
-    """Authorities that are trusted besides, as PEM."""
+    """Additional trusted certificate authorities, as PEM."""
     certificate: NotRequired[str]
-    """What the client shows, as PEM."""
+    """The TLS client certificate, as PEM."""
     private_key: NotRequired[str]
-    """Of the certificate, as PEM; or by which to log in over SSH, as ssh-keygen writes it.
-    Written, and never shown.
+    """The private key of the client certificate, as PEM, or an SSH private key as written by
+    ssh-keygen. Write-only.
     """
     host_keys: NotRequired[str]
-    """By which an SSH server is known: fingerprints such as SHA256:..., or lines as in
-    known_hosts, also with @cert-authority.
+    """The SSH server's trusted keys: fingerprints such as SHA256:..., or known_hosts lines,
+    including @cert-authority lines.
     """
     descriptors: NotRequired[str]
-    """Of a gRPC server without reflection: the file that protoc --include_imports
-    --descriptor_set_out writes; in documents as base64.
+    """The descriptor set for a gRPC server without reflection, as written by protoc
+    --include_imports --descriptor_set_out. In documents, encode it as base64.
     """
     description: NotRequired[str]
-    """What is there."""
+    """A description of the server."""
 
 
 class ConnectionRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     namespace: NotRequired[str | None]
@@ -1846,7 +1953,7 @@ class ConnectionRequestPatch(TypedDict):
 
 
 class ConsistencyProof(TypedDict):
-    """That the tree of the first `size` records begins with that of the first `before`."""
+    """Proof that the audit tree of `size` records extends the tree of `before` records."""
 
     before: int
     size: int
@@ -1856,60 +1963,58 @@ class ConsistencyProof(TypedDict):
 
 
 class Container(TypedDict):
-    """An image, what runs in it, and what that may use."""
+    """Options for running a container: its image, command and resource limits."""
 
     connection: NotRequired[str]
-    """The name of one to an engine. Without it, and without url, it is that of the node that
-    leads.
+    """The name of a connection to a container engine. Without a connection or url, the engine
+    on the leader node is used.
     """
     url: NotRequired[str]
-    """Where the server is, if no connection says it; a password in it is written as
-    ${secret:NAME}.
-    """
+    """The server's URL, if no connection is set. Write a password in it as ${secret:NAME}."""
     image: str
-    """Such as ghcr.io/acme/report:3 or alpine."""
+    """The container image, such as ghcr.io/acme/report:3 or alpine."""
     command: NotRequired[str | list[str]]
-    """Program and arguments, as a line or a list; if left out, the image's. No shell reads
-    them: for one, write sh -c '...'.
+    """The program and its arguments, as a line or a list. Defaults to the image's command. No
+    shell is involved; to use one, write sh -c '...'.
     """
     entrypoint: NotRequired[str | list[str]]
-    """What the command is given to; if left out, the image's."""
+    """The entry point that receives the command. Defaults to the image's entry point."""
     env: NotRequired[dict[str, str]]
-    """Its environment. A secret is written as ${secret:NAME}; who may use the engine can read
-    it there.
+    """The container's environment variables. Write a secret as ${secret:NAME}; anyone with
+    access to the container engine can read its value.
     """
     input: NotRequired[str]
-    """What it reads from standard input, at most 64 KiB."""
+    """The container's standard input, at most 64 KiB."""
     directory: NotRequired[str]
-    """Where it begins; if left out, where the image says."""
+    """The container's working directory. Defaults to the image's setting."""
     user: NotRequired[str]
-    """As whom it runs, such as 1000:1000; if left out, as the image says."""
+    """The user to run the container as, such as 1000:1000. Defaults to the image's setting."""
     volumes: NotRequired[list[str]]
-    """Such as data:/data, or /srv/reports:/reports:ro for a folder of the engine's machine,
-    which takes the permission command:run.
+    """The volumes to mount, such as data:/data. Mounting a directory of the engine's host, such
+    as /srv/reports:/reports:ro, requires the permission command:run.
     """
     network: NotRequired[str]
-    """The name of one, none, or host, which takes the permission command:run; if left out, the
-    engine's usual one.
+    """The container's network: a network name, none, or host, which requires the permission
+    command:run. Defaults to the engine's default network.
     """
     cpus: NotRequired[float | None]
-    """How many processors it may use; all if empty."""
+    """The number of CPUs that the container may use. If empty, there is no limit."""
     memory: NotRequired[int | None]
-    """How many MiB it may use; all if empty."""
+    """The memory that the container may use, in MiB. If empty, there is no limit."""
     pull: NotRequired[Literal["missing", "always", "never"]]
-    """When its image is fetched from the registry."""
+    """When to pull the image from the registry."""
     registry_user: NotRequired[str]
-    """Who fetches the image, where that takes a login."""
+    """The user name for pulling the image, if the registry requires a login."""
     registry_password: NotRequired[str]
-    """Or a token, written as ${secret:NAME}."""
+    """The registry password or token, written as ${secret:NAME}."""
     success_codes: NotRequired[list[int]]
     """Exit statuses that count as success."""
     output: NotRequired[int]
-    """How many bytes of what it writes are kept, from the beginning and the end."""
+    """How many bytes of the command's output are stored, taken from its beginning and end."""
 
 
 class ContainerPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     connection: NotRequired[str | None]
     url: NotRequired[str | None]
@@ -1932,13 +2037,13 @@ class ContainerPatch(TypedDict):
 
 
 class ControlResult(TypedDict):
-    """The current status of a control."""
+    """The current status of one control of a compliance framework."""
 
     control_id: str
     control_name: str
     status: Literal["passed", "failed", "unknown"]
     needs_manual_evidence: NotRequired[bool]
-    """The status is unknown only because Chronos cannot observe something."""
+    """Whether the status is unknown only because Chronos cannot collect the evidence itself."""
     evidence: str
     remediation: str
     """How to fix a failed control."""
@@ -1947,45 +2052,45 @@ class ControlResult(TypedDict):
 
 
 class CostAlerts(TypedDict):
-    """Those that last, the latest first."""
+    """The active budget alerts, newest first."""
 
     alerts: list[AttributionAlert]
     total: int
 
 
 class CostBreakdown(TypedDict):
-    """What a cost is made of; the parts sum to it."""
+    """The components of a cost, which add up to its total."""
 
     compute: NotRequired[float]
-    """The attempts that counted."""
+    """Compute cost of each run's final attempt."""
     invocations: NotRequired[float]
     egress: NotRequired[float]
     retries: NotRequired[float]
-    """All that the attempts before cost."""
+    """Total cost of the attempts before each run's final attempt."""
     waiting: NotRequired[float]
-    """For their turn, or another attempt."""
+    """Cost of the time that runs spent queued or waiting for a retry."""
     idle: NotRequired[float]
-    """Machines that are paid and had no work."""
+    """Cost of machines that were paid for but had no work."""
 
 
 class CostCause(TypedDict):
-    """What changed about a job."""
+    """One cause of a change in a job's cost."""
 
     kind: str
-    """runs, duration, retries, waiting, price, new, gone or idle."""
+    """Type of cause: runs, duration, retries, waiting, price, new, gone or idle."""
     change: float
     words: str
 
 
 class CostOfDay(TypedDict):
-    """What a day cost."""
+    """The total cost of one day."""
 
     date: str
     cost: float
 
 
 class CostReason(TypedDict):
-    """What a job adds to the difference; its causes sum to that."""
+    """One job's contribution to a change in total cost, broken down into causes."""
 
     job_id: str
     job_name: str
@@ -1998,7 +2103,7 @@ class CostReason(TypedDict):
 
 
 class CostReasons(TypedDict):
-    """Why a period is dearer or cheaper than as long a part of the one before."""
+    """Why a period cost more or less than an equally long part of the previous period."""
 
     period: str
     timezone: str
@@ -2014,7 +2119,10 @@ class CostReasons(TypedDict):
 
 
 class CostSummary(TypedDict):
-    """What a period cost; to the cent, or to a millionth where it is less than a dollar."""
+    """The total cost of a period.
+
+    Amounts are rounded to the cent, or to a millionth of a dollar if they are below one dollar.
+    """
 
     period: str
     timezone: str
@@ -2030,13 +2138,13 @@ class CostSummary(TypedDict):
     breakdown: CostBreakdown
     trend: CostTrend
     unpriced_jobs: int
-    """Jobs that ran and that no rate covers,."""
+    """Number of jobs that ran but have no price (`rate`) defined."""
     unpriced_executions: int
-    """and how often they ran."""
+    """Number of runs of jobs that have no price (`rate`) defined."""
 
 
 class CostTrend(TypedDict):
-    """Beside as long a part of the period before."""
+    """A period's cost compared with an equally long part of the previous period."""
 
     previous_period: str
     previous_cost: float
@@ -2046,13 +2154,13 @@ class CostTrend(TypedDict):
 
 
 class Countries(TypedDict):
-    """The countries, by name."""
+    """The countries available for business calendars, sorted by name."""
 
     countries: list[Country]
 
 
 class Country(TypedDict):
-    """A country whose public holidays are known."""
+    """A country whose public holidays are available for business calendars."""
 
     code: str
     name: str
@@ -2060,21 +2168,24 @@ class Country(TypedDict):
 
 
 class Created(TypedDict):
-    """What a batch created, in its order."""
+    """The jobs that a batch request created, in request order."""
 
     created: int
     ids: list[str]
 
 
 class Credentials(TypedDict):
-    """Of a local account."""
+    """The user name and password of a local account."""
 
     user: str
     password: str
 
 
 class DeadLetter(TypedDict):
-    """A run that failed for good and was not run again; `recovered`: its job does well since."""
+    """A run that failed permanently and has not been run again.
+
+    `recovered` is true if its job has been succeeding since then.
+    """
 
     execution_id: str
     job_id: str
@@ -2092,7 +2203,11 @@ class DeadLetter(TypedDict):
 
 
 class DeadLetters(TypedDict):
-    """By target, the most first, and each, since when; `more`: others could not be looked at."""
+    """Dead letters since a given time, listed individually and grouped by target.
+
+    Targets with the most dead letters come first. `more` is true if there are further dead letters
+    that could not be examined.
+    """
 
     targets: list[DeadTarget]
     dead_letters: list[DeadLetter]
@@ -2102,7 +2217,7 @@ class DeadLetters(TypedDict):
 
 
 class DeadTarget(TypedDict):
-    """The dead letters of one target; `error` is that of the latest."""
+    """A summary of one target's dead letters. `error` comes from the most recent one."""
 
     target: str
     runs: int
@@ -2113,22 +2228,24 @@ class DeadTarget(TypedDict):
 
 
 class DecidedConflict(TypedDict):
-    """A conflict that waits for nobody any more."""
+    """An edit conflict between regions that has been resolved."""
 
     conflict: str
     state: str
 
 
 class Decision(TypedDict):
-    """What becomes of a conflict."""
+    """A user's resolution of an edit conflict between regions."""
 
     conflict: str
     take: Literal["present", "edit"]
-    """What holds from now on, everywhere."""
+    """Which version to use in all regions: the current one (present) or the overruled one
+    (edit).
+    """
 
 
 class Deletion(TypedDict):
-    """Who deleted a thing, and when."""
+    """Who deleted a resource, and when."""
 
     at: str
     by: str
@@ -2136,14 +2253,14 @@ class Deletion(TypedDict):
 
 
 class DemoCleared(TypedDict):
-    """How many demo jobs were deleted; the history of all of them stays."""
+    """The number of demo jobs deleted. Their run history is retained."""
 
     deleted: int
     history: Literal["stays"]
 
 
 class DemoHistory(TypedDict):
-    """The synthetic history under `label`, and how much of it came with this call."""
+    """The synthetic demo history stored under `label`, and how much this request added."""
 
     label: str
     days: int
@@ -2152,7 +2269,7 @@ class DemoHistory(TypedDict):
 
 
 class DemoLoaded(TypedDict):
-    """How many demo jobs were created now; `history` where it was asked for."""
+    """The number of demo jobs created, and the demo history if it was requested."""
 
     created: int
     namespace: str
@@ -2160,17 +2277,17 @@ class DemoLoaded(TypedDict):
 
 
 class Dependencies(TypedDict):
-    """The jobs that a job waits for."""
+    """The other jobs that a job's runs wait for."""
 
     depends_on: list[str]
-    """Names, or namespace/name."""
+    """The jobs to wait for, each by name or as namespace/name."""
     condition: NotRequired[Literal["all_success", "all_complete", "any_success", "any_complete"]]
     timeout: NotRequired[str]
-    """A run that waited for so long is skipped."""
+    """A run is skipped after waiting this long for its dependencies."""
 
 
 class DependenciesPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     depends_on: NotRequired[list[str] | None]
     condition: NotRequired[
@@ -2188,20 +2305,20 @@ class Depot(TypedDict):
     updated_at: str | None
     updated_by: str
     set_by: dict[str, str]
-    """Who wrote each field last."""
+    """Who last wrote each field."""
     used_by: list[str]
-    """Jobs as namespace/name, others as kind/namespace/name."""
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     place: str
-    """A bucket and a folder in it, such as backups/chronos; without a connection, a folder that
-    all nodes share, such as /mnt/backups/chronos.
+    """The storage location: a bucket and prefix, such as backups/chronos. Without a connection,
+    a directory that all nodes share, such as /mnt/backups/chronos.
     """
     connection: NotRequired[str]
-    """The storage that speaks S3, with auth: aws."""
+    """The connection to S3-compatible storage, with auth: aws."""
     after: NotRequired[str]
-    """So old they are when they go there."""
+    """The age at which attempts are moved to cold storage."""
     enabled: NotRequired[bool]
     description: NotRequired[str]
 
@@ -2211,19 +2328,19 @@ class DepotRequest(TypedDict):
 
     name: str
     place: str
-    """A bucket and a folder in it, such as backups/chronos; without a connection, a folder that
-    all nodes share, such as /mnt/backups/chronos.
+    """The storage location: a bucket and prefix, such as backups/chronos. Without a connection,
+    a directory that all nodes share, such as /mnt/backups/chronos.
     """
     connection: NotRequired[str]
-    """The storage that speaks S3, with auth: aws."""
+    """The connection to S3-compatible storage, with auth: aws."""
     after: NotRequired[str]
-    """So old they are when they go there."""
+    """The age at which attempts are moved to cold storage."""
     enabled: NotRequired[bool]
     description: NotRequired[str]
 
 
 class DepotRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     place: NotRequired[str | None]
@@ -2234,31 +2351,31 @@ class DepotRequestPatch(TypedDict):
 
 
 class DepotStates(TypedDict):
-    """All depots."""
+    """The status of all cold storage locations."""
 
     depots: list[DepotStatus]
     total: int
 
 
 class DepotStatus(TypedDict):
-    """What a depot has, as the node that answers knows it."""
+    """The contents of a cold storage location (`depot`), as known to the responding node."""
 
     depot: str
     state: str
-    """kept, empty, failing or off."""
+    """State of the cold storage: kept (working), empty, failing or off."""
     first_day: str | None
-    """The oldest day (UTC) of which it has the attempts,."""
+    """The oldest day (UTC) whose attempts are in cold storage."""
     last_day: str | None
-    """and the latest one."""
+    """The latest day (UTC) whose attempts are in cold storage."""
     days: int
     attempts: int
     size_bytes: int
     fault: str
-    """Why nothing moves there."""
+    """The error that prevents attempts from being archived, if any."""
 
 
 class Detail(TypedDict):
-    """One fault: where, what, and what would be right."""
+    """One validation error: the field, what is wrong with it, and how to fix it."""
 
     field: str
     reason: str
@@ -2266,7 +2383,7 @@ class Detail(TypedDict):
 
 
 class DiagnosisReason(TypedDict):
-    """A thing that is wrong with a signature."""
+    """One problem with a webhook signature, and how to fix it."""
 
     cause: Literal["header", "clock", "secret", "body", "program"]
     what: str
@@ -2274,23 +2391,25 @@ class DiagnosisReason(TypedDict):
 
 
 class DiagnosisRequest(TypedDict):
-    """Who should have signed a capture, and how."""
+    """The sender and secret against which to check a captured request's signature."""
 
     sender: NotRequired[
         Literal["github", "gitlab", "stripe", "standard", "bitbucket", "shopify", "token", "slack"]
         | None
     ]
-    """Else the bin's, or who the headers name."""
+    """Expected webhook sender. Defaults to the request bin's sender, or the one that the
+    headers indicate.
+    """
     secret: NotRequired[str | None]
-    """Else that of the bin, or of the trigger."""
+    """Signing secret. Defaults to the secret of the request bin or trigger."""
     trigger: NotRequired[str | None]
-    """Check it as this trigger does: namespace/name."""
+    """Check the signature with the settings of this trigger, given as namespace/name."""
     computed: NotRequired[str | None]
-    """The signature that your own program made."""
+    """The signature that your own program computed, for comparison."""
 
 
 class DifferingField(TypedDict):
-    """A field of a document, as it is here and as an edit had it."""
+    """A document field whose current value differs from its value in a conflicting edit."""
 
     field: str
     present: Any
@@ -2306,17 +2425,17 @@ class Discussion(TypedDict):
     updated_at: str | None
     updated_by: str
     set_by: dict[str, str]
-    """Who wrote each field last."""
+    """Who last wrote each field."""
     used_by: list[str]
-    """Jobs as namespace/name, others as kind/namespace/name."""
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     namespace: str
     about: str
-    """Such as job/ID, run/ID or finding/ID."""
+    """The subject of the discussion: job/ID, run/ID or finding/ID."""
     job: NotRequired[str]
-    """The id of the job."""
+    """The ID of the job that the discussion concerns."""
 
 
 class DiscussionRequest(TypedDict):
@@ -2325,13 +2444,13 @@ class DiscussionRequest(TypedDict):
     name: str
     namespace: NotRequired[str]
     about: str
-    """Such as job/ID, run/ID or finding/ID."""
+    """The subject of the discussion: job/ID, run/ID or finding/ID."""
     job: NotRequired[str]
-    """The id of the job."""
+    """The ID of the job that the discussion concerns."""
 
 
 class DiscussionRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     namespace: NotRequired[str | None]
@@ -2364,7 +2483,9 @@ Dispatch = TypedDict(
         "workflow": "NotRequired[WorkflowSteps | None]",
     },
 )
-"""`type` names a protocol, and the field of that name has its options."""
+"""How a job reaches its target. `type` selects a protocol, and the field with that name holds
+its options.
+"""
 
 
 DispatchPatch = TypedDict(
@@ -2392,46 +2513,53 @@ DispatchPatch = TypedDict(
         "workflow": "NotRequired[WorkflowStepsPatch | None]",
     },
 )
-"""What is to change; null returns a field to its default (RFC 7396)."""
+"""The fields to change. A null value resets a field to its default (RFC 7396)."""
 
 
 class DispatchStatus(TypedDict):
-    """Attempts in the hands of this node."""
+    """Counts of the attempts that this node is currently dispatching."""
 
     in_flight: int
-    """At their targets."""
+    """Number of attempts that their targets are currently processing."""
     in_flight_max: int
-    """What waits beyond it waits, soonest fire time first."""
+    """Maximum number of attempts in flight. Further attempts queue, earliest fire time first."""
     queued: int
-    """Wait for a place: the node's, their job's or their target's."""
+    """Number of attempts waiting for a concurrency slot of the node, their job or their target."""
     longest_wait_s: float
-    """Of those that wait, seconds."""
+    """Longest wait among the queued attempts, in seconds."""
     unrecorded: int
-    """Ended, with the result on its way into the log."""
+    """Number of finished attempts whose results are not yet in the Raft log."""
 
 
 class DocumentsToApply(TypedDict):
-    """Things as they should be, each known by its kind, namespace and name."""
+    """The desired state of jobs and resources, each identified by kind, namespace and name."""
 
     documents: list[dict[str, Any]]
-    """Without `kind` it is a job."""
+    """The documents to apply. A document without `kind` is a job."""
 
 
 class DoneBy(TypedDict):
-    """What it takes to be over by the deadline: one of these."""
+    """Alternative ways for a workflow run to meet its deadline. Any one of them suffices."""
 
     late_ms: float
-    """How much too long it is; 0 if it is over in time."""
+    """Milliseconds by which the run would miss the deadline, or 0 if it would meet it."""
     begin_by: str
-    """Begun by then, it is over in time as it is."""
+    """Latest start time at which the unchanged workflow meets the deadline."""
     alone: dict[str, float]
-    """Steps of which one would do, and how long that may take, in milliseconds."""
+    """Steps that could each meet the deadline alone by being faster, with their maximum
+    duration in milliseconds.
+    """
     share: float | None
-    """How long all steps may take, of what they take now; null if none does."""
+    """Fraction of their current duration that all steps may take to meet the deadline. Null if
+    no speedup is enough.
+    """
 
 
 class Drift(TypedDict):
-    """The trend of the durations of the latest successful runs; a 95 % interval."""
+    """The trend in duration of a job's latest successful runs.
+
+    `low` and `high` bound the 95% confidence interval.
+    """
 
     ms_per_day: float
     low: float
@@ -2441,29 +2569,29 @@ class Drift(TypedDict):
 
 
 class Drifted(TypedDict):
-    """A thing that somebody changed since a repository brought it."""
+    """A job or resource that was changed in the cluster after it was synced from Git."""
 
     thing: str
     """As kind/namespace/name."""
     by: str
-    """Who changed it last; empty if it is gone."""
+    """Who last changed the job or resource. Empty if it was deleted."""
     fields: NotRequired[list[DriftedField]]
-    """Of one repository only."""
+    """The changed fields. Only included in the status of a single repository."""
 
 
 class DriftedField(TypedDict):
-    """A field that somebody set since."""
+    """A field that was changed in the cluster after it was synced from Git."""
 
     field: str
     git: Any
-    """What Git says."""
+    """The field's value in Git."""
     here: Any
     by: str
-    """Who set it: all others are the repository's."""
+    """Who changed the field. Fields that are not listed still come from the repository."""
 
 
 class Edge(TypedDict):
-    """One step follows another, if that ended so."""
+    """A workflow edge: the target step follows if the source step ends as `condition` says."""
 
     source_node: str
     target_node: str
@@ -2471,7 +2599,10 @@ class Edge(TypedDict):
 
 
 class EditEffect(TypedDict):
-    """The fires that an edit removes and adds in the coming span; the first twenty are listed."""
+    """The fire times that an edit removes and adds in the upcoming `span`.
+
+    Only the first twenty are listed.
+    """
 
     span: str
     removed: int
@@ -2482,57 +2613,60 @@ class EditEffect(TypedDict):
 
 
 class EditedJob(TypedDict):
-    """A job after a write; of a dry run what it would be, with its timing and what that
-    changes.
+    """A job after a write.
+
+    For a dry run, this is the job as it would be, with its fire times and how they would change.
     """
 
     name: str
     namespace: NotRequired[str]
     description: NotRequired[str]
     schedule: str
-    """cron of 5 or 6 fields, @daily ..., @every 90s, @at <time>; several cron expressions are
-    separated by semicolons.
+    """A cron expression with 5 or 6 fields, a shortcut such as @daily, @every 90s, or @at
+    <time>. Separate multiple cron expressions with semicolons.
     """
     timezone: NotRequired[str]
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"]]
     dst: NotRequired[Literal["debian", "skip", "shift", "both"]]
-    """What becomes of fires where the clocks of the zone change."""
+    """How to handle fire times affected by a daylight saving time change."""
     starts_at: NotRequired[str | None]
-    """Nothing fires before it; RFC 3339."""
+    """The job does not fire before this time (RFC 3339)."""
     ends_at: NotRequired[str | None]
-    """Nothing fires at it or after; RFC 3339."""
+    """The job does not fire at or after this time (RFC 3339)."""
     calendar: NotRequired[str]
-    """The calendar that it observes, by name."""
+    """Name of the business calendar that the job follows."""
     on_closed: NotRequired[Literal["skip", "next", "previous"]]
-    """What becomes of a fire time that falls into a closure of it."""
+    """How to handle a fire time at which the job's calendar is closed."""
     webhook: NotRequired[Webhook | None]
     dispatch: NotRequired[Dispatch | None]
     retry_policy: NotRequired[RetryPolicy]
     timeout: NotRequired[str]
     concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"]]
     guarantee: NotRequired[Literal["at_least_once", "at_most_once", "effect_once"]]
-    """What is done where nobody knows whether an attempt had its effect."""
+    """Delivery guarantee, which decides what happens if it is unknown whether an attempt took
+    effect.
+    """
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
     catch_up_window: NotRequired[str | None]
-    """What was missed longer ago is not made up for; no bound if left out."""
+    """Missed fire times older than this duration are not caught up. Unlimited by default."""
     tags: NotRequired[dict[str, str]]
     semaphores: NotRequired[list[str]]
-    """Each run takes a permit of these; names, or namespace/name."""
+    """Semaphores from which each run takes a permit, each by name or as namespace/name."""
     on_full: NotRequired[Literal["wait", "skip"]]
-    """What a fire time does for which a semaphore or a quota leaves no room."""
+    """Whether a run waits or is skipped if a semaphore or quota has no free slot."""
     after_last_run: NotRequired[Literal["keep", "delete"]]
-    """What becomes of it once it will not fire again and nothing is open."""
+    """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
     dependencies: NotRequired[Dependencies | None]
-    """A run waits for those of these jobs that belong to its fire time; the names alone will
-    do.
+    """Jobs whose runs for the corresponding fire time must finish first. A plain list of names
+    is also accepted.
     """
     region_config: NotRequired[RegionConfig | None]
-    """In which regions it may run, where several clusters share jobs."""
+    """The regions in which the job may run, if several clusters share jobs."""
     window: NotRequired[str]
-    """The job may start up to so long after its fire time."""
+    """Start window: the job may start up to this long after its fire time."""
     window_start: NotRequired[Literal["drawn", "fixed"]]
-    """Where in the window it starts: at a moment drawn for each fire time, or at the fire time,
-    unless the balancer moves it.
+    """When in its window the job starts: at a random moment for each fire time (drawn), or at
+    the fire time unless the load balancer moves it (fixed).
     """
     enabled: NotRequired[bool]
     id: str
@@ -2548,27 +2682,27 @@ class EditedJob(TypedDict):
     paused: NotRequired[Pause | None]
     canary: NotRequired[Trial | None]
     ping: NotRequired[str | None]
-    """The ping URL of a heartbeat job; null unless you may run or edit it."""
+    """The ping URL of a heartbeat job. Null unless you may run or edit the job."""
     waited_for_by: NotRequired[list[str]]
-    """The jobs that wait for it."""
+    """The jobs that depend on this job."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the job is suspended. Set while its owner lacks a required permission."""
     words: NotRequired[str | None]
-    """Its schedule in words; of a dry run."""
+    """The job's schedule described in words. Only set for a dry run."""
     next: NotRequired[list[Fire] | None]
     clock_change: NotRequired[ClockChange | None]
     effect: NotRequired[EditEffect | None]
 
 
 class ErasePerson(TypedDict):
-    """Whom to forget."""
+    """A request to erase a person's identity from the audit log."""
 
     person: str
-    """The name, as the audit shows it."""
+    """The person's name, as it appears in the audit log."""
 
 
 class EventDocument(TypedDict):
-    """One fact of the log; its id is its place there, the same on every node."""
+    """One event from the Raft log. Its ID is its log position, the same on every node."""
 
     id: str
     at: str
@@ -2585,7 +2719,10 @@ class EventDocument(TypedDict):
 
 
 class EventResults(TypedDict):
-    """An event and what came of it; without `results` no trigger listens to its type."""
+    """An event and how triggers handled it.
+
+    `results` is empty if no trigger listens for the event's type.
+    """
 
     id: str
     source: str
@@ -2593,7 +2730,10 @@ class EventResults(TypedDict):
 
 
 class Events(TypedDict):
-    """The newest events, newest first; `missed` says that some after `after` are gone."""
+    """The latest cluster events, newest first.
+
+    `missed` is true if some events after the `after` cursor are no longer available.
+    """
 
     events: list[EventDocument]
     newest: str
@@ -2609,26 +2749,26 @@ class PolicyException(TypedDict):
     updated_at: str | None
     updated_by: str
     set_by: dict[str, str]
-    """Who wrote each field last."""
+    """Who last wrote each field."""
     used_by: list[str]
-    """Jobs as namespace/name, others as kind/namespace/name."""
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     namespace: str
     policy: str
-    """The id of the policy."""
+    """The ID of the policy to which the exception applies."""
     rule: NotRequired[str]
-    """Only this rule of it; all if empty."""
+    """The policy rule to which the exception applies. If empty, it applies to all rules."""
     about: list[str]
-    """Names in its namespace: report-*."""
+    """The names or patterns that are exempt in the exception's namespace, such as report-*."""
     reason: str
     owner: str
-    """Who sees to its end."""
+    """The user responsible for ending the exception."""
     until: str
-    """When it ends, as RFC 3339."""
+    """When the exception expires, as an RFC 3339 time."""
     approved_by: NotRequired[str]
-    """Who approved it, and nobody can write; empty while nobody did."""
+    """The user who approved the exception, or empty until it is approved. Read-only."""
 
 
 class ExceptionRequest(TypedDict):
@@ -2637,22 +2777,22 @@ class ExceptionRequest(TypedDict):
     name: str
     namespace: NotRequired[str]
     policy: str
-    """The id of the policy."""
+    """The ID of the policy to which the exception applies."""
     rule: NotRequired[str]
-    """Only this rule of it; all if empty."""
+    """The policy rule to which the exception applies. If empty, it applies to all rules."""
     about: list[str]
-    """Names in its namespace: report-*."""
+    """The names or patterns that are exempt in the exception's namespace, such as report-*."""
     reason: str
     owner: str
-    """Who sees to its end."""
+    """The user responsible for ending the exception."""
     until: str
-    """When it ends, as RFC 3339."""
+    """When the exception expires, as an RFC 3339 time."""
     approved_by: NotRequired[str]
-    """Who approved it, and nobody can write; empty while nobody did."""
+    """The user who approved the exception, or empty until it is approved. Read-only."""
 
 
 class ExceptionRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     namespace: NotRequired[str | None]
@@ -2673,14 +2813,14 @@ class Execution(TypedDict):
     job_name: str
     namespace: str
     timezone: NotRequired[str]
-    """Of the job as it ran; empty if imported."""
+    """The job's time zone at the time of the run. Empty for imported runs."""
     job_version: NotRequired[int]
-    """That was run; 0 if imported."""
+    """The job version that was run. 0 for imported runs."""
     scheduled_time: str
     scheduled_until: NotRequired[str | None]
-    """Last fire time of a skipped stretch."""
+    """Last fire time covered, if this record represents a range of skipped fire times."""
     fires: NotRequired[int]
-    """How many fire times it stands for."""
+    """Number of fire times that this record represents."""
     lateness_ms: NotRequired[float | None]
     started_at: str | None
     completed_at: str | None
@@ -2696,14 +2836,15 @@ class Execution(TypedDict):
     request: CalledRequest | None
     replay_of: str
     change: NotRequired[ChangeDocument | None]
-    """Of a replay with a change."""
+    """The changes to the request, if this run is a modified replay."""
     replay_count: int
     injected: NotRequired[Injected | None]
 
 
 class ExecutionCost(TypedDict):
-    """What one execution cost; a share of machines is what it would be if it ran alone that
-    day.
+    """The cost of one run.
+
+    Its share of machine costs is calculated as if it were the only run on that day.
     """
 
     execution_id: str
@@ -2711,27 +2852,27 @@ class ExecutionCost(TypedDict):
     job_name: str
     currency: str
     total_cost: float | None
-    """None where no rate covers its job."""
+    """Total cost of the run. Null if no price (`rate`) applies to its job."""
     rate: str
     breakdown: CostBreakdown
 
 
 class ExecutionDetail(TypedDict):
-    """An execution with its attempts and their steps."""
+    """A run with its attempts and their recorded steps."""
 
     id: str
     job_id: str
     job_name: str
     namespace: str
     timezone: NotRequired[str]
-    """Of the job as it ran; empty if imported."""
+    """The job's time zone at the time of the run. Empty for imported runs."""
     job_version: NotRequired[int]
-    """That was run; 0 if imported."""
+    """The job version that was run. 0 for imported runs."""
     scheduled_time: str
     scheduled_until: NotRequired[str | None]
-    """Last fire time of a skipped stretch."""
+    """Last fire time covered, if this record represents a range of skipped fire times."""
     fires: NotRequired[int]
-    """How many fire times it stands for."""
+    """Number of fire times that this record represents."""
     lateness_ms: NotRequired[float | None]
     started_at: str | None
     completed_at: str | None
@@ -2747,26 +2888,26 @@ class ExecutionDetail(TypedDict):
     request: CalledRequest | None
     replay_of: str
     change: NotRequired[ChangeDocument | None]
-    """Of a replay with a change."""
+    """The changes to the request, if this run is a modified replay."""
     replay_count: int
     injected: NotRequired[Injected | None]
     attempts_detail: list[AttemptDetail]
     attempts_missing: NotRequired[str]
-    """Why some attempts cannot be read."""
+    """The reason why some of the run's attempts cannot be read, if any."""
     differences: NotRequired[list[FieldChanged]]
-    """Of a changed replay to its original."""
+    """For a modified replay, how its request differs from the original run's."""
     replays: NotRequired[list[ReplayLink]]
-    """Its replays, oldest first, at most 50."""
+    """Up to 50 replays of this run, oldest first."""
     trace_url: NotRequired[str]
-    """Where its trace is seen; empty where it has none."""
+    """URL at which the run's trace can be viewed. Empty if it has no trace."""
     step_of: NotRequired[StepOf | None]
-    """Of which run of a workflow it is a step."""
+    """The workflow run that this run is a step of, if any."""
     progress: NotRequired[Progress | None]
-    """Of an open run that reports it."""
+    """Progress of the run, if it is still running and reports progress."""
 
 
 class Executions(TypedDict):
-    """A page of executions, newest first."""
+    """A page of runs, newest first."""
 
     executions: list[Execution]
     total: int
@@ -2774,7 +2915,10 @@ class Executions(TypedDict):
 
 
 class ExecutionsCompared(TypedDict):
-    """Two executions side by side; `first_difference` is null where they did the same."""
+    """A side-by-side comparison of two runs.
+
+    `first_difference` is null if both runs behaved the same.
+    """
 
     left: dict[str, Any]
     right: dict[str, Any]
@@ -2792,11 +2936,11 @@ class Experiment(TypedDict):
     updated_at: str | None
     updated_by: str
     set_by: dict[str, str]
-    """Who wrote each field last."""
+    """Who last wrote each field."""
     used_by: list[str]
-    """Jobs as namespace/name, others as kind/namespace/name."""
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     namespace: str
     fault: Literal[
@@ -2814,40 +2958,44 @@ class Experiment(TypedDict):
         "disk-full",
         "disk-slow",
     ]
-    """What breaks: targets of the jobs (fails, hangs, slow), or a node, which all namespaces go
-    through.
+    """The fault to inject. fails, hangs and slow affect the jobs' targets. The others affect a
+    node, and therefore all namespaces.
     """
     jobs: NotRequired[list[str]]
-    """Whose attempts are disturbed: names in its namespace, such as load-*."""
+    """The jobs whose attempts are affected: names or patterns in the experiment's namespace,
+    such as load-*.
+    """
     percent: NotRequired[int]
-    """The share of their attempts that is disturbed; with cpu and memory, of what a node has."""
+    """The percentage of attempts to affect. For cpu and memory faults, the percentage of the
+    node's capacity to consume.
+    """
     status: NotRequired[int]
-    """What a target that fails answers with."""
+    """The HTTP status code that a failing target returns."""
     delay: NotRequired[str]
-    """How late a slow target answers, and a slow disk or link; with clock, how far that is
-    ahead.
+    """The delay added to a slow target, disk or network link. For the clock fault, how far the
+    clock is set ahead.
     """
     node: NotRequired[str]
-    """Which node it befalls: its id, or leader, or follower for any other."""
+    """The node to affect: its ID, leader, or follower for any node other than the leader."""
     peers: NotRequired[list[str]]
-    """The nodes on whose links to that one it acts; all without any."""
+    """The nodes whose network links to the affected node are disrupted. If empty, all nodes."""
     duration: NotRequired[str]
-    """How long it lasts, up to 1h."""
+    """How long the fault lasts, up to 1h."""
     failed: NotRequired[int]
     """The percentage of runs that may fail, be skipped or be cancelled."""
     lateness: NotRequired[str]
-    """The limit for the 99th percentile of lateness."""
+    """The limit for the 99th percentile of how late runs start."""
     mode: NotRequired[Literal["manual", "scheduled", "continuous"]]
-    """Whether it begins when somebody asks, by its schedule, or again and again with as long a
-    rest between, until something does not hold or somebody ends it.
+    """When the experiment starts. manual: on request. scheduled: by its schedule. continuous:
+    repeatedly, with equally long pauses, until a limit is exceeded or a user stops it.
     """
     schedule: NotRequired[str]
-    """When it begins by itself, such as 0 10 * * TUE; with continuous, the minutes in which it
-    may, such as * 9-15 * * MON-FRI.
+    """When the experiment starts automatically, such as 0 10 * * TUE. In continuous mode, the
+    minutes in which it may start, such as * 9-15 * * MON-FRI.
     """
     timezone: NotRequired[str]
     enabled: NotRequired[bool]
-    """Whether its schedule counts."""
+    """Whether the experiment's schedule is active."""
     description: NotRequired[str]
 
 
@@ -2871,45 +3019,49 @@ class ExperimentRequest(TypedDict):
         "disk-full",
         "disk-slow",
     ]
-    """What breaks: targets of the jobs (fails, hangs, slow), or a node, which all namespaces go
-    through.
+    """The fault to inject. fails, hangs and slow affect the jobs' targets. The others affect a
+    node, and therefore all namespaces.
     """
     jobs: NotRequired[list[str]]
-    """Whose attempts are disturbed: names in its namespace, such as load-*."""
+    """The jobs whose attempts are affected: names or patterns in the experiment's namespace,
+    such as load-*.
+    """
     percent: NotRequired[int]
-    """The share of their attempts that is disturbed; with cpu and memory, of what a node has."""
+    """The percentage of attempts to affect. For cpu and memory faults, the percentage of the
+    node's capacity to consume.
+    """
     status: NotRequired[int]
-    """What a target that fails answers with."""
+    """The HTTP status code that a failing target returns."""
     delay: NotRequired[str]
-    """How late a slow target answers, and a slow disk or link; with clock, how far that is
-    ahead.
+    """The delay added to a slow target, disk or network link. For the clock fault, how far the
+    clock is set ahead.
     """
     node: NotRequired[str]
-    """Which node it befalls: its id, or leader, or follower for any other."""
+    """The node to affect: its ID, leader, or follower for any node other than the leader."""
     peers: NotRequired[list[str]]
-    """The nodes on whose links to that one it acts; all without any."""
+    """The nodes whose network links to the affected node are disrupted. If empty, all nodes."""
     duration: NotRequired[str]
-    """How long it lasts, up to 1h."""
+    """How long the fault lasts, up to 1h."""
     failed: NotRequired[int]
     """The percentage of runs that may fail, be skipped or be cancelled."""
     lateness: NotRequired[str]
-    """The limit for the 99th percentile of lateness."""
+    """The limit for the 99th percentile of how late runs start."""
     mode: NotRequired[Literal["manual", "scheduled", "continuous"]]
-    """Whether it begins when somebody asks, by its schedule, or again and again with as long a
-    rest between, until something does not hold or somebody ends it.
+    """When the experiment starts. manual: on request. scheduled: by its schedule. continuous:
+    repeatedly, with equally long pauses, until a limit is exceeded or a user stops it.
     """
     schedule: NotRequired[str]
-    """When it begins by itself, such as 0 10 * * TUE; with continuous, the minutes in which it
-    may, such as * 9-15 * * MON-FRI.
+    """When the experiment starts automatically, such as 0 10 * * TUE. In continuous mode, the
+    minutes in which it may start, such as * 9-15 * * MON-FRI.
     """
     timezone: NotRequired[str]
     enabled: NotRequired[bool]
-    """Whether its schedule counts."""
+    """Whether the experiment's schedule is active."""
     description: NotRequired[str]
 
 
 class ExperimentRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     namespace: NotRequired[str | None]
@@ -2948,30 +3100,30 @@ class ExperimentRequestPatch(TypedDict):
 
 
 class ExperimentStates(TypedDict):
-    """All experiments."""
+    """The status of all chaos experiments."""
 
     experiments: list[ExperimentStatus]
     total: int
 
 
 class ExperimentStatus(TypedDict):
-    """The latest run of an experiment."""
+    """The status of a chaos experiment's latest run."""
 
     experiment: str
     state: str
-    """new, begins, running, held, broken, unknown, stopped or off."""
+    """State of the experiment: new, begins, running, held, broken, unknown, stopped or off."""
     begun_at: str | None
     ends_at: str | None
-    """When its faults end at the latest, or did."""
+    """When the injected faults ended, or the latest time at which they will end."""
     ended_at: str | None
     before: TrialRuns
-    """As long a time before."""
+    """Outcomes of runs in an equally long period before the experiment."""
     during: TrialRuns
     notes: list[TrialNote]
 
 
 class ExperimentTimeline(TypedDict):
-    """The latest run of an experiment over time, with as long a time before."""
+    """A timeline of a chaos experiment's latest run and an equally long period before it."""
 
     since: str | None
     until: str | None
@@ -2981,7 +3133,7 @@ class ExperimentTimeline(TypedDict):
 
 
 class ExplainedSchedule(TypedDict):
-    """A schedule in words."""
+    """A schedule with a plain-language explanation."""
 
     schedule: str
     explanation: str
@@ -2989,25 +3141,25 @@ class ExplainedSchedule(TypedDict):
 
 
 class FieldChange(TypedDict):
-    """A field that has another value in the file than in the job."""
+    """A field whose value in the import file differs from its value in the existing job."""
 
     field: str
-    """As in the document of a job, such as `webhook.url`."""
+    """Path of the field in the job document, such as `webhook.url`."""
     here: Any
     there: Any
 
 
 class FieldChanged(TypedDict):
-    """A field of the original and of its replay, secrets hidden."""
+    """A request field that differs between a run and its replay. Secrets are redacted."""
 
     field: str
-    """url, method, headers, body, timeout, or an option."""
+    """Name of the field: url, method, headers, body, timeout, or a protocol option."""
     before: Any
     after: Any
 
 
 class Finding(TypedDict):
-    """An episode of unusual runs, as one detector sees it."""
+    """An anomaly: an episode of unusual runs of a job, found by one detector."""
 
     id: str
     job_id: str
@@ -3015,7 +3167,7 @@ class Finding(TypedDict):
     namespace: str
     imported: bool
     timezone: NotRequired[str]
-    """Of the job; empty where it is gone."""
+    """The job's time zone. Empty if the job no longer exists."""
     detector: str
     title: str
     explanation: str
@@ -3036,7 +3188,7 @@ class Finding(TypedDict):
 
 
 class Findings(TypedDict):
-    """Findings, the latest first."""
+    """A page of anomalies, newest first."""
 
     findings: list[Finding]
     total: int
@@ -3044,7 +3196,10 @@ class Findings(TypedDict):
 
 
 class FinishedExecution(TypedDict):
-    """An execution that ended elsewhere; the job is named by `job_id` or by name and namespace."""
+    """A run that finished in another system, to be imported into the history.
+
+    Identify its job by `job_id`, or by name and namespace.
+    """
 
     job_id: NotRequired[str]
     job_name: NotRequired[str]
@@ -3058,64 +3213,70 @@ class FinishedExecution(TypedDict):
     error: NotRequired[str]
     trigger: NotRequired[Literal["schedule", "manual", "replay", "event", "workflow"]]
     run_id: NotRequired[str]
-    """Tells runs of one job and time apart."""
+    """Distinguishes runs of the same job at the same time."""
 
 
 class Fire(TypedDict):
-    """A coming fire time, in UTC and on the clock of the job's zone.
+    """An upcoming fire time, in UTC and in the job's time zone.
 
-    `start` is when the run begins: later, where the job draws it in a window.
+    `start` is when the run begins, which is later if the job starts at a random moment in a
+    window.
     """
 
     utc: str
     local: str
     start: str | None
     held: NotRequired[str]
-    """The pause or policy by which it will not run then."""
+    """The pause or policy that will prevent this run, if any."""
 
 
 class Fleet(TypedDict):
-    """All of them, first what is wrong."""
+    """All clusters in the fleet, with the unhealthy ones first."""
 
     clusters: list[FleetCluster]
     total: int
 
 
 class FleetCluster(TypedDict):
-    """A cluster of the fleet; what it said last stays while it is unreachable."""
+    """The status of a cluster in the fleet.
+
+    While the cluster is unreachable, its last reported values are shown.
+    """
 
     cluster: str
     state: Literal["unreachable", "ailing", "new", "healthy"]
     why: list[str]
-    """What is wrong."""
+    """The problems that the cluster has."""
     since: str | None
-    """When its state began."""
+    """When the cluster entered its current state."""
     seen_at: str | None
-    """When it answered last."""
+    """When the cluster last responded."""
     well_since: str | None
-    """Since when it does well on its version."""
+    """Since when the cluster has been healthy on its current version."""
     labels: dict[str, str]
     wave: int
     proof: str
-    """How long it must do so before the next wave is upgraded."""
+    """How long the cluster must stay healthy on a new version before the next wave is upgraded."""
     console: str
-    """The URL of its console; empty where nobody wrote it."""
+    """URL of the cluster's web console. Empty if it is not configured."""
     version: str | None
-    """That of its oldest node. Null, like all below, until it first responds."""
+    """Version of the cluster's oldest node. This and the following fields are null until the
+    cluster first responds.
+    """
     nodes: int | None
     nodes_up: int | None
     jobs: int | None
     running: int | None
     failed: int | None
-    """Runs that failed in the last 24 hours."""
+    """Number of runs that failed in the last 24 hours."""
     success_rate: float | None
-    """Of those 24 hours."""
+    """Success rate of the cluster's runs in the last 24 hours."""
     failing: list[str]
-    """Jobs that fail there, the worst first."""
+    """Jobs that are failing on the cluster, worst first."""
 
 
 class ForecastPoint(TypedDict):
-    """A value at a time, with the interval that should hold it nine times of ten."""
+    """A forecast value at one point in time, with its 90% prediction interval."""
 
     at: str
     mean: float
@@ -3124,17 +3285,17 @@ class ForecastPoint(TypedDict):
 
 
 class Found(TypedDict):
-    """The best results, best first."""
+    """The best search results, best first."""
 
     results: list[SearchResult]
     total: int
     filters: list[SearchFilter]
     note: str
-    """What did not count, and why: the meaning, or some jobs."""
+    """Why part of the search was skipped, such as semantic matching or some of the jobs."""
 
 
 class FrameworkReport(TypedDict):
-    """A framework with all of its controls."""
+    """A compliance framework with the status of all of its controls."""
 
     framework: str
     title: str
@@ -3148,7 +3309,7 @@ class FrameworkReport(TypedDict):
 
 
 class FrameworkSummary(TypedDict):
-    """A framework, and the number of its controls in each status."""
+    """A compliance framework, with the number of its controls in each status."""
 
     framework: str
     title: str
@@ -3161,13 +3322,13 @@ class FrameworkSummary(TypedDict):
 
 
 class Frameworks(TypedDict):
-    """All frameworks."""
+    """A summary of all compliance frameworks."""
 
     frameworks: list[FrameworkSummary]
 
 
 class GivenUp(TypedDict):
-    """An event that was refused too often."""
+    """An event whose delivery was abandoned because the subscriber rejected it too often."""
 
     at: str
     id: str
@@ -3175,52 +3336,50 @@ class GivenUp(TypedDict):
     type: str
     attempts: int
     status_code: int
-    """HTTP status of the last answer; 0 if there was none."""
+    """HTTP status of the last response, or 0 if there was none."""
     error: str
     event: dict[str, Any]
 
 
 class Group(TypedDict):
-    """Jobs that have something in common: `name` is a namespace, or a tag as `key:value`."""
+    """A group of jobs. `name` is a namespace, or a tag written as `key:value`."""
 
     name: str
     jobs: int
 
 
 class Groups(TypedDict):
-    """The namespaces and the tags that jobs have, the largest groups first."""
+    """The namespaces and tags in use by jobs, largest group first."""
 
     namespaces: list[Group]
     tags: list[Group]
 
 
 class Grpc(TypedDict):
-    """What is called, and with what."""
+    """Options for a unary gRPC call."""
 
     connection: NotRequired[str]
-    """The name of a connection, which says where the server is."""
+    """The name of the connection that provides the server's address."""
     url: NotRequired[str]
-    """Where the server is, if no connection says it; a password in it is written as
-    ${secret:NAME}.
-    """
+    """The server's URL, if no connection is set. Write a password in it as ${secret:NAME}."""
     body: NotRequired[str]
-    """The message as JSON; without it an empty one."""
+    """The request message, as JSON. Defaults to an empty message."""
     headers: NotRequired[dict[str, str]]
-    """Metadata, beside what names the run."""
+    """The gRPC metadata to send, in addition to the run's identifiers."""
     cloudevent: NotRequired[dict[str, str]]
-    """Sends each run as a CloudEvent: type, source, subject, dataschema and extensions, and as
-    mode binary or structured. Any of them turns it on.
+    """Sends each run as a CloudEvent. Set type, source, subject, dataschema, extensions, or
+    mode (binary or structured). Setting any of them turns this on.
     """
     method: str
-    """Such as package.Service/Method."""
+    """The gRPC method to call, such as package.Service/Method."""
     descriptors: NotRequired[str]
-    """For a server without reflection whose connection has none: the file that protoc
-    --include_imports --descriptor_set_out writes, as base64.
+    """The descriptor set, as base64, if the server has no reflection and the connection
+    provides none. Create it with protoc --include_imports --descriptor_set_out.
     """
 
 
 class GrpcPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     connection: NotRequired[str | None]
     url: NotRequired[str | None]
@@ -3232,13 +3391,16 @@ class GrpcPatch(TypedDict):
 
 
 class Health(TypedDict):
-    """A node that can serve; `alarms` describe what needs attention all the same."""
+    """The health of a node that can serve requests.
+
+    `alarms` lists problems that need attention even though the node is healthy.
+    """
 
     status: Literal["healthy"]
     degraded: NotRequired[bool]
     """Whether a background task of this node is failing."""
     failing_tasks: NotRequired[list[str]]
-    """The names of those tasks."""
+    """Names of the background tasks that are failing."""
     timestamp: str
     leader: str | None
     node_id: str
@@ -3246,20 +3408,22 @@ class Health(TypedDict):
 
 
 class Heartbeat(TypedDict):
-    """When a run that reports by itself is late, and when it was too quick."""
+    """Options for a heartbeat monitor: when an external run is late, too short or too long."""
 
     grace: NotRequired[str]
-    """How long after its fire time the first ping may come."""
+    """How long after the fire time the first ping may arrive."""
     shortest: NotRequired[str]
-    """A run that ends sooner after its start has failed."""
+    """The minimum duration of a run. A run that ends sooner counts as failed."""
     longest: NotRequired[str]
-    """A run whose end nobody reported by then has failed."""
+    """The maximum duration of a run. A run that has not reported its end by then counts as
+    failed.
+    """
     key: NotRequired[str]
-    """Keeps the UUID by which another service knows it already."""
+    """The UUID for the ping URL, to keep one that another monitoring service already assigned."""
 
 
 class HeartbeatPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     grace: NotRequired[str | None]
     shortest: NotRequired[str | None]
@@ -3268,7 +3432,7 @@ class HeartbeatPatch(TypedDict):
 
 
 class HistoryImport(TypedDict):
-    """A batch of executions of the past; with `dry_run` only what would come of it."""
+    """A batch of past runs to import. With `dry_run`, the batch is only validated."""
 
     label: str
     executions: list[FinishedExecution]
@@ -3276,7 +3440,7 @@ class HistoryImport(TypedDict):
 
 
 class HistoryImported(TypedDict):
-    """What came of a batch; `duplicate_rows` count from 0."""
+    """The result of importing a batch of past runs. `duplicate_rows` count from 0."""
 
     label: str
     imported: int
@@ -3288,17 +3452,21 @@ class HistoryImported(TypedDict):
 
 
 class HistoryStatus(TypedDict):
-    """The history of a node: the log entry up to which it has rows, and how many it lacks."""
+    """The status of a node's run history database.
+
+    `watermark` is the last Raft log entry written to it, and `lag_entries` is how far it is
+    behind.
+    """
 
     watermark: int
     lag_entries: int
     rows: int
     bytes: NotRequired[int]
-    """What its files take on the disk."""
+    """Size of the history files on disk, in bytes."""
     oldest: NotRequired[str | None]
-    """When the oldest execution was recorded."""
+    """When the oldest run in the history was recorded."""
     retention: NotRequired[list[str]]
-    """How long which executions are kept, in words."""
+    """The retention rules for runs, described in words."""
     backfilling: bool
     fault: str | None
 
@@ -3312,20 +3480,24 @@ class Hold(TypedDict):
     updated_at: str | None
     updated_by: str
     set_by: dict[str, str]
-    """Who wrote each field last."""
+    """Who last wrote each field."""
     used_by: list[str]
-    """Jobs as namespace/name, others as kind/namespace/name."""
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     reason: NotRequired[str]
-    """The case, or who asked."""
+    """The legal case, or who requested the hold."""
     namespaces: NotRequired[list[str]]
-    """Names, or patterns such as pay-*."""
+    """The namespaces whose runs are held: names, or patterns such as pay-*."""
     jobs: NotRequired[list[str]]
-    """Ids, or names such as etl/*; without a /, of any namespace."""
+    """The jobs whose runs are held: IDs, or names such as etl/*. A name without a / matches in
+    any namespace.
+    """
     people: NotRequired[list[str]]
-    """Runs of all jobs that they changed or started, and their names."""
+    """The users whose names are preserved, along with the runs of all jobs that they changed or
+    started.
+    """
     protection: HoldProtection
 
 
@@ -3333,13 +3505,15 @@ class HoldProtection(TypedDict):
     """What a legal hold protects, according to the responding node."""
 
     state: str
-    """active, matches_nothing or unknown."""
+    """State of the legal hold: active, matches_nothing or unknown."""
     runs: int | None
-    """Finished runs, including steps; null if unknown."""
+    """Number of finished runs that the hold protects, including workflow steps. Null if
+    unknown.
+    """
     unmatched: list[str]
-    """Entries that match nothing, such as `job shop/x`."""
+    """Entries of the hold that match nothing, such as `job shop/x`."""
     error: str
-    """Why the state is unknown."""
+    """Why the state of the hold is unknown."""
 
 
 class HoldRequest(TypedDict):
@@ -3347,17 +3521,21 @@ class HoldRequest(TypedDict):
 
     name: str
     reason: NotRequired[str]
-    """The case, or who asked."""
+    """The legal case, or who requested the hold."""
     namespaces: NotRequired[list[str]]
-    """Names, or patterns such as pay-*."""
+    """The namespaces whose runs are held: names, or patterns such as pay-*."""
     jobs: NotRequired[list[str]]
-    """Ids, or names such as etl/*; without a /, of any namespace."""
+    """The jobs whose runs are held: IDs, or names such as etl/*. A name without a / matches in
+    any namespace.
+    """
     people: NotRequired[list[str]]
-    """Runs of all jobs that they changed or started, and their names."""
+    """The users whose names are preserved, along with the runs of all jobs that they changed or
+    started.
+    """
 
 
 class HoldRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     reason: NotRequired[str | None]
@@ -3367,72 +3545,74 @@ class HoldRequestPatch(TypedDict):
 
 
 class ImportReport(TypedDict):
-    """What becomes of each thing."""
+    """The result of an import, for each item in the file."""
 
     system: str
     created: int
-    """How many jobs were created, all in one entry of the log."""
+    """Number of jobs created. All are created atomically, in one Raft log entry."""
     updated: int
-    """How many jobs got what changed in the file."""
+    """Number of existing jobs updated with changes from the file."""
     counts: dict[str, int]
     remarks: list[str]
-    """What holds for all."""
+    """Notes that apply to all imported items."""
     items: list[ImportedThing]
 
 
 class ImportSystem(TypedDict):
-    """A system that jobs come from."""
+    """A scheduler from which jobs can be imported."""
 
     system: str
     title: str
     things: str
-    """What is read, such as CronJobs."""
+    """The type of object that is imported, such as CronJobs."""
     export: list[str]
-    """Commands that write the file there."""
+    """Commands that produce the export file in the source system."""
     runs_by: Literal["connection", "command", ""]
-    """What says where jobs run: a connection; a node, host or connection for commands; or each
-    thing itself.
+    """What determines where imported jobs run: `connection` (a connection), `command` (a node,
+    host or connection for commands), or empty if each imported item specifies it.
     """
 
 
 class ImportSystems(TypedDict):
-    """All systems that jobs come from."""
+    """All schedulers from which jobs can be imported."""
 
     systems: list[ImportSystem]
 
 
 class ImportedThing(TypedDict):
-    """One thing of the other system, and what becomes of it."""
+    """One item from the source scheduler, and the result of importing it."""
 
     name: str
     schedule: str
     outcome: Literal["equal", "differs", "refused", "known", "changed", "conflict", "gone"]
-    """`equal` and `differs` become jobs. The others are jobs: `known` as they are, `changed`
-    there since the last import, in `conflict` with what people changed here, or `gone` from
-    the file, which removes none.
+    """`equal` and `differs` items become new jobs. `known`, `changed`, `conflict` and `gone`
+    refer to existing jobs: unchanged, changed in the source since the last import, in
+    conflict with local edits, or missing from the file (which does not delete the job).
     """
     job: str | None
     """`namespace/name`."""
     differs: list[str]
-    """How the job behaves otherwise."""
+    """How the job's behavior differs from the original's."""
     changes: list[FieldChange]
-    """What a job gets from the file."""
+    """The field changes that the import file makes to the existing job."""
     conflicts: list[FieldChange]
-    """What was changed in the file and here: the job keeps its value, but for `overwrite`."""
+    """Fields that changed both in the file and in Chronos. The job keeps its own value unless
+    `overwrite` is set.
+    """
     notes: list[str]
-    """What to know or do beside."""
+    """Additional things to know or do after the import."""
     reason: str
-    """Why it cannot be carried over."""
+    """Why the item cannot be imported."""
     hint: str
-    """What to do then."""
+    """What to do if the item cannot be imported."""
     next: list[str]
-    """The next times at which the job starts."""
+    """The next fire times of the imported job."""
     next_there: list[str]
-    """The same of the thing, by the rules of its system."""
+    """The next fire times of the original item, by the rules of its scheduler."""
 
 
 class Incident(TypedDict):
-    """Something that is wrong, with all jobs that it concerns."""
+    """An incident: one problem, together with all of the jobs that it affects."""
 
     id: str
     kind: Literal[
@@ -3450,10 +3630,10 @@ class Incident(TypedDict):
     title: str
     cause: str
     jobs: list[str]
-    """The first of them, as namespace/name."""
+    """The first of the affected jobs, each as namespace/name."""
     jobs_total: int
     recovered: NotRequired[list[str]]
-    """Those of `jobs` that have recovered."""
+    """The entries of `jobs` that have recovered."""
     execution_id: str
     opened_at: str
     last_at: str
@@ -3465,14 +3645,17 @@ class Incident(TypedDict):
 
 
 class Incidents(TypedDict):
-    """Incidents, the latest first."""
+    """A list of incidents, newest first."""
 
     incidents: list[Incident]
     total: int
 
 
 class InclusionProof(TypedDict):
-    """That a record stands in the tree of the first `size`; hashes in hexadecimal."""
+    """Proof that an audit record is in the Merkle tree of the first `size` records.
+
+    Hashes are hexadecimal.
+    """
 
     id: str
     number: int
@@ -3484,31 +3667,31 @@ class InclusionProof(TypedDict):
 
 
 class Injected(TypedDict):
-    """What a chaos experiment did to a run or an attempt. A target cannot set this."""
+    """The effect of a chaos experiment on a run or attempt. Targets cannot set this."""
 
     experiment: str
     """As namespace/name."""
     effect: Literal["failure", "delay"]
-    """`failure` if only the experiment kept it from succeeding. `delay` if its outcome is its
-    own, but its duration is not.
+    """`failure` if it failed only because of the experiment. `delay` if the experiment changed
+    its duration but not its outcome.
     """
 
 
 class InstalledExtension(TypedDict):
-    """What a Python package adds."""
+    """An extension provided by an installed Python package."""
 
     name: str
     adds: str
     package: str
     version: str
     nodes: list[str]
-    """Where it can be used."""
+    """The nodes on which the extension is available."""
     problem: str
-    """Why it cannot be used on another node, or on any."""
+    """Why the extension is unavailable on some or all nodes."""
 
 
 class Interval(TypedDict):
-    """What was seen, and between what the truth lies with a certainty of 95 %."""
+    """An observed value with its 95% confidence interval."""
 
     value: float
     low: float
@@ -3516,66 +3699,68 @@ class Interval(TypedDict):
 
 
 class ItemCounts(TypedDict):
-    """How far a step is that runs over a list."""
+    """The progress of a workflow step that runs once for each entry of a list."""
 
     total: int
     running: int
     succeeded: int
     failed: int
     reused: NotRequired[int]
-    """Successful entries that an earlier run did."""
+    """Number of successful entries reused from an earlier run."""
 
 
 class Job(TypedDict):
-    """A job that the cluster knows; times are RFC 3339, UTC."""
+    """A job stored in the cluster. Times are in RFC 3339 format, in UTC."""
 
     name: str
     namespace: NotRequired[str]
     description: NotRequired[str]
     schedule: str
-    """cron of 5 or 6 fields, @daily ..., @every 90s, @at <time>; several cron expressions are
-    separated by semicolons.
+    """A cron expression with 5 or 6 fields, a shortcut such as @daily, @every 90s, or @at
+    <time>. Separate multiple cron expressions with semicolons.
     """
     timezone: NotRequired[str]
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"]]
     dst: NotRequired[Literal["debian", "skip", "shift", "both"]]
-    """What becomes of fires where the clocks of the zone change."""
+    """How to handle fire times affected by a daylight saving time change."""
     starts_at: NotRequired[str | None]
-    """Nothing fires before it; RFC 3339."""
+    """The job does not fire before this time (RFC 3339)."""
     ends_at: NotRequired[str | None]
-    """Nothing fires at it or after; RFC 3339."""
+    """The job does not fire at or after this time (RFC 3339)."""
     calendar: NotRequired[str]
-    """The calendar that it observes, by name."""
+    """Name of the business calendar that the job follows."""
     on_closed: NotRequired[Literal["skip", "next", "previous"]]
-    """What becomes of a fire time that falls into a closure of it."""
+    """How to handle a fire time at which the job's calendar is closed."""
     webhook: NotRequired[Webhook | None]
     dispatch: NotRequired[Dispatch | None]
     retry_policy: NotRequired[RetryPolicy]
     timeout: NotRequired[str]
     concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"]]
     guarantee: NotRequired[Literal["at_least_once", "at_most_once", "effect_once"]]
-    """What is done where nobody knows whether an attempt had its effect."""
+    """Delivery guarantee, which decides what happens if it is unknown whether an attempt took
+    effect.
+    """
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
     catch_up_window: NotRequired[str | None]
-    """What was missed longer ago is not made up for; no bound if left out."""
+    """Missed fire times older than this duration are not caught up. Unlimited by default."""
     tags: NotRequired[dict[str, str]]
     semaphores: NotRequired[list[str]]
-    """Each run takes a permit of these; names, or namespace/name."""
+    """Semaphores from which each run takes a permit, each by name or as namespace/name."""
     on_full: NotRequired[Literal["wait", "skip"]]
-    """What a fire time does for which a semaphore or a quota leaves no room."""
+    """Whether a run waits or is skipped if a semaphore or quota has no free slot."""
     after_last_run: NotRequired[Literal["keep", "delete"]]
-    """What becomes of it once it will not fire again and nothing is open."""
+    """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
     dependencies: NotRequired[Dependencies | None]
-    """A run waits for those of these jobs that belong to its fire time; the names alone will
-    do.
+    """Jobs whose runs for the corresponding fire time must finish first. A plain list of names
+    is also accepted.
     """
     region_config: NotRequired[RegionConfig | None]
-    """In which regions it may run, where several clusters share jobs."""
+    """The regions in which the job may run, if several clusters share jobs."""
     window: NotRequired[str]
-    """The job may start up to so long after its fire time."""
+    """Start window: the job may start up to this long after its fire time."""
     window_start: NotRequired[Literal["drawn", "fixed"]]
-    """Where in the window it starts: at a moment drawn for each fire time, or at the fire time,
-    unless the balancer moves it.
+    """When in its window the job starts: at a random moment for each fire time (drawn), or at
+    the fire time unless the load balancer moves it (fixed).
     """
     enabled: NotRequired[bool]
     id: str
@@ -3591,15 +3776,15 @@ class Job(TypedDict):
     paused: NotRequired[Pause | None]
     canary: NotRequired[Trial | None]
     ping: NotRequired[str | None]
-    """The ping URL of a heartbeat job; null unless you may run or edit it."""
+    """The ping URL of a heartbeat job. Null unless you may run or edit the job."""
     waited_for_by: NotRequired[list[str]]
-    """The jobs that wait for it."""
+    """The jobs that depend on this job."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the job is suspended. Set while its owner lacks a required permission."""
 
 
 class JobCost(TypedDict):
-    """What a job cost in a period."""
+    """The cost of one job in a period."""
 
     period: str
     timezone: str
@@ -3616,61 +3801,63 @@ class JobCost(TypedDict):
 
 
 class JobDocument(TypedDict):
-    """What a person writes of a job. A job has `webhook`, or `dispatch`."""
+    """The user-editable fields of a job. Set either `webhook` or `dispatch`."""
 
     name: str
     namespace: NotRequired[str]
     description: NotRequired[str]
     schedule: str
-    """cron of 5 or 6 fields, @daily ..., @every 90s, @at <time>; several cron expressions are
-    separated by semicolons.
+    """A cron expression with 5 or 6 fields, a shortcut such as @daily, @every 90s, or @at
+    <time>. Separate multiple cron expressions with semicolons.
     """
     timezone: NotRequired[str]
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"]]
     dst: NotRequired[Literal["debian", "skip", "shift", "both"]]
-    """What becomes of fires where the clocks of the zone change."""
+    """How to handle fire times affected by a daylight saving time change."""
     starts_at: NotRequired[str | None]
-    """Nothing fires before it; RFC 3339."""
+    """The job does not fire before this time (RFC 3339)."""
     ends_at: NotRequired[str | None]
-    """Nothing fires at it or after; RFC 3339."""
+    """The job does not fire at or after this time (RFC 3339)."""
     calendar: NotRequired[str]
-    """The calendar that it observes, by name."""
+    """Name of the business calendar that the job follows."""
     on_closed: NotRequired[Literal["skip", "next", "previous"]]
-    """What becomes of a fire time that falls into a closure of it."""
+    """How to handle a fire time at which the job's calendar is closed."""
     webhook: NotRequired[Webhook | None]
     dispatch: NotRequired[Dispatch | None]
     retry_policy: NotRequired[RetryPolicy]
     timeout: NotRequired[str]
     concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"]]
     guarantee: NotRequired[Literal["at_least_once", "at_most_once", "effect_once"]]
-    """What is done where nobody knows whether an attempt had its effect."""
+    """Delivery guarantee, which decides what happens if it is unknown whether an attempt took
+    effect.
+    """
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
     catch_up_window: NotRequired[str | None]
-    """What was missed longer ago is not made up for; no bound if left out."""
+    """Missed fire times older than this duration are not caught up. Unlimited by default."""
     tags: NotRequired[dict[str, str]]
     semaphores: NotRequired[list[str]]
-    """Each run takes a permit of these; names, or namespace/name."""
+    """Semaphores from which each run takes a permit, each by name or as namespace/name."""
     on_full: NotRequired[Literal["wait", "skip"]]
-    """What a fire time does for which a semaphore or a quota leaves no room."""
+    """Whether a run waits or is skipped if a semaphore or quota has no free slot."""
     after_last_run: NotRequired[Literal["keep", "delete"]]
-    """What becomes of it once it will not fire again and nothing is open."""
+    """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
     dependencies: NotRequired[Dependencies | None]
-    """A run waits for those of these jobs that belong to its fire time; the names alone will
-    do.
+    """Jobs whose runs for the corresponding fire time must finish first. A plain list of names
+    is also accepted.
     """
     region_config: NotRequired[RegionConfig | None]
-    """In which regions it may run, where several clusters share jobs."""
+    """The regions in which the job may run, if several clusters share jobs."""
     window: NotRequired[str]
-    """The job may start up to so long after its fire time."""
+    """Start window: the job may start up to this long after its fire time."""
     window_start: NotRequired[Literal["drawn", "fixed"]]
-    """Where in the window it starts: at a moment drawn for each fire time, or at the fire time,
-    unless the balancer moves it.
+    """When in its window the job starts: at a random moment for each fire time (drawn), or at
+    the fire time unless the load balancer moves it (fixed).
     """
     enabled: NotRequired[bool]
 
 
 class JobDocumentPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     namespace: NotRequired[str | None]
@@ -3703,7 +3890,7 @@ class JobDocumentPatch(TypedDict):
 
 
 class JobFieldChange(TypedDict):
-    """A field of a job that would change; secrets are hidden."""
+    """A job field that a plan would change. Secrets are redacted."""
 
     field: str
     before: Any
@@ -3711,7 +3898,7 @@ class JobFieldChange(TypedDict):
 
 
 class JobForecast(TypedDict):
-    """The load and the durations to come of one job."""
+    """The forecast load and run durations of one job."""
 
     job_id: str
     job_name: str
@@ -3732,47 +3919,49 @@ class JobOptions(TypedDict):
     timezone: NotRequired[str]
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"]]
     dst: NotRequired[Literal["debian", "skip", "shift", "both"]]
-    """What becomes of fires where the clocks of the zone change."""
+    """How to handle fire times affected by a daylight saving time change."""
     starts_at: NotRequired[str | None]
-    """Nothing fires before it; RFC 3339."""
+    """The job does not fire before this time (RFC 3339)."""
     ends_at: NotRequired[str | None]
-    """Nothing fires at it or after; RFC 3339."""
+    """The job does not fire at or after this time (RFC 3339)."""
     calendar: NotRequired[str]
-    """The calendar that it observes, by name."""
+    """Name of the business calendar that the job follows."""
     on_closed: NotRequired[Literal["skip", "next", "previous"]]
-    """What becomes of a fire time that falls into a closure of it."""
+    """How to handle a fire time at which the job's calendar is closed."""
     retry_policy: NotRequired[RetryPolicy]
     concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"]]
     guarantee: NotRequired[Literal["at_least_once", "at_most_once", "effect_once"]]
-    """What is done where nobody knows whether an attempt had its effect."""
+    """Delivery guarantee, which decides what happens if it is unknown whether an attempt took
+    effect.
+    """
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
     catch_up_window: NotRequired[str | None]
-    """What was missed longer ago is not made up for; no bound if left out."""
+    """Missed fire times older than this duration are not caught up. Unlimited by default."""
     semaphores: NotRequired[list[str]]
-    """Each run takes a permit of these; names, or namespace/name."""
+    """Semaphores from which each run takes a permit, each by name or as namespace/name."""
     on_full: NotRequired[Literal["wait", "skip"]]
-    """What a fire time does for which a semaphore or a quota leaves no room."""
+    """Whether a run waits or is skipped if a semaphore or quota has no free slot."""
     after_last_run: NotRequired[Literal["keep", "delete"]]
-    """What becomes of it once it will not fire again and nothing is open."""
+    """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
     dependencies: NotRequired[Dependencies | None]
-    """A run waits for those of these jobs that belong to its fire time; the names alone will
-    do.
+    """Jobs whose runs for the corresponding fire time must finish first. A plain list of names
+    is also accepted.
     """
     region_config: NotRequired[RegionConfig | None]
-    """In which regions it may run, where several clusters share jobs."""
+    """The regions in which the job may run, if several clusters share jobs."""
     window: NotRequired[str]
-    """The job may start up to so long after its fire time."""
+    """Start window: the job may start up to this long after its fire time."""
     window_start: NotRequired[Literal["drawn", "fixed"]]
-    """Where in the window it starts: at a moment drawn for each fire time, or at the fire time,
-    unless the balancer moves it.
+    """When in its window the job starts: at a random moment for each fire time (drawn), or at
+    the fire time unless the load balancer moves it (fixed).
     """
 
 
 class JobPlan(TypedDict):
-    """What writing a job would do. Whoever asked says yes by sending `document`.
+    """A preview of what creating or updating a job would do.
 
-    It goes to `POST /api/v1/jobs`, or, for an update, to `PATCH /api/v1/jobs/{job_id}` with
-    `version` as `If-Match`.
+    To accept the plan, send `document` to `POST /api/v1/jobs`. For an update, send it to `PATCH
+    /api/v1/jobs/{job_id}` with `version` in the `If-Match` header.
     """
 
     action: Literal["create", "update", "none"]
@@ -3780,26 +3969,29 @@ class JobPlan(TypedDict):
     """As namespace/name."""
     job_id: str | None
     version: int | None
-    """Of the job that would change."""
+    """Current version of the job that would be updated."""
     document: dict[str, Any]
     allowed: bool
     against: list[Detail]
-    """Why it would be refused."""
+    """Reasons why the change would be refused."""
     violations: list[Violation]
-    """The rules of policies that forbid it."""
+    """Policy rules that forbid the change."""
     warnings: list[Violation]
-    """The rules that only warn."""
+    """Policy rules that warn about the change but allow it."""
     differences: list[JobFieldChange]
     preview: Preview | None
-    """When it would run; null where it is refused."""
+    """When the job would run. Null if the change would be refused."""
     effect: EditEffect | None
-    """What an update changes in the next day."""
+    """How an update would change the job's fire times in the next day."""
     cost: PlannedCost | None
-    """What an update changes of what its runs cost."""
+    """How an update would change the cost of the job's runs."""
 
 
 class JobRisk(TypedDict):
-    """How likely something happens to a job's next run; null where nothing is claimed."""
+    """The probability that a job's next run fails or is slow.
+
+    The probability is null if the model makes no prediction.
+    """
 
     outcome: Literal["fails", "slow"]
     job_id: str
@@ -3816,14 +4008,14 @@ class JobRisk(TypedDict):
 
 
 class JobRisks(TypedDict):
-    """Both risks of a job's next run."""
+    """The risks that a job's next run fails and that it is slow."""
 
     job_id: str
     risks: list[JobRisk]
 
 
 class JobStatistics(TypedDict):
-    """What the scheduled runs of a job came to; `drift` is null when they are too few."""
+    """Statistics of a job's scheduled runs. `drift` is null if there are too few runs."""
 
     job_id: str
     timezone: str
@@ -3839,7 +4031,7 @@ class JobStatistics(TypedDict):
 
 
 class JobStats(TypedDict):
-    """How a job went in a window."""
+    """Statistics of a job's runs in a time window."""
 
     runs: int
     success: int
@@ -3851,14 +4043,14 @@ class JobStats(TypedDict):
 
 
 class JobToAsk(TypedDict):
-    """Whose request a bin gets."""
+    """The job whose request is sent to a request bin."""
 
     job: str
-    """Its id, or namespace/name."""
+    """The job, by ID or as namespace/name."""
 
 
 class JobVersion(TypedDict):
-    """A job as it was."""
+    """One version of a job's configuration."""
 
     job_id: str
     version: int
@@ -3884,38 +4076,36 @@ class Jobs(TypedDict):
 
 
 class JobsToMove(TypedDict):
-    """Whose secrets are moved."""
+    """The jobs whose inline secrets should be moved to the secret store."""
 
     jobs: NotRequired[list[str]]
-    """Ids, or namespace/name; all where none is named."""
+    """Job IDs or namespace/name references. If empty, all jobs."""
 
 
 class Kafka(TypedDict):
-    """What is written, and where in its topic."""
+    """Options for writing a message to a Kafka topic."""
 
     connection: NotRequired[str]
-    """The name of a connection, which says where the server is."""
+    """The name of the connection that provides the server's address."""
     url: NotRequired[str]
-    """Where the server is, if no connection says it; a password in it is written as
-    ${secret:NAME}.
-    """
+    """The server's URL, if no connection is set. Write a password in it as ${secret:NAME}."""
     body: NotRequired[str]
-    """The message itself."""
+    """The message body."""
     headers: NotRequired[dict[str, str]]
-    """Sent beside those that name the run."""
+    """The headers to send, in addition to those that identify the run."""
     cloudevent: NotRequired[dict[str, str]]
-    """Sends each run as a CloudEvent: type, source, subject, dataschema and extensions, and as
-    mode binary or structured. Any of them turns it on.
+    """Sends each run as a CloudEvent. Set type, source, subject, dataschema, extensions, or
+    mode (binary or structured). Setting any of them turns this on.
     """
     topic: str
     key: NotRequired[str]
-    """Messages of one key stay in one partition."""
+    """The message key. Messages with the same key go to the same partition."""
     partition: NotRequired[int | None]
-    """From 0; by the key, if left out, or any."""
+    """The partition number, from 0. If empty, the key selects it, or any partition is used."""
 
 
 class KafkaPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     connection: NotRequired[str | None]
     url: NotRequired[str | None]
@@ -3933,22 +4123,22 @@ class KeyRequest(TypedDict):
     name: str
     description: NotRequired[str]
     roles: NotRequired[list[str]]
-    """Such as viewer, developer or an own role."""
+    """The roles granted, such as viewer, developer or a custom role."""
     namespaces: NotRequired[list[str]]
-    """Where they hold; everywhere if none is."""
+    """The namespaces in which the roles apply. If empty, they apply everywhere."""
     owner: NotRequired[str]
-    """Whose it is: it never permits more than that person has."""
+    """The user who owns the key. The key never has more permissions than that user."""
     expires_at: NotRequired[str]
-    """RFC 3339; never if none is given."""
+    """When the key expires, as an RFC 3339 time. If empty, it never expires."""
     certificate: NotRequired[str]
-    """Who shows it needs no key: its common name, one of its other names (DNS, e-mail, URI), or
-    its SHA-256.
+    """A client certificate that authenticates instead of an API key. Identify it by its common
+    name, an alternative name (DNS, email, URI) or its SHA-256.
     """
     enabled: NotRequired[bool]
 
 
 class KeyRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     description: NotRequired[str | None]
@@ -3969,94 +4159,92 @@ class KeySecret(TypedDict):
     updated_at: str | None
     updated_by: str
     set_by: dict[str, str]
-    """Who wrote each field last."""
+    """Who last wrote each field."""
     used_by: list[str]
-    """Jobs as namespace/name, others as kind/namespace/name."""
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     description: NotRequired[str]
     roles: NotRequired[list[str]]
-    """Such as viewer, developer or an own role."""
+    """The roles granted, such as viewer, developer or a custom role."""
     namespaces: NotRequired[list[str]]
-    """Where they hold; everywhere if none is."""
+    """The namespaces in which the roles apply. If empty, they apply everywhere."""
     owner: NotRequired[str]
-    """Whose it is: it never permits more than that person has."""
+    """The user who owns the key. The key never has more permissions than that user."""
     expires_at: NotRequired[str]
-    """RFC 3339; never if none is given."""
+    """When the key expires, as an RFC 3339 time. If empty, it never expires."""
     certificate: NotRequired[str]
-    """Who shows it needs no key: its common name, one of its other names (DNS, e-mail, URI), or
-    its SHA-256.
+    """A client certificate that authenticates instead of an API key. Identify it by its common
+    name, an alternative name (DNS, email, URI) or its SHA-256.
     """
     enabled: NotRequired[bool]
     last_used_at: str | None
-    """On other nodes, minutes ago."""
+    """When the API key was last used. Use on other nodes appears minutes later."""
     secret: str
-    """What programs show; it is kept nowhere."""
+    """The secret that clients send to authenticate. It is not stored and cannot be shown again."""
 
 
 class KindOfThing(TypedDict):
-    """A kind, and how many there are of it."""
+    """A resource kind, with the number of resources of that kind."""
 
     name: str
     plural: str
-    """As in /api/v1/<plural>."""
+    """Plural name of the kind, as used in /api/v1/<plural>."""
     about: str
     is_global: bool
-    """Whether its things are in no namespace."""
+    """Whether resources of this kind are cluster-wide instead of namespaced."""
     total: int
     schema: dict[str, Any]
-    """JSON Schema of its own fields."""
+    """JSON Schema of the kind's own fields."""
 
 
 class Kinds(TypedDict):
-    """What people can define besides jobs."""
+    """The kinds of resources that users can define in addition to jobs."""
 
     kinds: list[KindOfThing]
     unknown: list[UnknownKind]
 
 
 class Kubernetes(TypedDict):
-    """What runs in the cluster: an image, a manifest, or what a CronJob there runs."""
+    """Options for a Kubernetes Job, defined by an image, a manifest or an existing CronJob."""
 
     connection: NotRequired[str]
-    """The name of a connection, which says where the server is."""
+    """The name of the connection that provides the server's address."""
     url: NotRequired[str]
-    """Where the server is, if no connection says it; a password in it is written as
-    ${secret:NAME}.
-    """
+    """The server's URL, if no connection is set. Write a password in it as ${secret:NAME}."""
     namespace: NotRequired[str]
-    """Of the cluster; if left out, that of the manifest, or default."""
+    """The Kubernetes namespace. Defaults to the manifest's namespace, or else default."""
     image: NotRequired[str]
-    """Such as registry.example.com/etl:2. This and what follows describe one container; beside
-    a manifest or a CronJob they change its first.
+    """The container image, such as registry.example.com/etl:2. This and the following fields
+    describe one container. With a manifest or a CronJob, they override its first container.
     """
     command: NotRequired[list[str]]
-    """In place of the image's entry point."""
+    """The command that replaces the image's entry point."""
     args: NotRequired[list[str]]
-    """Given to the command."""
+    """The arguments passed to the container's command."""
     env: NotRequired[dict[str, str]]
-    """Its environment. A secret is written as ${secret:NAME}; whoever may read pods of that
-    namespace can read it there.
+    """The container's environment variables. Write a secret as ${secret:NAME}; anyone who can
+    read pods in that namespace can read its value.
     """
     resources: NotRequired[dict[str, dict[str, str]]]
-    """As in Kubernetes, such as limits: {cpu: 500m, memory: 1Gi}."""
+    """The container's resource requests and limits, such as limits: {cpu: 500m, memory: 1Gi}."""
     service_account: NotRequired[str]
-    """Of the pod, within its namespace."""
+    """The pod's service account, in its namespace."""
     cronjob: NotRequired[str]
-    """The name of a CronJob of that namespace: run what it would run."""
+    """The name of an existing CronJob in the namespace, whose job template is run."""
     manifest: NotRequired[dict[str, Any]]
-    """A Job, a CronJob or a PodTemplate, as kubectl takes it."""
+    """The manifest of a Job, CronJob or PodTemplate, as kubectl accepts it."""
     keep: NotRequired[str]
-    """How long an ended Job stays in the cluster, such as 1d; if left out, as its manifest
-    says, or an hour.
+    """How long a finished Job stays in the Kubernetes cluster, such as 1d. Defaults to the
+    manifest's setting, or else one hour.
     """
     output: NotRequired[int]
-    """How many characters of its log are kept, from the beginning and the end."""
+    """How many characters of the pod's log are stored, taken from its beginning and end."""
 
 
 class KubernetesPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     connection: NotRequired[str | None]
     url: NotRequired[str | None]
@@ -4074,34 +4262,30 @@ class KubernetesPatch(TypedDict):
 
 
 class Lambda(TypedDict):
-    """Which function is called, and with what."""
+    """Options for invoking an AWS Lambda function."""
 
     connection: NotRequired[str]
-    """The name of a connection, which says where the server is."""
+    """The name of the connection that provides the server's address."""
     url: NotRequired[str]
-    """Where the server is, if no connection says it; a password in it is written as
-    ${secret:NAME}.
-    """
+    """The server's URL, if no connection is set. Write a password in it as ${secret:NAME}."""
     body: NotRequired[str]
-    """The event as JSON; without it an empty one."""
+    """The event to pass to the function, as JSON. Defaults to an empty event."""
     headers: NotRequired[dict[str, str]]
-    """Given to a function that is waited for as client_context.custom, beside what names the
-    run.
-    """
+    """Values passed as client_context.custom, along with the run's identifiers. Requires wait."""
     cloudevent: NotRequired[dict[str, str]]
-    """Sends each run as a CloudEvent: type, source, subject, dataschema and extensions, and as
-    mode binary or structured. Any of them turns it on.
+    """Sends each run as a CloudEvent. Set type, source, subject, dataschema, extensions, or
+    mode (binary or structured). Setting any of them turns this on.
     """
     function: str
-    """Its name or ARN, perhaps with a version or an alias: nightly:prod."""
+    """The function's name or ARN, optionally with a version or alias: nightly:prod."""
     wait: NotRequired[bool]
-    """For its answer, up to the job's time-out. Else the run succeeds once AWS has taken the
-    event, and AWS repeats a call that fails.
+    """Whether to wait for the function's response, up to the job's timeout. Otherwise the run
+    succeeds once AWS accepts the event, and AWS retries failed calls.
     """
 
 
 class LambdaPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     connection: NotRequired[str | None]
     url: NotRequired[str | None]
@@ -4113,7 +4297,10 @@ class LambdaPatch(TypedDict):
 
 
 class Lane(TypedDict):
-    """A row of the timeline; `cell_s` is the stretch that a merged mark stands for, or 0."""
+    """A row of the timeline.
+
+    `cell_s` is the number of seconds that a merged mark covers, or 0 if marks are not merged.
+    """
 
     key: str
     label: str
@@ -4125,7 +4312,7 @@ class Lane(TypedDict):
 
 
 class LatestFailure(TypedDict):
-    """The run that failed last."""
+    """A job's most recent failed run."""
 
     execution_id: str
     error: str
@@ -4134,55 +4321,60 @@ class LatestFailure(TypedDict):
 
 
 class ListedJob(TypedDict):
-    """A job in a list; with `recent` also its schedule in words, and its latest runs."""
+    """A job as shown in a list.
+
+    With `recent`, it also includes a description of its schedule and its latest runs.
+    """
 
     name: str
     namespace: NotRequired[str]
     description: NotRequired[str]
     schedule: str
-    """cron of 5 or 6 fields, @daily ..., @every 90s, @at <time>; several cron expressions are
-    separated by semicolons.
+    """A cron expression with 5 or 6 fields, a shortcut such as @daily, @every 90s, or @at
+    <time>. Separate multiple cron expressions with semicolons.
     """
     timezone: NotRequired[str]
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"]]
     dst: NotRequired[Literal["debian", "skip", "shift", "both"]]
-    """What becomes of fires where the clocks of the zone change."""
+    """How to handle fire times affected by a daylight saving time change."""
     starts_at: NotRequired[str | None]
-    """Nothing fires before it; RFC 3339."""
+    """The job does not fire before this time (RFC 3339)."""
     ends_at: NotRequired[str | None]
-    """Nothing fires at it or after; RFC 3339."""
+    """The job does not fire at or after this time (RFC 3339)."""
     calendar: NotRequired[str]
-    """The calendar that it observes, by name."""
+    """Name of the business calendar that the job follows."""
     on_closed: NotRequired[Literal["skip", "next", "previous"]]
-    """What becomes of a fire time that falls into a closure of it."""
+    """How to handle a fire time at which the job's calendar is closed."""
     webhook: NotRequired[Webhook | None]
     dispatch: NotRequired[Dispatch | None]
     retry_policy: NotRequired[RetryPolicy]
     timeout: NotRequired[str]
     concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"]]
     guarantee: NotRequired[Literal["at_least_once", "at_most_once", "effect_once"]]
-    """What is done where nobody knows whether an attempt had its effect."""
+    """Delivery guarantee, which decides what happens if it is unknown whether an attempt took
+    effect.
+    """
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
     catch_up_window: NotRequired[str | None]
-    """What was missed longer ago is not made up for; no bound if left out."""
+    """Missed fire times older than this duration are not caught up. Unlimited by default."""
     tags: NotRequired[dict[str, str]]
     semaphores: NotRequired[list[str]]
-    """Each run takes a permit of these; names, or namespace/name."""
+    """Semaphores from which each run takes a permit, each by name or as namespace/name."""
     on_full: NotRequired[Literal["wait", "skip"]]
-    """What a fire time does for which a semaphore or a quota leaves no room."""
+    """Whether a run waits or is skipped if a semaphore or quota has no free slot."""
     after_last_run: NotRequired[Literal["keep", "delete"]]
-    """What becomes of it once it will not fire again and nothing is open."""
+    """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
     dependencies: NotRequired[Dependencies | None]
-    """A run waits for those of these jobs that belong to its fire time; the names alone will
-    do.
+    """Jobs whose runs for the corresponding fire time must finish first. A plain list of names
+    is also accepted.
     """
     region_config: NotRequired[RegionConfig | None]
-    """In which regions it may run, where several clusters share jobs."""
+    """The regions in which the job may run, if several clusters share jobs."""
     window: NotRequired[str]
-    """The job may start up to so long after its fire time."""
+    """Start window: the job may start up to this long after its fire time."""
     window_start: NotRequired[Literal["drawn", "fixed"]]
-    """Where in the window it starts: at a moment drawn for each fire time, or at the fire time,
-    unless the balancer moves it.
+    """When in its window the job starts: at a random moment for each fire time (drawn), or at
+    the fire time unless the load balancer moves it (fixed).
     """
     enabled: NotRequired[bool]
     id: str
@@ -4198,18 +4390,18 @@ class ListedJob(TypedDict):
     paused: NotRequired[Pause | None]
     canary: NotRequired[Trial | None]
     ping: NotRequired[str | None]
-    """The ping URL of a heartbeat job; null unless you may run or edit it."""
+    """The ping URL of a heartbeat job. Null unless you may run or edit the job."""
     waited_for_by: NotRequired[list[str]]
-    """The jobs that wait for it."""
+    """The jobs that depend on this job."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the job is suspended. Set while its owner lacks a required permission."""
     words: NotRequired[str | None]
     recent_runs: NotRequired[list[RecentRun]]
-    """Oldest first."""
+    """The job's latest runs, oldest first."""
 
 
 class Load(TypedDict):
-    """Hours that were and hours to come; `card` is null before the first training."""
+    """Past and forecast hourly load. `card` is null until the model is first trained."""
 
     kind: str
     unit: str
@@ -4219,7 +4411,10 @@ class Load(TypedDict):
 
 
 class LoadForecast(TypedDict):
-    """The load of the jobs that have run for two weeks; `young` have not."""
+    """A load forecast for the jobs that have at least two weeks of history.
+
+    `young` counts the jobs that have less.
+    """
 
     horizon: str
     jobs: int
@@ -4228,23 +4423,23 @@ class LoadForecast(TypedDict):
 
 
 class LoggedIn(TypedDict):
-    """A session; none where another person got a password."""
+    """A login session. There is no token if the request set another user's password."""
 
     user: str
     token: str | None
-    """Shown as Authorization: Bearer <token>."""
+    """Session token. Send it in the header Authorization: Bearer <token>."""
     expires_at: str | None
 
 
 class LoggedOut(TypedDict):
-    """Whose session ended, or whose sessions."""
+    """The user who was logged out, and whether all of their sessions ended."""
 
     user: str
     everywhere: bool
 
 
 class ManualPage(TypedDict):
-    """A page of the manual; `text` is Markdown."""
+    """A page of the manual, with its `text` in Markdown."""
 
     name: str
     text: str
@@ -4266,11 +4461,17 @@ Mark = TypedDict(
         "job_name": "str",
     },
 )
-"""What is drawn in a lane: an ended run or several merged ones, an open one, a coming fire."""
+"""A bar in a timeline lane: finished runs, a run in progress, or an upcoming fire time.
+
+Several finished runs may be merged into one mark.
+"""
 
 
 class Missed(TypedDict):
-    """Missed stretches, the newest first; `fires` is how many fire times they hold."""
+    """Ranges of missed fire times, newest first.
+
+    `fires` is the total number of fire times in them.
+    """
 
     missed: list[MissedStretch]
     fires: int
@@ -4278,7 +4479,7 @@ class Missed(TypedDict):
 
 
 class MissedStretch(TypedDict):
-    """Fire times that nobody could decide in time, and were not made up for."""
+    """A range of fire times that the cluster missed and did not catch up on."""
 
     execution_id: str
     job_id: str
@@ -4292,7 +4493,7 @@ class MissedStretch(TypedDict):
 
 
 class MissingWorker(TypedDict):
-    """Runs that wait for a worker that is not there."""
+    """Runs that are waiting because no worker has the labels that they need."""
 
     labels: str
     runs: int
@@ -4300,7 +4501,10 @@ class MissingWorker(TypedDict):
 
 
 class ModelCard(TypedDict):
-    """One training of one model: how it was tested, and whether it is shown."""
+    """A model card: one training of a forecast model, its test results and its verdict.
+
+    The verdict determines whether the model's forecasts are shown.
+    """
 
     id: str
     kind: Literal["load_runs", "load_busy", "duration", "fails", "slow"]
@@ -4319,7 +4523,7 @@ class ModelCard(TypedDict):
 
 
 class ModelDetail(TypedDict):
-    """A card with its numbers and the versions of its kind and job, newest first."""
+    """A model card with its detailed numbers and all versions of that model, newest first."""
 
     id: str
     kind: Literal["load_runs", "load_busy", "duration", "fails", "slow"]
@@ -4340,7 +4544,7 @@ class ModelDetail(TypedDict):
 
 
 class Models(TypedDict):
-    """The latest cards, and the trainings that wait."""
+    """The latest model cards, and the training requests that are waiting."""
 
     models: list[ModelCard]
     total: int
@@ -4349,7 +4553,7 @@ class Models(TypedDict):
 
 
 class MovedSecret(TypedDict):
-    """A secret of a job: where it stood, and what it is called now."""
+    """A secret moved out of a job: the field that contained it, and its new name."""
 
     job: str
     field: str
@@ -4357,43 +4561,43 @@ class MovedSecret(TypedDict):
 
 
 class MovedSecretList(TypedDict):
-    """What was moved, or would be; `more` where further jobs have secrets in their text."""
+    """The secrets that were or would be moved. `more` is true if other jobs still have some."""
 
     moved: list[MovedSecret]
     more: bool
 
 
 class Mqtt(TypedDict):
-    """What is published, and how surely."""
+    """Options for publishing an MQTT message."""
 
     connection: NotRequired[str]
-    """The name of a connection, which says where the server is."""
+    """The name of the connection that provides the server's address."""
     url: NotRequired[str]
-    """Where the server is, if no connection says it; a password in it is written as
-    ${secret:NAME}.
-    """
+    """The server's URL, if no connection is set. Write a password in it as ${secret:NAME}."""
     body: NotRequired[str]
-    """The message itself."""
+    """The message body."""
     headers: NotRequired[dict[str, str]]
-    """Sent beside those that name the run."""
+    """The headers to send, in addition to those that identify the run."""
     cloudevent: NotRequired[dict[str, str]]
-    """Sends each run as a CloudEvent: type, source, subject, dataschema and extensions, and as
-    mode binary or structured. Any of them turns it on.
+    """Sends each run as a CloudEvent. Set type, source, subject, dataschema, extensions, or
+    mode (binary or structured). Setting any of them turns this on.
     """
     topic: str
-    """Such as plant/7/pump."""
+    """The MQTT topic to publish to, such as plant/7/pump."""
     qos: NotRequired[Literal[0, 1, 2]]
-    """0: the server has read it. 1: it has accepted it. 2: it has accepted it, and gives it to
-    each subscriber once.
+    """The quality of service. 0: the broker has read the message. 1: the broker has accepted
+    it. 2: the broker has accepted it and delivers it to each subscriber exactly once.
     """
     retain: NotRequired[bool]
-    """Whether who subscribes later gets it, too, if it is the last."""
+    """Whether the broker retains the latest message for clients that subscribe later."""
     expiration: NotRequired[str]
-    """So long it is kept for who is away, such as 5m; for ever if empty."""
+    """How long the broker keeps the message for offline subscribers, such as 5m. If empty, it
+    never expires.
+    """
 
 
 class MqttPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     connection: NotRequired[str | None]
     url: NotRequired[str | None]
@@ -4415,27 +4619,28 @@ class Namespace(TypedDict):
     updated_at: str | None
     updated_by: str
     set_by: dict[str, str]
-    """Who wrote each field last."""
+    """Who last wrote each field."""
     used_by: list[str]
-    """Jobs as namespace/name, others as kind/namespace/name."""
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     title: NotRequired[str]
     description: NotRequired[str]
     owner: NotRequired[str]
-    """The team that it belongs to."""
+    """The team that owns the namespace."""
     labels: NotRequired[dict[str, str]]
     quotas: NotRequired[dict[str, int]]
-    """The most that it may have; without a bound where none is named."""
+    """The namespace's resource limits. A quota that is not set is unlimited."""
     weight: NotRequired[float]
-    """Its share of dispatch beside others, where it is short."""
+    """The namespace's relative share of dispatch capacity when there is not enough for all."""
     allowed_hosts: NotRequired[list[str]]
-    """What its jobs, channels and connections may call, such as api.example.com, *.example.com,
-    10.0.0.1:8443 or 10.0.0.0/8; anything if none is named.
+    """The hosts that the namespace's jobs, channels and connections may call, such as
+    api.example.com, *.example.com, 10.0.0.1:8443 or 10.0.0.0/8. If empty, all hosts are
+    allowed.
     """
     denied_hosts: NotRequired[list[str]]
-    """What they may not call, whatever is allowed."""
+    """The hosts that the namespace may never call, even if allowed_hosts includes them."""
 
 
 class NamespaceRequest(TypedDict):
@@ -4445,22 +4650,23 @@ class NamespaceRequest(TypedDict):
     title: NotRequired[str]
     description: NotRequired[str]
     owner: NotRequired[str]
-    """The team that it belongs to."""
+    """The team that owns the namespace."""
     labels: NotRequired[dict[str, str]]
     quotas: NotRequired[dict[str, int]]
-    """The most that it may have; without a bound where none is named."""
+    """The namespace's resource limits. A quota that is not set is unlimited."""
     weight: NotRequired[float]
-    """Its share of dispatch beside others, where it is short."""
+    """The namespace's relative share of dispatch capacity when there is not enough for all."""
     allowed_hosts: NotRequired[list[str]]
-    """What its jobs, channels and connections may call, such as api.example.com, *.example.com,
-    10.0.0.1:8443 or 10.0.0.0/8; anything if none is named.
+    """The hosts that the namespace's jobs, channels and connections may call, such as
+    api.example.com, *.example.com, 10.0.0.1:8443 or 10.0.0.0/8. If empty, all hosts are
+    allowed.
     """
     denied_hosts: NotRequired[list[str]]
-    """What they may not call, whatever is allowed."""
+    """The hosts that the namespace may never call, even if allowed_hosts includes them."""
 
 
 class NamespaceRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     title: NotRequired[str | None]
@@ -4474,60 +4680,63 @@ class NamespaceRequestPatch(TypedDict):
 
 
 class NamespaceUse(TypedDict):
-    """What a namespace uses of its quotas; those that are not named have no bound."""
+    """A namespace's usage of its quotas. Quotas that are not listed are unlimited."""
 
     name: str
     title: str
     owner: str
     is_described: bool
-    """Else it exists because jobs live in it."""
+    """Whether the namespace is explicitly defined, instead of existing only because it has
+    jobs.
+    """
     weight: float
     quotas: dict[str, int]
     jobs: int
     running: int
-    """Runs that have begun and are not over, retries included."""
+    """Number of runs that have started and not finished, including those being retried."""
     waiting: int
-    """Runs that wait for a quota or a semaphore."""
+    """Number of runs waiting for a quota or a semaphore."""
     begun_this_minute: int
-    """Counted where there is a quota of it."""
+    """Number of runs started in this minute. Only counted if a quota limits it."""
     history_bytes: int | None
-    """In this node's history, measured each hour where there is a quota of it."""
+    """Size of the namespace's history on this node. Measured hourly, and only if a quota limits
+    it.
+    """
 
 
 class NamespacesUse(TypedDict):
-    """All namespaces, by name."""
+    """The quota usage of all namespaces, sorted by name."""
 
     namespaces: list[NamespaceUse]
     total: int
 
 
 class Nats(TypedDict):
-    """What is published, and what counts as delivered."""
+    """Options for publishing a NATS message."""
 
     connection: NotRequired[str]
-    """The name of a connection, which says where the server is."""
+    """The name of the connection that provides the server's address."""
     url: NotRequired[str]
-    """Where the server is, if no connection says it; a password in it is written as
-    ${secret:NAME}.
-    """
+    """The server's URL, if no connection is set. Write a password in it as ${secret:NAME}."""
     body: NotRequired[str]
-    """The message itself."""
+    """The message body."""
     headers: NotRequired[dict[str, str]]
-    """Sent beside those that name the run."""
+    """The headers to send, in addition to those that identify the run."""
     cloudevent: NotRequired[dict[str, str]]
-    """Sends each run as a CloudEvent: type, source, subject, dataschema and extensions, and as
-    mode binary or structured. Any of them turns it on.
+    """Sends each run as a CloudEvent. Set type, source, subject, dataschema, extensions, or
+    mode (binary or structured). Setting any of them turns this on.
     """
     subject: str
-    """Such as a.b."""
+    """The NATS subject to publish to, such as a.b."""
     delivery: NotRequired[Literal["jetstream", "request", "core"]]
-    """jetstream: a stream has stored it, once for all attempts of a run. request: a service has
-    answered it. core: the server has it, and nobody may listen.
+    """What counts as delivered. jetstream: a stream has stored the message, once for all
+    attempts of a run. request: a service has replied. core: the server has received it, even
+    if there are no subscribers.
     """
 
 
 class NatsPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     connection: NotRequired[str | None]
     url: NotRequired[str | None]
@@ -4539,23 +4748,28 @@ class NatsPatch(TypedDict):
 
 
 class NewComment(TypedDict):
-    """What somebody says."""
+    """A comment to add to a job, run or anomaly."""
 
     about: str
     """job/ID, run/ID or finding/ID."""
     text: str
-    """Plain text. @NAME calls the channel or rota of that name."""
+    """The comment, as plain text. @NAME notifies the channel or on-call schedule with that
+    name.
+    """
 
 
 class NewPassword(TypedDict):
-    """A password of 12 characters or more; `old_password` is needed for one's own."""
+    """A request to set a password, which must have at least 12 characters.
+
+    `old_password` is required when users change their own password.
+    """
 
     password: str
     old_password: NotRequired[str]
 
 
 class NextFires(TypedDict):
-    """The coming fire times of a job, and the latest that passed, the newest first."""
+    """A job's upcoming fire times, and its most recent past ones, newest first."""
 
     schedule: str
     timezone: str
@@ -4572,7 +4786,7 @@ class NextFires(TypedDict):
 
 
 class NodeState(TypedDict):
-    """Where a step stands."""
+    """The state of one step in a workflow run."""
 
     status: Literal[
         "pending",
@@ -4589,7 +4803,7 @@ class NodeState(TypedDict):
     started_at: NotRequired[str | None]
     ended_at: NotRequired[str | None]
     due_at: NotRequired[str | None]
-    """When one that waits goes on by itself."""
+    """When a waiting step continues automatically."""
     execution_id: NotRequired[str]
     attempts: NotRequired[int]
     output: NotRequired[Any]
@@ -4597,22 +4811,22 @@ class NodeState(TypedDict):
     answered_by: NotRequired[str]
     items: NotRequired[ItemCounts | None]
     workers: NotRequired[list[WorkerResult]]
-    """Only for a step with every_worker."""
+    """Results per worker. Only set for a step with every_worker."""
 
 
 class Notification(TypedDict):
-    """What is said, and where."""
+    """Options for sending a notification: its channel and content."""
 
     channel: str
-    """A channel of the job's namespace, or else of `default`."""
+    """The channel to notify, looked up in the job's namespace and then in `default`."""
     title: str
     text: NotRequired[str]
     urgent: NotRequired[bool]
-    """Whether it may wake people, where the channel can."""
+    """Whether the notification may wake people, if the channel supports that."""
 
 
 class NotificationPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     channel: NotRequired[str | None]
     title: NotRequired[str | None]
@@ -4621,14 +4835,17 @@ class NotificationPatch(TypedDict):
 
 
 class OtherReasons(TypedDict):
-    """The reasons that are not listed."""
+    """The number and combined cost change of the jobs that are not listed individually."""
 
     count: int
     change: float
 
 
 class Outlook(TypedDict):
-    """What a schedule would have meant; null where nothing is known of its hours."""
+    """The estimated results of a schedule over a past period.
+
+    Estimates are null if there is no data for the hours in which the schedule fires.
+    """
 
     schedule: str
     fires: int
@@ -4638,22 +4855,22 @@ class Outlook(TypedDict):
 
 
 class Output(TypedDict):
-    """What a command has written while it runs, on the node that runs it."""
+    """Live output of a running command, available on the node that runs it."""
 
     attempt: int
-    """Which one wrote it; 0 where nothing is known here."""
+    """The attempt that wrote this output. 0 if this node has no output for the run."""
     text: str
     next: str
-    """Send it as `after` to get what follows."""
+    """Cursor to send as `after` to get the output that follows."""
     missed: bool
-    """Whether older text than this is gone."""
+    """Whether some earlier output has already been discarded."""
     status: Literal["pending", "running", "success", "failed", "skipped", "cancelled", "unknown"]
     node_id: str
-    """That runs it, or did: ask there."""
+    """The node that runs or ran the command. Request the output from that node."""
 
 
 class Overview(TypedDict):
-    """The cluster at a glance."""
+    """A summary of the cluster's jobs and runs in a time window."""
 
     window: str
     counts: dict[str, int]
@@ -4674,13 +4891,15 @@ class OwnedResource(TypedDict):
     """A job or resource that acts with its owner's permissions."""
 
     resource: str
-    """KIND/NAMESPACE/NAME, or KIND/NAME outside of namespaces."""
+    """The job or resource, as KIND/NAMESPACE/NAME, or KIND/NAME if it has no namespace."""
     owner: str
-    """Empty if an earlier release stored it and nobody has it yet."""
+    """The owner. Empty if an earlier release stored the resource and no owner has been assigned
+    yet.
+    """
     permissions: list[str]
-    """What the owner must be allowed to do, and where."""
+    """The permissions that the owner needs, and in which namespaces."""
     suspended_reason: str
-    """Empty unless the owner lacks one of them."""
+    """Why the resource is suspended. Empty unless the owner lacks a required permission."""
 
 
 class OwnedResources(TypedDict):
@@ -4691,7 +4910,7 @@ class OwnedResources(TypedDict):
 
 
 class ParseResult(TypedDict):
-    """A sentence in short."""
+    """A short summary of a parsed natural-language job description."""
 
     schedule: str
     name: str
@@ -4702,32 +4921,33 @@ class ParseResult(TypedDict):
 
 
 class Parsed(TypedDict):
-    """The job that a sentence describes. Nothing is written: whoever asked may carry out
-    `plan`.
+    """The job that a natural-language sentence describes.
+
+    Nothing is saved. The caller can apply `plan` to make the change.
     """
 
     about: Literal["job", "past", "failure"]
-    """Questions about the past go to /assistant/query, and why a job fails to
-    /assistant/suggest-fix.
+    """What the sentence is about. Send questions about the past to /assistant/query, and
+    questions about why a job fails to /assistant/suggest-fix.
     """
     provider: str
-    """`grammar`, or the language model that read it."""
+    """What parsed the sentence: `grammar`, or the name of a language model."""
     confidence: float
-    """1 where every word is understood, otherwise 0."""
+    """1 if every word of the sentence was understood, otherwise 0."""
     schedule: str | None
     timezone: str
     draft: dict[str, Any]
-    """A job's document, as far as the sentence says it."""
+    """A job document with the fields that the sentence specifies."""
     missing: list[str]
-    """What a job needs besides: name, schedule, target."""
+    """Required parts of the job that the sentence leaves out: name, schedule or target."""
     message: str
-    """What is unclear; empty where nothing is."""
+    """What is unclear in the sentence. Empty if nothing is."""
     choices: list[str]
-    """Phrases that answer it, each at the end of the input."""
+    """Phrases that resolve the ambiguity when appended to the input."""
     preview: Preview | None
-    """When it would run."""
+    """When the described job would run."""
     plan: JobPlan | None
-    """Of a sentence that says all."""
+    """The plan for saving the job, if the sentence describes it completely."""
 
 
 Pause = TypedDict(
@@ -4743,7 +4963,7 @@ Pause = TypedDict(
         "state": "Literal['planned', 'active', 'over']",
     },
 )
-"""Fire times in [from, until) are decided as not run."""
+"""A pause of jobs. Their fire times in the range [from, until) are skipped."""
 
 
 PauseRequest = TypedDict(
@@ -4756,52 +4976,54 @@ PauseRequest = TypedDict(
         "for": "NotRequired[str | None]",
     },
 )
-"""What a person writes of a pause; `until` or `for` end it, or nothing does."""
+"""A request to pause jobs. Without `until` or `for`, the pause lasts indefinitely."""
 
 
 class Pauses(TypedDict):
-    """Pauses, the latest first."""
+    """A list of pauses, newest first."""
 
     pauses: list[Pause]
     total: int
 
 
 class PersonErased(TypedDict):
-    """The result of an erasure."""
+    """The result of erasing a person's identity from the audit log."""
 
     person: str
-    """The pseudonym that replaces the name."""
+    """The pseudonym that replaces the person's name."""
     matched_records: int
-    """How many audit records had the name or a key's."""
+    """Number of audit records that contained the name of the person or of one of their API
+    keys.
+    """
     matched_keys: list[str]
-    """The person's deleted API keys, erased too."""
+    """The person's deleted API keys, whose names were also erased."""
     remains: list[str]
-    """Where the name may still be found."""
+    """Locations where the person's name may still appear."""
 
 
 class PlacedJob(TypedDict):
-    """Where a job runs, and why there."""
+    """The regions in which a job runs, and the reason."""
 
     job: str
     enabled: bool
     placement: str
-    """What says so."""
+    """The placement that determines where the job runs."""
     owner: str
-    """Whose it is, also while that region is away."""
+    """The region that owns the job, even while that region is unreachable."""
     regions: list[str]
-    """Which run it now."""
+    """The regions that currently run the job."""
     why: str
 
 
 class PlacedJobs(TypedDict):
-    """Some jobs, by their names."""
+    """A page of jobs with their regions, sorted by name."""
 
     jobs: list[PlacedJob]
     total: int
 
 
 class PlacedRun(TypedDict):
-    """A run that has a permit, or waits for one."""
+    """A run that holds a semaphore permit or is waiting for one."""
 
     execution_id: str
     job: str
@@ -4818,43 +5040,46 @@ class Placement(TypedDict):
     updated_at: str | None
     updated_by: str
     set_by: dict[str, str]
-    """Who wrote each field last."""
+    """Who last wrote each field."""
     used_by: list[str]
-    """Jobs as namespace/name, others as kind/namespace/name."""
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     namespaces: NotRequired[list[str]]
-    """Of which jobs, such as pay-*."""
+    """The namespaces whose jobs the placement covers, such as pay-*."""
     tags: NotRequired[dict[str, str]]
-    """Only jobs with all of these tags."""
+    """Cover only the jobs that have all of these tags."""
     mode: NotRequired[Literal["replicate", "failover", "partition"]]
-    """Whose a job is. replicate: that of the region that routing chooses. failover: that of the
-    first of regions, or of the lowest priority; the others stand by. partition: jobs are
-    spread by capacity, and a lost region moves only its own.
+    """How a job's owning region is chosen. replicate: by routing. failover: the first entry in
+    regions, or the region with the lowest priority value, while the others stand by.
+    partition: jobs are spread by capacity, and losing a region moves only its own jobs.
     """
     runs: NotRequired[Literal["owner_only", "any_cluster", "all_clusters", "preferred"]]
-    """owner_only: whose it is; who takes over from a lost region keeps it until that one has
-    been back for a while. preferred: the same, but it returns at once, and others help a
-    full region. any_cluster: the one that routing chooses of those with room. all_clusters:
-    each of them.
+    """Which region runs a job. owner_only: its owner; after a failover, the job moves back once
+    the owner has been available for a while. preferred: the same, but the job moves back
+    immediately, and other regions help when the owner is full. any_cluster: routing chooses
+    among the regions with spare capacity. all_clusters: every region.
     """
     conflicts: NotRequired[Literal["newest", "owner_wins", "merge", "manual"]]
-    """Of edits in two regions at once. newest: the later one holds. owner_wins: that of whose
-    it is. merge: field by field, the later one. manual: somebody decides.
+    """How to resolve concurrent edits in two regions. newest: the later edit wins. owner_wins:
+    the owning region's edit wins. merge: the later edit wins for each field. manual: a user
+    decides.
     """
     routing: NotRequired[Literal["nearest", "priority", "round_robin", "least_loaded", "fixed"]]
-    """nearest: the region nearest to latitude and longitude. priority: the lowest. round_robin:
-    each for as many jobs. least_loaded: by capacity, and fewer jobs where there is much to
-    do. fixed: the first of regions, and no other. Jobs are spread over equals by capacity,
-    unless regions puts them in order.
+    """How a region is selected. nearest: the closest to latitude and longitude. priority: the
+    lowest priority value. round_robin: an equal number of jobs for each. least_loaded: by
+    capacity, with fewer jobs for busy regions. fixed: only the first entry in regions. Ties
+    are spread by capacity, unless regions sets an order.
     """
     regions: NotRequired[list[str]]
-    """Only these, in this order; else all."""
+    """The regions to use, in order of preference. If empty, all regions are used."""
     data_residency: NotRequired[list[str]]
-    """Only in these countries, such as DE; where none can, it does not run."""
+    """The countries in which the jobs may run, such as DE. If no region there is available, the
+    jobs do not run.
+    """
     latitude: NotRequired[float | None]
-    """Where the data or callers are."""
+    """The latitude of the data or callers, for nearest routing."""
     longitude: NotRequired[float | None]
     description: NotRequired[str]
 
@@ -4864,42 +5089,45 @@ class PlacementRequest(TypedDict):
 
     name: str
     namespaces: NotRequired[list[str]]
-    """Of which jobs, such as pay-*."""
+    """The namespaces whose jobs the placement covers, such as pay-*."""
     tags: NotRequired[dict[str, str]]
-    """Only jobs with all of these tags."""
+    """Cover only the jobs that have all of these tags."""
     mode: NotRequired[Literal["replicate", "failover", "partition"]]
-    """Whose a job is. replicate: that of the region that routing chooses. failover: that of the
-    first of regions, or of the lowest priority; the others stand by. partition: jobs are
-    spread by capacity, and a lost region moves only its own.
+    """How a job's owning region is chosen. replicate: by routing. failover: the first entry in
+    regions, or the region with the lowest priority value, while the others stand by.
+    partition: jobs are spread by capacity, and losing a region moves only its own jobs.
     """
     runs: NotRequired[Literal["owner_only", "any_cluster", "all_clusters", "preferred"]]
-    """owner_only: whose it is; who takes over from a lost region keeps it until that one has
-    been back for a while. preferred: the same, but it returns at once, and others help a
-    full region. any_cluster: the one that routing chooses of those with room. all_clusters:
-    each of them.
+    """Which region runs a job. owner_only: its owner; after a failover, the job moves back once
+    the owner has been available for a while. preferred: the same, but the job moves back
+    immediately, and other regions help when the owner is full. any_cluster: routing chooses
+    among the regions with spare capacity. all_clusters: every region.
     """
     conflicts: NotRequired[Literal["newest", "owner_wins", "merge", "manual"]]
-    """Of edits in two regions at once. newest: the later one holds. owner_wins: that of whose
-    it is. merge: field by field, the later one. manual: somebody decides.
+    """How to resolve concurrent edits in two regions. newest: the later edit wins. owner_wins:
+    the owning region's edit wins. merge: the later edit wins for each field. manual: a user
+    decides.
     """
     routing: NotRequired[Literal["nearest", "priority", "round_robin", "least_loaded", "fixed"]]
-    """nearest: the region nearest to latitude and longitude. priority: the lowest. round_robin:
-    each for as many jobs. least_loaded: by capacity, and fewer jobs where there is much to
-    do. fixed: the first of regions, and no other. Jobs are spread over equals by capacity,
-    unless regions puts them in order.
+    """How a region is selected. nearest: the closest to latitude and longitude. priority: the
+    lowest priority value. round_robin: an equal number of jobs for each. least_loaded: by
+    capacity, with fewer jobs for busy regions. fixed: only the first entry in regions. Ties
+    are spread by capacity, unless regions sets an order.
     """
     regions: NotRequired[list[str]]
-    """Only these, in this order; else all."""
+    """The regions to use, in order of preference. If empty, all regions are used."""
     data_residency: NotRequired[list[str]]
-    """Only in these countries, such as DE; where none can, it does not run."""
+    """The countries in which the jobs may run, such as DE. If no region there is available, the
+    jobs do not run.
+    """
     latitude: NotRequired[float | None]
-    """Where the data or callers are."""
+    """The latitude of the data or callers, for nearest routing."""
     longitude: NotRequired[float | None]
     description: NotRequired[str]
 
 
 class PlacementRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     namespaces: NotRequired[list[str] | None]
@@ -4918,23 +5146,23 @@ class PlacementRequestPatch(TypedDict):
 
 
 class PlannedChange(TypedDict):
-    """What becomes of a thing."""
+    """The change that a commit would make to one job or resource."""
 
     thing: str
     """As kind/namespace/name."""
     result: Literal["created", "updated", "removed"]
     path: str
-    """Its file."""
+    """Path of the file in the repository that defines the job or resource."""
     fields: list[str]
-    """Those that differ."""
+    """The fields that would change."""
     effect: str
-    """What becomes of its fires in the next day."""
+    """How the job's fire times would change in the next day."""
     cost: NotRequired[str]
-    """What a job costs in 30 days, where that is known."""
+    """The job's estimated cost for 30 days, if known."""
 
 
 class PlannedCost(TypedDict):
-    """What a job costs in the next 30 days, in dollars, at what its runs used until now."""
+    """A job's estimated cost in dollars for the next 30 days, based on its past usage."""
 
     before: float
     after: float
@@ -4942,17 +5170,17 @@ class PlannedCost(TypedDict):
 
 
 class PlayedAnswer(TypedDict):
-    """An answer: when it comes, what it says, and how it breaks."""
+    """A request bin's response: its content, its timing and any simulated connection failure."""
 
     status: NotRequired[int]
     headers: NotRequired[dict[str, str]]
     body: NotRequired[str]
     delay: NotRequired[str]
-    """How long it waits, up to 5m."""
+    """How long to wait before responding, up to 5m."""
     body_time: NotRequired[str]
-    """How long its body takes, piece by piece, up to 5m."""
+    """How long to take to send the response body in pieces, up to 5m."""
     drop: NotRequired[Literal["", "before", "within"]]
-    """Drops the connection before the answer, or within its body."""
+    """Drop the connection before the response (before) or partway through its body (within)."""
 
 
 class Plugin(TypedDict):
@@ -4964,38 +5192,41 @@ class Plugin(TypedDict):
     updated_at: str | None
     updated_by: str
     set_by: dict[str, str]
-    """Who wrote each field last."""
+    """Who last wrote each field."""
     used_by: list[str]
-    """Jobs as namespace/name, others as kind/namespace/name."""
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     module: str
-    """The SHA-256 of the module, which `chronosctl plugin add` sends."""
+    """The SHA-256 digest of the module that `chronosctl plugin add` uploads."""
     namespaces: NotRequired[list[str]]
-    """Whose jobs it is about; without any, all."""
+    """The namespaces to whose jobs the plugin applies. If empty, all namespaces."""
     jobs: NotRequired[list[str]]
-    """Names such as etl/*; without a /, of any namespace."""
+    """Job name patterns such as etl/*. A pattern without a / matches in any namespace."""
     tags: NotRequired[list[str]]
-    """Jobs with one of these, such as team:data."""
+    """Selects jobs that have one of these tags, such as team:data."""
     enabled: NotRequired[bool]
     on_error: NotRequired[Literal["ignore", "fail"]]
-    """Where it breaks or takes too long: go on without it, or let neither the document nor the
-    run pass.
+    """What to do if the plugin fails or times out. ignore: continue without it. fail: reject
+    the document or fail the run.
     """
     timeout: NotRequired[str]
-    """Processor time that a call may take, up to 1s."""
+    """The CPU time limit for each plugin call, up to 1s."""
     memory: NotRequired[int]
-    """MiB that an instance may have."""
+    """The memory limit for each plugin instance, in MiB."""
     grants: NotRequired[list[Literal["clock", "random"]]]
-    """What of the system it may know: the time, and chance."""
+    """The system services that the plugin may use: the clock and random numbers."""
     settings: NotRequired[dict[str, Any]]
-    """Given to it with each call. Everybody who sees the plugin reads them."""
+    """Settings passed to the plugin on each call. Anyone who can view the plugin can read them."""
     description: NotRequired[str]
 
 
 class PluginCalls(TypedDict):
-    """The calls of a hook since the nodes started; times of the latest thousand on each."""
+    """Call statistics of one plugin hook since the nodes started.
+
+    Timings cover the latest 1,000 calls on each node.
+    """
 
     calls: int
     faults: int
@@ -5007,13 +5238,13 @@ class PluginCalls(TypedDict):
 
 
 class PluginModule(TypedDict):
-    """A module that was sent."""
+    """A WebAssembly plugin module that was uploaded."""
 
     module: str
-    """Its SHA-256, by which a plugin names it."""
+    """SHA-256 digest of the module, which plugins use to refer to it."""
     size: int
     hooks: list[str]
-    """validate, before, request, answer, after."""
+    """The hooks that the module implements: validate, before, request, answer or after."""
 
 
 class PluginRequest(TypedDict):
@@ -5021,31 +5252,31 @@ class PluginRequest(TypedDict):
 
     name: str
     module: str
-    """The SHA-256 of the module, which `chronosctl plugin add` sends."""
+    """The SHA-256 digest of the module that `chronosctl plugin add` uploads."""
     namespaces: NotRequired[list[str]]
-    """Whose jobs it is about; without any, all."""
+    """The namespaces to whose jobs the plugin applies. If empty, all namespaces."""
     jobs: NotRequired[list[str]]
-    """Names such as etl/*; without a /, of any namespace."""
+    """Job name patterns such as etl/*. A pattern without a / matches in any namespace."""
     tags: NotRequired[list[str]]
-    """Jobs with one of these, such as team:data."""
+    """Selects jobs that have one of these tags, such as team:data."""
     enabled: NotRequired[bool]
     on_error: NotRequired[Literal["ignore", "fail"]]
-    """Where it breaks or takes too long: go on without it, or let neither the document nor the
-    run pass.
+    """What to do if the plugin fails or times out. ignore: continue without it. fail: reject
+    the document or fail the run.
     """
     timeout: NotRequired[str]
-    """Processor time that a call may take, up to 1s."""
+    """The CPU time limit for each plugin call, up to 1s."""
     memory: NotRequired[int]
-    """MiB that an instance may have."""
+    """The memory limit for each plugin instance, in MiB."""
     grants: NotRequired[list[Literal["clock", "random"]]]
-    """What of the system it may know: the time, and chance."""
+    """The system services that the plugin may use: the clock and random numbers."""
     settings: NotRequired[dict[str, Any]]
-    """Given to it with each call. Everybody who sees the plugin reads them."""
+    """Settings passed to the plugin on each call. Anyone who can view the plugin can read them."""
     description: NotRequired[str]
 
 
 class PluginRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     module: NotRequired[str | None]
@@ -5062,11 +5293,11 @@ class PluginRequestPatch(TypedDict):
 
 
 class PluginState(TypedDict):
-    """How a plugin does on all nodes that answer."""
+    """The status of a plugin across all nodes that responded."""
 
     name: str
     state: str
-    """on, off, not ready, or resting after faults."""
+    """State of the plugin: on, off, not ready, or resting (suspended after errors)."""
     version: int
     hooks: list[str]
     module: str
@@ -5074,23 +5305,23 @@ class PluginState(TypedDict):
     ready_on: list[str]
     calls: dict[str, PluginCalls]
     counts: dict[str, float]
-    """What it counts."""
+    """Counter metrics that the plugin reports."""
     gauges: dict[str, float]
-    """What it measures."""
+    """Gauge metrics that the plugin reports."""
     memory: int
-    """The most bytes that an instance had."""
+    """Peak memory use of any instance of the plugin, in bytes."""
     fault: str
     fault_at: str | None
     rests_until: str | None
 
 
 class PluginStates(TypedDict):
-    """All plugins, and what was installed with Python."""
+    """The status of all plugins, and the extensions installed as Python packages."""
 
     plugins: list[PluginState]
     total: int
     lacking: str
-    """Why no plugin runs on this node; empty where they do."""
+    """Why plugins cannot run on this node. Empty if they can."""
     installed: list[InstalledExtension]
 
 
@@ -5103,58 +5334,59 @@ class Policy(TypedDict):
     updated_at: str | None
     updated_by: str
     set_by: dict[str, str]
-    """Who wrote each field last."""
+    """Who last wrote each field."""
     used_by: list[str]
-    """Jobs as namespace/name, others as kind/namespace/name."""
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
     id: str
     name: NotRequired[str]
-    """The title."""
+    """The policy's title."""
     description: NotRequired[str]
     type: NotRequired[str]
-    """What it is about: job, when one is written; execution, before each run; or another kind,
-    such as channel.
+    """What the policy checks: job, when a job is saved; execution, before each run; or a
+    resource kind, such as channel.
     """
     severity: NotRequired[Literal["error", "warning", "info"]]
     action: NotRequired[Literal["deny", "warn", "audit", "allow"]]
-    """What becomes of what breaks a rule: deny refuses it; warn, or audit, comes with the
-    answer, so for runs only with those by hand; allow shows in the preview only.
+    """What happens when a rule is violated. deny: the request is rejected. warn or audit: the
+    response includes a warning, so among runs only manual ones show it. allow: the violation
+    appears only in previews.
     """
     enabled: NotRequired[bool]
     namespaces: NotRequired[list[str]]
-    """Such as prod or team-*; all if none."""
+    """The namespaces that the policy covers, such as prod or team-*. If empty, all namespaces."""
     tags: NotRequired[list[str]]
-    """Jobs with one of these: tier:1."""
+    """Apply the policy only to jobs with one of these tags, such as tier:1."""
     hours: NotRequired[str]
-    """It holds only then, such as 08:00-18:00."""
+    """Apply the policy only during these hours, such as 08:00-18:00."""
     days: NotRequired[list[Literal["mon", "tue", "wed", "thu", "fri", "sat", "sun"]]]
-    """It holds only then, such as mon."""
+    """Apply the policy only on these days, such as mon."""
     timezone: NotRequired[str]
     stops_runs: NotRequired[bool]
-    """Whether jobs that were written before, and break it, run no more."""
+    """Whether existing jobs that violate the policy are prevented from running."""
     rules: list[PolicyRule]
     metadata: NotRequired[dict[str, str]]
     tests: NotRequired[list[PolicyTest]]
 
 
 class PolicyPreview(TypedDict):
-    """What a policy would do to what exists."""
+    """The effect that a policy would have on existing jobs or resources."""
 
     policy: str
     type: str
     words: str
-    """Such as "denies 14 of 3,102 jobs"."""
+    """A summary, such as "denies 14 of 3,102 jobs"."""
     total: int
     denied: int
     excepted: int
     rules: list[RuleCount]
     first: list[BrokenThing]
-    """The first that break a rule, excepted ones included."""
+    """The first jobs or resources that violate a rule, including those with a policy exception."""
     advice: list[RuleAdvice]
     unknown_fields: list[UnknownField]
     tests: list[Detail]
-    """Its own tests that fail; it is not saved with any."""
+    """The policy's own tests that fail. A policy with failing tests cannot be saved."""
 
 
 class PolicyRequest(TypedDict):
@@ -5162,36 +5394,37 @@ class PolicyRequest(TypedDict):
 
     id: str
     name: NotRequired[str]
-    """The title."""
+    """The policy's title."""
     description: NotRequired[str]
     type: NotRequired[str]
-    """What it is about: job, when one is written; execution, before each run; or another kind,
-    such as channel.
+    """What the policy checks: job, when a job is saved; execution, before each run; or a
+    resource kind, such as channel.
     """
     severity: NotRequired[Literal["error", "warning", "info"]]
     action: NotRequired[Literal["deny", "warn", "audit", "allow"]]
-    """What becomes of what breaks a rule: deny refuses it; warn, or audit, comes with the
-    answer, so for runs only with those by hand; allow shows in the preview only.
+    """What happens when a rule is violated. deny: the request is rejected. warn or audit: the
+    response includes a warning, so among runs only manual ones show it. allow: the violation
+    appears only in previews.
     """
     enabled: NotRequired[bool]
     namespaces: NotRequired[list[str]]
-    """Such as prod or team-*; all if none."""
+    """The namespaces that the policy covers, such as prod or team-*. If empty, all namespaces."""
     tags: NotRequired[list[str]]
-    """Jobs with one of these: tier:1."""
+    """Apply the policy only to jobs with one of these tags, such as tier:1."""
     hours: NotRequired[str]
-    """It holds only then, such as 08:00-18:00."""
+    """Apply the policy only during these hours, such as 08:00-18:00."""
     days: NotRequired[list[Literal["mon", "tue", "wed", "thu", "fri", "sat", "sun"]]]
-    """It holds only then, such as mon."""
+    """Apply the policy only on these days, such as mon."""
     timezone: NotRequired[str]
     stops_runs: NotRequired[bool]
-    """Whether jobs that were written before, and break it, run no more."""
+    """Whether existing jobs that violate the policy are prevented from running."""
     rules: list[PolicyRule]
     metadata: NotRequired[dict[str, str]]
     tests: NotRequired[list[PolicyTest]]
 
 
 class PolicyRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     id: NotRequired[str | None]
     name: NotRequired[str | None]
@@ -5212,35 +5445,37 @@ class PolicyRequestPatch(TypedDict):
 
 
 class PolicyRule(TypedDict):
-    """A condition that must hold, and what is said where it does not."""
+    """A policy rule: a condition that must be true, and the message to show if it is not."""
 
     id: NotRequired[str]
     name: NotRequired[str]
     description: NotRequired[str]
     condition: NotRequired[Condition | None]
-    """What must hold; without one nothing passes."""
+    """The condition that must be true. A rule without one always fails."""
     message: NotRequired[str]
-    """Said where it does not hold."""
+    """The message shown when the rule is violated."""
 
 
 class PolicyShelf(TypedDict):
-    """Policies as documents, ready to be saved."""
+    """The policies bundled with Chronos, as documents that are ready to save."""
 
     policies: list[dict[str, Any]]
     total: int
 
 
 class PolicyTest(TypedDict):
-    """A document, and whether the policy denies it."""
+    """A test case for a policy: a document, and whether the policy should deny it."""
 
     document: dict[str, Any]
     denied: bool
     at: NotRequired[str]
-    """When, as RFC 3339; some time at which the policy holds if empty."""
+    """The RFC 3339 time at which to run the test. If empty, a time when the policy is active is
+    used.
+    """
 
 
 class Preview(TypedDict):
-    """What a schedule means, and what it would change for a job."""
+    """A schedule's description and fire times, and how it would change an existing job."""
 
     schedule: str
     timezone: str
@@ -5255,33 +5490,33 @@ class Preview(TypedDict):
 
 
 class PriceBooks(TypedDict):
-    """All services."""
+    """All cloud services in the built-in price list."""
 
     services: list[PricedService]
     total: int
 
 
 class PricedService(TypedDict):
-    """A service of a price book; rates name it."""
+    """A cloud service in the built-in price list, which `rate` resources can refer to."""
 
     name: str
     title: str
     since: str
     prices: dict[str, PublishedPrice]
-    """call, cpu_second, gib_second and gb_out, as far as it takes them."""
+    """Prices for call, cpu_second, gib_second and gb_out, where the service charges for them."""
 
 
 class Problem(TypedDict):
-    """What fails, in somebody's own words."""
+    """A failure to diagnose, described in natural language."""
 
     problem: str
-    """Such as: orders-backup fails with 503."""
+    """Description of the failure, such as: orders-backup fails with 503."""
     context: NotRequired[Any]
-    """More about it, such as lines of a log."""
+    """Additional details about the failure, such as log lines."""
 
 
 class Progress(TypedDict):
-    """How far a run is, by its last report."""
+    """The progress of a run, as last reported by its target."""
 
     done: float
     total: float
@@ -5289,77 +5524,79 @@ class Progress(TypedDict):
     """0 to 1."""
     note: str
     ends_at: str | None
-    """When it will probably end, by its pace and by how long the job usually takes."""
+    """Estimated end time, based on the run's progress so far and the job's typical duration."""
 
 
 class Promote(TypedDict):
-    """What is brought to the branch of a repository."""
+    """A request to promote another branch into a repository's synced branch."""
 
     branch: str
-    """Such as staging."""
+    """The branch to promote, such as staging."""
     merge: NotRequired[bool]
-    """At once, and not as a pull request."""
+    """Merge immediately instead of opening a pull request."""
 
 
 class Promotion(TypedDict):
-    """What came of it: a pull request, or a commit."""
+    """The result of promoting a branch: a pull request or a merge commit."""
 
     plan: RepositoryPlan
     url: str
-    """Of the pull request."""
+    """URL of the pull request."""
     commit: str
-    """The latest of the repository's branch, once it was merged."""
+    """The latest commit of the repository's branch, if the promotion was merged."""
 
 
 class ProtocolOfJobs(TypedDict):
-    """What a job's document names as `dispatch.type`."""
+    """A protocol that a job can select with `dispatch.type`."""
 
     name: str
     title: str
     about: str
     method: str
-    """Stands for the HTTP method in the history."""
+    """The value that the run history shows in place of an HTTP method."""
     schemes: list[str]
-    """Of the URLs and connections that it takes."""
+    """URL schemes that the protocol accepts in URLs and connections."""
     lacks: str
-    """Which library is missing on this node, and what brings it."""
+    """The library that this node is missing for the protocol, and how to install it."""
     schema: dict[str, Any]
-    """JSON Schema of its options."""
+    """JSON Schema of the protocol's options."""
 
 
 class Protocols(TypedDict):
-    """The protocols that this node knows, beside HTTP and reports."""
+    """The protocols that this node supports in addition to HTTP and reports."""
 
     protocols: list[ProtocolOfJobs]
 
 
 class PublishedPrice(TypedDict):
-    """What a cloud takes for a unit."""
+    """A cloud provider's published price for one unit, in US dollars."""
 
     usd: float
     source: str
     read: str
-    """The day on which it was read there."""
+    """The date on which the price was read from its source."""
 
 
 class Push(TypedDict):
-    """What is pushed."""
+    """Preconditions for pushing a baseline to the clusters of the fleet."""
 
     version: NotRequired[int | None]
-    """The push fails if the baseline has another."""
+    """Expected version of the baseline. The push fails if the version differs."""
     plan_id: NotRequired[str | None]
-    """The push fails if the baseline or its clusters changed after this plan."""
+    """ID of the reviewed plan. The push fails if the baseline or its clusters have changed
+    since.
+    """
 
 
 class Queries(TypedDict):
-    """Saved queries: the cluster's own, then the built-in ones."""
+    """A list of saved queries, with user-defined queries before the built-in ones."""
 
     queries: list[Query]
     total: int
 
 
 class Query(TypedDict):
-    """A saved query; `version` counts its edits from 1 and is 0 of a built-in one."""
+    """A saved SQL query. `version` counts edits from 1, and is 0 for built-in queries."""
 
     name: str
     sql: str
@@ -5376,7 +5613,7 @@ class Query(TypedDict):
 
 
 class QueryChart(TypedDict):
-    """How an answer is drawn, columns by name."""
+    """How to chart a query's result. `x`, `y` and `color` are column names."""
 
     kind: NotRequired[Literal["", "line", "bar", "point", "area"]]
     x: NotRequired[str]
@@ -5385,7 +5622,7 @@ class QueryChart(TypedDict):
 
 
 class QueryChartPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     kind: NotRequired[Literal["", "line", "bar", "point", "area"] | None]
     x: NotRequired[str | None]
@@ -5394,14 +5631,14 @@ class QueryChartPatch(TypedDict):
 
 
 class QueryDeleted(TypedDict):
-    """A saved query that is gone."""
+    """Confirmation that a saved query was deleted."""
 
     name: str
     deleted: bool
 
 
 class QueryParameter(TypedDict):
-    """What may stand for a `$name`; without a default it must be given."""
+    """A `$name` parameter of a saved query. It is required unless it has a default."""
 
     name: str
     type: Literal["text", "integer", "double", "boolean", "timestamp", "date"]
@@ -5410,7 +5647,7 @@ class QueryParameter(TypedDict):
 
 
 class QueryRequest(TypedDict):
-    """A query to keep."""
+    """An SQL query to save."""
 
     name: str
     sql: str
@@ -5422,7 +5659,7 @@ class QueryRequest(TypedDict):
 
 
 class QueryRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     sql: NotRequired[str | None]
@@ -5434,7 +5671,7 @@ class QueryRequestPatch(TypedDict):
 
 
 class QueryRun(TypedDict):
-    """How to run a saved query."""
+    """Options for running a saved query."""
 
     limit: NotRequired[int]
     parameters: NotRequired[dict[str, Any]]
@@ -5444,47 +5681,47 @@ class QueryRun(TypedDict):
 
 
 class Question(TypedDict):
-    """A question about the past."""
+    """A natural-language question about the run history."""
 
     input: str
-    """Such as: which jobs failed last night?"""
+    """The question, such as: which jobs failed last night?"""
     timezone: NotRequired[str]
-    """By whose clock."""
+    """Time zone in which to interpret the times in the question."""
 
 
 class RabbitMq(TypedDict):
-    """What is published, and where."""
+    """Options for publishing a RabbitMQ message."""
 
     connection: NotRequired[str]
-    """The name of a connection, which says where the server is."""
+    """The name of the connection that provides the server's address."""
     url: NotRequired[str]
-    """Where the server is, if no connection says it; a password in it is written as
-    ${secret:NAME}.
-    """
+    """The server's URL, if no connection is set. Write a password in it as ${secret:NAME}."""
     body: NotRequired[str]
-    """The message itself."""
+    """The message body."""
     headers: NotRequired[dict[str, str]]
-    """Sent beside those that name the run."""
+    """The headers to send, in addition to those that identify the run."""
     cloudevent: NotRequired[dict[str, str]]
-    """Sends each run as a CloudEvent: type, source, subject, dataschema and extensions, and as
-    mode binary or structured. Any of them turns it on.
+    """Sends each run as a CloudEvent. Set type, source, subject, dataschema, extensions, or
+    mode (binary or structured). Setting any of them turns this on.
     """
     exchange: NotRequired[str]
-    """Empty for the default one, whose routing keys are names of queues."""
+    """The exchange to publish to. If empty, the default exchange, whose routing keys are queue
+    names.
+    """
     routing_key: NotRequired[str]
-    """By which the exchange finds queues."""
+    """The routing key by which the exchange selects queues."""
     mandatory: NotRequired[bool]
     """Whether a message that reaches no queue is a failure."""
     persistent: NotRequired[bool]
-    """Whether a durable queue has it after a restart of the server."""
+    """Whether the message survives a server restart in a durable queue."""
     priority: NotRequired[int | None]
-    """In queues that have priorities."""
+    """The message's priority, in queues that support priorities."""
     expiration: NotRequired[str]
-    """So long it waits in a queue, such as 5m; for ever if empty."""
+    """How long the message may wait in a queue, such as 5m. If empty, it never expires."""
 
 
 class RabbitMqPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     connection: NotRequired[str | None]
     url: NotRequired[str | None]
@@ -5508,53 +5745,53 @@ class Rate(TypedDict):
     updated_at: str | None
     updated_by: str
     set_by: dict[str, str]
-    """Who wrote each field last."""
+    """Who last wrote each field."""
     used_by: list[str]
-    """Jobs as namespace/name, others as kind/namespace/name."""
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     jobs: NotRequired[list[str]]
-    """Names such as etl/*; without a /, of any namespace."""
+    """Job name patterns such as etl/*. A pattern without a / matches in any namespace."""
     tags: NotRequired[list[str]]
-    """Jobs with one of these, such as team:data."""
+    """Selects jobs that have one of these tags, such as team:data."""
     protocols: NotRequired[list[str]]
-    """Only jobs with such targets, such as container."""
+    """Apply the prices only to jobs with these protocols, such as container."""
     service: NotRequired[str]
-    """Whose published prices count, such as aws/lambda; see `chronosctl cost prices`. What is
-    priced below counts before them.
+    """The service whose published prices apply, such as aws/lambda; see `chronosctl cost
+    prices`. Prices set in the other fields override them.
     """
     cpus: NotRequired[float]
-    """Processors of a run, where its job says none."""
+    """The number of CPUs assumed for a run if its job specifies none."""
     memory: NotRequired[int]
-    """MiB of a run, where its job says none."""
+    """The memory, in MiB, assumed for a run if its job specifies none."""
     egress: NotRequired[float]
-    """MB that each attempt sends out of the cloud."""
+    """The data, in MB, that each attempt sends out of the cloud."""
     call: NotRequired[float | None]
-    """Dollars for each attempt."""
+    """The price per attempt, in dollars."""
     cpu_hour: NotRequired[float | None]
-    """Dollars for a processor and hour."""
+    """The price per CPU-hour, in dollars."""
     gib_hour: NotRequired[float | None]
-    """Dollars for a GiB of memory and hour."""
+    """The price per GiB-hour of memory, in dollars."""
     gb_out: NotRequired[float | None]
-    """Dollars for each GB that is sent out."""
+    """The price per GB of outbound data, in dollars."""
     late_hour: NotRequired[float | None]
-    """Dollars for each hour that runs wait, for their turn or another try."""
+    """The cost, in dollars, of each hour that runs spend waiting to start or to retry."""
     machine_hour: NotRequired[float | None]
-    """Dollars for an hour of a machine that is paid whether it works or not."""
+    """The hourly price, in dollars, of a machine that is paid for even when idle."""
     machines: NotRequired[int]
-    """How many of them there are."""
+    """The number of machines paid for at machine_hour."""
     at_once: NotRequired[int]
-    """How many runs fill one of them."""
+    """The number of concurrent runs that fully occupy one machine."""
     discount: NotRequired[float]
-    """Percent that are taken off the service's prices; below 0, where they are higher."""
+    """The discount on the service's prices, in percent. A negative value is a surcharge."""
     since: NotRequired[str]
-    """The first day (UTC) on which it counts, such as 2027-01-31."""
+    """The first day (UTC) on which the prices apply, such as 2027-01-31."""
     description: NotRequired[str]
 
 
 class RatePoint(TypedDict):
-    """The share that failed of the twenty runs up to a fire time."""
+    """The failure rate of the twenty runs up to a fire time."""
 
     scheduled_time: str
     failure_rate: float
@@ -5565,46 +5802,46 @@ class RateRequest(TypedDict):
 
     name: str
     jobs: NotRequired[list[str]]
-    """Names such as etl/*; without a /, of any namespace."""
+    """Job name patterns such as etl/*. A pattern without a / matches in any namespace."""
     tags: NotRequired[list[str]]
-    """Jobs with one of these, such as team:data."""
+    """Selects jobs that have one of these tags, such as team:data."""
     protocols: NotRequired[list[str]]
-    """Only jobs with such targets, such as container."""
+    """Apply the prices only to jobs with these protocols, such as container."""
     service: NotRequired[str]
-    """Whose published prices count, such as aws/lambda; see `chronosctl cost prices`. What is
-    priced below counts before them.
+    """The service whose published prices apply, such as aws/lambda; see `chronosctl cost
+    prices`. Prices set in the other fields override them.
     """
     cpus: NotRequired[float]
-    """Processors of a run, where its job says none."""
+    """The number of CPUs assumed for a run if its job specifies none."""
     memory: NotRequired[int]
-    """MiB of a run, where its job says none."""
+    """The memory, in MiB, assumed for a run if its job specifies none."""
     egress: NotRequired[float]
-    """MB that each attempt sends out of the cloud."""
+    """The data, in MB, that each attempt sends out of the cloud."""
     call: NotRequired[float | None]
-    """Dollars for each attempt."""
+    """The price per attempt, in dollars."""
     cpu_hour: NotRequired[float | None]
-    """Dollars for a processor and hour."""
+    """The price per CPU-hour, in dollars."""
     gib_hour: NotRequired[float | None]
-    """Dollars for a GiB of memory and hour."""
+    """The price per GiB-hour of memory, in dollars."""
     gb_out: NotRequired[float | None]
-    """Dollars for each GB that is sent out."""
+    """The price per GB of outbound data, in dollars."""
     late_hour: NotRequired[float | None]
-    """Dollars for each hour that runs wait, for their turn or another try."""
+    """The cost, in dollars, of each hour that runs spend waiting to start or to retry."""
     machine_hour: NotRequired[float | None]
-    """Dollars for an hour of a machine that is paid whether it works or not."""
+    """The hourly price, in dollars, of a machine that is paid for even when idle."""
     machines: NotRequired[int]
-    """How many of them there are."""
+    """The number of machines paid for at machine_hour."""
     at_once: NotRequired[int]
-    """How many runs fill one of them."""
+    """The number of concurrent runs that fully occupy one machine."""
     discount: NotRequired[float]
-    """Percent that are taken off the service's prices; below 0, where they are higher."""
+    """The discount on the service's prices, in percent. A negative value is a surcharge."""
     since: NotRequired[str]
-    """The first day (UTC) on which it counts, such as 2027-01-31."""
+    """The first day (UTC) on which the prices apply, such as 2027-01-31."""
     description: NotRequired[str]
 
 
 class RateRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     jobs: NotRequired[list[str] | None]
@@ -5628,13 +5865,13 @@ class RateRequestPatch(TypedDict):
 
 
 class ReceivedEvents(TypedDict):
-    """What came of each event, in their order."""
+    """How each sent event was handled, in request order."""
 
     events: list[EventResults]
 
 
 class RecentRun(TypedDict):
-    """One of a job's latest runs."""
+    """A summary of one of a job's latest runs."""
 
     execution_id: str
     scheduled_time: str
@@ -5643,7 +5880,10 @@ class RecentRun(TypedDict):
 
 
 class Recommendations(TypedDict):
-    """All that a job's past advises; `confidence` is the share of resamples that agree."""
+    """All recommendations derived from a job's run history.
+
+    `confidence` is the fraction of resamples of the history that agree with the recommendation.
+    """
 
     job_id: str
     version: int
@@ -5663,34 +5903,35 @@ class Recommendations(TypedDict):
 
 
 class Redis(TypedDict):
-    """What is added where."""
+    """Options for writing a message to a Redis stream, list or channel."""
 
     connection: NotRequired[str]
-    """The name of a connection, which says where the server is."""
+    """The name of the connection that provides the server's address."""
     url: NotRequired[str]
-    """Where the server is, if no connection says it; a password in it is written as
-    ${secret:NAME}.
-    """
+    """The server's URL, if no connection is set. Write a password in it as ${secret:NAME}."""
     body: NotRequired[str]
-    """The message itself."""
+    """The message body."""
     headers: NotRequired[dict[str, str]]
-    """Sent beside those that name the run."""
+    """The headers to send, in addition to those that identify the run."""
     cloudevent: NotRequired[dict[str, str]]
-    """Sends each run as a CloudEvent: type, source, subject, dataschema and extensions, and as
-    mode binary or structured. Any of them turns it on.
+    """Sends each run as a CloudEvent. Set type, source, subject, dataschema, extensions, or
+    mode (binary or structured). Setting any of them turns this on.
     """
     key: str
-    """Of the stream, the list or the channel."""
+    """The name of the Redis stream, list or channel."""
     delivery: NotRequired[Literal["stream", "list", "channel"]]
-    """stream: an entry with the headers and the body as fields. list: the body at its end.
-    channel: the body for who listens now, and that may be nobody.
+    """How the message is written. stream: as an entry with the headers and body as fields.
+    list: the body is appended. channel: the body is published to current subscribers, even
+    if there are none.
     """
     max_length: NotRequired[int | None]
-    """About so many entries a stream keeps, the latest; all if empty."""
+    """The approximate number of latest entries that the stream retains. If empty, it retains
+    all.
+    """
 
 
 class RedisPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     connection: NotRequired[str | None]
     url: NotRequired[str | None]
@@ -5703,7 +5944,10 @@ class RedisPatch(TypedDict):
 
 
 class Redrive(TypedDict):
-    """A redrive; `left` are those that are still to be sent, which `lasts` so long."""
+    """A redrive, which runs dead letters again at a limited rate.
+
+    `left` counts the runs that are still to be sent, and `lasts` is how long that will take.
+    """
 
     id: str
     total: int
@@ -5720,32 +5964,32 @@ class Redrive(TypedDict):
 
 
 class RedriveRequest(TypedDict):
-    """Which dead letters are sent again: some, or all that the other fields say."""
+    """The dead letters to run again: those in `executions`, or all that match the filters."""
 
     executions: NotRequired[list[str] | None]
     target: NotRequired[str]
     namespace: NotRequired[str]
     job: NotRequired[str]
-    """An id, or namespace/name."""
+    """Only dead letters of this job, given by ID or as namespace/name."""
     since: NotRequired[str | None]
-    """RFC 3339; a week ago if left out."""
+    """Start of the period (RFC 3339). Defaults to one week ago."""
     until: NotRequired[str | None]
     recovered: NotRequired[bool | None]
-    """Whether their jobs have gone well since."""
+    """Filter by whether the dead letter's job has been succeeding since it failed."""
     per_minute: NotRequired[int]
-    """So many are sent a minute, at most."""
+    """Maximum number of dead letters to run again per minute."""
     note: NotRequired[str]
 
 
 class Redrives(TypedDict):
-    """Redrives, the newest first."""
+    """A list of redrives of dead letters, newest first."""
 
     redrives: list[Redrive]
     total: int
 
 
 class RefusedRow(TypedDict):
-    """One fault of one execution of a batch; `row` counts from 0."""
+    """A validation error in one run of an imported batch. `row` counts from 0."""
 
     row: int
     field: str
@@ -5762,51 +6006,51 @@ class Region(TypedDict):
     updated_at: str | None
     updated_by: str
     set_by: dict[str, str]
-    """Who wrote each field last."""
+    """Who last wrote each field."""
     used_by: list[str]
-    """Jobs as namespace/name, others as kind/namespace/name."""
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     connection: NotRequired[str]
-    """Where its nodes are, with commas between them, and an API key of it as the password.
-    Without one the region is this cluster itself.
+    """The connection to the region. It lists the node addresses, separated by commas, and has
+    one of that region's API keys as its password. If empty, the region is this cluster.
     """
     country: NotRequired[str]
-    """Where this cluster is, as ISO 3166 has it, such as DE. Other regions say this and all
-    that follows of themselves.
+    """This cluster's ISO 3166 country code, such as DE. Other regions report their own country,
+    coordinates, capacity and priority.
     """
     latitude: NotRequired[float | None]
-    """In degrees, such as 50.1."""
+    """The region's latitude in degrees, such as 50.1."""
     longitude: NotRequired[float | None]
-    """In degrees, such as 8.7."""
+    """The region's longitude in degrees, such as 8.7."""
     capacity: NotRequired[int]
-    """How much it can run beside the others; with 0 it only votes, so that two others can tell
-    which of them is cut off.
+    """The region's capacity relative to other regions. With 0 it only votes, so that two other
+    regions can determine which of them is cut off.
     """
     priority: NotRequired[int]
-    """Jobs that go by priority prefer the lowest."""
+    """The region's rank for priority routing. Jobs prefer the lowest value."""
     description: NotRequired[str]
 
 
 class RegionConfig(TypedDict):
-    """In which regions a job may run; what it leaves open, its placement says."""
+    """The regions in which a job may run. Unset fields come from the job's placement."""
 
     data_residency: NotRequired[list[str]]
-    """Only in these countries, such as DE, and in those of its placement."""
+    """Run only in these countries, such as DE. The countries of the job's placement also apply."""
     routing: NotRequired[
         Literal["nearest", "priority", "round_robin", "least_loaded", "fixed"] | None
     ]
-    """How one is chosen."""
+    """Strategy for choosing the region in which the job runs."""
     regions: NotRequired[list[str]]
-    """Only these of its placement, in this order."""
+    """Use only these regions of the job's placement, in this order."""
     latitude: NotRequired[float | None]
-    """Where its data or callers are."""
+    """Latitude of the job's data or callers."""
     longitude: NotRequired[float | None]
 
 
 class RegionConfigPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     data_residency: NotRequired[list[str] | None]
     routing: NotRequired[
@@ -5818,45 +6062,47 @@ class RegionConfigPatch(TypedDict):
 
 
 class RegionConflict(TypedDict):
-    """An edit that another one overruled, by somebody who did not know it."""
+    """An edit that was overruled by a concurrent edit made in another region."""
 
     conflict: str
     thing: str
-    """Such as job/default/backup."""
+    """Key of the affected job or resource, such as job/default/backup."""
     state: str
-    """open: somebody has to decide. settled, or decided."""
+    """State of the conflict: open (a user must resolve it), settled or decided."""
     region: str
-    """Where the edit was made."""
+    """The region in which the overruled edit was made."""
     edited_at: str | None
     edit: dict[str, Any] | None
-    """As that edit had it; null: it was deleted."""
+    """The document according to the overruled edit. Null if that edit deleted it."""
     present: dict[str, Any] | None
-    """As it is here now."""
+    """The document as it currently is in this region."""
     fields: list[DifferingField]
-    """Where both are there."""
+    """The fields that differ, if both versions of the document exist."""
 
 
 class RegionConflicts(TypedDict):
-    """Conflicts, those first that wait for somebody, and what is not the same in all regions."""
+    """Edit conflicts between regions, unresolved ones first, and replication errors."""
 
     conflicts: list[RegionConflict]
     total: int
     open: int
     faults: dict[str, str]
-    """Why, by thing; at most 1,000."""
+    """Why a job or resource is not the same in all regions, by key. At most 1,000 entries."""
 
 
 class RegionEdits(TypedDict):
-    """What was noted in this region after an entry of its log."""
+    """The edits that this region recorded after a given entry of its Raft log."""
 
     now_us: int
-    """The time here, in microseconds since 1970."""
+    """This region's current time, in microseconds since 1970."""
     upto: int
-    """Ask for what comes after this next."""
+    """Cursor to send as `after` in the next request."""
     more: bool
-    """Whether there is more already."""
+    """Whether more edits are already available."""
     edits: list[list[Any]]
-    """A thing, the edits it consists of, a generation."""
+    """One entry per job or resource: its key, the edits that it consists of, and a generation
+    number.
+    """
     conflicts: list[dict[str, Any]]
 
 
@@ -5865,28 +6111,28 @@ class RegionRequest(TypedDict):
 
     name: str
     connection: NotRequired[str]
-    """Where its nodes are, with commas between them, and an API key of it as the password.
-    Without one the region is this cluster itself.
+    """The connection to the region. It lists the node addresses, separated by commas, and has
+    one of that region's API keys as its password. If empty, the region is this cluster.
     """
     country: NotRequired[str]
-    """Where this cluster is, as ISO 3166 has it, such as DE. Other regions say this and all
-    that follows of themselves.
+    """This cluster's ISO 3166 country code, such as DE. Other regions report their own country,
+    coordinates, capacity and priority.
     """
     latitude: NotRequired[float | None]
-    """In degrees, such as 50.1."""
+    """The region's latitude in degrees, such as 50.1."""
     longitude: NotRequired[float | None]
-    """In degrees, such as 8.7."""
+    """The region's longitude in degrees, such as 8.7."""
     capacity: NotRequired[int]
-    """How much it can run beside the others; with 0 it only votes, so that two others can tell
-    which of them is cut off.
+    """The region's capacity relative to other regions. With 0 it only votes, so that two other
+    regions can determine which of them is cut off.
     """
     priority: NotRequired[int]
-    """Jobs that go by priority prefer the lowest."""
+    """The region's rank for priority routing. Jobs prefer the lowest value."""
     description: NotRequired[str]
 
 
 class RegionRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     connection: NotRequired[str | None]
@@ -5899,30 +6145,34 @@ class RegionRequestPatch(TypedDict):
 
 
 class RegionStates(TypedDict):
-    """All regions; `runs_jobs` is false while this one may run none that they share."""
+    """The status of all regions.
+
+    `runs_jobs` is false while this region is not allowed to run any shared jobs.
+    """
 
     region: str
-    """The one that answers; empty where it is none."""
+    """Name of the responding region. Empty if this cluster is not a region."""
     runs_jobs: bool
     shared_jobs: int
     unplaced_jobs: int
-    """Those of them that no region may run."""
+    """Number of shared jobs that no region is allowed to run."""
     regions: list[RegionStatus]
 
 
 class RegionStatus(TypedDict):
-    """One region, as the others agreed on it."""
+    """The status of one region, as agreed between the regions."""
 
     region: str
     is_own: bool
-    """Whether it is the cluster that answers."""
+    """Whether this region is the cluster that is responding."""
     state: Literal["active", "returned", "away", "new"]
-    """away: nobody hears of it, and others run its jobs. returned: it is back, and gets its
-    jobs again after a while. new: the others have not agreed on it yet.
+    """`away` means that the region is unreachable and others run its jobs. `returned` means
+    that it is back and will get its jobs again after a delay. `new` means that the other
+    regions have not agreed on it yet.
     """
     is_responding: bool | None
-    """Whether it was heard from in the last 5 seconds. Without a majority, a region that does
-    not respond stays active. Null if that is not known yet.
+    """Whether the region responded in the last 5 seconds, or null if that is not known yet.
+    Without a majority of regions, an unresponsive region stays active.
     """
     country: str
     latitude: float | None
@@ -5930,35 +6180,35 @@ class RegionStatus(TypedDict):
     capacity: int | None
     priority: int | None
     load: int | None
-    """How busy it is, in percent."""
+    """Load of the region, in percent."""
     jobs: int
-    """Enabled jobs that it runs, of those that regions share."""
+    """Number of enabled shared jobs that the region runs."""
     elsewhere: dict[str, int]
-    """Jobs that are its own and run in other regions now: how many in which."""
+    """Number of this region's jobs that currently run in other regions, by region."""
     heard_at: str | None
     why: str
-    """Why this cluster does not reach it; empty where it does."""
+    """Why this cluster cannot reach the region. Empty if it can."""
 
 
 class Release(TypedDict):
-    """How a held node begins to run jobs."""
+    """Options for releasing a standby node so that it starts running jobs."""
 
     from_now: NotRequired[bool]
-    """Skip the fire times that came due while it was held or away, and cancel the runs that
-    were open; else each job's policy decides, as after an outage.
+    """Skip the fire times that came due while the node was on standby or down, and cancel
+    unfinished runs. Otherwise each job's missed-run policy applies, as after an outage.
     """
 
 
 class Released(TypedDict):
-    """A node that runs jobs."""
+    """The result of releasing a node from standby."""
 
     held: bool
     cancelled: int
-    """Runs that were open and are not made up for."""
+    """Number of unfinished runs that were cancelled and will not be run again."""
 
 
 class Repair(TypedDict):
-    """Something that would help in `seen` of `of` failures."""
+    """A suggested fix for a failing job, which would help in `seen` out of `of` failures."""
 
     title: str
     description: str
@@ -5967,13 +6217,16 @@ class Repair(TypedDict):
     seen: int
     of: int
     change: dict[str, Any] | None
-    """A merge patch of the job."""
+    """A JSON merge patch that applies the fix to the job."""
     rollback_to: int | None
-    """The version of the job to go back to."""
+    """The job version to roll back to."""
 
 
 class Repairs(TypedDict):
-    """What would mend a job, what helps most first; from the failures of so many `days`."""
+    """Suggested fixes for a failing job, most helpful first.
+
+    They are based on the job's failures in the last `days` days.
+    """
 
     job_id: str | None
     job: str
@@ -5984,7 +6237,7 @@ class Repairs(TypedDict):
 
 
 class ReplayChange(TypedDict):
-    """A field of the state that the latest step changed; time and kind of step are left out."""
+    """A state field that the latest replay step changed, other than time and step type."""
 
     name: str
     before: Any
@@ -5992,7 +6245,7 @@ class ReplayChange(TypedDict):
 
 
 class ReplayLink(TypedDict):
-    """A replay of an execution."""
+    """A reference to a replay of a run."""
 
     id: str
     status: str
@@ -6000,11 +6253,11 @@ class ReplayLink(TypedDict):
 
 
 class ReplayPlace(TypedDict):
-    """All that is to be seen at the cursor of a walk."""
+    """The full state of a replay session at its cursor."""
 
     execution: dict[str, Any]
     recording: str | None
-    """Ask by it next, rather than send a session again."""
+    """Recording name to use in later requests instead of sending the session again."""
     cursor: int
     total: int
     status: Literal["initialized", "running", "paused", "at_breakpoint", "completed"]
@@ -6018,27 +6271,30 @@ class ReplayPlace(TypedDict):
 
 
 class ReplayQuestion(TypedDict):
-    """Where a walk stands and how it goes on; one of the first three says in what."""
+    """The position of a replay session and the move to make from there.
+
+    Identify the recording with exactly one of `execution_id`, `session` and `recording`.
+    """
 
     execution_id: NotRequired[str | None]
     session: NotRequired[dict[str, Any] | None]
-    """An exported session."""
+    """A replay session that was exported earlier."""
     recording: NotRequired[str | None]
-    """The name that the answer gave to a session that was sent before."""
+    """The recording name that the server returned for a session sent earlier."""
     cursor: NotRequired[int]
-    """How many steps were taken; 0 is before the first."""
+    """Number of steps taken so far. 0 is the position before the first step."""
     breakpoints: NotRequired[list[str]]
-    """`5`, `kind response`, `error`, or a condition."""
+    """Breakpoints, each a step number such as `5`, `kind response`, `error`, or a condition."""
     watches: NotRequired[list[str]]
     move: NotRequired[Literal["forward", "back", "goto", "continue", "restart"] | None]
     to: NotRequired[int | None]
-    """Where `goto` goes, and how far `continue` does at most."""
+    """The target step of `goto`, or the furthest step that `continue` may reach."""
     around: NotRequired[int]
-    """How many steps around the place to list, at most 200."""
+    """Number of steps to list around the cursor, at most 200."""
 
 
 class ReplayRecording(TypedDict):
-    """An execution as one line of steps, secrets hidden."""
+    """A run as one sequence of recorded steps, with secrets redacted."""
 
     execution: dict[str, Any]
     attempts: list[dict[str, Any]]
@@ -6047,13 +6303,16 @@ class ReplayRecording(TypedDict):
 
 
 class ReplayRequest(TypedDict):
-    """The body of a replay; without one the job runs as it is."""
+    """The optional body of a replay request. Without it, the job runs unchanged."""
 
     change: NotRequired[ChangeDocument | None]
 
 
 class ReplayStep(TypedDict):
-    """A step in the line of all attempts; `state` is what the steps up to it add up to."""
+    """One recorded step of a run, numbered across all of its attempts.
+
+    `state` is the run's accumulated state after this step.
+    """
 
     kind: str
     at: str
@@ -6063,33 +6322,36 @@ class ReplayStep(TypedDict):
     attempt: int
     elapsed_ms: float
     state: dict[str, Any]
-    """`request`, `response` are numbers of steps."""
+    """The run's state after this step. `request` and `response` hold step numbers."""
 
 
 class ReplayStepShort(TypedDict):
-    """A step as a timeline shows it."""
+    """A summary of a recorded step, as shown in a timeline."""
 
     number: int
     attempt: int
     kind: str
     offset_ms: float
     failed: bool
-    """It tells of an error, or of an answer from 400 on."""
+    """Whether the step records an error or a response with status 400 or higher."""
 
 
 class Replayed(TypedDict):
-    """The new execution of an old one; of a dry run there is none."""
+    """The result of replaying a run. A dry run creates no new run."""
 
     replay_execution_id: str
     original_execution_id: str
     message: str
     differences: NotRequired[list[FieldChanged]]
     request: NotRequired[CalledRequest | None]
-    """Of a dry run: what would be sent."""
+    """For a dry run, the request that would be sent."""
 
 
 class ReportDocument(TypedDict):
-    """One report; a `share` is a part of one, `ms` are milliseconds."""
+    """A report on the run history.
+
+    Values with the unit `share` are fractions from 0 to 1, and `ms` means milliseconds.
+    """
 
     kind: str
     title: str
@@ -6104,7 +6366,7 @@ class ReportDocument(TypedDict):
 
 
 class ReportKinds(TypedDict):
-    """The kinds of reports, the forms they come in, and the parameters they take."""
+    """The available report types, output formats and parameters."""
 
     reports: list[dict[str, str]]
     formats: list[str]
@@ -6112,24 +6374,24 @@ class ReportKinds(TypedDict):
 
 
 class ReportToWrite(TypedDict):
-    """A report that the job writes, about the time before its fire."""
+    """A report that a job generates, covering the period before its fire time."""
 
     kind: str
-    """Such as weekly; GET /api/v1/reports lists them."""
+    """Type of report, such as weekly. GET /api/v1/reports lists the types."""
     span: NotRequired[str]
-    """How far back it looks."""
+    """Length of the period that the report covers."""
     namespace: NotRequired[str]
-    """Only jobs of this one."""
+    """Report only on jobs in this namespace."""
     job: NotRequired[str]
-    """Only this job, as namespace/name."""
+    """Report only on this job, given as namespace/name."""
     tags: NotRequired[dict[str, str]]
-    """Only jobs that have all of these."""
+    """Report only on jobs that have all of these tags."""
     slo: NotRequired[float]
-    """The share of runs that should succeed."""
+    """Target fraction of successful runs."""
 
 
 class ReportToWritePatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     kind: NotRequired[str | None]
     span: NotRequired[str | None]
@@ -6148,57 +6410,63 @@ class Repository(TypedDict):
     updated_at: str | None
     updated_by: str
     set_by: dict[str, str]
-    """Who wrote each field last."""
+    """Who last wrote each field."""
     used_by: list[str]
-    """Jobs as namespace/name, others as kind/namespace/name."""
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     url: str
-    """Such as https://git.example.com/ops/jobs.git or git@host:ops/jobs.git; with a connection,
-    the path there.
+    """The repository's URL, such as https://git.example.com/ops/jobs.git or
+    git@host:ops/jobs.git. With a connection, the path on that server.
     """
     connection: NotRequired[str]
-    """Where a private repository is, and how to log in there: over HTTPS by a token as the
-    password, over SSH by a key.
+    """The connection with a private repository's server and credentials: a token as the
+    password for HTTPS, or a key for SSH.
     """
     branch: NotRequired[str]
     path: NotRequired[str]
-    """The folder that has the documents; without it, all of the repository."""
+    """The directory that contains the documents. If empty, the whole repository is read."""
     namespaces: NotRequired[list[str]]
-    """Where its documents may be; * for everywhere, also outside of them."""
+    """The namespaces that the repository's documents may use. * allows all namespaces and
+    cluster-wide resources.
+    """
     interval: NotRequired[str]
-    """So often it looks for commits; a webhook tells it sooner."""
+    """How often to poll the repository for commits. A webhook triggers a sync sooner."""
     webhook: NotRequired[
         Literal[""]
         | Literal[
             "github", "gitlab", "stripe", "standard", "bitbucket", "shopify", "token", "slack"
         ]
     ]
-    """Who tells of pushes, at /hooks/-/repositories/NAME."""
+    """The service that sends push notifications to /hooks/-/repositories/NAME."""
     secret: NotRequired[str]
     signers: NotRequired[str]
-    """Only commits that one of these has signed over SSH, each as in allowed_signers:
+    """Accept only commits signed with one of these SSH keys, in allowed_signers format:
     ann@example.com ssh-ed25519 AAAA...
     """
     forge: NotRequired[Literal["", "github", "gitlab", "gitea"]]
-    """Whose pull requests say what they would change here, in a status and a comment; by the
-    token of the connection.
+    """The Git hosting service on whose pull requests Chronos previews the changes, as a status
+    and a comment. It uses the connection's token.
     """
     forge_connection: NotRequired[str]
-    """Where that is, and its token, if `connection` does not say it: over SSH, or below a path."""
+    """The connection with the hosting service's address and token, if `connection` does not
+    provide them because it uses SSH or the service is under a path.
+    """
     drift: NotRequired[Literal["heal", "report", "offer"]]
-    """heal: what others change is set back. report: it is shown. offer: a pull request says it
-    in Git.
+    """What to do about changes made outside Git. heal: revert them. report: only show them.
+    offer: open a pull request with them.
     """
     removals: NotRequired[int]
-    """Where a commit removes more things, or more than 5 %, a person is asked."""
+    """The most resources that a commit may remove without a user's confirmation. Removing more
+    than 5 % also needs confirmation.
+    """
     enabled: NotRequired[bool]
     description: NotRequired[str]
 
 
 class RepositoryPlan(TypedDict):
-    """What a commit would do."""
+    """The changes that syncing a Git commit would make."""
 
     repository: str
     commit: str
@@ -6207,18 +6475,18 @@ class RepositoryPlan(TypedDict):
     updated: int
     removed: int
     fires_before: int
-    """Of all that changes, in the next day."""
+    """Current number of fire times in the next day, across all affected jobs."""
     fires_after: int
     asks: bool
-    """Whether a person has to agree to the removals."""
+    """Whether a user must confirm the deletions."""
     faults: list[str]
-    """Why it would not be taken."""
+    """Errors that would prevent the commit from being synced."""
     warnings: list[str]
-    """What policies warn of."""
+    """Warnings from policies."""
     ignored: NotRequired[list[str]]
     """The first 100 skipped files, as `path: reason`."""
     changes: list[PlannedChange]
-    """The first 1,000."""
+    """The first 1,000 planned changes."""
 
 
 class RepositoryRequest(TypedDict):
@@ -6226,51 +6494,57 @@ class RepositoryRequest(TypedDict):
 
     name: str
     url: str
-    """Such as https://git.example.com/ops/jobs.git or git@host:ops/jobs.git; with a connection,
-    the path there.
+    """The repository's URL, such as https://git.example.com/ops/jobs.git or
+    git@host:ops/jobs.git. With a connection, the path on that server.
     """
     connection: NotRequired[str]
-    """Where a private repository is, and how to log in there: over HTTPS by a token as the
-    password, over SSH by a key.
+    """The connection with a private repository's server and credentials: a token as the
+    password for HTTPS, or a key for SSH.
     """
     branch: NotRequired[str]
     path: NotRequired[str]
-    """The folder that has the documents; without it, all of the repository."""
+    """The directory that contains the documents. If empty, the whole repository is read."""
     namespaces: NotRequired[list[str]]
-    """Where its documents may be; * for everywhere, also outside of them."""
+    """The namespaces that the repository's documents may use. * allows all namespaces and
+    cluster-wide resources.
+    """
     interval: NotRequired[str]
-    """So often it looks for commits; a webhook tells it sooner."""
+    """How often to poll the repository for commits. A webhook triggers a sync sooner."""
     webhook: NotRequired[
         Literal[""]
         | Literal[
             "github", "gitlab", "stripe", "standard", "bitbucket", "shopify", "token", "slack"
         ]
     ]
-    """Who tells of pushes, at /hooks/-/repositories/NAME."""
+    """The service that sends push notifications to /hooks/-/repositories/NAME."""
     secret: NotRequired[str]
-    """By which the webhook is signed."""
+    """The secret with which the push webhook is signed."""
     signers: NotRequired[str]
-    """Only commits that one of these has signed over SSH, each as in allowed_signers:
+    """Accept only commits signed with one of these SSH keys, in allowed_signers format:
     ann@example.com ssh-ed25519 AAAA...
     """
     forge: NotRequired[Literal["", "github", "gitlab", "gitea"]]
-    """Whose pull requests say what they would change here, in a status and a comment; by the
-    token of the connection.
+    """The Git hosting service on whose pull requests Chronos previews the changes, as a status
+    and a comment. It uses the connection's token.
     """
     forge_connection: NotRequired[str]
-    """Where that is, and its token, if `connection` does not say it: over SSH, or below a path."""
+    """The connection with the hosting service's address and token, if `connection` does not
+    provide them because it uses SSH or the service is under a path.
+    """
     drift: NotRequired[Literal["heal", "report", "offer"]]
-    """heal: what others change is set back. report: it is shown. offer: a pull request says it
-    in Git.
+    """What to do about changes made outside Git. heal: revert them. report: only show them.
+    offer: open a pull request with them.
     """
     removals: NotRequired[int]
-    """Where a commit removes more things, or more than 5 %, a person is asked."""
+    """The most resources that a commit may remove without a user's confirmation. Removing more
+    than 5 % also needs confirmation.
+    """
     enabled: NotRequired[bool]
     description: NotRequired[str]
 
 
 class RepositoryRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     url: NotRequired[str | None]
@@ -6297,73 +6571,79 @@ class RepositoryRequestPatch(TypedDict):
 
 
 class RepositoryStates(TypedDict):
-    """All repositories."""
+    """The sync status of all Git repositories."""
 
     repositories: list[RepositoryStatus]
     total: int
 
 
 class RepositoryStatus(TypedDict):
-    """How far the cluster is."""
+    """The sync status of a Git repository."""
 
     repository: str
     state: str
-    """synced, failing, asking, new or off."""
+    """One of synced, failing, asking (deletions await confirmation), new or off."""
     commit: str
-    """The commit that the cluster has."""
+    """The commit that the cluster is synced to."""
     synced_at: str | None
     tried: str
-    """The latest commit."""
+    """The latest commit that the cluster tried to sync."""
     fault: str
-    """Why the cluster does not have that."""
+    """Why the latest commit could not be synced."""
     things: int
-    """How many it brought that are here."""
+    """Number of jobs and resources in the cluster that came from this repository."""
     removing: list[str]
-    """What the latest commit removes, if a person is asked."""
+    """Jobs and resources that the latest commit deletes, if a user must confirm this."""
     ignored: NotRequired[list[str]]
     """The first 100 skipped files, as `path: reason`."""
     drifted: list[Drifted]
-    """The first of them."""
+    """The first jobs and resources that have drifted from the repository."""
 
 
 class Resend(TypedDict):
-    """Which events are delivered once more."""
+    """A request to redeliver a subscription's events."""
 
     since: NotRequired[str]
-    """All since then, RFC 3339; without it those that were given up."""
+    """Redeliver all events since this time (RFC 3339). By default, only undeliverable events
+    are sent again.
+    """
 
 
 class ResolveAuditAlarm(TypedDict):
-    """Why the alarms are closed."""
+    """A request to resolve the open audit alarms, with the reason."""
 
     reason: str
-    """What happened and what was done; kept in the audit log."""
+    """What happened and what was done about it. This is recorded in the audit log."""
     restart_signing: NotRequired[bool]
-    """Give up the earlier signatures. Only allowed if no node's log matches them."""
+    """Discard the earlier signatures and start signing again. Only allowed if no node's audit
+    log matches them.
+    """
     accept_old_erasures: NotRequired[bool]
-    """Accept the records that erasures by an earlier release blanked as they are."""
+    """Accept, in their current state, audit records that an erasure in an earlier release
+    blanked.
+    """
 
 
 class ResourceVersion(TypedDict):
-    """A thing as it was."""
+    """One version of a resource."""
 
     version: int
     config: dict[str, Any]
-    """Without defaults, its secrets hidden."""
+    """The resource's fields in this version, without defaults and with secrets redacted."""
     fields: list[str]
-    """What differs from the version before."""
+    """The fields that differ from the previous version."""
     created_at: str
     created_by: str
     comment: str
 
 
 class ResourceVersions(TypedDict):
-    """All versions since it was last created, newest first."""
+    """All versions of a resource since it was last created, newest first."""
 
     versions: list[ResourceVersion]
     total: int
     deleted: Deletion | None
-    """Where it is gone."""
+    """Details of the deletion, if the resource has been deleted."""
 
 
 Restart = TypedDict(
@@ -6374,31 +6654,31 @@ Restart = TypedDict(
         "force": "NotRequired[bool]",
     },
 )
-"""How a run is resumed."""
+"""Options for resuming a finished workflow run."""
 
 
 class Result(TypedDict):
-    """What a trigger that listens to such events made of one."""
+    """How one trigger that listens for an event's type handled the event."""
 
     trigger: str
     """As namespace/name."""
     execution_id: str
-    """The run that it starts; empty if it starts none."""
+    """The run that the event starts. Empty if it starts none."""
     repeated: bool
-    """Whether the trigger had taken the event before."""
+    """Whether the trigger had already accepted this event."""
     reason: str
-    """Why it starts nothing."""
+    """Why the event did not start a run."""
 
 
 class Resume(TypedDict):
-    """A run that resumed or replayed another."""
+    """A workflow run that resumed or replayed another run."""
 
     id: str
     status: Literal["pending", "running", "success", "failed", "skipped", "cancelled", "unknown"]
 
 
 class RetryPolicy(TypedDict):
-    """How a failed attempt is tried again; intervals are durations such as "1s"."""
+    """How a job retries failed attempts. Intervals are durations such as "1s"."""
 
     max_attempts: NotRequired[int]
     initial_interval: NotRequired[str]
@@ -6407,7 +6687,7 @@ class RetryPolicy(TypedDict):
 
 
 class RetryPolicyPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     max_attempts: NotRequired[int | None]
     initial_interval: NotRequired[str | None]
@@ -6416,7 +6696,10 @@ class RetryPolicyPatch(TypedDict):
 
 
 class RetrySuggestion(TypedDict):
-    """Another retry policy, or why none; `cures` counts what each attempt did."""
+    """A recommended retry policy, or the reason why none is recommended.
+
+    `cures` counts, for each attempt number, how often it was tried and how often it succeeded.
+    """
 
     suggested: RetryPolicy | None
     why: str
@@ -6424,14 +6707,20 @@ class RetrySuggestion(TypedDict):
 
 
 class RiskReason(TypedDict):
-    """What speaks for (above 0) or against, on the log-odds."""
+    """A factor in a risk prediction.
+
+    `weight` is in log-odds: positive values raise the risk and negative values lower it.
+    """
 
     text: str
     weight: float
 
 
 class Risks(TypedDict):
-    """The next runs, the riskiest first; `silent` models claim nothing."""
+    """The risks of upcoming runs, highest first.
+
+    `silent` counts the models that make no prediction.
+    """
 
     risks: list[JobRisk]
     total: int
@@ -6448,21 +6737,23 @@ class Role(TypedDict):
     updated_at: str | None
     updated_by: str
     set_by: dict[str, str]
-    """Who wrote each field last."""
+    """Who last wrote each field."""
     used_by: list[str]
-    """Jobs as namespace/name, others as kind/namespace/name."""
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     description: NotRequired[str]
     permissions: NotRequired[list[str]]
-    """Such as job:read, job:* or *."""
+    """The permissions that the role grants, such as job:read, job:* or *."""
     denied: NotRequired[list[str]]
-    """Refused, whatever other roles say."""
+    """The permissions that the role denies, even if another role grants them."""
     tags: NotRequired[list[str]]
-    """Only for jobs with one of these, such as team:data."""
+    """Apply the role only to jobs with one of these tags, such as team:data."""
     not_own: NotRequired[list[str]]
-    """Not for what one wrote last oneself: job:enable."""
+    """Permissions, such as job:enable, that users may not use on anything that they last edited
+    themselves.
+    """
 
 
 class RoleRequest(TypedDict):
@@ -6471,17 +6762,19 @@ class RoleRequest(TypedDict):
     name: str
     description: NotRequired[str]
     permissions: NotRequired[list[str]]
-    """Such as job:read, job:* or *."""
+    """The permissions that the role grants, such as job:read, job:* or *."""
     denied: NotRequired[list[str]]
-    """Refused, whatever other roles say."""
+    """The permissions that the role denies, even if another role grants them."""
     tags: NotRequired[list[str]]
-    """Only for jobs with one of these, such as team:data."""
+    """Apply the role only to jobs with one of these tags, such as team:data."""
     not_own: NotRequired[list[str]]
-    """Not for what one wrote last oneself: job:enable."""
+    """Permissions, such as job:enable, that users may not use on anything that they last edited
+    themselves.
+    """
 
 
 class RoleRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     description: NotRequired[str | None]
@@ -6492,7 +6785,7 @@ class RoleRequestPatch(TypedDict):
 
 
 class RolledBack(TypedDict):
-    """A job after a rollback, which is a new version."""
+    """A job after a rollback. The rollback creates a new version."""
 
     job: Job
     rolled_back_from: int
@@ -6500,14 +6793,16 @@ class RolledBack(TypedDict):
 
 
 class RolledBackResource(TypedDict):
-    """A thing after a rollback, which is a new version."""
+    """A resource after a rollback. The rollback creates a new version."""
 
     resource: dict[str, Any]
     rolled_back_from: int
-    """0 where it was deleted."""
+    """The version before the rollback, or 0 if the resource was deleted."""
     new_version: int
     kept: list[str]
-    """Secrets that were others then, and stay as they are now."""
+    """Secret fields that had other values in the restored version, but keep their current
+    values.
+    """
 
 
 class Rota(TypedDict):
@@ -6519,22 +6814,22 @@ class Rota(TypedDict):
     updated_at: str | None
     updated_by: str
     set_by: dict[str, str]
-    """Who wrote each field last."""
+    """Who last wrote each field."""
     used_by: list[str]
-    """Jobs as namespace/name, others as kind/namespace/name."""
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     namespace: str
     channels: list[str]
-    """In their order."""
+    """The notification channels, in the order in which they go on call."""
     turn: NotRequired[str]
-    """How long each is on call."""
+    """How long each channel stays on call."""
     since: str
-    """When the first began, on the zone's clock: 2026-12-21 09:00."""
+    """When the first shift began, as local time in the schedule's time zone: 2026-12-21 09:00."""
     timezone: NotRequired[str]
     instead: NotRequired[dict[str, str]]
-    """Who takes over on a day, such as 2026-12-24: ann."""
+    """Overrides that put another channel on call for a day, such as 2026-12-24: ann."""
 
 
 class RotaRequest(TypedDict):
@@ -6543,18 +6838,18 @@ class RotaRequest(TypedDict):
     name: str
     namespace: NotRequired[str]
     channels: list[str]
-    """In their order."""
+    """The notification channels, in the order in which they go on call."""
     turn: NotRequired[str]
-    """How long each is on call."""
+    """How long each channel stays on call."""
     since: str
-    """When the first began, on the zone's clock: 2026-12-21 09:00."""
+    """When the first shift began, as local time in the schedule's time zone: 2026-12-21 09:00."""
     timezone: NotRequired[str]
     instead: NotRequired[dict[str, str]]
-    """Who takes over on a day, such as 2026-12-24: ann."""
+    """Overrides that put another channel on call for a day, such as 2026-12-24: ann."""
 
 
 class RotaRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     namespace: NotRequired[str | None]
@@ -6574,11 +6869,11 @@ class Rule(TypedDict):
     updated_at: str | None
     updated_by: str
     set_by: dict[str, str]
-    """Who wrote each field last."""
+    """Who last wrote each field."""
     used_by: list[str]
-    """Jobs as namespace/name, others as kind/namespace/name."""
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     namespace: str
     on: NotRequired[
@@ -6596,49 +6891,53 @@ class Rule(TypedDict):
             ]
         ]
     ]
-    """What is reported; `finding` and `forecast` only where they are named. `not_done` goes by
-    done_by, `long` by longer_than, `budget` by objective. `experiment` is for failures that
-    a chaos experiment injected.
+    """The types of alerts to report. `finding` (anomalies) and `forecast` are reported only if
+    listed. `not_done` uses done_by, `long` uses longer_than, and `budget` uses objective.
+    `experiment` is for failures that a chaos experiment injected.
     """
     jobs: NotRequired[list[str]]
-    """Names such as etl/*; without a /, of any namespace."""
+    """Job name patterns such as etl/*. A pattern without a / matches in any namespace."""
     tags: NotRequired[list[str]]
-    """Jobs with one of these, such as team:data."""
+    """Selects jobs that have one of these tags, such as team:data."""
     after: NotRequired[int]
-    """Failures in a row."""
+    """The number of consecutive failures that raises an alert."""
     done_by: NotRequired[str]
-    """When each day they must have run well."""
+    """The time of day by which the jobs must have succeeded each day."""
     probability: NotRequired[float]
-    """Percent from which a `forecast` says it will be later."""
+    """The probability of missing done_by, in percent, at which a `forecast` alert is raised."""
     longer_than: NotRequired[str]
-    """How long a run may take, such as 30m."""
+    """How long a run may take before a `long` alert is raised, such as 30m."""
     objective: NotRequired[float]
-    """Percent of 30 days' runs that must go well: 99.5."""
+    """The percentage of runs that must succeed over 30 days, such as 99.5."""
     quiet: NotRequired[str]
-    """When nobody is told, such as 22:00-07:00; what lasts is told afterwards."""
+    """Quiet hours without notifications, such as 22:00-07:00. Problems that persist are
+    reported afterwards.
+    """
     timezone: NotRequired[str]
     channels: NotRequired[list[str]]
-    """Or rotas, as @NAME; if none is, those of `default` and of the jobs."""
+    """The channels to notify, or on-call schedules as @NAME. If empty, the channels in
+    `default` and in the jobs' namespaces.
+    """
     escalate_after: NotRequired[str]
-    """Unless somebody answers in time."""
+    """Escalate an incident if it is not acknowledged within this time."""
     escalate_to: NotRequired[list[str]]
-    """Channels that hear of it then."""
+    """The channels to notify when an incident is escalated."""
     remind_every: NotRequired[str]
-    """Repeat the notification until the incident is acknowledged: 4h."""
+    """How often to repeat the notification until the incident is acknowledged, such as 4h."""
     enabled: NotRequired[bool]
 
 
 class RuleAdvice(TypedDict):
-    """What is odd about a rule: whatever a document says, it holds never, or always."""
+    """A warning that a policy rule never passes, always passes, or contradicts another."""
 
     rule: str
     says: Literal["never", "always", "contradicts"]
     other: str
-    """The rule that it contradicts."""
+    """The other rule that this rule contradicts."""
 
 
 class RuleCount(TypedDict):
-    """How many things break a rule."""
+    """The number of jobs or resources that violate one policy rule."""
 
     rule: str
     denied: int
@@ -6664,40 +6963,44 @@ class RuleRequest(TypedDict):
             ]
         ]
     ]
-    """What is reported; `finding` and `forecast` only where they are named. `not_done` goes by
-    done_by, `long` by longer_than, `budget` by objective. `experiment` is for failures that
-    a chaos experiment injected.
+    """The types of alerts to report. `finding` (anomalies) and `forecast` are reported only if
+    listed. `not_done` uses done_by, `long` uses longer_than, and `budget` uses objective.
+    `experiment` is for failures that a chaos experiment injected.
     """
     jobs: NotRequired[list[str]]
-    """Names such as etl/*; without a /, of any namespace."""
+    """Job name patterns such as etl/*. A pattern without a / matches in any namespace."""
     tags: NotRequired[list[str]]
-    """Jobs with one of these, such as team:data."""
+    """Selects jobs that have one of these tags, such as team:data."""
     after: NotRequired[int]
-    """Failures in a row."""
+    """The number of consecutive failures that raises an alert."""
     done_by: NotRequired[str]
-    """When each day they must have run well."""
+    """The time of day by which the jobs must have succeeded each day."""
     probability: NotRequired[float]
-    """Percent from which a `forecast` says it will be later."""
+    """The probability of missing done_by, in percent, at which a `forecast` alert is raised."""
     longer_than: NotRequired[str]
-    """How long a run may take, such as 30m."""
+    """How long a run may take before a `long` alert is raised, such as 30m."""
     objective: NotRequired[float]
-    """Percent of 30 days' runs that must go well: 99.5."""
+    """The percentage of runs that must succeed over 30 days, such as 99.5."""
     quiet: NotRequired[str]
-    """When nobody is told, such as 22:00-07:00; what lasts is told afterwards."""
+    """Quiet hours without notifications, such as 22:00-07:00. Problems that persist are
+    reported afterwards.
+    """
     timezone: NotRequired[str]
     channels: NotRequired[list[str]]
-    """Or rotas, as @NAME; if none is, those of `default` and of the jobs."""
+    """The channels to notify, or on-call schedules as @NAME. If empty, the channels in
+    `default` and in the jobs' namespaces.
+    """
     escalate_after: NotRequired[str]
-    """Unless somebody answers in time."""
+    """Escalate an incident if it is not acknowledged within this time."""
     escalate_to: NotRequired[list[str]]
-    """Channels that hear of it then."""
+    """The channels to notify when an incident is escalated."""
     remind_every: NotRequired[str]
-    """Repeat the notification until the incident is acknowledged: 4h."""
+    """How often to repeat the notification until the incident is acknowledged, such as 4h."""
     enabled: NotRequired[bool]
 
 
 class RuleRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     namespace: NotRequired[str | None]
@@ -6734,39 +7037,39 @@ class RuleRequestPatch(TypedDict):
 
 
 class RunInputs(TypedDict):
-    """What a run is given."""
+    """Input values for a run."""
 
     inputs: NotRequired[dict[str, Any]]
-    """Taken as `${{ inputs.NAME }}`."""
+    """Input values by name. The job refers to them as `${{ inputs.NAME }}`."""
 
 
 class Said(TypedDict):
-    """The same, after one was added."""
+    """The comments on a job, run or anomaly after a new one was added."""
 
     about: str
     comments: list[Comment]
     total: int
     not_reached: list[str]
-    """Who was mentioned and has no channel."""
+    """Mentioned names that were not notified because they have no notification channel."""
 
 
 class Saving(TypedDict):
-    """Advice about a job."""
+    """A recommendation for reducing a job's cost."""
 
     kind: str
-    """retries, slot, size or needless."""
+    """Type of saving: retries, slot, size or needless."""
     job_id: str
     job_name: str
     namespace: str
     saves: float
-    """What it would have saved in the days that were looked at."""
+    """The amount that the recommendation would have saved in the analyzed days."""
     words: str
     tested: str
-    """How it did on a part of the past that it was not learned of."""
+    """How the recommendation performed on past runs that were not used to derive it."""
 
 
 class Savings(TypedDict):
-    """Advice, by what it saves."""
+    """Cost-saving recommendations, sorted by the amount saved."""
 
     currency: str
     days: int
@@ -6783,47 +7086,55 @@ class Scaler(TypedDict):
     updated_at: str | None
     updated_by: str
     set_by: dict[str, str]
-    """Who wrote each field last."""
+    """Who last wrote each field."""
     used_by: list[str]
-    """Jobs as namespace/name, others as kind/namespace/name."""
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     namespace: str
     namespaces: NotRequired[list[str]]
-    """Whose jobs the workers serve; * for all, and without any those of its own."""
+    """The namespaces whose jobs the workers serve, or * for all. If empty, the autoscaler's own
+    namespace.
+    """
     tags: NotRequired[list[str]]
-    """Only jobs with one of these: pool:etl."""
+    """Count only jobs with one of these tags, such as pool:etl."""
     target: NotRequired[str]
-    """Only jobs that call this, as the page Targets names it, such as etl.example.com:443."""
+    """Count only jobs that call this target, as named on the Targets page, such as
+    etl.example.com:443.
+    """
     strategy: NotRequired[Literal["predictive", "reactive", "scheduled", "cost_optimized"]]
-    """What the number follows: the plan, and more where more runs than foreseen; what runs and
-    waits; the plan alone; or the plan as far as it is worth its price.
+    """How the worker count is computed. predictive: from the forecast, with more if the load
+    exceeds it. reactive: from running and waiting runs. scheduled: from the forecast alone.
+    cost_optimized: from the forecast, as far as workers are worth their price.
     """
     runs_per_worker: NotRequired[int]
-    """So many runs a worker takes at once."""
+    """The number of runs that one worker handles concurrently."""
     min_workers: NotRequired[int]
     max_workers: NotRequired[int]
     wait: NotRequired[str]
-    """How long a run may wait for a worker, up to 1h; short runs share one."""
+    """How long a run may wait for a worker, up to 1h. This lets short runs share a worker."""
     startup: NotRequired[str]
-    """How long a worker takes to be there, up to 30m."""
+    """How long a worker takes to start, up to 30m."""
     cooldown: NotRequired[str]
-    """A worker is kept that is needed again within this time, up to 1h."""
+    """Keep an idle worker if it will be needed again within this time, up to 1h."""
     price: NotRequired[float]
-    """Of a worker for an hour, for cost_optimized."""
+    """The price of one worker for an hour, used by the cost_optimized strategy."""
     wait_price: NotRequired[float]
-    """What it costs when a run waits for an hour, likewise."""
+    """The cost of one run waiting for an hour, used by the cost_optimized strategy."""
     connection: NotRequired[str]
-    """Of the Kubernetes API, or of the server that is told. Without one, and without a url, the
-    number is there for KEDA and for whoever asks.
+    """The connection to the Kubernetes API, or to the server that receives the worker count.
+    Without a connection or url, the count is only published for KEDA and other clients to
+    query.
     """
     workload: NotRequired[str]
-    """What is scaled in Kubernetes, such as etl/deployments/worker."""
+    """The Kubernetes workload to scale, such as etl/deployments/worker."""
     url: NotRequired[str]
-    """Where each new number is posted to; with a connection, a path at it."""
+    """The URL to which each new worker count is posted. With a connection, a path on that
+    server.
+    """
     enabled: NotRequired[bool]
-    """Whether anybody is told."""
+    """Whether the autoscaler applies its worker count."""
     description: NotRequired[str]
 
 
@@ -6833,44 +7144,52 @@ class ScalerRequest(TypedDict):
     name: str
     namespace: NotRequired[str]
     namespaces: NotRequired[list[str]]
-    """Whose jobs the workers serve; * for all, and without any those of its own."""
+    """The namespaces whose jobs the workers serve, or * for all. If empty, the autoscaler's own
+    namespace.
+    """
     tags: NotRequired[list[str]]
-    """Only jobs with one of these: pool:etl."""
+    """Count only jobs with one of these tags, such as pool:etl."""
     target: NotRequired[str]
-    """Only jobs that call this, as the page Targets names it, such as etl.example.com:443."""
+    """Count only jobs that call this target, as named on the Targets page, such as
+    etl.example.com:443.
+    """
     strategy: NotRequired[Literal["predictive", "reactive", "scheduled", "cost_optimized"]]
-    """What the number follows: the plan, and more where more runs than foreseen; what runs and
-    waits; the plan alone; or the plan as far as it is worth its price.
+    """How the worker count is computed. predictive: from the forecast, with more if the load
+    exceeds it. reactive: from running and waiting runs. scheduled: from the forecast alone.
+    cost_optimized: from the forecast, as far as workers are worth their price.
     """
     runs_per_worker: NotRequired[int]
-    """So many runs a worker takes at once."""
+    """The number of runs that one worker handles concurrently."""
     min_workers: NotRequired[int]
     max_workers: NotRequired[int]
     wait: NotRequired[str]
-    """How long a run may wait for a worker, up to 1h; short runs share one."""
+    """How long a run may wait for a worker, up to 1h. This lets short runs share a worker."""
     startup: NotRequired[str]
-    """How long a worker takes to be there, up to 30m."""
+    """How long a worker takes to start, up to 30m."""
     cooldown: NotRequired[str]
-    """A worker is kept that is needed again within this time, up to 1h."""
+    """Keep an idle worker if it will be needed again within this time, up to 1h."""
     price: NotRequired[float]
-    """Of a worker for an hour, for cost_optimized."""
+    """The price of one worker for an hour, used by the cost_optimized strategy."""
     wait_price: NotRequired[float]
-    """What it costs when a run waits for an hour, likewise."""
+    """The cost of one run waiting for an hour, used by the cost_optimized strategy."""
     connection: NotRequired[str]
-    """Of the Kubernetes API, or of the server that is told. Without one, and without a url, the
-    number is there for KEDA and for whoever asks.
+    """The connection to the Kubernetes API, or to the server that receives the worker count.
+    Without a connection or url, the count is only published for KEDA and other clients to
+    query.
     """
     workload: NotRequired[str]
-    """What is scaled in Kubernetes, such as etl/deployments/worker."""
+    """The Kubernetes workload to scale, such as etl/deployments/worker."""
     url: NotRequired[str]
-    """Where each new number is posted to; with a connection, a path at it."""
+    """The URL to which each new worker count is posted. With a connection, a path on that
+    server.
+    """
     enabled: NotRequired[bool]
-    """Whether anybody is told."""
+    """Whether the autoscaler applies its worker count."""
     description: NotRequired[str]
 
 
 class ScalerRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     namespace: NotRequired[str | None]
@@ -6894,32 +7213,34 @@ class ScalerRequestPatch(TypedDict):
 
 
 class ScalerStates(TypedDict):
-    """All scalers."""
+    """The status of all autoscalers."""
 
     scalers: list[ScalerStatus]
     total: int
 
 
 class ScalerStatus(TypedDict):
-    """How many workers a scaler asks for."""
+    """The status of an autoscaler, including the number of workers that it requests."""
 
     scaler: str
     state: str
-    """asked, told, failing or off."""
+    """One of asked (the count is only published here), told (Chronos applies the count),
+    failing or off.
+    """
     strategy: str
     workers: int
-    """Asked for now."""
+    """Number of workers that the autoscaler currently requests."""
     planned: int
     needed: int
-    """By the runs that are open."""
+    """Number of workers needed for the runs that are currently running or waiting."""
     told: int | None
-    """What arrived last where it is sent, if it is."""
+    """The last worker count that was applied to the scaled system. Null if none was sent."""
     told_at: str | None
     fault: str
 
 
 class Schedule(TypedDict):
-    """A schedule, as a job has it."""
+    """A schedule expression and its time zone, as written in a job."""
 
     schedule: str
     timezone: NotRequired[str]
@@ -6934,16 +7255,16 @@ class Schema(TypedDict):
     updated_at: str | None
     updated_by: str
     set_by: dict[str, str]
-    """Who wrote each field last."""
+    """Who last wrote each field."""
     used_by: list[str]
-    """Jobs as namespace/name, others as kind/namespace/name."""
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     event_types: list[str]
-    """Events of these types, such as com.example.order.*."""
+    """The event types to which the schema applies, such as com.example.order.*."""
     definition: dict[str, Any]
-    """A JSON Schema of their `data`, such as {type: object, required: [total]}."""
+    """The JSON Schema for each event's `data`, such as {type: object, required: [total]}."""
     description: NotRequired[str]
 
 
@@ -6952,14 +7273,14 @@ class SchemaRequest(TypedDict):
 
     name: str
     event_types: list[str]
-    """Events of these types, such as com.example.order.*."""
+    """The event types to which the schema applies, such as com.example.order.*."""
     definition: dict[str, Any]
-    """A JSON Schema of their `data`, such as {type: object, required: [total]}."""
+    """The JSON Schema for each event's `data`, such as {type: object, required: [total]}."""
     description: NotRequired[str]
 
 
 class SchemaRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     event_types: NotRequired[list[str] | None]
@@ -6968,18 +7289,18 @@ class SchemaRequestPatch(TypedDict):
 
 
 class SearchFilter(TypedDict):
-    """What the question was taken to ask for."""
+    """A filter that was recognized in the search query."""
 
     key: Literal["kind", "state", "rhythm", "namespace", "team", "tag", "target", "since"]
     value: str
     text: str
-    """As people read it."""
+    """The filter in human-readable form."""
     without: str
-    """The question without it."""
+    """The search query with this filter removed."""
 
 
 class SearchResult(TypedDict):
-    """One thing that can be opened: `page` of the console with `params`."""
+    """One search result, which opens the console page `page` with `params`."""
 
     kind: Literal["job", "workflow", "execution", "finding", "template", "manual", "page", "action"]
     title: str
@@ -6998,18 +7319,18 @@ class Secret(TypedDict):
     updated_at: str | None
     updated_by: str
     set_by: dict[str, str]
-    """Who wrote each field last."""
+    """Who last wrote each field."""
     used_by: list[str]
-    """Jobs as namespace/name, others as kind/namespace/name."""
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     namespace: str
     value: NotRequired[str]
     description: NotRequired[str]
     hosts: NotRequired[list[str]]
-    """Where it may be sent, such as api.example.com, *.example.com or 10.0.0.1:8443; anywhere
-    if none is named.
+    """The hosts to which the secret may be sent, such as api.example.com, *.example.com or
+    10.0.0.1:8443. If empty, any host.
     """
 
 
@@ -7019,16 +7340,16 @@ class SecretRequest(TypedDict):
     name: str
     namespace: NotRequired[str]
     value: str
-    """Written, and never shown."""
+    """The secret's value. Write-only."""
     description: NotRequired[str]
     hosts: NotRequired[list[str]]
-    """Where it may be sent, such as api.example.com, *.example.com or 10.0.0.1:8443; anywhere
-    if none is named.
+    """The hosts to which the secret may be sent, such as api.example.com, *.example.com or
+    10.0.0.1:8443. If empty, any host.
     """
 
 
 class SecretRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     namespace: NotRequired[str | None]
@@ -7046,15 +7367,15 @@ class Semaphore(TypedDict):
     updated_at: str | None
     updated_by: str
     set_by: dict[str, str]
-    """Who wrote each field last."""
+    """Who last wrote each field."""
     used_by: list[str]
-    """Jobs as namespace/name, others as kind/namespace/name."""
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     namespace: str
     permits: NotRequired[int]
-    """How many runs; 1 lets them run one by one."""
+    """The number of runs that may hold the semaphore at once. With 1, they run one at a time."""
     description: NotRequired[str]
 
 
@@ -7064,12 +7385,12 @@ class SemaphoreRequest(TypedDict):
     name: str
     namespace: NotRequired[str]
     permits: NotRequired[int]
-    """How many runs; 1 lets them run one by one."""
+    """The number of runs that may hold the semaphore at once. With 1, they run one at a time."""
     description: NotRequired[str]
 
 
 class SemaphoreRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     namespace: NotRequired[str | None]
@@ -7078,7 +7399,10 @@ class SemaphoreRequestPatch(TypedDict):
 
 
 class SemaphoreUse(TypedDict):
-    """A semaphore; `holders` and `line` have the first few that the caller may see."""
+    """The current usage of a semaphore.
+
+    `holders` and `line` (the queue) list the first few runs that the caller may see.
+    """
 
     namespace: str
     name: str
@@ -7091,39 +7415,39 @@ class SemaphoreUse(TypedDict):
 
 
 class SemaphoresUse(TypedDict):
-    """All semaphores, by namespace and name."""
+    """The usage of all semaphores, sorted by namespace and name."""
 
     semaphores: list[SemaphoreUse]
     total: int
 
 
 class SendRequest(TypedDict):
-    """Where a capture is sent, and what differs from it."""
+    """A request to resend a captured request to a URL, with optional changes."""
 
     url: str
     method: NotRequired[str | None]
     headers: NotRequired[dict[str, str | None]]
-    """Others stay; null leaves one out."""
+    """Headers to override. Other headers are unchanged, and null removes a header."""
     body: NotRequired[str | None]
-    """Another body; else the bytes that came."""
+    """Replacement body. By default, the captured bytes are sent."""
     sign: NotRequired[
         Literal["github", "gitlab", "stripe", "standard", "bitbucket", "shopify", "token", "slack"]
         | None
     ]
-    """Sign it anew as this sender does."""
+    """Sign the request again, using this webhook sender's signature scheme."""
     secret: NotRequired[str | None]
-    """By which; else by the secret of the bin."""
+    """Secret to sign the request with. Defaults to the request bin's secret."""
 
 
 class Sent(TypedDict):
-    """That a channel took a message."""
+    """Confirmation that a notification channel accepted a message."""
 
     channel: str
     delivered: bool
 
 
 class SentMessage(TypedDict):
-    """What a channel was sent of an incident."""
+    """A notification about an incident that was sent to a channel."""
 
     id: str
     channel: str
@@ -7134,93 +7458,94 @@ class SentMessage(TypedDict):
     delivered_at: str | None
     attempts: int
     error: str
-    """Why the last attempt failed."""
+    """Why the last delivery attempt failed."""
 
 
 class Sentence(TypedDict):
-    """What somebody wants, such as "call https://example.com/run every weekday at 9am"."""
+    """A natural-language request, such as "call https://example.com/run daily at 9am"."""
 
     input: str
     timezone: NotRequired[str]
-    """By whose clock, where the sentence names none."""
+    """Time zone to use if the sentence does not specify one."""
     namespace: NotRequired[str]
-    """Where a job is whose namespace is not said."""
+    """Namespace to use if the sentence does not specify one."""
 
 
 class SetBack(TypedDict):
-    """A time that was set back."""
+    """The result of setting the cluster's time back."""
 
     seconds: float
-    """By how much the log's time was ahead."""
+    """Seconds by which the Raft log's time was ahead."""
 
 
 class SharedDocuments(TypedDict):
-    """Documents as they are in this region."""
+    """The current documents of shared jobs and resources in this region."""
 
     documents: list[list[Any]]
-    """A thing, its edits and document, a generation."""
+    """One entry per job or resource: its key, its edits and document, and a generation number."""
     unknown: list[str]
-    """What this region does not share right now."""
+    """Requested keys that this region does not currently share."""
 
 
 class SignatureDiagnosis(TypedDict):
-    """Whether a capture is signed, as it was checked when it came, and else why not."""
+    """Whether a captured request's signature was valid on arrival and, if not, why."""
 
     sender: str
     title: str
     signed: bool
     reasons: list[DiagnosisReason]
     expected: str | None
-    """Its right signature, where you gave the secret."""
+    """The correct signature for the request, if you supplied the secret."""
     age_s: int | None
-    """How old its signature was when it came."""
+    """Age of the signature when the request arrived, in seconds."""
 
 
 class SignedHead(TypedDict):
-    """The root over the first `size` records, signed by the cluster; all in hexadecimal."""
+    """The Merkle tree root of the first `size` audit records, signed by the cluster.
+
+    Hashes, keys and signatures are hexadecimal.
+    """
 
     size: int
     root: str
     signed_at: str
     key: str
-    """The public Ed25519 key."""
+    """The Ed25519 public key that verifies the signature."""
     fingerprint: str
     signature: str
-    """Of a TreeHeadSignature as in RFC 6962."""
+    """Signature over a TreeHeadSignature structure, as defined in RFC 6962."""
 
 
 class Sql(TypedDict):
-    """A statement, and the values that go with it."""
+    """Options for running a SQL statement with parameters."""
 
     connection: NotRequired[str]
-    """The name of a connection, which says where the server is."""
+    """The name of the connection that provides the server's address."""
     url: NotRequired[str]
-    """Where the server is, if no connection says it; a password in it is written as
-    ${secret:NAME}.
-    """
+    """The server's URL, if no connection is set. Write a password in it as ${secret:NAME}."""
     statement: str
-    """One statement, such as CALL clean_up(:days). Of each run it can name :execution_id,
-    :job_id, :attempt, :scheduled_time, :traceparent.
+    """One SQL statement, such as CALL clean_up(:days). It can also use these parameters of the
+    run: :execution_id, :job_id, :attempt, :scheduled_time, :traceparent.
     """
     parameters: NotRequired[dict[str, Any]]
-    """Values by their names: days stands for :days. They are sent apart from the statement. A
-    null is sent as NULL.
+    """The statement's parameter values by name: days is bound to :days. Values are sent
+    separately from the statement, and a null is sent as NULL.
     """
     search_path: NotRequired[str]
-    """Schemas of PostgreSQL, with commas between them."""
+    """The PostgreSQL schemas to search, separated by commas."""
     read_only: NotRequired[bool]
-    """Have the server refuse to change anything."""
+    """Whether the database server must reject any change to data."""
 
 
 class SqlCancelled(TypedDict):
-    """A query whose process was killed."""
+    """An SQL query that was cancelled by killing its process."""
 
     id: str
     cancelled: bool
 
 
 class SqlPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     connection: NotRequired[str | None]
     url: NotRequired[str | None]
@@ -7231,7 +7556,10 @@ class SqlPatch(TypedDict):
 
 
 class SqlQuestion(TypedDict):
-    """Read-only SQL; `limit` rows at most. `parameters` gives each `$name` a value."""
+    """A read-only SQL query that returns at most `limit` rows.
+
+    `parameters` provides a value for each `$name` in the SQL.
+    """
 
     sql: str
     limit: NotRequired[int]
@@ -7242,7 +7570,7 @@ class SqlQuestion(TypedDict):
 
 
 class SqlRows(TypedDict):
-    """The rows of an answer, as of `as_of`; or the plan, where that was asked."""
+    """The rows of an SQL query as of the time `as_of`, or its plan if that was requested."""
 
     id: str
     columns: list[dict[str, str]]
@@ -7255,45 +7583,43 @@ class SqlRows(TypedDict):
 
 
 class SqlRunning(TypedDict):
-    """The queries that a node is answering."""
+    """The SQL queries that are running on a node."""
 
     queries: list[dict[str, Any]]
     total: int
 
 
 class SqlSchema(TypedDict):
-    """The tables that SQL can rely on; with `facts` also what stands in them."""
+    """The stable tables available to SQL, with content statistics if `facts` was set."""
 
     tables: list[dict[str, Any]]
 
 
 class Ssh(TypedDict):
-    """A line for the shell of a user on another host."""
+    """Options for running a shell command on another host over SSH."""
 
     connection: NotRequired[str]
-    """The name of a connection, which says where the server is."""
+    """The name of the connection that provides the server's address."""
     url: NotRequired[str]
-    """Where the server is, if no connection says it; a password in it is written as
-    ${secret:NAME}.
-    """
+    """The server's URL, if no connection is set. Write a password in it as ${secret:NAME}."""
     run: str
-    """Given to the shell as it stands; it may have several lines."""
+    """The command, passed to the shell unchanged. It may span several lines."""
     directory: NotRequired[str]
-    """Where it begins; if left out, the user's home."""
+    """The command's working directory. Defaults to the user's home directory."""
     env: NotRequired[dict[str, str]]
-    """Its environment. A secret is written as ${secret:NAME}."""
+    """The command's environment variables. Write a secret as ${secret:NAME}."""
     input: NotRequired[str]
-    """What it reads from standard input."""
+    """The command's standard input."""
     shell: NotRequired[str]
-    """Run with -c."""
+    """The shell that runs the command, invoked with -c."""
     success_codes: NotRequired[list[int]]
     """Exit statuses that count as success."""
     output: NotRequired[int]
-    """How many bytes of what it writes are kept, from the beginning and the end."""
+    """How many bytes of the command's output are stored, taken from its beginning and end."""
 
 
 class SshPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     connection: NotRequired[str | None]
     url: NotRequired[str | None]
@@ -7312,25 +7638,28 @@ class SsoBinding(TypedDict):
     issuer: str
     subject: str
     groups: list[str]
-    """The groups last presented that give a role."""
+    """The groups from the user's last login that grant a role."""
 
 
 class Statement(TypedDict):
-    """The SQL that answers a question, to be read, changed and run; it was not run."""
+    """SQL generated for a natural-language question.
+
+    The SQL has not been run, so the user can review and edit it first.
+    """
 
     provider: str
-    """`grammar`, `saved`, or the language model that wrote it."""
+    """Source of the SQL: `grammar`, `saved`, or the name of a language model."""
     sql: str
     query: str
-    """The saved query that it is; empty for none."""
+    """Name of the saved query that the SQL comes from. Empty if there is none."""
     message: str
-    """What is unclear; empty where nothing is."""
+    """What is unclear in the question. Empty if nothing is."""
     choices: list[str]
-    """Phrases that answer it, in place of the unclear words."""
+    """Phrases that resolve the ambiguity when substituted for the unclear words."""
 
 
 class Step(TypedDict):
-    """A recorded moment of an attempt."""
+    """One recorded step of an attempt, such as connecting or receiving the response."""
 
     kind: str
     at: str
@@ -7339,26 +7668,26 @@ class Step(TypedDict):
 
 
 class StepAnswer(TypedDict):
-    """What somebody says of a step."""
+    """An optional note that accompanies the approval or rejection of a workflow step."""
 
     note: NotRequired[str]
 
 
 class StepOf(TypedDict):
-    """The run of a workflow, and which of its steps."""
+    """The workflow run and step that a run belongs to."""
 
     run_id: str
     step: str
 
 
 class StepPlan(TypedDict):
-    """When a step will run; `usual_ms` is null where nothing is known of it."""
+    """The predicted timing of a workflow step. `usual_ms` is null if it has no history."""
 
     begins: str
     ends: str
     usual_ms: float | None
     spare_ms: float
-    """How much longer it may take before the end moves."""
+    """Slack: how much longer the step can take without delaying the workflow, in milliseconds."""
     critical: bool
 
 
@@ -7371,40 +7700,44 @@ class Subscription(TypedDict):
     updated_at: str | None
     updated_by: str
     set_by: dict[str, str]
-    """Who wrote each field last."""
+    """Who last wrote each field."""
     used_by: list[str]
-    """Jobs as namespace/name, others as kind/namespace/name."""
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     namespace: str
     event_types: list[str]
-    """Of which types, such as com.example.order.*; the cluster's own begin with chronos., such
-    as chronos.job.failed.
+    """The event types to deliver, such as com.example.order.*. The cluster's own types begin
+    with chronos., such as chronos.job.failed.
     """
     filter: NotRequired[str]
-    """Which of them, in CEL: event.data.total > 100."""
+    """A CEL expression that selects the events to deliver, such as event.data.total > 100."""
     namespaces: NotRequired[list[str]]
-    """Whose runs and findings, where these are wanted; * for all and the cluster, and without
-    any those of its own.
+    """The namespaces whose run and anomaly events are delivered, if those types are selected. *
+    includes all namespaces and cluster events. If empty, the subscription's own namespace.
     """
     key: NotRequired[str]
-    """Events for which this is equal arrive one after the other, such as event.data.customer.
-    Without it, several arrive at once.
+    """An expression, such as event.data.customer, that orders delivery: events with the same
+    value are delivered one at a time. Without it, events are delivered concurrently.
     """
     url: NotRequired[str]
-    """Where each event is posted to."""
+    """The URL to which each event is posted."""
     secret: NotRequired[str]
     connection: NotRequired[str]
-    """Or a server: Kafka, NATS, RabbitMQ, Redis, MQTT, or HTTP with a login."""
+    """The connection to deliver to instead of a url: Kafka, NATS, RabbitMQ, Redis, MQTT, or
+    authenticated HTTP.
+    """
     topic: NotRequired[str]
-    """Where to there: a topic (Kafka, MQTT), a subject (NATS), a queue (RabbitMQ), a stream
-    (Redis) or a path, such as /events (HTTP).
+    """The destination on the connection: a topic (Kafka, MQTT), a subject (NATS), a queue
+    (RabbitMQ), a stream (Redis) or a path such as /events (HTTP).
     """
     retries: NotRequired[int]
-    """So often an event is sent again that is refused, before it is given up."""
+    """How many times a rejected event is retried before its delivery is abandoned."""
     enabled: NotRequired[bool]
-    """While it is off, events wait for it in the history."""
+    """Whether events are delivered. While the subscription is disabled, they wait in the
+    history.
+    """
     description: NotRequired[str]
 
 
@@ -7414,38 +7747,44 @@ class SubscriptionRequest(TypedDict):
     name: str
     namespace: NotRequired[str]
     event_types: list[str]
-    """Of which types, such as com.example.order.*; the cluster's own begin with chronos., such
-    as chronos.job.failed.
+    """The event types to deliver, such as com.example.order.*. The cluster's own types begin
+    with chronos., such as chronos.job.failed.
     """
     filter: NotRequired[str]
-    """Which of them, in CEL: event.data.total > 100."""
+    """A CEL expression that selects the events to deliver, such as event.data.total > 100."""
     namespaces: NotRequired[list[str]]
-    """Whose runs and findings, where these are wanted; * for all and the cluster, and without
-    any those of its own.
+    """The namespaces whose run and anomaly events are delivered, if those types are selected. *
+    includes all namespaces and cluster events. If empty, the subscription's own namespace.
     """
     key: NotRequired[str]
-    """Events for which this is equal arrive one after the other, such as event.data.customer.
-    Without it, several arrive at once.
+    """An expression, such as event.data.customer, that orders delivery: events with the same
+    value are delivered one at a time. Without it, events are delivered concurrently.
     """
     url: NotRequired[str]
-    """Where each event is posted to."""
+    """The URL to which each event is posted."""
     secret: NotRequired[str]
-    """By which what is posted is signed, as in Standard Webhooks: whsec_ and a key in base64."""
+    """The secret that signs each request, in Standard Webhooks format: whsec_ followed by a
+    base64 key.
+    """
     connection: NotRequired[str]
-    """Or a server: Kafka, NATS, RabbitMQ, Redis, MQTT, or HTTP with a login."""
+    """The connection to deliver to instead of a url: Kafka, NATS, RabbitMQ, Redis, MQTT, or
+    authenticated HTTP.
+    """
     topic: NotRequired[str]
-    """Where to there: a topic (Kafka, MQTT), a subject (NATS), a queue (RabbitMQ), a stream
-    (Redis) or a path, such as /events (HTTP).
+    """The destination on the connection: a topic (Kafka, MQTT), a subject (NATS), a queue
+    (RabbitMQ), a stream (Redis) or a path such as /events (HTTP).
     """
     retries: NotRequired[int]
-    """So often an event is sent again that is refused, before it is given up."""
+    """How many times a rejected event is retried before its delivery is abandoned."""
     enabled: NotRequired[bool]
-    """While it is off, events wait for it in the history."""
+    """Whether events are delivered. While the subscription is disabled, they wait in the
+    history.
+    """
     description: NotRequired[str]
 
 
 class SubscriptionRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     namespace: NotRequired[str | None]
@@ -7463,60 +7802,64 @@ class SubscriptionRequestPatch(TypedDict):
 
 
 class SubscriptionState(TypedDict):
-    """How far events were delivered."""
+    """The delivery status of an event subscription."""
 
     subscription: str
     """As namespace/name."""
     state: str
-    """delivered, behind, failing or off."""
+    """State of the subscription: delivered, behind, failing or off."""
     waits_since: str | None
-    """When the oldest event happened that waits."""
+    """Time of the oldest event that is waiting to be delivered."""
     lag_s: float
-    """How long ago that was."""
+    """Age of the oldest waiting event, in seconds."""
     fault: str
-    """Why nothing can be delivered now."""
+    """Why events cannot currently be delivered."""
     again: bool
-    """Whether events that were given up are being sent again."""
+    """Whether events whose delivery was abandoned are being redelivered."""
 
 
 class SubscriptionStates(TypedDict):
-    """How far events were delivered to each."""
+    """The delivery status of all event subscriptions."""
 
     subscriptions: list[SubscriptionState]
     total: int
 
 
 class SubscriptionStatus(TypedDict):
-    """The same, and the events that were given up, the newest first."""
+    """A subscription's delivery status, with its undeliverable events, newest first."""
 
     subscription: str
     """As namespace/name."""
     state: str
-    """delivered, behind, failing or off."""
+    """State of the subscription: delivered, behind, failing or off."""
     waits_since: str | None
-    """When the oldest event happened that waits."""
+    """Time of the oldest event that is waiting to be delivered."""
     lag_s: float
-    """How long ago that was."""
+    """Age of the oldest waiting event, in seconds."""
     fault: str
-    """Why nothing can be delivered now."""
+    """Why events cannot currently be delivered."""
     again: bool
-    """Whether events that were given up are being sent again."""
+    """Whether events whose delivery was abandoned are being redelivered."""
     undelivered: list[GivenUp]
 
 
 class Suggested(TypedDict):
-    """Schedules for a kind of work, the usual one first."""
+    """Suggested schedules for a type of task, with the most common one first."""
 
     kind: str
     timezone: str
     days: int
     fullest_minute: int
-    """The starts of the fullest minute of the day."""
+    """Number of run starts in the busiest minute of the day."""
     suggestions: list[Suggestion]
 
 
 class Suggestion(TypedDict):
-    """A schedule; `starts` counts the runs of other jobs at its minutes in the last `days`."""
+    """A suggested schedule.
+
+    `starts` counts the runs of other jobs that started in the same minutes in the last `days`
+    days.
+    """
 
     description: str
     schedule: str
@@ -7525,7 +7868,10 @@ class Suggestion(TypedDict):
 
 
 class Summary(TypedDict):
-    """Milliseconds over all scheduled runs that began; quantiles are exact."""
+    """Timing statistics in milliseconds over all of a job's scheduled runs that started.
+
+    The quantiles are exact.
+    """
 
     count: int
     mean: float | None
@@ -7546,11 +7892,11 @@ SwitchRequest = TypedDict(
         "until": "NotRequired[str | None]",
     },
 )
-"""What somebody says of a target; it ends after an hour if nothing else is said."""
+"""A request to open or close a target's circuit breaker, by default for one hour."""
 
 
 class Switched(TypedDict):
-    """A target that somebody switched."""
+    """A target whose circuit breaker a user opened or closed."""
 
     target: str
     state: Literal["closed", "open"]
@@ -7560,10 +7906,10 @@ class Switched(TypedDict):
 
 
 class Sync(TypedDict):
-    """What is asked of a repository."""
+    """A request to sync a Git repository now."""
 
     agreed: NotRequired[str]
-    """The commit whose removals somebody has agreed to."""
+    """The commit whose deletions the user confirms."""
 
 
 class Target(TypedDict):
@@ -7575,33 +7921,37 @@ class Target(TypedDict):
     updated_at: str | None
     updated_by: str
     set_by: dict[str, str]
-    """Who wrote each field last."""
+    """Who last wrote each field."""
     used_by: list[str]
-    """Jobs as namespace/name, others as kind/namespace/name."""
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     address: str
-    """As the page Targets names it, such as api.example.com:443, or a connection as
-    namespace/name. Without a port all of the host's are meant; * stands for any text. The
-    longest that fits holds, for each target by itself.
+    """The target as named on the Targets page, such as api.example.com:443, or a connection as
+    namespace/name. Without a port, it matches all ports of the host; * matches any text. The
+    longest match applies, to each target separately.
     """
     rate: NotRequired[str]
-    """Attempts at most, such as 10/s or 600/m."""
+    """The maximum rate of attempts to the target, such as 10/s or 600/m."""
     concurrency: NotRequired[int]
-    """Attempts at once; 0: as many as a node allows."""
+    """The maximum number of concurrent attempts to the target. With 0, only the node's limit
+    applies.
+    """
     breaker: NotRequired[bool]
-    """Whether runs wait while it does not answer."""
+    """Whether a circuit breaker makes runs wait while the target is not responding."""
     errors: NotRequired[float]
-    """Percent of its jobs that must fail for that, within 60s."""
+    """The percentage of the target's jobs that must fail within 60s to open the circuit
+    breaker.
+    """
     slow_after: NotRequired[str]
-    """An answer that takes longer counts as none, such as 10s."""
+    """Count a response that takes longer than this as a failure to respond, such as 10s."""
     probes: NotRequired[int]
-    """So many runs try whether it is well again."""
+    """The number of runs that probe whether the target has recovered."""
     retries: NotRequired[float]
-    """Percent of its attempts that may be retries."""
+    """The percentage of attempts to the target that may be retries."""
     wait: NotRequired[str]
-    """So long a run waits for it at most."""
+    """The longest that a run waits for the target to accept runs again."""
     description: NotRequired[str]
 
 
@@ -7610,31 +7960,35 @@ class TargetRequest(TypedDict):
 
     name: str
     address: str
-    """As the page Targets names it, such as api.example.com:443, or a connection as
-    namespace/name. Without a port all of the host's are meant; * stands for any text. The
-    longest that fits holds, for each target by itself.
+    """The target as named on the Targets page, such as api.example.com:443, or a connection as
+    namespace/name. Without a port, it matches all ports of the host; * matches any text. The
+    longest match applies, to each target separately.
     """
     rate: NotRequired[str]
-    """Attempts at most, such as 10/s or 600/m."""
+    """The maximum rate of attempts to the target, such as 10/s or 600/m."""
     concurrency: NotRequired[int]
-    """Attempts at once; 0: as many as a node allows."""
+    """The maximum number of concurrent attempts to the target. With 0, only the node's limit
+    applies.
+    """
     breaker: NotRequired[bool]
-    """Whether runs wait while it does not answer."""
+    """Whether a circuit breaker makes runs wait while the target is not responding."""
     errors: NotRequired[float]
-    """Percent of its jobs that must fail for that, within 60s."""
+    """The percentage of the target's jobs that must fail within 60s to open the circuit
+    breaker.
+    """
     slow_after: NotRequired[str]
-    """An answer that takes longer counts as none, such as 10s."""
+    """Count a response that takes longer than this as a failure to respond, such as 10s."""
     probes: NotRequired[int]
-    """So many runs try whether it is well again."""
+    """The number of runs that probe whether the target has recovered."""
     retries: NotRequired[float]
-    """Percent of its attempts that may be retries."""
+    """The percentage of attempts to the target that may be retries."""
     wait: NotRequired[str]
-    """So long a run waits for it at most."""
+    """The longest that a run waits for the target to accept runs again."""
     description: NotRequired[str]
 
 
 class TargetRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     address: NotRequired[str | None]
@@ -7650,34 +8004,36 @@ class TargetRequestPatch(TypedDict):
 
 
 class TargetUse(TypedDict):
-    """A target; calls, errors and lengths are of the last 15 minutes."""
+    """The status of a target. Calls, errors and durations cover the last 15 minutes."""
 
     target: str
-    """Host and port, a server, or a connection."""
+    """Name of the target: a host and port, a server, or a connection."""
     state: Literal["closed", "open", "half-open"]
-    """While it is open, runs wait for it; half-open, some try it."""
+    """State of the circuit breaker. While it is open, runs wait. While it is half-open, a few
+    runs probe the target.
+    """
     reason: str
     by: str
-    """Who switched it; empty where the cluster did."""
+    """Who switched the circuit breaker. Empty if it switched automatically."""
     since: str | None
     until: str | None
     calls: int
-    """Attempts that ended."""
+    """Number of finished attempts."""
     failed: int
     error_rate: float | None
     p50_ms: float | None
-    """Within a tenth."""
+    """Median duration in milliseconds, accurate to within 10%."""
     p99_ms: float | None
     running: int
     waiting: int
-    """Runs that wait until it takes them."""
+    """Number of runs waiting until the target accepts them."""
     jobs: list[str]
-    """Some of those that call it; all, where one is asked for."""
+    """Some of the jobs that call the target, or all of them if a single target was requested."""
     jobs_total: int
 
 
 class TargetsUse(TypedDict):
-    """Those that are open first, then by how much they are called."""
+    """The status of all targets: open circuit breakers first, then by number of calls."""
 
     targets: list[TargetUse]
     total: int
@@ -7692,19 +8048,19 @@ class Team(TypedDict):
     updated_at: str | None
     updated_by: str
     set_by: dict[str, str]
-    """Who wrote each field last."""
+    """Who last wrote each field."""
     used_by: list[str]
-    """Jobs as namespace/name, others as kind/namespace/name."""
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     title: NotRequired[str]
     namespaces: NotRequired[list[str]]
-    """What the team works in."""
+    """The namespaces in which the team works."""
     members: NotRequired[dict[str, str]]
-    """People by name, each with a role."""
+    """The team's members: a map of user names to roles."""
     groups: NotRequired[dict[str, str]]
-    """Groups of the identity provider, each with a role."""
+    """The identity provider's groups that belong to the team: a map of group names to roles."""
 
 
 class TeamRequest(TypedDict):
@@ -7713,15 +8069,15 @@ class TeamRequest(TypedDict):
     name: str
     title: NotRequired[str]
     namespaces: NotRequired[list[str]]
-    """What the team works in."""
+    """The namespaces in which the team works."""
     members: NotRequired[dict[str, str]]
-    """People by name, each with a role."""
+    """The team's members: a map of user names to roles."""
     groups: NotRequired[dict[str, str]]
-    """Groups of the identity provider, each with a role."""
+    """The identity provider's groups that belong to the team: a map of group names to roles."""
 
 
 class TeamRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     title: NotRequired[str | None]
@@ -7731,7 +8087,7 @@ class TeamRequestPatch(TypedDict):
 
 
 class TemplateCard(TypedDict):
-    """A template as a list shows it; `namespace` is null of a built-in one."""
+    """A job template as shown in a list. `namespace` is null for built-in templates."""
 
     category: str
     name: str
@@ -7745,7 +8101,10 @@ class TemplateCard(TypedDict):
 
 
 class TemplateChange(TypedDict):
-    """A field that the job or the template changed since the job was made; secrets hidden."""
+    """A field changed in the job or its template since the job was created.
+
+    Secrets are redacted.
+    """
 
     field: str
     base: Any
@@ -7756,62 +8115,73 @@ class TemplateChange(TypedDict):
 
 
 class TemplateDetail(TypedDict):
-    """A template with all its versions, newest first."""
+    """A job template with all of its versions, newest first."""
 
     category: str
     """One of backup, monitoring, notification, data-pipeline, maintenance, security,
     integration, reporting.
     """
     name: str
-    """Small letters, digits and -; also the job's default name."""
+    """Name of the template, in lowercase letters, digits and hyphens. Also the default name of
+    its jobs.
+    """
     version: str
-    """Three numbers, quoted; what is published never changes."""
+    """Version with three numbers, such as "1.0.0", in quotes. A published version cannot be
+    changed.
+    """
     title: str
     description: NotRequired[str]
     icon: NotRequired[str]
-    """The name of a Material symbol."""
+    """Name of the template's icon in Material Symbols."""
     tags: NotRequired[list[str]]
     changes: NotRequired[str]
-    """What this version brings."""
+    """Release notes for this version of the template."""
     documentation: NotRequired[str]
-    """An https:// address."""
+    """An https:// URL of the template's documentation."""
     variables: NotRequired[dict[str, TemplateVariable]]
-    """The gaps, at most 40."""
+    """The template's variables by name, at most 40."""
     job: dict[str, Any]
-    """A job's document with {{variable}} in its texts."""
+    """A job document whose strings can contain {{variable}} placeholders."""
     namespace: str | None
     built_in: bool
     versions: list[TemplateVersion]
 
 
 class TemplateDocument(TypedDict):
-    """What a person writes of a template; `job` is a job's document with `{{variable}}` in it."""
+    """The user-editable fields of a job template.
+
+    `job` is a job document that contains `{{variable}}` placeholders.
+    """
 
     category: str
     """One of backup, monitoring, notification, data-pipeline, maintenance, security,
     integration, reporting.
     """
     name: str
-    """Small letters, digits and -; also the job's default name."""
+    """Name of the template, in lowercase letters, digits and hyphens. Also the default name of
+    its jobs.
+    """
     version: str
-    """Three numbers, quoted; what is published never changes."""
+    """Version with three numbers, such as "1.0.0", in quotes. A published version cannot be
+    changed.
+    """
     title: str
     description: NotRequired[str]
     icon: NotRequired[str]
-    """The name of a Material symbol."""
+    """Name of the template's icon in Material Symbols."""
     tags: NotRequired[list[str]]
     changes: NotRequired[str]
-    """What this version brings."""
+    """Release notes for this version of the template."""
     documentation: NotRequired[str]
-    """An https:// address."""
+    """An https:// URL of the template's documentation."""
     variables: NotRequired[dict[str, TemplateVariable]]
-    """The gaps, at most 40."""
+    """The template's variables by name, at most 40."""
     job: dict[str, Any]
-    """A job's document with {{variable}} in its texts."""
+    """A job document whose strings can contain {{variable}} placeholders."""
 
 
 class TemplateInstance(TypedDict):
-    """A job that was made from a template."""
+    """A job that was created from a template."""
 
     job_id: str
     job_name: str
@@ -7826,7 +8196,7 @@ class TemplateInstance(TypedDict):
 
 
 class TemplateInstances(TypedDict):
-    """All jobs that were made from templates."""
+    """All jobs that were created from templates."""
 
     instances: list[TemplateInstance]
     total: int
@@ -7834,7 +8204,7 @@ class TemplateInstances(TypedDict):
 
 
 class TemplatePreview(TypedDict):
-    """The job that values would make, secrets hidden, and when it would run."""
+    """The job that a template would create, with secrets redacted, and its next fire times."""
 
     job: dict[str, Any]
     words: str
@@ -7843,7 +8213,7 @@ class TemplatePreview(TypedDict):
 
 
 class TemplateRequest(TypedDict):
-    """Values for a template's variables, and where the job shall be."""
+    """Values for a template's variables, and the name and namespace of the job to create."""
 
     values: NotRequired[dict[str, Any]]
     name: NotRequired[str]
@@ -7853,7 +8223,7 @@ class TemplateRequest(TypedDict):
 
 
 class TemplateUpgrade(TypedDict):
-    """What an upgrade does: the three-way difference, open conflicts, and values it needs."""
+    """A template upgrade's three-way diff, unresolved conflicts and missing values."""
 
     job: Job
     template: str
@@ -7866,32 +8236,32 @@ class TemplateUpgrade(TypedDict):
 
 
 class TemplateVariable(TypedDict):
-    """A gap in a template's job, and what may stand in it."""
+    """A variable in a job template, and the values that it accepts."""
 
     type: NotRequired[
         Literal["string", "integer", "boolean", "enum", "url", "cron", "duration", "secret"]
     ]
-    """A string has at most 4,096 characters, a url loses a slash at its end, a secret is one
-    line and shown nowhere.
+    """Type of the variable. A string has at most 4,096 characters. A url has its trailing slash
+    removed. A secret is a single line and is never displayed.
     """
     title: NotRequired[str]
     description: NotRequired[str]
     required: NotRequired[bool]
     default: NotRequired[Any]
-    """Without one, what is not required is empty, 0 or false."""
+    """Default value. Without one, an optional variable is empty, 0 or false."""
     example: NotRequired[Any]
     pattern: NotRequired[str]
-    """A regular expression for the whole text."""
+    """A regular expression that the whole value must match."""
     min: NotRequired[int | str | None]
-    """Of an integer or a duration; of other texts, of their length."""
+    """Limit on the value of an integer or duration, or on the length of other text."""
     max: NotRequired[int | str | None]
-    """Of an integer or a duration; of other texts, of their length."""
+    """Limit on the value of an integer or duration, or on the length of other text."""
     choices: NotRequired[list[str | int]]
-    """The only values; an enum needs them."""
+    """The allowed values. Required for an enum."""
 
 
 class TemplateVersion(TypedDict):
-    """A version of a template, and what is new in it."""
+    """One version of a template, with its release notes."""
 
     version: str
     changes: str
@@ -7900,7 +8270,7 @@ class TemplateVersion(TypedDict):
 
 
 class TemplateWithdrawn(TypedDict):
-    """A template that is gone, or one version of it."""
+    """Confirmation that a template, or one version of it, was withdrawn."""
 
     template: str
     namespace: str
@@ -7908,7 +8278,7 @@ class TemplateWithdrawn(TypedDict):
 
 
 class Templates(TypedDict):
-    """Templates, and how many of the search each category has."""
+    """The templates that match a search, and the number of matches in each category."""
 
     templates: list[TemplateCard]
     total: int
@@ -7916,28 +8286,28 @@ class Templates(TypedDict):
 
 
 class TestRequest(TypedDict):
-    """A request to try."""
+    """An HTTP request to send as a test."""
 
     url: str
     namespace: NotRequired[str]
-    """What its jobs may call, may be called."""
+    """The test may only call URLs that jobs in this namespace may call."""
     method: NotRequired[str]
     headers: NotRequired[dict[str, str]]
     body: NotRequired[str]
     timeout: NotRequired[int]
-    """In nanoseconds, up to 5 minutes."""
+    """Timeout in nanoseconds, at most 5 minutes."""
     follow_redirects: NotRequired[bool]
 
 
 class TestResponse(TypedDict):
-    """What a request came to; times are in nanoseconds."""
+    """The result of a test HTTP request. Durations are in nanoseconds."""
 
     id: str
     status_code: int
-    """0 where nothing was answered."""
+    """HTTP status of the response, or 0 if there was no response."""
     headers: dict[str, str]
     body: str
-    """Its first 4 KiB."""
+    """The first 4 KiB of the response body."""
     body_size: int
     content_type: str
     duration: int
@@ -7949,18 +8319,21 @@ class TestResponse(TypedDict):
     error: str
     timestamp: str
     request_echo: dict[str, Any]
-    """What was sent, credentials hidden."""
+    """The request that was sent, with credentials redacted."""
 
 
 class Things(TypedDict):
-    """Which documents are wanted."""
+    """The shared jobs and resources that another region requests."""
 
     things: list[str]
-    """Such as job/default/backup; at most 500."""
+    """Up to 500 keys, such as job/default/backup."""
 
 
 class TimeSlot(TypedDict):
-    """An hour of the day in the job's zone; `score` is 0 to 1, `load` in starts a minute."""
+    """A job's results for one hour of the day, in the job's time zone.
+
+    `score` ranges from 0 to 1. `load` is in run starts per minute.
+    """
 
     hour: int
     score: float
@@ -7974,7 +8347,7 @@ class TimeSlot(TypedDict):
 
 
 class Timeline(TypedDict):
-    """A window in lanes of marks."""
+    """The runs in a time window, arranged in lanes for a Gantt chart."""
 
     since: str
     until: str
@@ -7986,15 +8359,15 @@ class Timeline(TypedDict):
 
 
 class ToPlan(TypedDict):
-    """A job's document; with `job`, the fields of that job that would change."""
+    """A job document to plan. If `job` is set, it holds only the fields to change."""
 
     document: dict[str, Any]
     job: NotRequired[str]
-    """Its id, or namespace/name."""
+    """The existing job to update, by ID or as namespace/name."""
 
 
 class TracesStatus(TypedDict):
-    """Where traces go, and of how many attempts since the node started."""
+    """The trace export destination, and the attempts sent or dropped since node start."""
 
     to: str
     sent: int
@@ -8002,21 +8375,21 @@ class TracesStatus(TypedDict):
 
 
 class Training(TypedDict):
-    """What to train: a job's models, or all."""
+    """A request to train the forecast models of one job or of all jobs."""
 
     job: NotRequired[str | None]
-    """Id, or namespace/name; leave out for all."""
+    """The job, by ID or as namespace/name. Omit it to train all models."""
 
 
 class TrainingAsked(TypedDict):
-    """A training that waits for the leader."""
+    """A request to train forecast models that is waiting for the leader to process it."""
 
     job_id: str
     requested_at: str
 
 
 class Transfer(TypedDict):
-    """Who should lead next; null lets the cluster choose."""
+    """A request to transfer leadership to a node. If `to` is null, the cluster chooses."""
 
     to: NotRequired[str | None]
 
@@ -8029,18 +8402,18 @@ TransferRequest = TypedDict(
         "from": "NotRequired[str]",
     },
 )
-"""Which jobs and resources get a new owner. Give either `resources` or `from`."""
+"""A request to give jobs and resources a new owner. Set either `resources` or `from`."""
 
 
 class Transferred(TypedDict):
-    """A transfer that was asked for; the cluster status tells when it is done."""
+    """An accepted leadership transfer. The cluster status shows when it has completed."""
 
     requested: str | None
     leader: str | None
 
 
 class Trial(TypedDict):
-    """A new version that takes a share of the fires; the one `before` takes the rest."""
+    """A job's canary: `version` takes `percent` of the runs, and `before` takes the rest."""
 
     version: int
     before: int
@@ -8048,23 +8421,23 @@ class Trial(TypedDict):
 
 
 class TrialFault(TypedDict):
-    """What was broken, and from when to when."""
+    """A fault that a chaos experiment injected, with its start and end times."""
 
     since: str | None
     until: str | None
-    """When it ended, or will at the latest."""
+    """When the fault ended, or the latest time at which it will end."""
     text: str
 
 
 class TrialNote(TypedDict):
-    """What happened."""
+    """An event that occurred during a chaos experiment."""
 
     at: str | None
     text: str
 
 
 class TrialPoint(TypedDict):
-    """How the runs went that were due in one stretch of time."""
+    """Outcomes of the runs that were due in one interval of a chaos experiment's timeline."""
 
     time: str
     runs: int
@@ -8072,30 +8445,30 @@ class TrialPoint(TypedDict):
     missed: int
     skipped: int
     late_ms: float
-    """How late the latest of them began."""
+    """The longest start delay among these runs, in milliseconds."""
 
 
 class TrialRuns(TypedDict):
-    """The outcomes of the runs that were due in a period."""
+    """Outcomes of the runs that were due in one period of a chaos experiment."""
 
     runs: int
-    """Runs that succeeded or failed."""
+    """Number of runs that succeeded or failed."""
     failed: int
-    """Runs that failed for good."""
+    """Number of runs that failed permanently."""
     missed: int
-    """Fire times that nobody could decide in time."""
+    """Number of fire times that the cluster did not process in time."""
     skipped: int
-    """Runs that were skipped or cancelled; they count as failed."""
+    """Number of runs that were skipped or cancelled. They count as failed."""
     unrecorded: int
-    """Scheduled times of which there is no record."""
+    """Number of fire times of which there is no record."""
     open: int
-    """Runs that have not started or not finished."""
+    """Number of runs that have not started or not finished."""
     excluded: int
-    """Scheduled times that a pause, a policy or a placement kept from running."""
+    """Number of fire times that a pause, policy or region placement prevented from running."""
     retried: int
-    """Runs that needed more than one attempt."""
+    """Number of runs that needed more than one attempt."""
     late_ms: float
-    """99 of 100 began at most so late."""
+    """99th percentile of how late the runs started, in milliseconds."""
 
 
 class Trigger(TypedDict):
@@ -8107,37 +8480,47 @@ class Trigger(TypedDict):
     updated_at: str | None
     updated_by: str
     set_by: dict[str, str]
-    """Who wrote each field last."""
+    """Who last wrote each field."""
     used_by: list[str]
-    """Jobs as namespace/name, others as kind/namespace/name."""
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     namespace: str
     job: str
-    """Whose runs it starts. Its request may have `${{ event.data.id }}`."""
+    """The job that the trigger starts. Its request can use event data, such as `${{
+    event.data.id }}`.
+    """
     event_types: NotRequired[list[str]]
-    """Events of these types, such as com.example.order.*; without any, of all."""
+    """The event types to accept, such as com.example.order.*. If empty, all types."""
     filter: NotRequired[str]
-    """Which of them, in CEL: event.data.total > 100 && event.source == '/shop'."""
+    """A CEL expression that selects events, such as event.data.total > 100 && event.source ==
+    '/shop'.
+    """
     key: NotRequired[str]
-    """Only events for which this is equal are gathered together, such as event.data.customer."""
+    """An expression, such as event.data.customer, that groups events: only those with the same
+    value are batched together.
+    """
     debounce: NotRequired[str]
-    """Start once none came for so long, with all that came."""
+    """Wait until no event has arrived for this long, then start one run with all events
+    received.
+    """
     batch: NotRequired[int]
-    """Start as soon as there are so many."""
+    """Start a run as soon as this many events have arrived."""
     within: NotRequired[str]
-    """Start so long after the first at the latest, however many."""
+    """Start a run at most this long after the first event, however many events have arrived."""
     throttle: NotRequired[str]
-    """So long between two runs; what comes meanwhile starts the next."""
+    """The minimum time between two runs. Events that arrive meanwhile start the next run."""
     sequence: NotRequired[list[str]]
-    """Start once such events came one after the other, within that time: event.type == 'a',
-    event.type == 'b'.
+    """Start a run once events that match these expressions have arrived in order, in the time
+    set by `within`. For example: event.type == 'a', event.type == 'b'.
     """
     without: NotRequired[str]
-    """Such an event calls the sequence off; so it starts when `within` is over."""
+    """An expression for events that cancel the sequence. If set, the run starts only when
+    `within` has elapsed.
+    """
     between: NotRequired[str]
-    """Only at that time of day, such as 02:00-03:00; else it waits for it."""
+    """Start runs only during this time of day, such as 02:00-03:00. Events at other times wait."""
     timezone: NotRequired[str]
     webhook: NotRequired[
         Literal[""]
@@ -8145,55 +8528,58 @@ class Trigger(TypedDict):
             "github", "gitlab", "stripe", "standard", "bitbucket", "shopify", "token", "slack"
         ]
     ]
-    """Who calls this trigger's own address, /hooks/NAMESPACE/NAME; token: whoever shows the
-    secret as a bearer token. Then it takes no other events.
+    """The webhook sender that calls this trigger's own URL, /hooks/NAMESPACE/NAME. With token,
+    any caller that presents the secret as a bearer token. The trigger then accepts no other
+    events.
     """
     secret: NotRequired[str]
     files: NotRequired[str]
-    """Files that appear, such as /data/in/*.csv, in a folder that the nodes' settings name.
-    Then it takes no other events.
+    """Watch for new files, such as /data/in/*.csv, in a directory that the nodes' settings
+    allow. The trigger then accepts no other events.
     """
     settle: NotRequired[str]
     """How long a file must stay unchanged before it counts as complete, such as 30s. The
     default is about a second.
     """
     connection: NotRequired[str]
-    """The server whose messages it reads: Kafka, NATS, RabbitMQ, Redis, MQTT or S3. Then it
-    takes no other events.
+    """The connection from which to read messages: Kafka, NATS, RabbitMQ, Redis, MQTT or S3. The
+    trigger then accepts no other events.
     """
     topic: NotRequired[str]
-    """What is read there: a topic (Kafka, MQTT), a subject (NATS), a queue (RabbitMQ), a stream
-    (Redis), or objects, such as bucket/in/*.csv (S3).
+    """What to read from the connection: a topic (Kafka, MQTT), a subject (NATS), a queue
+    (RabbitMQ), a stream (Redis), or objects such as bucket/in/*.csv (S3).
     """
     silence: NotRequired[str]
-    """Raise an alarm once no event came for so long."""
+    """Raise an alarm if the trigger receives no event for this long."""
     enabled: NotRequired[bool]
     description: NotRequired[str]
     unwatched: bool
-    """Whether this node may not look for its files."""
+    """Whether this node is not allowed to watch the trigger's files."""
 
 
 class TriggerEvent(TypedDict):
-    """An event that a trigger took, or looked at and left."""
+    """An event that a trigger accepted or ignored."""
 
     at: str
     id: str
     source: str
     type: str
     key: str
-    """By which it belongs together with others."""
+    """The correlation key that groups this event with others."""
     execution_id: str
-    """Its run; empty if it was left."""
+    """The run that the event started. Empty if the event was ignored."""
     state: str
-    """That of the run, waiting before there is one, or left."""
+    """The status of the event's run, `waiting` before the run exists, or `left` if the event
+    was ignored.
+    """
     reason: str
-    """Why it was left."""
+    """Why the trigger ignored the event."""
     event: dict[str, Any]
-    """Without its data, where that is large."""
+    """The event itself. Its data is omitted if it is large."""
 
 
 class TriggerEvents(TypedDict):
-    """The latest events of a trigger, the newest first."""
+    """The latest events of a trigger, newest first."""
 
     events: list[TriggerEvent]
     total: int
@@ -8205,29 +8591,39 @@ class TriggerRequest(TypedDict):
     name: str
     namespace: NotRequired[str]
     job: str
-    """Whose runs it starts. Its request may have `${{ event.data.id }}`."""
+    """The job that the trigger starts. Its request can use event data, such as `${{
+    event.data.id }}`.
+    """
     event_types: NotRequired[list[str]]
-    """Events of these types, such as com.example.order.*; without any, of all."""
+    """The event types to accept, such as com.example.order.*. If empty, all types."""
     filter: NotRequired[str]
-    """Which of them, in CEL: event.data.total > 100 && event.source == '/shop'."""
+    """A CEL expression that selects events, such as event.data.total > 100 && event.source ==
+    '/shop'.
+    """
     key: NotRequired[str]
-    """Only events for which this is equal are gathered together, such as event.data.customer."""
+    """An expression, such as event.data.customer, that groups events: only those with the same
+    value are batched together.
+    """
     debounce: NotRequired[str]
-    """Start once none came for so long, with all that came."""
+    """Wait until no event has arrived for this long, then start one run with all events
+    received.
+    """
     batch: NotRequired[int]
-    """Start as soon as there are so many."""
+    """Start a run as soon as this many events have arrived."""
     within: NotRequired[str]
-    """Start so long after the first at the latest, however many."""
+    """Start a run at most this long after the first event, however many events have arrived."""
     throttle: NotRequired[str]
-    """So long between two runs; what comes meanwhile starts the next."""
+    """The minimum time between two runs. Events that arrive meanwhile start the next run."""
     sequence: NotRequired[list[str]]
-    """Start once such events came one after the other, within that time: event.type == 'a',
-    event.type == 'b'.
+    """Start a run once events that match these expressions have arrived in order, in the time
+    set by `within`. For example: event.type == 'a', event.type == 'b'.
     """
     without: NotRequired[str]
-    """Such an event calls the sequence off; so it starts when `within` is over."""
+    """An expression for events that cancel the sequence. If set, the run starts only when
+    `within` has elapsed.
+    """
     between: NotRequired[str]
-    """Only at that time of day, such as 02:00-03:00; else it waits for it."""
+    """Start runs only during this time of day, such as 02:00-03:00. Events at other times wait."""
     timezone: NotRequired[str]
     webhook: NotRequired[
         Literal[""]
@@ -8235,35 +8631,36 @@ class TriggerRequest(TypedDict):
             "github", "gitlab", "stripe", "standard", "bitbucket", "shopify", "token", "slack"
         ]
     ]
-    """Who calls this trigger's own address, /hooks/NAMESPACE/NAME; token: whoever shows the
-    secret as a bearer token. Then it takes no other events.
+    """The webhook sender that calls this trigger's own URL, /hooks/NAMESPACE/NAME. With token,
+    any caller that presents the secret as a bearer token. The trigger then accepts no other
+    events.
     """
     secret: NotRequired[str]
-    """By which the webhook is signed; as its sender has it."""
+    """The secret that signs the webhook, as configured at the sender."""
     files: NotRequired[str]
-    """Files that appear, such as /data/in/*.csv, in a folder that the nodes' settings name.
-    Then it takes no other events.
+    """Watch for new files, such as /data/in/*.csv, in a directory that the nodes' settings
+    allow. The trigger then accepts no other events.
     """
     settle: NotRequired[str]
     """How long a file must stay unchanged before it counts as complete, such as 30s. The
     default is about a second.
     """
     connection: NotRequired[str]
-    """The server whose messages it reads: Kafka, NATS, RabbitMQ, Redis, MQTT or S3. Then it
-    takes no other events.
+    """The connection from which to read messages: Kafka, NATS, RabbitMQ, Redis, MQTT or S3. The
+    trigger then accepts no other events.
     """
     topic: NotRequired[str]
-    """What is read there: a topic (Kafka, MQTT), a subject (NATS), a queue (RabbitMQ), a stream
-    (Redis), or objects, such as bucket/in/*.csv (S3).
+    """What to read from the connection: a topic (Kafka, MQTT), a subject (NATS), a queue
+    (RabbitMQ), a stream (Redis), or objects such as bucket/in/*.csv (S3).
     """
     silence: NotRequired[str]
-    """Raise an alarm once no event came for so long."""
+    """Raise an alarm if the trigger receives no event for this long."""
     enabled: NotRequired[bool]
     description: NotRequired[str]
 
 
 class TriggerRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     namespace: NotRequired[str | None]
@@ -8297,73 +8694,76 @@ class TriggerRequestPatch(TypedDict):
 
 
 class TriggerSource(TypedDict):
-    """How the source of a trigger does."""
+    """The status of a trigger's event source."""
 
     trigger: str
     """As namespace/name."""
     up: bool | None
-    """Whether its server can be read; null where it has none."""
+    """Whether the trigger's server can be read. Null if the trigger reads from no server."""
     fault: str
-    """Why it cannot be read."""
+    """Why the trigger's server cannot be read."""
     lag: int | None
-    """How many messages wait there, if the server says it."""
+    """Number of messages waiting on the server, if the server reports it."""
     silent: str
-    """No event came for so long, which is its `silence`."""
+    """The trigger's `silence` duration, if no event has arrived for that long."""
 
 
 class TriggerSources(TypedDict):
-    """The sources of triggers that read a server, or to which nothing comes."""
+    """The status of triggers that read from a server or have stopped receiving events."""
 
     sources: list[TriggerSource]
     total: int
 
 
 class Trouble(TypedDict):
-    """What fails: a job, or an error alone."""
+    """A failure to diagnose, given as a job or just as an error."""
 
     job_id: NotRequired[str]
-    """An id, or namespace/name."""
+    """The failing job, by ID or as namespace/name."""
     error_type: NotRequired[str]
     error_message: NotRequired[str]
     status_code: NotRequired[int]
 
 
 class TurnedCapture(TypedDict):
-    """What a capture became."""
+    """A captured request converted to another form, such as a job document."""
 
     text: str
     document: dict[str, Any] | None
-    """Where it is one, as applied."""
+    """The result as a document that can be applied, if the requested form is a document."""
     left_out: list[str]
-    """Headers with credentials, which are to be added."""
+    """Headers that were omitted because they hold credentials. Add them yourself."""
 
 
 class UnknownField(TypedDict):
-    """A field that nothing of the policy's type has."""
+    """A field that a policy refers to, but that no object of the policy's type has."""
 
     field: str
     hint: str
 
 
 class UnknownKind(TypedDict):
-    """A kind that only newer nodes know."""
+    """A resource kind that only nodes with a newer release understand."""
 
     name: str
     total: int
 
 
 class UpgradeOrder(TypedDict):
-    """Which clusters may be upgraded now, and what the others wait for."""
+    """Which clusters of the fleet can be upgraded now, and what the others are waiting for."""
 
     version: str
     next: list[str]
     done: bool
-    """Whether all have the version, and have proven themselves."""
+    """Whether all clusters have the new version and have stayed healthy for long enough."""
     clusters: list[ClusterPart]
 
 
 class UpgradeRequest(TypedDict):
-    """Which version, values that change or are asked for, and who wins a conflict (`*`: all)."""
+    """A request to upgrade a job to another template version or to other values.
+
+    `resolve` decides which side wins each conflicting field. The key `*` applies to all fields.
+    """
 
     version: NotRequired[str]
     values: NotRequired[dict[str, Any]]
@@ -8380,38 +8780,40 @@ class User(TypedDict):
     updated_at: str | None
     updated_by: str
     set_by: dict[str, str]
-    """Who wrote each field last."""
+    """Who last wrote each field."""
     used_by: list[str]
-    """Jobs as namespace/name, others as kind/namespace/name."""
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     title: NotRequired[str]
-    """The name in full."""
+    """The user's full name."""
     email: NotRequired[str]
     roles: NotRequired[list[str]]
-    """Such as viewer, developer or an own role."""
+    """The roles granted, such as viewer, developer or a custom role."""
     namespaces: NotRequired[list[str]]
-    """Where they hold; everywhere if none is."""
+    """The namespaces in which the roles apply. If empty, they apply everywhere."""
     certificate: NotRequired[str]
-    """Who shows it needs no key: its common name, one of its other names (DNS, e-mail, URI), or
-    its SHA-256.
+    """A client certificate that authenticates instead of an API key. Identify it by its common
+    name, an alternative name (DNS, email, URI) or its SHA-256.
     """
     chat: NotRequired[list[str]]
-    """From which accounts they command Chronos, such as slack:T0123/U0456. The chat tells who
-    is not known there what to write here.
+    """The chat accounts from which the user runs Chronos commands, such as slack:T0123/U0456.
+    Chronos replies to unknown chat users with the value to enter here.
     """
     sso_subject: NotRequired[str]
     """The user's ID at the identity provider. If it is empty, the user is bound to the ID that
     first logs in with this name.
     """
     sso_binding_version: NotRequired[int]
-    """Increase it to reset the binding, so that the next login with this name is bound."""
+    """Increase this number to reset the single sign-on binding, so that the next login with
+    this name is bound.
+    """
     enabled: NotRequired[bool]
     has_password: bool
-    """Whether it is a local account."""
+    """Whether the user is a local account with a password."""
     sso_binding: SsoBinding | None
-    """Null until the first SSO login."""
+    """The user's identity provider account. Null until the first SSO login."""
 
 
 class UserRequest(TypedDict):
@@ -8419,31 +8821,33 @@ class UserRequest(TypedDict):
 
     name: str
     title: NotRequired[str]
-    """The name in full."""
+    """The user's full name."""
     email: NotRequired[str]
     roles: NotRequired[list[str]]
-    """Such as viewer, developer or an own role."""
+    """The roles granted, such as viewer, developer or a custom role."""
     namespaces: NotRequired[list[str]]
-    """Where they hold; everywhere if none is."""
+    """The namespaces in which the roles apply. If empty, they apply everywhere."""
     certificate: NotRequired[str]
-    """Who shows it needs no key: its common name, one of its other names (DNS, e-mail, URI), or
-    its SHA-256.
+    """A client certificate that authenticates instead of an API key. Identify it by its common
+    name, an alternative name (DNS, email, URI) or its SHA-256.
     """
     chat: NotRequired[list[str]]
-    """From which accounts they command Chronos, such as slack:T0123/U0456. The chat tells who
-    is not known there what to write here.
+    """The chat accounts from which the user runs Chronos commands, such as slack:T0123/U0456.
+    Chronos replies to unknown chat users with the value to enter here.
     """
     sso_subject: NotRequired[str]
     """The user's ID at the identity provider. If it is empty, the user is bound to the ID that
     first logs in with this name.
     """
     sso_binding_version: NotRequired[int]
-    """Increase it to reset the binding, so that the next login with this name is bound."""
+    """Increase this number to reset the single sign-on binding, so that the next login with
+    this name is bound.
+    """
     enabled: NotRequired[bool]
 
 
 class UserRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     title: NotRequired[str | None]
@@ -8466,62 +8870,66 @@ class Vault(TypedDict):
     updated_at: str | None
     updated_by: str
     set_by: dict[str, str]
-    """Who wrote each field last."""
+    """Who last wrote each field."""
     used_by: list[str]
-    """Jobs as namespace/name, others as kind/namespace/name."""
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     provider: Literal["vault", "aws", "google", "azure", "kubernetes"]
-    """vault: HashiCorp Vault or OpenBao. aws: Secrets Manager. google: Secret Manager. azure:
-    Key Vault. kubernetes: its Secrets.
+    """The type of secret store. vault: HashiCorp Vault or OpenBao. aws: Secrets Manager.
+    google: Secret Manager. azure: Key Vault. kubernetes: Kubernetes Secrets.
     """
     url: NotRequired[str]
-    """Such as https://vault.example.com:8200 or https://NAME.vault.azure.net; the others have
-    one of their own.
+    """The vault's URL, such as https://vault.example.com:8200 or https://NAME.vault.azure.net.
+    The other providers have a default.
     """
     auth: NotRequired[Literal["token", "approle", "kubernetes"]]
-    """How to log in. approle (vault): username is the role id, password the secret id.
-    kubernetes (vault, aws): username is the role, of aws its ARN, and password the token of
-    a service account.
+    """The authentication method. approle (vault): username is the role ID and password the
+    secret ID. kubernetes (vault, aws): username is the role, or its ARN for aws, and
+    password is a service account token.
     """
     username: NotRequired[str]
-    """Who logs in: a role (vault), an access key id (aws), a client id (azure)."""
+    """The login identity: a role (vault), an access key ID (aws) or a client ID (azure)."""
     password: NotRequired[str]
     mount: NotRequired[str]
-    """Where the way to log in is mounted (vault), if not under its own name."""
+    """The mount path of the authentication method (vault), if it differs from the method's
+    name.
+    """
     vault_namespace: NotRequired[str]
-    """Within HashiCorp Vault or OpenBao, such as admin."""
+    """The namespace within HashiCorp Vault or OpenBao, such as admin."""
     region: NotRequired[str]
-    """Such as eu-west-1 (aws)."""
+    """The AWS region of the secret store, such as eu-west-1."""
     project: NotRequired[str]
-    """Whose secrets (google)."""
+    """The Google Cloud project that contains the secrets."""
     ca: NotRequired[str]
-    """Authorities that are trusted besides, as PEM."""
+    """Additional trusted certificate authorities, as PEM."""
     namespaces: NotRequired[list[str]]
-    """Whose jobs may name its secrets; all if none is named."""
+    """The namespaces whose jobs may use the vault's secrets. If empty, all namespaces."""
     hosts: NotRequired[list[str]]
-    """Where its secrets may be sent, as of a secret; anywhere if none is named."""
+    """The hosts to which the vault's secrets may be sent, in the same format as for a secret.
+    If empty, any host.
+    """
     refresh: NotRequired[str]
-    """It is asked again for what is older than this."""
+    """How long a value is cached before it is fetched from the vault again."""
     keep: NotRequired[str]
-    """So much longer the last value serves while the store does not answer."""
+    """How much longer a cached value is used while the vault is not responding."""
     description: NotRequired[str]
-    """What is there."""
+    """A description of the vault."""
 
 
 class VaultAnswer(TypedDict):
-    """What came of asking a vault."""
+    """The result of testing one node's access to a secret vault."""
 
     vault: str
     node: str
     took_ms: float
     fault: str
-    """Why it is of no use to the node; empty where it lets it in."""
+    """Why the node cannot use the vault. Empty if the login succeeded."""
 
 
 class VaultAnswers(TypedDict):
-    """All that the caller may see, by their names."""
+    """The test results of all vaults that the caller may see, sorted by name."""
 
     vaults: list[VaultAnswer]
 
@@ -8531,49 +8939,53 @@ class VaultRequest(TypedDict):
 
     name: str
     provider: Literal["vault", "aws", "google", "azure", "kubernetes"]
-    """vault: HashiCorp Vault or OpenBao. aws: Secrets Manager. google: Secret Manager. azure:
-    Key Vault. kubernetes: its Secrets.
+    """The type of secret store. vault: HashiCorp Vault or OpenBao. aws: Secrets Manager.
+    google: Secret Manager. azure: Key Vault. kubernetes: Kubernetes Secrets.
     """
     url: NotRequired[str]
-    """Such as https://vault.example.com:8200 or https://NAME.vault.azure.net; the others have
-    one of their own.
+    """The vault's URL, such as https://vault.example.com:8200 or https://NAME.vault.azure.net.
+    The other providers have a default.
     """
     auth: NotRequired[Literal["token", "approle", "kubernetes"]]
-    """How to log in. approle (vault): username is the role id, password the secret id.
-    kubernetes (vault, aws): username is the role, of aws its ARN, and password the token of
-    a service account.
+    """The authentication method. approle (vault): username is the role ID and password the
+    secret ID. kubernetes (vault, aws): username is the role, or its ARN for aws, and
+    password is a service account token.
     """
     username: NotRequired[str]
-    """Who logs in: a role (vault), an access key id (aws), a client id (azure)."""
+    """The login identity: a role (vault), an access key ID (aws) or a client ID (azure)."""
     password: NotRequired[str]
-    """By what: a token (vault, kubernetes), a secret access key (aws), a client secret (azure),
-    the JSON key of a service account (google). Or ${file:/path} or ${env:NAME} of the node
-    that sends. Never shown.
+    """The login credential: a token (vault, kubernetes), a secret access key (aws), a client
+    secret (azure) or a service account JSON key (google). ${file:/path} or ${env:NAME} reads
+    it on the sending node. Write-only.
     """
     mount: NotRequired[str]
-    """Where the way to log in is mounted (vault), if not under its own name."""
+    """The mount path of the authentication method (vault), if it differs from the method's
+    name.
+    """
     vault_namespace: NotRequired[str]
-    """Within HashiCorp Vault or OpenBao, such as admin."""
+    """The namespace within HashiCorp Vault or OpenBao, such as admin."""
     region: NotRequired[str]
-    """Such as eu-west-1 (aws)."""
+    """The AWS region of the secret store, such as eu-west-1."""
     project: NotRequired[str]
-    """Whose secrets (google)."""
+    """The Google Cloud project that contains the secrets."""
     ca: NotRequired[str]
-    """Authorities that are trusted besides, as PEM."""
+    """Additional trusted certificate authorities, as PEM."""
     namespaces: NotRequired[list[str]]
-    """Whose jobs may name its secrets; all if none is named."""
+    """The namespaces whose jobs may use the vault's secrets. If empty, all namespaces."""
     hosts: NotRequired[list[str]]
-    """Where its secrets may be sent, as of a secret; anywhere if none is named."""
+    """The hosts to which the vault's secrets may be sent, in the same format as for a secret.
+    If empty, any host.
+    """
     refresh: NotRequired[str]
-    """It is asked again for what is older than this."""
+    """How long a value is cached before it is fetched from the vault again."""
     keep: NotRequired[str]
-    """So much longer the last value serves while the store does not answer."""
+    """How much longer a cached value is used while the vault is not responding."""
     description: NotRequired[str]
-    """What is there."""
+    """A description of the vault."""
 
 
 class VaultRequestPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     provider: NotRequired[Literal["vault", "aws", "google", "azure", "kubernetes"] | None]
@@ -8594,17 +9006,17 @@ class VaultRequestPatch(TypedDict):
 
 
 class Verdict(TypedDict):
-    """What the band says of a job's runs at a glance."""
+    """A summary of how many of a job's runs were outside the expected range."""
 
     unusual: int
-    """Runs that left the band."""
+    """Number of runs outside the expected range."""
     latest: int
-    """How many of them were the latest, one after the other."""
+    """Number of consecutive most recent runs that were outside the expected range."""
     words: str
 
 
 class Violation(TypedDict):
-    """A rule of a policy that does not hold."""
+    """A policy rule that a job or resource violates."""
 
     policy_id: str
     policy_name: str
@@ -8616,7 +9028,7 @@ class Violation(TypedDict):
 
 
 class Webhook(TypedDict):
-    """The HTTP call that a job makes."""
+    """The HTTP request that a job sends."""
 
     url: str
     method: NotRequired[Literal["GET", "POST", "PUT", "PATCH", "DELETE", "HEAD"]]
@@ -8624,27 +9036,32 @@ class Webhook(TypedDict):
     body: NotRequired[str]
     auth: NotRequired[WebhookAuth | None]
     success_codes: NotRequired[list[int | str]]
-    """Codes and ranges such as "200-204"; none stands for "200-299"."""
+    """Status codes and ranges that count as success, such as "200-204". Defaults to "200-299"."""
     status_url: NotRequired[str]
-    """Answers whether the target has seen {execution_id}; 404 if not."""
+    """URL that reports whether the target has seen {execution_id}. It must return 404 if not."""
     cloudevent: NotRequired[dict[str, str] | None]
-    """Sends each run as a CloudEvent: type, source, subject, dataschema and extensions, and as
-    mode binary or structured. Any of them turns it on.
+    """Sends each run as a CloudEvent. Set type, source, subject, dataschema, extensions, or
+    mode (binary or structured). Setting any of them turns this on.
     """
     connection: NotRequired[str]
-    """Says where the server is, and how to log in; url is then a path there."""
+    """Connection that provides the server address and credentials. If set, url is a path on
+    that server.
+    """
     retry_codes: NotRequired[list[int | str]]
-    """Answers worth another try; if none is named, those that may pass."""
+    """Status codes that cause a retry. By default, codes that indicate a temporary error do."""
     follow_redirects: NotRequired[bool | None]
-    """null leaves it to the node."""
+    """Whether to follow HTTP redirects. Null uses the node's setting."""
     signing_keys: NotRequired[list[str]]
-    """Secrets that sign each request (Standard Webhooks), as ${secret:NAME}."""
+    """Secrets used to sign each request (Standard Webhooks), each as ${secret:NAME}."""
     accepted: NotRequired[Acceptance | None]
-    """Where it is set, 202 means that the target is not done yet."""
+    """If set, a 202 response means that the target has not finished yet."""
 
 
 class WebhookAuth(TypedDict):
-    """Credentials; secrets read as "***", and writing "***" keeps the stored value."""
+    """Credentials for a job's HTTP request.
+
+    Secrets are returned as "***". Writing "***" keeps the stored value.
+    """
 
     type: Literal["basic", "bearer", "api_key"]
     username: NotRequired[str]
@@ -8655,7 +9072,7 @@ class WebhookAuth(TypedDict):
 
 
 class WebhookAuthPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     type: NotRequired[Literal["basic", "bearer", "api_key"] | None]
     username: NotRequired[str | None]
@@ -8666,7 +9083,7 @@ class WebhookAuthPatch(TypedDict):
 
 
 class WebhookPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     url: NotRequired[str | None]
     method: NotRequired[Literal["GET", "POST", "PUT", "PATCH", "DELETE", "HEAD"] | None]
@@ -8684,7 +9101,10 @@ class WebhookPatch(TypedDict):
 
 
 class WeekHour(TypedDict):
-    """The runs due in one hour of the job's week, on its clock; weekday 0 is Monday."""
+    """Statistics of a job's runs that were due in one hour of the week.
+
+    Hours are in the job's time zone, and weekday 0 is Monday.
+    """
 
     weekday: int
     hour: int
@@ -8699,7 +9119,10 @@ class WeekHour(TypedDict):
 
 
 class WhatIf(TypedDict):
-    """The last 30 days with the suggested schedule; `gone` and `added` are fires."""
+    """A simulation of a job's last 30 days with the recommended schedule.
+
+    `gone` and `added` list the fire times that would be removed and added.
+    """
 
     job_id: str
     since: str
@@ -8719,25 +9142,28 @@ Where = TypedDict(
         "except": "NotRequired[list[str] | None]",
     },
 )
-"""Where a permission holds: in `namespaces`, or `everywhere` but in some."""
+"""The scope of a permission: the listed `namespaces`, or `everywhere` with exceptions."""
 
 
 class WhoAmI(TypedDict):
-    """A caller."""
+    """The authenticated caller and their permissions."""
 
     name: str
     permissions: dict[str, Where]
 
 
 class WhoCan(TypedDict):
-    """Who has a permission."""
+    """The users and API keys that have a permission."""
 
     users: list[str]
     keys: list[str]
 
 
 class Why(TypedDict):
-    """Why a job ran at a moment or did not; `before` and `after` are the fire times around it."""
+    """An explanation of why a job did or did not run at a given time.
+
+    `before` and `after` are the fire times on either side of that time.
+    """
 
     job_id: str
     at: str
@@ -8764,40 +9190,42 @@ class Why(TypedDict):
 
 
 class WhyFact(TypedDict):
-    """Something recorded, and when."""
+    """A recorded event, with its time, that helps explain why a job did or did not run."""
 
     at: str
     words: str
 
 
 class WorkToSchedule(TypedDict):
-    """What a job does, in somebody's own words."""
+    """A natural-language description of a task that needs a schedule."""
 
     description: str
-    """Such as: nightly backup of the orders database."""
+    """What the job does, such as: nightly backup of the orders database."""
     timezone: NotRequired[str]
 
 
 class Worker(TypedDict):
-    """A machine that runs commands for the cluster."""
+    """A worker: a machine that runs commands for the cluster."""
 
     name: str
     labels: dict[str, str]
     state: Literal["ready", "silent"]
-    """silent: it was not heard of for 30 s, and what it ran is lost."""
+    """`silent` means that the worker has not been heard from for 30 seconds, and its attempts
+    are considered lost.
+    """
     version: str
     places: int
-    """How many commands it runs at once."""
+    """Number of commands that the worker can run concurrently."""
     running: int
-    """How many it runs now, those of others included."""
+    """Number of commands that the worker is running, including those you may not see."""
     runs: list[WorkerRun]
-    """The first of them, as far as you may see them."""
+    """The first of the worker's current runs that you are allowed to see."""
     since: str | None
     last_heard: str | None
 
 
 class WorkerResult(TypedDict):
-    """The result on one worker of a step with `every_worker`."""
+    """The result on one worker of a workflow step that has `every_worker` set."""
 
     worker: str
     status: (
@@ -8807,11 +9235,11 @@ class WorkerResult(TypedDict):
     execution_id: str
     error: str
     output: str
-    """The last 1,000 characters. The execution has the full log."""
+    """The last 1,000 characters of the output. The step's execution has the full log."""
 
 
 class WorkerRun(TypedDict):
-    """A run that a worker has in its hands."""
+    """A run that a worker is currently executing."""
 
     execution_id: str
     job_id: str
@@ -8821,62 +9249,64 @@ class WorkerRun(TypedDict):
 
 
 class Workers(TypedDict):
-    """All workers, by name, and what waits for others."""
+    """All workers sorted by name, and the runs that no available worker can take."""
 
     workers: list[Worker]
     missing: list[MissingWorker]
 
 
 class Workflow(TypedDict):
-    """A workflow as it is kept."""
+    """A workflow stored in the cluster."""
 
     name: str
     namespace: NotRequired[str]
     description: NotRequired[str]
     schedule: str
-    """cron of 5 or 6 fields, @daily ..., @every 90s, @at <time>; several cron expressions are
-    separated by semicolons.
+    """A cron expression with 5 or 6 fields, a shortcut such as @daily, @every 90s, or @at
+    <time>. Separate multiple cron expressions with semicolons.
     """
     timezone: NotRequired[str]
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"]]
     dst: NotRequired[Literal["debian", "skip", "shift", "both"]]
-    """What becomes of fires where the clocks of the zone change."""
+    """How to handle fire times affected by a daylight saving time change."""
     starts_at: NotRequired[str | None]
-    """Nothing fires before it; RFC 3339."""
+    """The job does not fire before this time (RFC 3339)."""
     ends_at: NotRequired[str | None]
-    """Nothing fires at it or after; RFC 3339."""
+    """The job does not fire at or after this time (RFC 3339)."""
     calendar: NotRequired[str]
-    """The calendar that it observes, by name."""
+    """Name of the business calendar that the job follows."""
     on_closed: NotRequired[Literal["skip", "next", "previous"]]
-    """What becomes of a fire time that falls into a closure of it."""
+    """How to handle a fire time at which the job's calendar is closed."""
     webhook: NotRequired[Webhook | None]
     dispatch: NotRequired[Dispatch | None]
     retry_policy: NotRequired[RetryPolicy]
     timeout: NotRequired[str]
     concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"]]
     guarantee: NotRequired[Literal["at_least_once", "at_most_once", "effect_once"]]
-    """What is done where nobody knows whether an attempt had its effect."""
+    """Delivery guarantee, which decides what happens if it is unknown whether an attempt took
+    effect.
+    """
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
     catch_up_window: NotRequired[str | None]
-    """What was missed longer ago is not made up for; no bound if left out."""
+    """Missed fire times older than this duration are not caught up. Unlimited by default."""
     tags: NotRequired[dict[str, str]]
     semaphores: NotRequired[list[str]]
-    """Each run takes a permit of these; names, or namespace/name."""
+    """Semaphores from which each run takes a permit, each by name or as namespace/name."""
     on_full: NotRequired[Literal["wait", "skip"]]
-    """What a fire time does for which a semaphore or a quota leaves no room."""
+    """Whether a run waits or is skipped if a semaphore or quota has no free slot."""
     after_last_run: NotRequired[Literal["keep", "delete"]]
-    """What becomes of it once it will not fire again and nothing is open."""
+    """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
     dependencies: NotRequired[Dependencies | None]
-    """A run waits for those of these jobs that belong to its fire time; the names alone will
-    do.
+    """Jobs whose runs for the corresponding fire time must finish first. A plain list of names
+    is also accepted.
     """
     region_config: NotRequired[RegionConfig | None]
-    """In which regions it may run, where several clusters share jobs."""
+    """The regions in which the job may run, if several clusters share jobs."""
     window: NotRequired[str]
-    """The job may start up to so long after its fire time."""
+    """Start window: the job may start up to this long after its fire time."""
     window_start: NotRequired[Literal["drawn", "fixed"]]
-    """Where in the window it starts: at a moment drawn for each fire time, or at the fire time,
-    unless the balancer moves it.
+    """When in its window the job starts: at a random moment for each fire time (drawn), or at
+    the fire time unless the load balancer moves it (fixed).
     """
     enabled: NotRequired[bool]
     id: str
@@ -8892,11 +9322,11 @@ class Workflow(TypedDict):
     paused: NotRequired[Pause | None]
     canary: NotRequired[Trial | None]
     ping: NotRequired[str | None]
-    """The ping URL of a heartbeat job; null unless you may run or edit it."""
+    """The ping URL of a heartbeat job. Null unless you may run or edit the job."""
     waited_for_by: NotRequired[list[str]]
-    """The jobs that wait for it."""
+    """The jobs that depend on this job."""
     suspended_reason: NotRequired[str]
-    """Present while its owner lacks a permission."""
+    """Why the job is suspended. Set while its owner lacks a required permission."""
     kind: NotRequired[Literal["workflow"]]
     inputs: dict[str, Any]
     variables: dict[str, Any]
@@ -8904,80 +9334,86 @@ class Workflow(TypedDict):
     edges: list[Edge]
     cleanup_timeout: NotRequired[str]
     """If set, a run that is cancelled or times out first runs its compensations and the steps
-    behind `complete` edges, for at most this long.
+    after `complete` edges, for at most this long.
     """
     source: str
 
 
 class WorkflowDocument(TypedDict):
-    """What a person writes of a workflow: steps and what follows what, and else as for a job."""
+    """The user-editable fields of a workflow: its steps, their order, and job settings."""
 
     name: str
     namespace: NotRequired[str]
     description: NotRequired[str]
     schedule: NotRequired[str]
-    """As of a job; without one it is run by hand."""
+    """Schedule of the workflow, in the same format as a job's. By default it only runs
+    manually.
+    """
     timezone: NotRequired[str]
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"]]
     dst: NotRequired[Literal["debian", "skip", "shift", "both"]]
-    """What becomes of fires where the clocks of the zone change."""
+    """How to handle fire times affected by a daylight saving time change."""
     starts_at: NotRequired[str | None]
-    """Nothing fires before it; RFC 3339."""
+    """The job does not fire before this time (RFC 3339)."""
     ends_at: NotRequired[str | None]
-    """Nothing fires at it or after; RFC 3339."""
+    """The job does not fire at or after this time (RFC 3339)."""
     calendar: NotRequired[str]
-    """The calendar that it observes, by name."""
+    """Name of the business calendar that the job follows."""
     on_closed: NotRequired[Literal["skip", "next", "previous"]]
-    """What becomes of a fire time that falls into a closure of it."""
+    """How to handle a fire time at which the job's calendar is closed."""
     webhook: NotRequired[Webhook | None]
     dispatch: NotRequired[Dispatch | None]
     retry_policy: NotRequired[RetryPolicy]
     timeout: NotRequired[str]
-    """For the whole run, including delays and approvals."""
+    """Timeout for the whole workflow run, including delays and approvals."""
     concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"]]
     guarantee: NotRequired[Literal["at_least_once", "at_most_once", "effect_once"]]
-    """What is done where nobody knows whether an attempt had its effect."""
+    """Delivery guarantee, which decides what happens if it is unknown whether an attempt took
+    effect.
+    """
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
     catch_up_window: NotRequired[str | None]
-    """What was missed longer ago is not made up for; no bound if left out."""
+    """Missed fire times older than this duration are not caught up. Unlimited by default."""
     tags: NotRequired[dict[str, str]]
     semaphores: NotRequired[list[str]]
-    """Each run takes a permit of these; names, or namespace/name."""
+    """Semaphores from which each run takes a permit, each by name or as namespace/name."""
     on_full: NotRequired[Literal["wait", "skip"]]
-    """What a fire time does for which a semaphore or a quota leaves no room."""
+    """Whether a run waits or is skipped if a semaphore or quota has no free slot."""
     after_last_run: NotRequired[Literal["keep", "delete"]]
-    """What becomes of it once it will not fire again and nothing is open."""
+    """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
     dependencies: NotRequired[Dependencies | None]
-    """A run waits for those of these jobs that belong to its fire time; the names alone will
-    do.
+    """Jobs whose runs for the corresponding fire time must finish first. A plain list of names
+    is also accepted.
     """
     region_config: NotRequired[RegionConfig | None]
-    """In which regions it may run, where several clusters share jobs."""
+    """The regions in which the job may run, if several clusters share jobs."""
     window: NotRequired[str]
-    """The job may start up to so long after its fire time."""
+    """Start window: the job may start up to this long after its fire time."""
     window_start: NotRequired[Literal["drawn", "fixed"]]
-    """Where in the window it starts: at a moment drawn for each fire time, or at the fire time,
-    unless the balancer moves it.
+    """When in its window the job starts: at a random moment for each fire time (drawn), or at
+    the fire time unless the load balancer moves it (fixed).
     """
     enabled: NotRequired[bool]
     kind: NotRequired[Literal["workflow"]]
     inputs: NotRequired[dict[str, Any]]
-    """What a run can be given, with its defaults."""
+    """The inputs that a run accepts, with their default values."""
     variables: NotRequired[dict[str, Any]]
-    """What all steps know."""
+    """Variables that are available to all steps."""
     nodes: dict[str, dict[str, Any]]
     edges: NotRequired[list[Edge | str]]
-    """Also as text: extract -> load: failure."""
+    """The order of the steps. An edge can also be written as text, such as: extract -> load:
+    failure.
+    """
     cleanup_timeout: NotRequired[str]
     """If set, a run that is cancelled or times out first runs its compensations and the steps
-    behind `complete` edges, for at most this long.
+    after `complete` edges, for at most this long.
     """
     source: NotRequired[str]
-    """Its text with comments, as an editor keeps it."""
+    """The workflow's source text including comments, as saved by the editor."""
 
 
 class WorkflowDocumentPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     name: NotRequired[str | None]
     namespace: NotRequired[str | None]
@@ -9017,21 +9453,21 @@ class WorkflowDocumentPatch(TypedDict):
 
 
 class WorkflowPlan(TypedDict):
-    """A run as it usually goes."""
+    """The predicted timing of a workflow run, based on typical step durations."""
 
     begins: str
     ends: str
     critical: list[str]
-    """The steps that decide its end, in their order."""
+    """The critical path: the steps that determine the end time, in order."""
     unknown: list[str]
-    """Steps that have never run, and count as nothing."""
+    """Steps that have never run, and are assumed to take no time."""
     steps: dict[str, StepPlan]
     by: str | None
     quicker: DoneBy | None
 
 
 class WorkflowRun(TypedDict):
-    """A run of a workflow, which is an execution, too."""
+    """A run of a workflow. It is also available as an ordinary execution."""
 
     id: str
     workflow_id: str
@@ -9046,15 +9482,15 @@ class WorkflowRun(TypedDict):
     error: str
     replay_of: str
     resumed_as: NotRequired[list[Resume]]
-    """Oldest first. Omitted in lists of runs."""
+    """The runs that resumed this one, oldest first. Omitted in lists of runs."""
     cleaning_up: NotRequired[str]
-    """Why an open run only runs its cleanup steps."""
+    """Why an unfinished run is now running only its cleanup steps."""
     inputs: NotRequired[dict[str, Any]]
     node_states: NotRequired[dict[str, NodeState]]
 
 
 class WorkflowRuns(TypedDict):
-    """A page of runs, newest first."""
+    """A page of workflow runs, newest first."""
 
     runs: list[WorkflowRun]
     total: int
@@ -9062,25 +9498,25 @@ class WorkflowRuns(TypedDict):
 
 
 class WorkflowSteps(TypedDict):
-    """Steps and what follows what."""
+    """A workflow's definition: its steps and the edges between them."""
 
     inputs: NotRequired[dict[str, Any]]
-    """What a run can be given, with its defaults."""
+    """The inputs that a workflow run accepts, with their default values."""
     variables: NotRequired[dict[str, Any]]
-    """What all steps know."""
+    """Values that are available to all steps of the workflow."""
     nodes: dict[str, dict[str, Any]]
-    """The steps by their ids."""
+    """The workflow's steps, by ID."""
     edges: NotRequired[list[Edge]]
     cleanup_timeout: NotRequired[str]
     """If set, a run that is cancelled or times out first runs its compensations and the steps
-    behind `complete` edges, for at most this long.
+    after `complete` edges, for at most this long.
     """
     source: NotRequired[str]
-    """Its text with comments, as an editor keeps it."""
+    """The workflow's source text with comments, as saved by an editor."""
 
 
 class WorkflowStepsPatch(TypedDict):
-    """What is to change; null returns a field to its default (RFC 7396)."""
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
     inputs: NotRequired[dict[str, Any] | None]
     variables: NotRequired[dict[str, Any] | None]
@@ -9098,7 +9534,7 @@ class Workflows(TypedDict):
 
 
 class WorkingConnection(TypedDict):
-    """That a node could connect to a server and log in there."""
+    """Confirmation that a node connected and logged in to a connection's server."""
 
     connection: str
     node: str
@@ -9108,7 +9544,10 @@ class WorkingConnection(TypedDict):
 
 
 class WrittenReports(TypedDict):
-    """Reports that jobs wrote, newest first; `GET /executions/{execution_id}/report` gives one."""
+    """Reports generated by jobs, newest first.
+
+    Download one with `GET /executions/{execution_id}/report`.
+    """
 
     reports: list[dict[str, Any]]
     total: int

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 AWS: Final = "aws"
-HMAC_KEY_PREFIX: Final = "whsec_"  # noqa: S105  # only the prefix of such secrets
+HMAC_KEY_PREFIX: Final = "whsec_"  # only the prefix of such secrets
 ED25519_KEY_PREFIX: Final = "whsk_"
 _AWS_SIGNED_HEADERS: Final = re.compile(r"(?:host|content-type)$|x-amz-")
 """Matches the headers that an AWS signature covers."""

@@ -25,7 +25,7 @@ ACCEPTED: Final = 202
 RESULT_CODES: Final = (201, 303)
 """The status codes that mean success without a state. A 302 may lead to a login page instead."""
 URL_HEADER: Final = "X-Chronos-Callback"
-TOKEN_HEADER: Final = "X-Chronos-Token"  # noqa: S105  # a header name, not a secret
+TOKEN_HEADER: Final = "X-Chronos-Token"  # a header name, not a secret
 POLL_INTERVAL_US: Final = 10 * SECOND_US
 """How often a status URL is polled if the target sends no `Retry-After`."""
 POLL_INTERVAL_US_MIN, POLL_INTERVAL_US_MAX = SECOND_US, 3600 * SECOND_US

@@ -6,7 +6,7 @@ journal table stores the rest.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
 import orjson
@@ -16,6 +16,7 @@ from engine.core.ids import Instant
 from engine.history.readable import Readable
 from engine.history.storage.sqlfiles import sql
 from engine.model.events.event import NODE_JOINED, NODE_LEADS, RUN_RETRYING, RUN_STARTED, Event
+from engine.model.jobs.job import Job
 from engine.model.runs.execution import Execution
 from engine.state.messages import Committed
 from engine.state.messages.cluster import LeadershipClaimed, NodeRegistered
@@ -204,3 +205,20 @@ def entry_before(history: Readable, at_us: Instant) -> int:
     with history.cursor() as db:
         row = db.execute(sql("entry_before"), {"at": at_us}).fetchone()
     return int(row[0]) if row and row[0] is not None else 0
+
+
+def with_job(entry: JournalEvent, find_job: Callable[[str], Job | None]) -> JournalEvent | None:
+    """Add a job's name and namespace to its event, or return None if the job was deleted."""
+    if not entry.job_id:
+        return entry
+    job = find_job(entry.job_id)
+    if job is None:
+        return None
+    about = {"job": job.name, "namespace": job.namespace}
+    source = f"/jobs/{job.namespace}/{job.name}"
+    event = entry.event | {
+        "source": source,
+        "subject": job.name,
+        "data": entry.event["data"] | about,
+    }
+    return entry._replace(namespace=job.namespace, event=event)

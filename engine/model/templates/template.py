@@ -33,7 +33,7 @@ class VariableType(StrEnum):
     URL = "url"
     CRON = "cron"
     DURATION = "duration"
-    SECRET = "secret"  # noqa: S105  # the name of a type
+    SECRET = "secret"  # the name of a type
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -34,6 +34,7 @@ async def pair(tmp_path: Path) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
 
 
 def routes(door: Door) -> list[Route]:
+    door.app.state.router.load_all()
     all_routes = [route for route in door.app.routes if isinstance(route, Route)]
     return [
         route

@@ -16,6 +16,7 @@ from app.features.gitops.fetcher import Fetcher
 from app.features.gitops.forges import ForgeError
 from app.features.gitops.pulls import Forges
 from app.features.notifications.sending import Undelivered
+from app.node.remote_clusters import cluster_connector
 from engine.core.errors import ChronosError
 from engine.dispatch.egress import Route
 from engine.dispatch.http.http_client import http_client
@@ -162,7 +163,7 @@ async def test_only_infrastructure_ignores_a_connections_namespace(door, client,
     )
     assert location.endpoint == url
     (cluster,) = door.store.view.resources("cluster")
-    async with await door.services.dialer.calls(cluster) as calls:
+    async with await door.context.get(cluster_connector).calls(cluster) as calls:
         with pytest.raises(ChronosError):  # the server is not a cluster
             await calls.ask("GET", "/")
     assert server.requests == ["GET /"]

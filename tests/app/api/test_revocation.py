@@ -19,6 +19,7 @@ from websockets.exceptions import InvalidStatus
 from app.api.middleware import revocation
 from app.auth.callers import Callers
 from app.client.client import Client
+from app.features.collaboration.rooms_api import rooms
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.served import ServedNode
 
@@ -147,7 +148,7 @@ async def test_a_shared_draft_closes_with_its_key(node: Node) -> None:
         await node.call("DELETE", "keys/ci")
         await asyncio.wait_for(socket.wait_closed(), 30)
     assert socket.close_code == revocation.TRY_AGAIN_LATER
-    assert node.served.door.services.rooms.members == 0
+    assert node.served.door.context.get(rooms).members == 0
     with pytest.raises(InvalidStatus, match="401"):
         await connect(url, additional_headers=key, proxy=None)
 

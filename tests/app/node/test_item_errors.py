@@ -10,6 +10,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from app.features.autoscaling.wiring import decider
 from app.features.canaries import controller
 from app.features.costs import budget_monitor
 from app.features.gitops.controller import GitOpsController
@@ -17,6 +18,7 @@ from app.features.notifications import alerts, planning, routing
 from app.features.notifications.planning import GROUP_WAIT_US
 from app.features.triggers import writes as events
 from app.features.triggers.new_files import FileWatcher
+from app.features.triggers.writes import EventWrites
 from app.node.watched_folders import WatchedFolders
 from engine.model.runs.execution import Status
 from engine.scheduler import events as event_runs
@@ -106,7 +108,7 @@ async def test_an_oversized_internal_event_does_not_block_its_batch(node):
     await post_ok(client, "triggers", TRIGGER)
     unfit = []
     huge = ORDER | {"id": "huge", "data": "x" * events.EVENT_BYTES_MAX}
-    bad, (good,) = await door.gate.events.take(
+    bad, (good,) = await door.gate.writer(EventWrites).take(
         [huge, ORDER], actor="", on_unfit=lambda event, _: unfit.append(event["id"])
     )
     assert (bad, unfit) == ([], ["huge"])
@@ -141,7 +143,7 @@ async def test_a_failing_file_trigger_does_not_stop_others(node, injector, tmp_p
         "n1",
         WatchedFolders([tmp_path]),
         door.store.view,
-        door.gate.events,
+        door.gate.writer(EventWrites),
         checkpoints=tmp_path / "seen",
     )
     for _ in range(2):
@@ -152,7 +154,7 @@ async def test_a_failing_file_trigger_does_not_stop_others(node, injector, tmp_p
 
 async def test_a_failing_autoscaler_does_not_stop_others(node, injector):
     door, client = node
-    injector.fail(door.services.decider, "decide", lambda scaler, _: scaler.name == "bad")
+    injector.fail(door.context.get(decider), "decide", lambda scaler, _: scaler.name == "bad")
     with closing(EventReceiver()) as program:
         for name in NAMES:
             await post_ok(client, "scalers", {"name": name, "min_workers": 2, "url": program.url})

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from app.features.access.owner_monitor import OwnerMonitor
+from app.features.audit.writes import AuditWrites
 from app.features.notifications.alerts import alarm_alert
 from app.features.notifications.rules import rules_of
 from app.features.notifications.sending import Undelivered
@@ -327,7 +328,7 @@ async def test_erasing_an_owner_removes_the_name_and_keeps_the_suspension(teams)
     for team in ("alpha", "beta"):
         await teams.set_role("ann", None, team=team)
     await teams.ok("DELETE", "users/ann")
-    await teams.door.gate.audit.erase("ann", actor="root", request_id="erase")
+    await teams.door.gate.writer(AuditWrites).erase("ann", actor="root", request_id="erase")
     await teams.monitor.review()
     (reason,) = teams.view.suspensions().values()
     assert "ann" not in reason

@@ -19,7 +19,7 @@ def places(recorder: RecordingClient) -> None:
 def test_a_new_colleague_gets_a_password_and_a_role_in_one_namespace(
     pages: Any, recorder: RecordingClient
 ) -> None:
-    at = pages.open("govern.people")
+    at = pages.open("access.people")
     at.text_input(key="new_name").set_value("bob")
     at.selectbox(key="new_place").select("web")
     press(at, "Give access")
@@ -32,7 +32,7 @@ def test_a_new_colleague_gets_a_password_and_a_role_in_one_namespace(
 
 
 def test_a_namespace_without_a_team_gets_one(pages: Any, recorder: RecordingClient) -> None:
-    at = pages.open("govern.people")
+    at = pages.open("access.people")
     at.text_input(key="new_name").set_value("ann")
     at.selectbox(key="new_place").select("etl")
     press(at, "Give access")
@@ -46,7 +46,7 @@ def test_a_namespace_without_a_team_gets_one(pages: Any, recorder: RecordingClie
 def test_user_can_be_locked_and_leaves_all_teams_when_deleted(
     pages: Any, recorder: RecordingClient
 ) -> None:
-    at = pages.open("govern.people", person="ann")
+    at = pages.open("access.people", person="ann")
     press(at, "Lock")
     assert recorder.called("change_resource")[0][0] == ("users", "ann", {"enabled": False})
     press(at, "Delete now")
@@ -56,7 +56,7 @@ def test_user_can_be_locked_and_leaves_all_teams_when_deleted(
 
 def test_key_is_created_and_shown_once(pages: Any, recorder: RecordingClient) -> None:
     recorder.answers["can_i"] = {"allowed": False, "ask": ["boss"]}
-    at = pages.open("govern.people")
+    at = pages.open("access.people")
     at.text_input(key="key_name").set_value("mine")
     press(at, "Make it")
     ((document,), _) = recorder.called("create_key")[0]
@@ -67,8 +67,8 @@ def test_key_is_created_and_shown_once(pages: Any, recorder: RecordingClient) ->
 
 
 def test_the_resources_of_a_user_are_mentioned_and_can_be_transferred(pages, recorder):
-    assert "ann owns 1 resource" in pages.open("govern.people", person="ann").info[0].value
-    at = pages.open("govern.people", people_view="Owners")
+    assert "ann owns 1 resource" in pages.open("access.people", person="ann").info[0].value
+    at = pages.open("access.people", people_view="Owners")
     at.multiselect(key="owners_selected").select("trigger/web/push")
     at.text_input(key="owners_to").set_value("bob").run()
     press(at, "Transfer resources")

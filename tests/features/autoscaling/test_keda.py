@@ -14,6 +14,7 @@ import pytest
 from app.config.load import Config
 from app.features.autoscaling.keda import KedaServer
 from app.features.autoscaling.keda_factory import keda_server
+from app.features.autoscaling.wiring import decider
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.cluster import free_ports
 from tests.kit.door import Door, open_door
@@ -42,7 +43,7 @@ def keda_client(door: Door, address: str) -> Iterator[Callable[[str, bytes], byt
     """Start the node's KEDA listener, and yield a function that calls it."""
     services = door.services
     server = keda_server(
-        door.config, services.callers, services.view, services.decider, services.clock
+        door.config, services.callers, services.view, services.context.get(decider), services.clock
     )
     assert isinstance(server, KedaServer)
     server.start()

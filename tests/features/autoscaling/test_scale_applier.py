@@ -9,6 +9,7 @@ from typing import Any
 
 from app.features.autoscaling import decisions
 from app.features.autoscaling.applier import ScaleApplier
+from app.features.autoscaling.wiring import decider
 from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.worker import Worker
 from engine.state.messages.executions import LoseAttempts, Lost
@@ -23,7 +24,7 @@ def make_applier(door: Door) -> ScaleApplier:
     clock = door.store.log_time
     return ScaleApplier(
         door.store.view,
-        door.services.decider,
+        door.context.get(decider),
         door.clock,
         lambda on_results: Worker(
             limits=WorkerLimits(), clock=clock, may_send=lambda: True, on_results=on_results
@@ -80,4 +81,4 @@ async def test_a_run_that_is_recovered_during_a_decision_still_needs_a_worker(
 
         monkeypatch.setattr(decisions, "finished_run_intervals", lose_the_attempt)
         scaler = view.resource("scaler/etl/workers")
-        assert door.services.decider.decide(scaler, door.clock.now_us()).workers == 1
+        assert door.context.get(decider).decide(scaler, door.clock.now_us()).workers == 1

@@ -25,7 +25,7 @@ def preview(at: Any) -> Any:
 
 def test_upload_detects_the_encoding_or_prompts_for_it(pages: Any, recorder: Any) -> None:
     recorder.answers["create_business_calendar"] = {"closed": []}
-    at = pages.open("build.calendars")
+    at = pages.open("calendars.calendars")
     upload = at.file_uploader[0]
     at = upload.set_value(("a.ics", EVENTS.encode("utf-16"), "text/calendar")).run(timeout=30)
     preview(at)
@@ -40,7 +40,7 @@ def test_upload_detects_the_encoding_or_prompts_for_it(pages: Any, recorder: Any
 
 
 def test_an_empty_file_does_not_open_all_days(pages: Any) -> None:
-    at = pages.open("build.calendars")
+    at = pages.open("calendars.calendars")
     at = at.file_uploader[0].set_value(("a.ics", b"\n", "text/calendar")).run(timeout=30)
     assert "is empty" in at.error[0].value
     assert next(button for button in at.button if button.label == "Preview").disabled

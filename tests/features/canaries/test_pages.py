@@ -30,7 +30,7 @@ CANARY_STATUS = {
 def test_canary_is_compared_and_promoted_with_a_reason(pages: Any, recorder: Any) -> None:
     recorder.answers["job"] = JOB | {"canary": {"version": 2, "before": 1, "percent": 20}}
     recorder.answers["canary"] = CANARY_STATUS
-    at = pages.open("operate.job", id="job_a")
+    at = pages.open("jobs.job", id="job_a")
     assert "Version 2 handles 20 % of the runs" in texts(at)
     assert "50 % after 30 good runs" in texts(at)
     assert "no difference is known yet" in texts(at)
@@ -43,7 +43,7 @@ def test_canary_is_compared_and_promoted_with_a_reason(pages: Any, recorder: Any
 
 
 def test_canary_is_started_from_the_page(pages: Any, recorder: Any) -> None:
-    at = pages.open("operate.job", id="job_a", job_tab="Versions")
+    at = pages.open("jobs.job", id="job_a", job_tab="Versions")
     at.text_area(key="canary_changes").set_value("{")
     assert "no JSON" in press(at, "Try it").error[0].value
     at.text_area(key="canary_changes").set_value('{"timeout": "9s"}')

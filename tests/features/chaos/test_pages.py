@@ -16,5 +16,5 @@ def test_a_result_is_shown_with_its_reason(pages: Any, state: str, color: str) -
     notes = [{"at": EXPERIMENT_STATE["begun_at"], "text": "the reason"}]
     status = EXPERIMENT_STATE | {"state": state, "notes": notes}
     pages.client.answers |= {"experiment_states": [status], "experiment_status": status}
-    at = pages.open("platform.experiments")
+    at = pages.open("chaos.experiments")
     assert f":{color}-badge[{state}] the reason" in [element.value for element in at.markdown]

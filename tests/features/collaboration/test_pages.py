@@ -13,7 +13,7 @@ from tests.kit.fixtures.pages import Pages, RecordingClient, write, written
 def test_a_job_is_saved_as_text_at_the_version_of_its_draft(
     pages: Pages, recorder: RecordingClient
 ) -> None:
-    at = pages.open("build.job_text", id="job_a")
+    at = pages.open("jobs.job_text", id="job_a")
     assert "schedule: " in written(at)
     assert "next_run" not in written(at)
     write(at, "name: a\nschedule: '@hourly'  # mine\n")
@@ -37,7 +37,7 @@ def test_validation_error_is_shown_next_to_the_text(
 ) -> None:
     problem = {"field": "schedule", "reason": "is no schedule", "hint": "such as @daily"}
     recorder.refuse("update_job", ApiError("VALIDATION_ERROR", "no", [problem], 400))
-    at = pages.open("build.job_text", id="job_a")
+    at = pages.open("jobs.job_text", id="job_a")
     write(at, "name: a\nschedule: never\n")
     press(at, "Save")
     assert "is no schedule" in "".join(element.value for element in at.error)
@@ -46,7 +46,7 @@ def test_validation_error_is_shown_next_to_the_text(
 def test_a_form_keeps_what_others_saved_in_other_fields(
     pages: Pages, recorder: RecordingClient
 ) -> None:
-    at = pages.open("build.editor", id="job_a")
+    at = pages.open("jobs.editor", id="job_a")
     next(widget for widget in at.text_input if widget.label == "Description").set_value(
         "mine"
     ).run()
@@ -61,7 +61,7 @@ def test_comments_are_escaped_and_unreachable_mentions_are_reported(
     pages: Pages, recorder: RecordingClient
 ) -> None:
     recorder.answers["add_comment"] = {"not_reached": ["bob"]}
-    at = pages.open("operate.job", id="job_a")
+    at = pages.open("jobs.job", id="job_a")
     assert r"Slow since \*Monday\*" in texts(at)
     field: Any = next(widget for widget in at.text_area if widget.label == "Comment")
     field.set_value("See @bob").run(timeout=30)

@@ -17,8 +17,9 @@ from websockets.asyncio.client import ClientConnection, connect
 from websockets.exceptions import ConnectionClosed, InvalidStatus
 
 from app.api.connections import connection_limited_protocol
+from app.api.websocket_limits import FRAME_MAX
 from app.features.collaboration.draft_file import DraftFile
-from app.features.collaboration.room import FRAME_MAX, Member, Room
+from app.features.collaboration.room import Member, Room
 from app.features.collaboration.wire import (
     AWARENESS,
     STATE,

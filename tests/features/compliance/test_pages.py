@@ -10,7 +10,7 @@ from tests.app.pages.test_pages import press, texts
 def test_a_failed_control_shows_its_remediation_and_can_be_attested(
     pages: Any, recorder: Any
 ) -> None:
-    at = pages.open("govern.compliance")
+    at = pages.open("compliance.compliance")
     assert "close: failed" in texts(at)
     assert "unknown, needs manual evidence" in texts(at)
     assert "**Remediation:** Restore a backup" in texts(at)

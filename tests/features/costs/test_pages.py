@@ -18,7 +18,7 @@ EMPTY_SUMMARY = SUMMARY | {
 
 def test_first_price_applies_to_all_jobs(pages: Any, recorder: Any) -> None:
     recorder.answers["cost_summary"] = EMPTY_SUMMARY
-    at = pages.open("understand.costs")
+    at = pages.open("costs.costs")
     assert "No prices are set yet" in unescaped_texts(at)
     press(at, "Use these prices")
     ((kind, document), _), *_ = recorder.called("save_resource")
@@ -35,13 +35,13 @@ def test_page_without_runs_offers_no_explanation(pages: Any, recorder: Any) -> N
     }
     recorder.answers["chargeback"] = {"entries": []}
     recorder.answers["budget_states"] = []
-    at = pages.open("understand.costs")
+    at = pages.open("costs.costs")
     assert not at.exception
     assert [toggle.label for toggle in at.toggle] == ["Look for savings"]
 
 
 def test_price_is_calibrated_against_an_uploaded_bill(pages: Any, recorder: Any) -> None:
-    at = pages.open("understand.costs")
+    at = pages.open("costs.costs")
     at = at.file_uploader[0].set_value(("bill.csv", b"a,b\n1,2\n", "text/csv")).run(timeout=30)
     assert "does not have the columns of a bill" in at.error[0].value
     at = at.file_uploader[0].set_value(("bill.csv", FOCUS.encode(), "text/csv")).run(timeout=30)

@@ -25,6 +25,8 @@ from app.features.fleet import enforcer as keeper
 from app.features.fleet import observer
 from app.features.fleet.enforcer import BaselineEnforcer
 from app.features.fleet.observer import FleetMonitor
+from app.features.fleet.states import fleet_states
+from app.node.remote_clusters import cluster_connector
 from engine.core.version import VERSION
 from tests.kit.access import ADMIN, config_with_auth
 from tests.kit.cluster import PATIENCE_S, ROOT
@@ -339,7 +341,7 @@ async def test_removed_documents_are_deleted_once_nothing_uses_them(
 async def test_a_member_is_synced_only_if_that_was_observed(fleet: Fleet, eu: Member) -> None:
     fleet.push(fleet.semaphore(2))
     assert await fleet.poll() == {"eu": "synced"}
-    fleet.door.services.fleet.forget()
+    fleet.door.context.get(fleet_states).forget()
     assert fleet.states() == {"eu": "unknown"}, "a new leader has observed nothing"
     assert "not checked" in fleet.status()["eu"]["why"]
     for hook, reason in (
@@ -421,7 +423,13 @@ async def test_a_new_leader_does_not_count_an_outage_as_proof(
 ) -> None:
     monkeypatch.setattr(observer, "RECORD_UNHEALTHY_INTERVAL_US", 0)
     door, services = fleet.door, fleet.door.services
-    leader = FleetMonitor("chronos-1", door.store, services.fleet, services.dialer, None)
+    leader = FleetMonitor(
+        "chronos-1",
+        door.store,
+        services.context.get(fleet_states),
+        services.context.get(cluster_connector),
+        None,
+    )
     await fleet.poll()
     await leader._note(services.view.resources("cluster"))
     eu.hook = unavailable
@@ -430,7 +438,7 @@ async def test_a_new_leader_does_not_count_an_outage_as_proof(
     await leader._note(services.view.resources("cluster"))
     eu.hook = lambda _: None
     await fleet.poll()
-    assert services.fleet.known["eu"].well_us >= outage_us
+    assert services.context.get(fleet_states).known["eu"].well_us >= outage_us
 
 
 async def test_the_guide_works_as_written(

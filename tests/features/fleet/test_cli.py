@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from app.features.fleet.health import ClusterHealth
-from app.features.fleet.states import ClusterState
+from app.features.fleet.states import ClusterState, fleet_states
 from engine.core.clock import SECOND_US
 from engine.core.version import VERSION
 from tests.kit.fixtures.cli import Run
@@ -43,7 +43,7 @@ def test_fleet_next_reports_the_cluster_to_upgrade(run: Run, served: ServedNode)
     waits = run("fleet", "next")
     assert waits.exit_code == 1
     assert "it is new" in waits.output
-    states, now = served.door.services.fleet, served.door.clock.now_us()
+    states, now = served.door.context.get(fleet_states), served.door.clock.now_us()
     states.known["eu"] = ClusterState(0, 0)
     states.answered("eu", HEALTH)
     assert "3/3" in run("fleet", "status").output

@@ -10,7 +10,7 @@ from tests.kit.fixtures.responses.operation import BASELINE_PLAN
 
 
 def test_problems_come_first_and_links_lead_to_the_cluster(pages: Any) -> None:
-    at = pages.open("platform.fleet", cluster="eu")
+    at = pages.open("fleet.fleet", cluster="eu")
     first = next(block.value for block in at.markdown if "badge" in block.value)
     assert "unreachable" in first
     assert r"no \*answer\*" in first, "what others say is text"
@@ -20,11 +20,11 @@ def test_problems_come_first_and_links_lead_to_the_cluster(pages: Any) -> None:
 
 def test_empty_fleet_shows_an_empty_state(pages: Any, recorder: RecordingClient) -> None:
     recorder.answers["fleet"] = []
-    assert "manages no other clusters" in unescaped_texts(pages.open("platform.fleet"))
+    assert "manages no other clusters" in unescaped_texts(pages.open("fleet.fleet"))
 
 
 def test_a_baseline_is_pushed_as_it_was_planned(pages: Any, recorder: RecordingClient) -> None:
-    at = pages.open("platform.fleet", fleet_view="Baselines")
+    at = pages.open("fleet.fleet", fleet_view="Baselines")
     assert not recorder.called("baseline_plan"), "clusters are asked once somebody wants to know"
     at = press(at, "Plan")
     assert "created policy//no-nights" in unescaped_texts(at)
@@ -35,6 +35,6 @@ def test_a_baseline_is_pushed_as_it_was_planned(pages: Any, recorder: RecordingC
 
 
 def test_page_shows_the_next_cluster_to_upgrade(pages: Any, recorder: RecordingClient) -> None:
-    at = pages.open("platform.fleet", fleet_view="Upgrades", version="0.2.0")
+    at = pages.open("fleet.fleet", fleet_view="Upgrades", version="0.2.0")
     assert "next: **eu**" in unescaped_texts(at)
     assert recorder.called("upgrade_order") == [(("0.2.0",), {})]

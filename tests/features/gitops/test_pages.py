@@ -10,7 +10,7 @@ from tests.kit.fixtures.pages import RecordingClient
 
 
 def test_a_branch_is_planned_and_promoted(pages: Any, recorder: RecordingClient) -> None:
-    at = pages.open("build.repositories")
+    at = pages.open("gitops.repositories")
     assert not recorder.called("plan_repository")
     field(at, "text_input", "Branch").set_value("staging")
     press(at, "Show the plan")

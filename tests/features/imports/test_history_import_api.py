@@ -8,6 +8,7 @@ from typing import Any
 import httpx
 import pytest
 
+from app.features.imports.writes import ImportWrites
 from engine.state.messages.imports import ImportExecutions
 from tests.kit.door import Door
 from tests.kit.imported_runs import batch, run
@@ -228,7 +229,7 @@ async def test_each_row_error_names_its_field(
 async def test_the_duplicate_check_is_repeated_after_a_concurrent_import(
     door: Door, client: httpx.AsyncClient
 ) -> None:
-    original_find = door.gate.imports._find
+    original_find = door.gate.writer(ImportWrites)._find
     looks: list[int] = []
 
     def late(label: str, ids: Any, through: int, wait_s: float) -> tuple[int, set[str]]:
@@ -239,7 +240,7 @@ async def test_the_duplicate_check_is_repeated_after_a_concurrent_import(
             door.store.apply(other)
         return result
 
-    door.gate.imports._find = late
+    door.gate.writer(ImportWrites)._find = late
     assert (await send(client, past_run(1)))["imported"] == 1
     assert len(looks) == 2
     assert looks[1] > looks[0]

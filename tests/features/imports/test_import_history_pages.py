@@ -11,7 +11,7 @@ from app.client.columns import GUESSES
 from app.client.errors import ApiError, Unreachable
 from pages.imports.import_history import FIELDS
 
-PAGE = "build.import_history"
+PAGE = "imports.import_history"
 CSV = (
     "task,start,end,state\n"
     "orders,2026-01-31T09:00:00Z,2026-01-31T09:00:05Z,success\n"
@@ -158,7 +158,7 @@ def test_an_imported_run_explains_why_it_has_no_attempts(pages: Any, recorder: A
         "node_id": "import:old",
         "attempts_detail": [],
     }
-    at = pages.open("operate.execution", id="exe_a")
+    at = pages.open("executions.execution", id="exe_a")
     assert not at.exception
     assert "label old" in page_text(at)
     assert "Request" not in page_text(at)

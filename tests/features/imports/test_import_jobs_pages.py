@@ -37,7 +37,7 @@ REPORT = {
 
 def opened(pages: Any, client: Any, system: str) -> AppTest:
     client.answers |= {"import_jobs": REPORT, "resources": []}
-    at: AppTest = pages.open("build.import_jobs", import_system=system)
+    at: AppTest = pages.open("imports.import_jobs", import_system=system)
     return at
 
 

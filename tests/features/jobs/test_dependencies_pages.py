@@ -18,10 +18,10 @@ DEPENDENCIES = {
 def test_a_job_links_to_its_dependencies_and_dependents(pages: Any, recorder: Any) -> None:
     job = JOB | {"dependencies": DEPENDENCIES, "waited_for_by": ["etl/report"]}
     recorder.answers["job"] = job
-    at = pages.open("operate.job", id="job_a")
+    at = pages.open("jobs.job", id="job_a")
     assert "Begins once one succeeded" in texts(at)
     for name in ("default/extract", "billing/close", "etl/report"):
-        press(pages.open("operate.job", id="job_a"), name)
+        press(pages.open("jobs.job", id="job_a"), name)
     assert pages.went == [
         ("job", {"id": "default/extract"}),
         ("job", {"id": "billing/close"}),
@@ -32,14 +32,14 @@ def test_a_job_links_to_its_dependencies_and_dependents(pages: Any, recorder: An
 def test_a_pending_run_links_to_its_dependency(pages: Any, recorder: Any) -> None:
     reason = "waits for etl/extract of 2026-12-23T02:00:00Z"
     recorder.answers["execution"] = EXECUTION | {"status": "pending", "reason": reason}
-    press(pages.open("operate.execution", id="exe_a"), "The job etl/extract")
+    press(pages.open("executions.execution", id="exe_a"), "The job etl/extract")
     assert pages.went == [("job", {"id": "etl/extract"})]
 
 
 def test_the_editor_loads_and_saves_dependencies(pages: Any, recorder: Any) -> None:
     recorder.answers["job"] = JOB | {"dependencies": DEPENDENCIES}
     for label, value in (("Waits at most", "3h"), ("Waits for jobs", "")):
-        at = pages.open("build.editor", id="job_a")
+        at = pages.open("jobs.editor", id="job_a")
         assert field(at, "text_input", "Waits for jobs").value == "extract, billing/close"
         field(at, "text_input", label).set_value(value).run(timeout=30)
         press(at, "Save")

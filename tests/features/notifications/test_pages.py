@@ -9,7 +9,7 @@ from tests.kit.fixtures.pages import RecordingClient
 
 
 def test_a_channel_is_added_by_name_and_address(pages: Any, recorder: RecordingClient) -> None:
-    at = pages.open("operate.notifications")
+    at = pages.open("notifications.notifications")
     (name,) = (
         field for field in at.text_input if field.label == "Name" and field.placeholder == "ops"
     )
@@ -23,7 +23,7 @@ def test_a_channel_is_added_by_name_and_address(pages: Any, recorder: RecordingC
 
 
 def test_a_rule_is_saved_with_a_reminder_interval(pages, recorder):
-    at = pages.open("operate.notifications")
+    at = pages.open("notifications.notifications")
     (interval,) = (field for field in at.text_input if field.label == "Remind every")
     interval.set_value("4h")
     press(at, "Save")

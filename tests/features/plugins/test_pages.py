@@ -10,7 +10,7 @@ from tests.kit.fixtures.responses.operation import PLUGIN_STATE, PLUGINS
 
 
 def test_the_page_shows_call_statistics_and_why_a_plugin_is_suspended(pages: Any) -> None:
-    at = pages.open("platform.plugins")
+    at = pages.open("plugins.plugins")
     costs = at.dataframe[1].value.iloc[0]
     assert (costs["when"], costs["calls"], costs["p99_us"]) == ("a request is sent", 12_000, 2_400)
     assert at.metric[0].value == "11,995"
@@ -20,7 +20,7 @@ def test_the_page_shows_call_statistics_and_why_a_plugin_is_suspended(pages: Any
 
 
 def test_a_plugin_can_be_disabled(pages: Any, recorder: RecordingClient) -> None:
-    at = pages.open("platform.plugins")
+    at = pages.open("plugins.plugins")
     at.toggle[0].set_value(False).run(timeout=30)
     (((plural, name, patch), _),) = recorder.called("patch_resource")
     assert (plural, name, patch) == ("plugins", "sign", {"enabled": False})
@@ -29,7 +29,7 @@ def test_a_plugin_can_be_disabled(pages: Any, recorder: RecordingClient) -> None
 def test_an_uploaded_module_creates_a_plugin(pages: Any, recorder: RecordingClient) -> None:
     recorder.answers["plugin_states"] = PLUGINS | {"plugins": [], "installed": [], "total": 0}
     recorder.answers["set_resource"] = {"name": "new"}
-    at = pages.open("platform.plugins")
+    at = pages.open("plugins.plugins")
     assert "No plugin yet" in unescaped_texts(at)
     at.text_input[0].set_value("new").run(timeout=30)
     at.file_uploader[0].set_value(("new.wasm", b"\0asm", "application/wasm")).run(timeout=30)
@@ -42,4 +42,4 @@ def test_an_uploaded_module_creates_a_plugin(pages: Any, recorder: RecordingClie
 def test_a_node_without_wasmtime_shows_a_warning(pages: Any, recorder: RecordingClient) -> None:
     reason = "wasmtime is not installed here"
     recorder.answers["plugin_states"] = PLUGINS | {"plugins": [PLUGIN_STATE], "lacking": reason}
-    assert reason in pages.open("platform.plugins").warning[0].value
+    assert reason in pages.open("plugins.plugins").warning[0].value

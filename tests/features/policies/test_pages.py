@@ -9,7 +9,7 @@ from tests.kit.fixtures.pages import RecordingClient
 
 
 def test_a_library_policy_is_previewed_and_saved(pages: Any, recorder: RecordingClient) -> None:
-    at = pages.open("govern.policies")
+    at = pages.open("policies.policies")
     at.selectbox(key="policy").select("library owner-tag").run()
     assert "version" not in at.text_area(key="policy_text").value
     at = press(at, "Preview")
@@ -27,7 +27,7 @@ def test_a_library_policy_is_previewed_and_saved(pages: Any, recorder: Recording
 
 
 def test_invalid_yaml_shows_an_error_and_is_not_sent(pages: Any, recorder: RecordingClient) -> None:
-    at = pages.open("govern.policies")
+    at = pages.open("policies.policies")
     at.text_area(key="policy_text").set_value("a: [").run()
     at = press(at, "Preview")
     assert at.error
@@ -35,6 +35,6 @@ def test_invalid_yaml_shows_an_error_and_is_not_sent(pages: Any, recorder: Recor
 
 
 def test_an_exception_is_approved_with_one_click(pages: Any, recorder: RecordingClient) -> None:
-    at = press(pages.open("govern.policies"), "Approve")
+    at = press(pages.open("policies.policies"), "Approve")
     assert not at.exception
     assert recorder.called("approve_exception")[0][0] == ("default/old",)

@@ -17,7 +17,7 @@ def test_saving_a_quota_preserves_the_other_fields(pages: Any, recorder: Recordi
         "labels": {"cost": "7"},
         "quotas": {"max_jobs": 50, "max_history_bytes": 9_500_000},
     }
-    at = pages.open("govern.namespaces")
+    at = pages.open("quotas.namespaces")
     assert "1 of 1 taken" in texts(at)
     at.selectbox(key="namespace_chosen").select("etl").run()
     at.number_input(key="quota_max_concurrent_jobs").set_value(5)

@@ -8,6 +8,7 @@ from typing import Any
 import httpx
 
 from app.features.regions.health import region_alarms
+from app.features.regions.wiring import coordinator
 from engine.federation.members import Member
 from tests.features.jobs.test_api import document
 from tests.kit.door import Door
@@ -36,7 +37,9 @@ async def test_an_unresponsive_region_is_down_even_without_a_majority(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     lose_region(door, (Member(name="eu"), Member(name="us")))
-    door.services.regions._turns.peer = SimpleNamespace(name="eu", silence_us=lambda _: 75_000_000)
+    door.context.get(coordinator)._turns.peer = SimpleNamespace(
+        name="eu", silence_us=lambda _: 75_000_000
+    )
     metrics = (await client.get("/metrics")).text
     assert 'chronos_region_up{region="us"} 0.0' in metrics
     assert 'chronos_region_up{region="eu"} 1.0' in metrics

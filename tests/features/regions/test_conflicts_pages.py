@@ -8,7 +8,7 @@ from tests.app.pages.test_pages import press, unescaped_texts
 
 
 def test_a_conflict_is_resolved_with_one_click(pages: Any) -> None:
-    at = pages.open("platform.conflicts")
+    at = pages.open("regions.conflicts")
     (table,) = (frame.value for frame in at.dataframe if "as it is" in frame.value)
     assert table.loc["schedule"].tolist() == ["@hourly", "@daily"]
     press(at, "Take the edit in eu")
@@ -18,5 +18,5 @@ def test_a_conflict_is_resolved_with_one_click(pages: Any) -> None:
 
 def test_an_overruled_deletion_is_explained(pages: Any) -> None:
     assert "deleted it. Now it is there" in unescaped_texts(
-        pages.open("platform.conflicts", conflict="gone")
+        pages.open("regions.conflicts", conflict="gone")
     )

@@ -8,6 +8,7 @@ from asyncio import sleep
 import pytest
 from msgspec import structs
 
+from app.features.pauses.writes import PauseWrites
 from app.features.regions.coordinator import Regions
 from app.writes.policies import REQUEST_WARNINGS
 from app.writes.refused import Refused
@@ -291,7 +292,7 @@ def test_a_pause_warns_that_it_is_local_and_no_catch_up_follows_a_handoff():
         await eu.create_job("plain")
         await sleep(5)
         REQUEST_WARNINGS.set(warnings := {})
-        await eu.gate.pauses.pause({"scope": "all"}, actor="test", request_id="pause")
+        await eu.gate.writer(PauseWrites).pause({"scope": "all"}, actor="test", request_id="pause")
         assert ["only in the region eu" in warning.message for warning in warnings.values()] == [
             True
         ]

@@ -13,7 +13,7 @@ REGION_CONFIG = {"data_residency": ["DE", "FR"], "latitude": 50.1, "longitude": 
 
 def test_the_editor_loads_and_saves_region_config(pages: Any, recorder: Any) -> None:
     recorder.answers["job"] = JOB | {"region_config": REGION_CONFIG}
-    at = pages.open("build.editor", id="job_a")
+    at = pages.open("jobs.editor", id="job_a")
     assert field(at, "text_input", "Runs only in the countries").value == "DE, FR"
     field(at, "selectbox", "Its region is chosen").set_value("nearest").run(timeout=30)
     field(at, "number_input", "Latitude").set_value(48.9).run(timeout=30)
@@ -31,6 +31,6 @@ def test_the_editor_loads_and_saves_region_config(pages: Any, recorder: Any) -> 
 
 def test_saving_a_job_without_region_config_adds_none(pages: Any, recorder: Any) -> None:
     recorder.answers["job"] = JOB
-    press(pages.open("build.editor", id="job_a"), "Save")
+    press(pages.open("jobs.editor", id="job_a"), "Save")
     [(args, _)] = recorder.called("update_job")
     assert args[1]["region_config"] is None

@@ -113,7 +113,7 @@ def step_of(at: AppTest) -> str:
 
 
 def test_a_replay_starts_before_the_first_step(pages: Any) -> None:
-    at = pages.open("operate.replay", id="exe_a")
+    at = pages.open("replay.replay", id="exe_a")
     assert not at.exception
     assert "Before the first step" in texts(at)
     assert at.button(key="replay_back").disabled
@@ -122,7 +122,7 @@ def test_a_replay_starts_before_the_first_step(pages: Any) -> None:
 
 
 def test_the_controls_move_the_cursor_and_update_the_url(pages: Any) -> None:
-    at = press(pages.open("operate.replay", id="exe_a"), "replay_forward")
+    at = press(pages.open("replay.replay", id="exe_a"), "replay_forward")
     assert step_of(at) == "1"
     at = press(press(at, "replay_forward"), "replay_back")
     assert step_of(at) == "1"
@@ -134,17 +134,17 @@ def test_the_controls_move_the_cursor_and_update_the_url(pages: Any) -> None:
 
 
 def test_a_link_opens_its_step(pages: Any) -> None:
-    at = pages.open("operate.replay", id="exe_a", step="5")
+    at = pages.open("replay.replay", id="exe_a", step="5")
     assert "HTTP 503" in texts(at)
     assert step_input(at).value == 5
-    beyond = pages.open("operate.replay", id="exe_a", step="99")
+    beyond = pages.open("replay.replay", id="exe_a", step="99")
     assert not beyond.exception
     assert step_of(beyond) == "11"
-    assert not pages.open("operate.replay", id="exe_a", step="x").exception
+    assert not pages.open("replay.replay", id="exe_a", step="x").exception
 
 
 def test_entering_a_step_number_moves_the_cursor_on_the_timeline(pages: Any) -> None:
-    at = pages.open("operate.replay", id="exe_a")
+    at = pages.open("replay.replay", id="exe_a")
     at = step_input(at).set_value(7).run(timeout=30)
     assert step_of(at) == "7"
     (chart,) = at.get("vega_lite_chart")
@@ -155,15 +155,15 @@ def test_the_replay_of_a_failed_run_opens_at_the_step_that_failed(
     pages: Any, recorder: Any
 ) -> None:
     recorder.answers["execution"] = recorder.answers["execution"] | {"status": "failed"}
-    press(pages.open("operate.execution", id="exe_a"), "open_replay")
+    press(pages.open("executions.execution", id="exe_a"), "open_replay")
     ((page, params),) = pages.went
     assert (page, params["id"]) == ("replay", "exe_a")
-    at = pages.open("operate.replay", **params)
+    at = pages.open("replay.replay", **params)
     assert "HTTP 503" in texts(at)
 
 
 def test_continue_stops_at_a_breakpoint_that_was_added_until_it_is_removed(pages: Any) -> None:
-    at = pages.open("operate.replay", id="exe_a")
+    at = pages.open("replay.replay", id="exe_a")
     at = at.text_input(key="replay_add_breakpoints").set_value("error").run(timeout=30)
     at = press(at, "replay_continue")
     assert step_of(at) == "4"
@@ -173,14 +173,14 @@ def test_continue_stops_at_a_breakpoint_that_was_added_until_it_is_removed(pages
 
 
 def test_an_invalid_breakpoint_is_rejected_with_a_reason(pages: Any) -> None:
-    at = pages.open("operate.replay", id="exe_a")
+    at = pages.open("replay.replay", id="exe_a")
     at = at.text_input(key="replay_add_breakpoints").set_value("step.knd").run(timeout=30)
     assert "no 'knd'" in at.error[0].value.replace("\\", "")
     assert not [button for button in at.button if button.key == "replay_remove_breakpoints_0"]
 
 
 def test_a_watch_shows_its_value_or_its_error(pages: Any) -> None:
-    at = pages.open("operate.replay", id="exe_a", step="5")
+    at = pages.open("replay.replay", id="exe_a", step="5")
     at = at.text_input(key="replay_add_watches").set_value("state.failures").run(timeout=30)
     at = at.text_input(key="replay_add_watches").set_value("step.knd").run(timeout=30)
     assert "state\\.failures = 1" in texts(at)
@@ -190,7 +190,7 @@ def test_a_watch_shows_its_value_or_its_error(pages: Any) -> None:
 
 
 def test_a_comparison_shows_the_first_difference(pages: Any, recorder: Any) -> None:
-    at = pages.open("operate.replay", id="exe_a", other="exe_b")
+    at = pages.open("replay.replay", id="exe_a", other="exe_b")
     assert recorder.called("compare_executions") == [(("exe_a", "exe_b"), {})]
     assert "First difference" in texts(at)
     assert "on the right" in texts(at)
@@ -203,7 +203,7 @@ def test_a_comparison_shows_the_first_difference(pages: Any, recorder: Any) -> N
 
 
 def test_a_selected_row_is_shown_side_by_side(pages: Any) -> None:
-    at = pages.open("operate.replay", id="exe_a", other="exe_b")
+    at = pages.open("replay.replay", id="exe_a", other="exe_b")
     at.session_state["replay_compared_exe_a_exe_b"] = {"selection": {"rows": [1]}}
     at = at.run(timeout=30)
     left, right = (block.value for block in at.code[-2:])
@@ -213,7 +213,7 @@ def test_a_selected_row_is_shown_side_by_side(pages: Any) -> None:
 
 
 def test_a_step_on_only_one_side_is_shown_next_to_a_placeholder(pages: Any) -> None:
-    at = pages.open("operate.replay", id="exe_a", other="exe_b")
+    at = pages.open("replay.replay", id="exe_a", other="exe_b")
     rows = compare(recording_of(retried()), recording_of(OTHER)).document()["rows"]
     alone = next(index for index, row in enumerate(rows) if row["kind"] == "retry")
     at.session_state["replay_compared_exe_a_exe_b"] = {"selection": {"rows": [alone]}}
@@ -239,33 +239,33 @@ def test_differing_lines_are_marked() -> None:
 
 
 def test_the_state_change_of_a_step_is_shown_as_a_diff(pages: Any) -> None:
-    at = pages.open("operate.replay", id="exe_a", step="5")
+    at = pages.open("replay.replay", id="exe_a", step="5")
     (diff,) = [block.value for block in at.code if block.language == "diff"]
     assert diff.split("\n") == [
         *("+ error: HTTP 503", "- failures: 0", "+ failures: 1"),
         *("- outcome: running", "+ outcome: failed"),
     ]
-    at = pages.open("operate.replay", id="exe_a")
+    at = pages.open("replay.replay", id="exe_a")
     (diff,) = [block.value for block in at.code if block.language == "diff"]
     assert diff == "nothing yet"
 
 
 def test_a_failed_comparison_shows_an_error(pages: Any, recorder: Any) -> None:
     recorder.refuse("compare_executions", ApiError("NOT_FOUND", "there is no execution", [], 404))
-    at = pages.open("operate.replay", id="exe_a", other="exe_x")
+    at = pages.open("replay.replay", id="exe_a", other="exe_x")
     assert "there is no execution" in at.error[0].value
 
 
 def test_a_run_without_steps_shows_a_notice(pages: Any, recorder: Any) -> None:
     stub_replay_api(recorder, execution(attempt(1, outcome="lost")))
-    at = pages.open("operate.replay", id="exe_a")
+    at = pages.open("replay.replay", id="exe_a")
     assert not at.exception
     assert "No steps were recorded" in texts(at)
 
 
 def test_a_long_recording_shows_the_steps_around_the_cursor(pages: Any, recorder: Any) -> None:
     stub_replay_api(recorder, execution(attempt(1, *[step("retry", n) for n in range(500)])))
-    at = pages.open("operate.replay", id="exe_a", step="250")
+    at = pages.open("replay.replay", id="exe_a", step="250")
     assert not at.exception
     assert "steps 221 to 280 of 500" in texts(at)
 
@@ -275,20 +275,20 @@ def test_user_text_is_not_rendered_as_markdown(pages: Any, recorder: Any) -> Non
     run = retried(job_name=hostile, status=hostile)
     run["attempts_detail"][0]["steps"][4]["detail"]["error"] = hostile
     stub_replay_api(recorder, run)
-    at = pages.open("operate.replay", id="exe_a", step="5")
+    at = pages.open("replay.replay", id="exe_a", step="5")
     marked = "\n".join(str(block.value) for block in [*at.markdown, *at.caption, *at.error])
     assert "beacon" in marked
     assert "![x](" not in marked
 
 
 def test_the_replay_and_run_pages_link_to_each_other(pages: Any) -> None:
-    press(pages.open("operate.replay", id="exe_a"), "open_execution")
-    press(pages.open("operate.execution", id="exe_a"), "open_replay")
+    press(pages.open("replay.replay", id="exe_a"), "open_execution")
+    press(pages.open("executions.execution", id="exe_a"), "open_replay")
     assert [page for page, _ in pages.went] == ["execution", "replay"]
 
 
 def test_without_an_execution_a_file_can_be_opened(pages: Any) -> None:
-    at = pages.open("operate.replay")
+    at = pages.open("replay.replay")
     assert not at.exception
     assert "Open an exported session" in texts(at)
     stops = (parse_breakpoint("retry"),)
@@ -304,7 +304,7 @@ def test_without_an_execution_a_file_can_be_opened(pages: Any) -> None:
 
 
 def test_a_file_is_uploaded_once_and_again_after_eviction(pages: Any, recorder: Any) -> None:
-    (field,) = (at := pages.open("operate.replay")).file_uploader
+    (field,) = (at := pages.open("replay.replay")).file_uploader
     at = field.set_value(("run.json", json.dumps(exported()).encode(), "application/json"))
     at = press(at.run(timeout=30), "replay_forward")
     assert times_sent(recorder) == 1
@@ -316,14 +316,14 @@ def test_a_file_is_uploaded_once_and_again_after_eviction(pages: Any, recorder: 
 
 @pytest.mark.parametrize(("content", "said"), [(b"{", "is not JSON"), (b"[]", "not an object")])
 def test_an_invalid_file_is_rejected(pages: Any, content: bytes, said: str) -> None:
-    (field,) = (at := pages.open("operate.replay")).file_uploader
+    (field,) = (at := pages.open("replay.replay")).file_uploader
     at = field.set_value(("run.json", content, "application/json")).run(timeout=30)
     assert said in at.error[0].value
     assert not at.exception
 
 
 def test_a_connection_error_during_a_move_is_shown(pages: Any, recorder: Any) -> None:
-    at = pages.open("operate.replay", id="exe_a", step="3")
+    at = pages.open("replay.replay", id="exe_a", step="3")
     evaluate = recorder.answers["evaluate_replay"]
 
     def silent(**options: Any) -> Any:
@@ -344,7 +344,7 @@ def in_url(at: AppTest, name: str) -> list[str]:
 
 
 def test_breakpoints_and_watches_are_stored_in_the_url(pages: Any) -> None:
-    at = pages.open("operate.replay", id="exe_a")
+    at = pages.open("replay.replay", id="exe_a")
     for text in ("error", "detail.status >= 500"):
         at = at.text_input(key="replay_add_breakpoints").set_value(text).run(timeout=30)
     at = at.text_input(key="replay_add_watches").set_value("state.failures").run(timeout=30)
@@ -357,7 +357,7 @@ def test_breakpoints_and_watches_are_stored_in_the_url(pages: Any) -> None:
 
 
 def test_a_link_restores_its_breakpoints_and_watches(pages: Any) -> None:
-    at = pages.open("operate.replay", id="exe_a", breakpoint="error", watch="state.failures")
+    at = pages.open("replay.replay", id="exe_a", breakpoint="error", watch="state.failures")
     at = press(press(at, "replay_continue"), "replay_continue")
     assert step_of(at) == "5"
     assert "stopped by" in texts(at)
@@ -365,7 +365,7 @@ def test_a_link_restores_its_breakpoints_and_watches(pages: Any) -> None:
 
 
 def test_a_link_with_an_invalid_breakpoint_shows_a_recoverable_error(pages: Any) -> None:
-    at = pages.open("operate.replay", id="exe_a", step="4", breakpoint="step.knd", watch="attempt")
+    at = pages.open("replay.replay", id="exe_a", step="4", breakpoint="step.knd", watch="attempt")
     assert not at.exception
     assert "no 'knd'" in at.error[0].value.replace("\\", "")
     at = press(at, "replay_without_breakpoints")
@@ -387,7 +387,7 @@ def cursor_of(at: AppTest) -> int:
 
 
 def test_playback_advances_one_step_per_tick_and_can_be_paused(pages: Any) -> None:
-    at = press(pages.open("operate.replay", id="exe_a", step="1"), "replay_play")
+    at = press(pages.open("replay.replay", id="exe_a", step="1"), "replay_play")
     assert playing(at)
     assert "running" in texts(at)
     first = cursor_of(at)
@@ -401,7 +401,7 @@ def test_playback_advances_one_step_per_tick_and_can_be_paused(pages: Any) -> No
 
 
 def test_playback_stops_at_each_breakpoint_and_can_resume(pages: Any) -> None:
-    at = pages.open("operate.replay", id="exe_a")
+    at = pages.open("replay.replay", id="exe_a")
     at = at.text_input(key="replay_add_breakpoints").set_value("response").run(timeout=30)
     stops = []
     for _ in range(3):
@@ -414,7 +414,7 @@ def test_playback_stops_at_each_breakpoint_and_can_resume(pages: Any) -> None:
 
 
 def test_fast_playback_takes_several_steps_per_tick_and_stops_at_breakpoints(pages: Any) -> None:
-    at = pages.open("operate.replay", id="exe_a", replay_speed="10×")
+    at = pages.open("replay.replay", id="exe_a", replay_speed="10×")
     at = press(at, "replay_play")
     assert cursor_of(at) == 4
     at = press(at, "replay_play")
@@ -425,7 +425,7 @@ def test_fast_playback_takes_several_steps_per_tick_and_stops_at_breakpoints(pag
 
 
 def test_a_manual_move_stops_playback(pages: Any) -> None:
-    at = press(pages.open("operate.replay", id="exe_a", step="5"), "replay_play")
+    at = press(pages.open("replay.replay", id="exe_a", step="5"), "replay_play")
     cursor = cursor_of(at)
     at = press(at, "replay_back")
     assert not playing(at)
@@ -433,7 +433,7 @@ def test_a_manual_move_stops_playback(pages: Any) -> None:
 
 
 def test_a_link_to_another_step_stops_playback(pages: Any) -> None:
-    at = press(pages.open("operate.replay", id="exe_a", step="5"), "replay_play")
+    at = press(pages.open("replay.replay", id="exe_a", step="5"), "replay_play")
     at.query_params["step"] = "2"
     at = at.run(timeout=30)
     assert not playing(at)
@@ -441,7 +441,7 @@ def test_a_link_to_another_step_stops_playback(pages: Any) -> None:
 
 
 def test_a_tick_with_a_stale_url_does_not_move_the_cursor_back(pages: Any) -> None:
-    at = press(pages.open("operate.replay", id="exe_a", step="5"), "replay_play")
+    at = press(pages.open("replay.replay", id="exe_a", step="5"), "replay_play")
     at = press(at, "replay_play")
     cursor = cursor_of(at)
     at.query_params["step"] = "5"
@@ -449,7 +449,7 @@ def test_a_tick_with_a_stale_url_does_not_move_the_cursor_back(pages: Any) -> No
 
 
 def test_a_connection_error_stops_playback(pages: Any, recorder: Any) -> None:
-    at = press(pages.open("operate.replay", id="exe_a", step="2"), "replay_play")
+    at = press(pages.open("replay.replay", id="exe_a", step="2"), "replay_play")
     evaluate = recorder.answers["evaluate_replay"]
 
     def silent(**options: Any) -> Any:
@@ -465,6 +465,6 @@ def test_a_connection_error_stops_playback(pages: Any, recorder: Any) -> None:
 
 def test_the_chart_shows_at_most_three_attempts(pages: Any, recorder: Any) -> None:
     stub_replay_api(recorder, execution(*[failed(number) for number in range(1, 9)]))
-    at = pages.open("operate.replay", id="exe_a", step="23")
+    at = pages.open("replay.replay", id="exe_a", step="23")
     (chart,) = at.get("vega_lite_chart")
     assert "attempts 4 to 6" in chart.proto.alt

@@ -21,7 +21,7 @@ def field(at: Any, kind: str, label: str) -> Any:
 
 
 def test_the_form_and_the_yaml_stay_in_sync(pages: Any, recorder: RecordingClient) -> None:
-    at = pages.open("build.resources", id="rota/default/week")
+    at = pages.open("resources.resources", id="rota/default/week")
     write(at, ROTA_TEXT)
     assert field(at, "text_input", "Since").value == "now"
     field(at, "text_input", "Turn").set_value("1d").run(timeout=30)
@@ -37,7 +37,7 @@ def test_the_form_and_the_yaml_stay_in_sync(pages: Any, recorder: RecordingClien
 def test_invalid_yaml_is_preserved_and_shows_an_error(
     pages: Any, recorder: RecordingClient
 ) -> None:
-    at = pages.open("build.resources", id="rota/default/week")
+    at = pages.open("resources.resources", id="rota/default/week")
     write(at, "kind: [rota")
     assert field(at, "text_input", "Turn").disabled
     press(at, "Save")
@@ -50,7 +50,7 @@ def test_invalid_yaml_is_preserved_and_shows_an_error(
 
 def test_a_secret_is_saved_and_never_in_the_text(pages: Any, recorder: RecordingClient) -> None:
     recorder.answers["create_resource"] = SECRET
-    at = pages.open("build.resources", new="secret")
+    at = pages.open("resources.resources", new="secret")
     field(at, "text_input", "Name").set_value("slack").run(timeout=30)
     field(at, "text_input", "Value").set_value("s3cret").run(timeout=30)
     assert "value: '***'" in field(at, "text_area", "YAML").value
@@ -67,7 +67,7 @@ def test_errors_are_shown_at_their_fields_and_input_is_preserved(
         {"field": "version", "reason": "is at version 3", "hint": ""},
     ]
     recorder.refuse("replace_resource", ApiError("CONFLICT", "no", details, 409))
-    at = pages.open("build.resources", id="rota/default/week")
+    at = pages.open("resources.resources", id="rota/default/week")
     field(at, "text_input", "Turn").set_value("1m").run(timeout=30)
     press(at, "Save")
     assert "must be at least an hour" in texts(at)
@@ -84,7 +84,7 @@ def test_policy_warnings_are_shown_after_saving(pages: Any, recorder: RecordingC
         return ROTA | {"version": 2}
 
     recorder.answers["replace_resource"] = replace
-    at = pages.open("build.resources", id="rota/default/week")
+    at = pages.open("resources.resources", id="rota/default/week")
     press(at, "Save")
     (toast,) = pages.come_back(at).toast
     assert "Saved as version 2" in toast.value
@@ -92,7 +92,7 @@ def test_policy_warnings_are_shown_after_saving(pages: Any, recorder: RecordingC
 
 
 def test_an_earlier_version_is_compared_and_restored(pages: Any, recorder: RecordingClient) -> None:
-    at = pages.open("build.resources", id="rota/default/week")
+    at = pages.open("resources.resources", id="rota/default/week")
     assert "-turn: 1d\n+turn: 2d" in texts(at)
     press(at, "Roll back to version 1")
     ((args, _),) = recorder.called("roll_back_resource")
@@ -100,7 +100,7 @@ def test_an_earlier_version_is_compared_and_restored(pages: Any, recorder: Recor
 
 
 def test_the_list_is_filtered_and_links_to_dedicated_pages(pages: Any) -> None:
-    at = pages.open("build.resources", kind="Rotas")
+    at = pages.open("resources.resources", kind="Rotas")
     assert list(at.dataframe[0].value["name"]) == ["default/week"]
     assert "robot (2)" in texts(at)
     at.text_input(key="resources_filter").set_value("nothing").run(timeout=30)
@@ -113,13 +113,13 @@ def test_a_job_links_to_its_triggers_and_to_a_new_trigger(
     pages: Any, recorder: RecordingClient
 ) -> None:
     recorder.answers["job"] = JOB | {"name": "nightly-backup"}
-    at = pages.open("operate.job", id="job_a")
+    at = pages.open("jobs.job", id="job_a")
     assert "Started by" in texts(at)
     press(at, "default/paid")
-    press(pages.open("operate.job", id="job_a"), "Start it by files or events")
+    press(pages.open("jobs.job", id="job_a"), "Start it by files or events")
     (_, trigger_params), (page, params) = pages.went
     assert trigger_params == {"trigger": "default/paid"}
-    at = pages.open("build.resources", **params)
+    at = pages.open("resources.resources", **params)
     assert page == "resources"
     assert "job: nightly-backup" in written(at)
 
@@ -132,7 +132,7 @@ def test_a_trigger_whose_files_are_not_watched_shows_a_warning(
     recorder.answers["resource"] = {"triggers": blind}.get
     expected = "do not let it watch /data/in"
     for at in (
-        pages.open("operate.triggers"),
-        pages.open("build.resources", id="trigger/default/paid"),
+        pages.open("triggers.triggers"),
+        pages.open("resources.resources", id="trigger/default/paid"),
     ):
         assert expected in "".join(warning.value for warning in at.warning)

@@ -16,7 +16,7 @@ See [disks](install.md#disk), [why](../adr/0001-four-floors.md) and [more](https
 
 def test_a_page_is_shown_with_its_links(pages: Any, recorder: Any) -> None:
     recorder.answers["manual"] = lambda name: {"name": name, "text": TEXT}
-    text = texts(pages.open("understand.manual", topic="how-to/pause-jobs"))
+    text = texts(pages.open("search.manual", topic="how-to/pause-jobs"))
     assert recorder.called("manual") == [(("how-to/pause-jobs",), {})]
     assert "Pause jobs" in text
     assert "[disks](manual?topic=how-to/install), why and [more](https://example.com/a)" in text

@@ -11,7 +11,7 @@ from tests.kit.fixtures.pages import RecordingClient
 def test_a_new_value_is_saved_and_an_empty_field_keeps_the_old_one(
     pages: Any, recorder: RecordingClient
 ) -> None:
-    at = pages.open("build.secrets")
+    at = pages.open("secrets.secrets")
     at.selectbox(key="secret_chosen").select("default/slack").run()
     assert "${secret:slack}" in texts(at)
     press(at, "Save")
@@ -30,14 +30,14 @@ def test_a_new_value_is_saved_and_an_empty_field_keeps_the_old_one(
 
 
 def test_the_page_offers_to_extract_inline_secrets(pages: Any, recorder: RecordingClient) -> None:
-    at = pages.open("build.secrets")
+    at = pages.open("secrets.secrets")
     assert "1 secret of default/nightly" in texts(at).replace("\\", "")
     press(at, "Keep them apart now")
     assert recorder.called("move_secrets")[-1][0] == ([],)
 
 
 def test_vaults_are_listed_with_their_errors(pages: Any, recorder: RecordingClient) -> None:
-    at = pages.open("build.secrets")
+    at = pages.open("secrets.secrets")
     (table,) = (frame.value for frame in at.dataframe if "answers" in frame.value)
     assert table.to_dict("records")[0]["answers"] == "yes"
     recorder.answers["vault_answers"] = [{"vault": "aws", "fault": "no answer"}]
@@ -48,7 +48,7 @@ def test_vaults_are_listed_with_their_errors(pages: Any, recorder: RecordingClie
 
 
 def test_a_vault_can_be_tested_from_the_editor(pages: Any, recorder: RecordingClient) -> None:
-    at = press(pages.open("build.resources", id="vault//aws"), "Test")
+    at = press(pages.open("resources.resources", id="vault//aws"), "Test")
     assert recorder.called("vault_answers") == [(("aws",), {})]
     assert "works from chronos" in at.toast[0].value
     refused = {"vault": "aws", "node": "chronos-1", "took_ms": 3.2, "fault": "no answer"}

@@ -9,7 +9,7 @@ from tests.kit.fixtures.pages import RecordingClient
 
 
 def test_a_circuit_is_opened_for_a_duration(pages: Any, recorder: RecordingClient) -> None:
-    at = pages.open("operate.targets")
+    at = pages.open("targets.targets")
     assert "half-open]" in texts(at)
     assert "9 of 10 calls failed" in texts(at)
     at.text_input(key="target_reason").input("a new disk")
@@ -21,4 +21,4 @@ def test_a_circuit_is_opened_for_a_duration(pages: Any, recorder: RecordingClien
 
 def test_the_page_shows_a_notice_without_recent_targets(pages: Any) -> None:
     pages.client.answers["use_of_targets"] = []
-    assert "No target was called recently" in texts(pages.open("operate.targets"))
+    assert "No target was called recently" in texts(pages.open("targets.targets"))

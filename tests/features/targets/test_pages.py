@@ -32,7 +32,7 @@ def choose(at: Any, label: str) -> Any:
 
 
 def test_a_protocol_is_chosen_filled_in_and_saved(pages: Any, recorder: RecordingClient) -> None:
-    at = choose(pages.open("build.editor"), "NATS")
+    at = choose(pages.open("jobs.editor"), "NATS")
     assert not at.exception
     connection = field(at, "selectbox", "Connection")
     assert connection.options == ["", "broker"], "a connection of another protocol is left out"
@@ -53,7 +53,7 @@ def test_a_protocol_is_chosen_filled_in_and_saved(pages: Any, recorder: Recordin
 
 
 def test_arguments_may_repeat_and_span_lines(pages: Any, recorder: RecordingClient) -> None:
-    at = choose(pages.open("build.editor"), "Kubernetes")
+    at = choose(pages.open("jobs.editor"), "Kubernetes")
     field(at, "text_input", "Image").set_value("etl:2").run(timeout=30)
     field(at, "text_area", "Args").set_value("- -v\n- -v\n- |\n  a\n  b").run(timeout=30)
     field(at, "text_area", "Resources").set_value("limits: {cpu: 1}").run(timeout=30)
@@ -72,14 +72,14 @@ def test_option_errors_are_shown_at_their_fields(pages: Any, recorder: Recording
         {"field": "dispatch.nats.subject", "reason": "is missing", "hint": ""},
     ]
     recorder.refuse("create_job", ApiError("VALIDATION_ERROR", "no", details, 400))
-    at = press(choose(pages.open("build.editor"), "NATS"), "Save")
+    at = press(choose(pages.open("jobs.editor"), "NATS"), "Save")
     assert texts(at).count("is missing") == 1
     assert "needs one of connection and url" in texts(at)
     assert len(at.error) == 0, "they are not said above the form as well"
 
 
 def test_a_draft_of_options_survives_navigation(pages: Any) -> None:
-    at = choose(pages.open("build.editor"), "NATS")
+    at = choose(pages.open("jobs.editor"), "NATS")
     field(at, "text_input", "Subject").set_value("orders.new").run(timeout=30)
     at = pages.come_back(pages.leave(at))
     assert field(at, "text_input", "Subject").value == "orders.new"
@@ -92,12 +92,12 @@ def test_a_missing_library_shows_the_install_command(pages: Any, recorder: Recor
         protocol | {"lacks": "pip install 'chronos-cron[nats]' brings it"} for protocol in protocols
     ]
     recorder.answers["protocols"] = {"protocols": without}
-    at = choose(pages.open("build.editor"), "NATS")
+    at = choose(pages.open("jobs.editor"), "NATS")
     assert "brings it" in at.warning[0].value
 
 
 def test_a_heartbeat_is_edited_in_the_same_form(pages: Any, recorder: RecordingClient) -> None:
-    at = choose(pages.open("build.editor"), "Runs elsewhere, reports here")
+    at = choose(pages.open("jobs.editor"), "Runs elsewhere, reports here")
     field(at, "text_input", "Grace").set_value("10m").run(timeout=30)
     press(at, "Save")
     (((document,), _),) = recorder.called("create_job")
@@ -106,7 +106,7 @@ def test_a_heartbeat_is_edited_in_the_same_form(pages: Any, recorder: RecordingC
 
 def test_the_run_page_shows_the_protocol_response(pages: Any, recorder: RecordingClient) -> None:
     recorder.answers["execution"] = RUN
-    at = pages.open("operate.execution", id="exe_a")
+    at = pages.open("executions.execution", id="exe_a")
     assert "stream JOBS" in texts(at)
     assert "HTTP" not in next(block.value for block in at.markdown if "Attempt 1" in block.value)
     press(at, "With a change")
@@ -116,20 +116,20 @@ def test_the_run_page_shows_the_protocol_response(pages: Any, recorder: Recordin
 def test_a_message_is_replayed_with_another_body(pages: Any, recorder: RecordingClient) -> None:
     recorder.answers |= {"execution": RUN, "job": MESSAGE}
     recorder.answers["replay_execution"] = recorder.answers["replay_execution"] | {"request": SENT}
-    at = pages.open("operate.again", id="exe_a")
+    at = pages.open("executions.again", id="exe_a")
     assert not [selectbox for selectbox in at.selectbox if selectbox.label == "Connection"]
     field(at, "text_area", "Body").set_value("three").run(timeout=30)
     press(at, "Run again")
     (_, options) = recorder.called("replay_execution")[-1]
     assert options["change"] == {"body": "three"}
     recorder.answers["job"] = JOB
-    assert "uses a different protocol" in texts(pages.open("operate.again", id="exe_a"))
+    assert "uses a different protocol" in texts(pages.open("executions.again", id="exe_a"))
 
 
 def test_a_connection_can_be_tested_and_takes_a_multiline_key(
     pages: Any, recorder: RecordingClient
 ) -> None:
-    at = pages.open("build.resources", id="connection/default/broker")
+    at = pages.open("resources.resources", id="connection/default/broker")
     field(at, "text_area", "Private key").set_value("-----BEGIN\nx").run(timeout=30)
     assert "BEGIN" not in field(at, "text_area", "YAML").value
     press(at, "Test")
@@ -145,7 +145,7 @@ def test_a_connection_can_be_tested_and_takes_a_multiline_key(
 
 
 def test_a_multiline_command_is_saved(pages: Any, recorder: RecordingClient) -> None:
-    at = choose(pages.open("build.editor"), "Commands")
+    at = choose(pages.open("jobs.editor"), "Commands")
     assert not at.exception
     field(at, "text_area", "Run").set_value("cd /srv\n./dump").run(timeout=30)
     field(at, "text_area", "Env").set_value("PATH: /usr/bin").run(timeout=30)
@@ -162,16 +162,16 @@ def test_defaults_follow_the_target_type_and_are_shown_beside_save(pages: Any) -
     def captions(at: Any) -> list[str]:
         return [caption.value for caption in at.caption]
 
-    at = pages.open("build.editor")
+    at = pages.open("jobs.editor")
     assert "3 attempts, stops after 5m" in captions(at)
     assert "1 attempt, stops after 24h" in captions(choose(at, "Commands"))
-    at = pages.open("build.editor")
+    at = pages.open("jobs.editor")
     field(at, "text_input", "Timeout").set_value("36h").run(timeout=30)
     assert "1 attempt, stops after 36h" in captions(choose(at, "Commands"))
 
 
 def test_a_container_command_is_a_string_or_a_list(pages: Any, recorder: RecordingClient) -> None:
-    at = choose(pages.open("build.editor"), "Container")
+    at = choose(pages.open("jobs.editor"), "Container")
     assert not at.exception
     field(at, "text_input", "Image").set_value("alpine").run(timeout=30)
     field(at, "text_area", "Command").set_value("date -u").run(timeout=30)
@@ -182,12 +182,12 @@ def test_a_container_command_is_a_string_or_a_list(pages: Any, recorder: Recordi
     assert document["dispatch"] == {"type": "container", "container": container}
     container["command"] = ["sh", "-c", "date -u"]
     recorder.answers["job"] = MESSAGE | {"dispatch": {"type": "container", "container": container}}
-    at = pages.open("build.editor", id="job_a")
+    at = pages.open("jobs.editor", id="job_a")
     assert field(at, "text_area", "Command").value == "- sh\n- -c\n- date -u\n"
 
 
 def test_a_cloud_run_job_is_filled_in_and_saved(pages: Any, recorder: RecordingClient) -> None:
-    at = choose(pages.open("build.editor"), "Google Cloud Run")
+    at = choose(pages.open("jobs.editor"), "Google Cloud Run")
     assert not at.exception
     job = "projects/shop/locations/europe-west1/jobs/nightly"
     field(at, "text_input", "Job").set_value(job).run(timeout=30)

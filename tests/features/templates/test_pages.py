@@ -17,14 +17,14 @@ VALIDATION_ERROR = ApiError("VALIDATION_ERROR", "two faults", [MISSING, WRONG], 
 
 
 def test_the_search_text_and_category_are_sent_to_the_api(recorder: Any, pages: Any) -> None:
-    pages.open("build.marketplace", market_q="slack", market_category="notification")
+    pages.open("templates.marketplace", market_q="slack", market_category="notification")
     assert recorder.called("templates") == [
         ((), {"q": "slack", "category": "notification", "tag": None})
     ]
 
 
 def test_a_card_links_to_its_template(pages: Any) -> None:
-    at = pages.open("build.marketplace")
+    at = pages.open("templates.marketplace")
     (link,) = (button for button in at.button if "Slack message" in button.label)
     link.click().run(timeout=30)
     assert pages.went == [("template", {"ref": REF})]
@@ -33,7 +33,7 @@ def test_a_card_links_to_its_template(pages: Any) -> None:
 def test_a_custom_template_links_with_its_namespace(recorder: Any, pages: Any) -> None:
     custom = {**TEMPLATE, "built_in": False, "namespace": "payments"}
     recorder.answers["templates"] = {"templates": [custom], "total": 1, "categories": {}}
-    at = pages.open("build.marketplace")
+    at = pages.open("templates.marketplace")
     assert "payments" in texts(at)
     (link,) = (button for button in at.button if "Slack message" in button.label)
     link.click().run(timeout=30)
@@ -42,8 +42,8 @@ def test_a_custom_template_links_with_its_namespace(recorder: Any, pages: Any) -
 
 def test_empty_results_show_a_notice(recorder: Any, pages: Any) -> None:
     recorder.answers |= {"templates": NONE, "template_instances": NO_JOBS}
-    assert "No template matches" in texts(pages.open("build.marketplace", market_q="zzz"))
-    at = pages.open("build.marketplace", market_view="Installed")
+    assert "No template matches" in texts(pages.open("templates.marketplace", market_q="zzz"))
+    at = pages.open("templates.marketplace", market_view="Installed")
     assert "Nothing installed yet" in texts(at)
 
 
@@ -54,14 +54,14 @@ def test_an_installed_job_offers_its_upgrade(recorder: Any, pages: Any) -> None:
         "total": 2,
         "upgradable": 1,
     }
-    at = pages.open("build.marketplace", market_view="Installed")
+    at = pages.open("templates.marketplace", market_view="Installed")
     assert "template withdrawn" in texts(at)
     press(at, "Upgrade")
     assert pages.went == [("upgrade", {"id": "job_a"})]
 
 
 def test_a_form_is_generated_from_the_variables_and_previewed(recorder: Any, pages: Any) -> None:
-    at = pages.open("build.template", ref=REF)
+    at = pages.open("templates.template", ref=REF)
     labels = {field.label for field in (*at.text_input, *at.text_area, *at.number_input)}
     assert {"Webhook URL ∗", "Message ∗", "Tries", "Schedule"} <= labels
     (args, _) = recorder.called("preview_template")[-1]
@@ -72,7 +72,7 @@ def test_a_form_is_generated_from_the_variables_and_previewed(recorder: Any, pag
 
 def test_errors_for_empty_fields_are_shown_only_after_submitting(recorder: Any, pages: Any) -> None:
     recorder.refuse("preview_template", VALIDATION_ERROR)
-    at = pages.open("build.template", ref=REF)
+    at = pages.open("templates.template", ref=REF)
     assert "minute" in texts(at)
     assert "is missing" not in texts(at)
     assert "2 values to fill in" in texts(at)
@@ -82,7 +82,7 @@ def test_errors_for_empty_fields_are_shown_only_after_submitting(recorder: Any, 
 
 
 def test_install_sends_the_values_and_opens_the_job(recorder: Any, pages: Any) -> None:
-    at = pages.open("build.template", ref=REF)
+    at = pages.open("templates.template", ref=REF)
     (message,) = (field for field in at.text_area if field.label.startswith("Message"))
     message.set_value("hello").run(timeout=30)
     press(at, "Install")
@@ -95,27 +95,27 @@ def test_install_sends_the_values_and_opens_the_job(recorder: Any, pages: Any) -
 
 def test_a_missing_template_shows_a_notice(recorder: Any, pages: Any) -> None:
     recorder.refuse("template", ApiError("NOT_FOUND", "there is no template", [], 404))
-    assert "No such template" in texts(pages.open("build.template", ref=REF))
-    assert "No such template" in texts(pages.open("build.template"))
+    assert "No such template" in texts(pages.open("templates.template", ref=REF))
+    assert "No such template" in texts(pages.open("templates.template"))
 
 
 def test_a_connection_error_is_shown_in_the_preview(
     recorder: Any, pages: Any, silence: Unreachable
 ) -> None:
     recorder.refuse("preview_template", silence)
-    at = pages.open("build.template", ref=REF)
+    at = pages.open("templates.template", ref=REF)
     assert "The node is not responding" in texts(at)
     assert not at.exception
 
 
 def test_images_in_template_text_are_not_rendered(recorder: Any, pages: Any) -> None:
     recorder.answers["template"] = {**TEMPLATE, "description": "![x](http://127.0.0.1:9/beacon)"}
-    at = pages.open("build.template", ref=REF)
+    at = pages.open("templates.template", ref=REF)
     assert "![x]" not in texts(at)
 
 
 def test_upgrade_is_disabled_until_conflicts_are_resolved(recorder: Any, pages: Any) -> None:
-    at = pages.open("build.upgrade", id="job_a")
+    at = pages.open("templates.upgrade", id="job_a")
     (upgrade,) = (button for button in at.button if button.label == "Upgrade")
     assert upgrade.disabled
     (choice,) = at.segmented_control
@@ -135,7 +135,7 @@ def test_upgrade_prompts_for_a_missing_value(recorder: Any, pages: Any) -> None:
         return {**UPGRADE, "conflicts": [], "changes": [], "needs": [] if values else [need]}
 
     recorder.answers["upgrade_job"] = plan
-    at = pages.open("build.upgrade", id="job_a")
+    at = pages.open("templates.upgrade", id="job_a")
     assert "cannot be recovered" in texts(at)
     (upgrade,) = (button for button in at.button if button.label == "Upgrade")
     assert upgrade.disabled
@@ -147,7 +147,7 @@ def test_upgrade_prompts_for_a_missing_value(recorder: Any, pages: Any) -> None:
 
 def test_an_uploaded_template_can_be_edited_before_publishing(recorder: Any, pages: Any) -> None:
     recorder.answers["publish_template"] = {**TEMPLATE, "namespace": "default"}
-    at = pages.open_part("build.marketplace", "_publish")
+    at = pages.open_part("templates.marketplace", "_publish")
     at.file_uploader[0].set_value(("odd.yaml", b"title: K\xf6ln", "text/plain")).run(timeout=30)
     assert "is not UTF\\-8" in at.error[0].value
     at.selectbox[0].set_value("cp1252").run(timeout=30)
@@ -162,7 +162,7 @@ def test_an_uploaded_template_can_be_edited_before_publishing(recorder: Any, pag
 
 def test_the_check_button_sends_a_dry_run(recorder: Any, pages: Any) -> None:
     recorder.answers["publish_template"] = {**TEMPLATE, "namespace": "default"}
-    at = pages.open_part("build.marketplace", "_publish")
+    at = pages.open_part("templates.marketplace", "_publish")
     at.text_area[0].set_value("name: x").run(timeout=30)
     at = press(at, "Check")
     assert "1\\.1\\.0" in str(at.success[0].value) or "1.1.0" in str(at.success[0].value)

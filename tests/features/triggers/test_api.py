@@ -11,6 +11,7 @@ import pytest
 
 from app.features.triggers import writes as events
 from app.features.triggers.internal_events import InternalEventReader
+from app.features.triggers.writes import EventWrites
 from engine.model.runs.execution import AttemptOutcome
 from engine.scheduler.events import DueBatches, prepare_batches
 from engine.state.messages.events import StartBatches
@@ -230,7 +231,9 @@ async def test_a_finished_run_triggers_another_job_once_across_leaders(
     door.finish(run)
     assert door.history.wait_for(door.store.index, 60)
     for _ in range(2):
-        ended = InternalEventReader("chronos-1", door.store, door.history, door.gate.events)
+        ended = InternalEventReader(
+            "chronos-1", door.store, door.history, door.gate.writer(EventWrites)
+        )
         assert await ended.look()
     assert door.history.wait_for(door.store.index, 60)
     response = await shop.get("/api/v1/triggers/ends/-/events")

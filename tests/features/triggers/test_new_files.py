@@ -15,6 +15,7 @@ from app.config.load import load_config
 from app.features.triggers import file_tracker
 from app.features.triggers.file_tracker import FileTracker, ScannedFile
 from app.features.triggers.new_files import FileWatcher
+from app.features.triggers.writes import EventWrites
 from app.node.watched_folders import WatchedFolders
 from engine.core.containment import RECOVERY_S, ItemFailures, item_failures
 from tests.kit.cluster import wait_for
@@ -42,7 +43,7 @@ def new_watcher(door: Door, folder: Path) -> FileWatcher:
         "n",
         WatchedFolders([folder]),
         door.store.view,
-        door.gate.events,
+        door.gate.writer(EventWrites),
         checkpoints=folder / "seen",
     )
 
@@ -174,7 +175,11 @@ async def test_a_folder_of_one_namespace_is_hidden_from_the_others(tmp_path):
         (inbox / "public" / "link.csv").symlink_to(inbox / "alpha" / "private.csv")
         folders = WatchedFolders([inbox], {"alpha": [inbox / "alpha"]})
         watcher = FileWatcher(
-            "n", folders, door.store.view, door.gate.events, checkpoints=tmp_path / "seen"
+            "n",
+            folders,
+            door.store.view,
+            door.gate.writer(EventWrites),
+            checkpoints=tmp_path / "seen",
         )
         for _ in range(2):
             await watcher.look()
@@ -271,7 +276,7 @@ async def test_a_file_is_complete_after_its_settle_time(tmp_path):
             "n",
             WatchedFolders([tmp_path]),
             door.store.view,
-            door.gate.events,
+            door.gate.writer(EventWrites),
             lambda: now,
             checkpoints=tmp_path / "seen",
         )

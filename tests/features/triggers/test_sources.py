@@ -13,9 +13,10 @@ import orjson
 import pytest
 from httpx import ASGITransport, AsyncClient
 
-from app.features.triggers.metrics import GRACE_US, SourceStates
+from app.features.triggers.metrics import GRACE_US, SourceStates, source_states
 from app.features.triggers.source_reader import TOO_LARGE_REASON, SourceContext
 from app.features.triggers.sources import SourceManager
+from app.features.triggers.writes import EventWrites
 from engine.core.supervisor import Supervisor
 from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.egress import Egress
@@ -86,10 +87,10 @@ async def leader_with_source(
         }.items():
             response = await client.post(f"/api/v1/{kind}", json=document)
             assert response.is_success, response.text
-        states = door.services.sources
+        states = door.context.get(source_states)
         context = SourceContext(
             view=door.store.view,
-            events=door.gate.events,
+            events=door.gate.writer(EventWrites),
             clock=door.clock,
             egress=Egress(HttpSettings(), door.store.view.reach, lambda _: SERVER),
             limits=WorkerLimits(),
@@ -152,7 +153,7 @@ async def test_an_error_while_storing_a_message_restarts_the_reader(tmp_path, mo
             monkeypatch.undo()
             raise InjectedError
 
-        monkeypatch.setattr(type(door.gate.events), "take", fail_once)
+        monkeypatch.setattr(type(door.gate.writer(EventWrites)), "take", fail_once)
         server.messages.append(SourceMessage("1", b"{}"))
         async with running(read):
             await until(lambda: not server.messages)

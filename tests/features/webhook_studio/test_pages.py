@@ -9,14 +9,14 @@ from tests.kit.fixtures.responses.webhooks import BIN, CAPTURE
 
 def test_the_page_shows_a_notice_without_a_bin(pages: Any, recorder: Any) -> None:
     recorder.answers["resources"] = []
-    at = pages.open("build.webhooks")
+    at = pages.open("webhook_studio.webhooks")
     assert not at.exception
     assert "No request bin yet" in at.markdown[1].value
 
 
 def test_a_capture_is_shown_with_its_address(pages: Any, recorder: Any) -> None:
     recorder.answers["resources"] = [BIN]
-    at = pages.open("build.webhooks", capture=CAPTURE["id"])
+    at = pages.open("webhook_studio.webhooks", capture=CAPTURE["id"])
     assert not at.exception
     assert at.code[0].value == "http://127.0.0.1:8080/in/default/hooks/KEY"
     assert '"ref": "main"' in at.code[1].value
@@ -25,7 +25,7 @@ def test_a_capture_is_shown_with_its_address(pages: Any, recorder: Any) -> None:
 
 def opened(pages: Any, client: Any, view: str) -> Any:
     client.answers["resources"] = [BIN]
-    at = pages.open("build.webhooks", capture=CAPTURE["id"])
+    at = pages.open("webhook_studio.webhooks", capture=CAPTURE["id"])
     at.session_state["capture_view"] = view
     at.run()
     assert not at.exception
@@ -71,7 +71,7 @@ def test_a_capture_is_compared_with_another(pages: Any, recorder: Any) -> None:
 
 
 def test_a_new_bin_with_a_signature_scheme_needs_a_secret(pages: Any, recorder: Any) -> None:
-    at = pages.open_part("build.webhooks", "new_bin")
+    at = pages.open_part("webhook_studio.webhooks", "new_bin")
     at.text_input(key="bin_name").input("pushes").run()
     at.selectbox(key="bin_sender").set_value("github").run()
     assert at.button[-1].disabled

@@ -11,7 +11,7 @@ from pages.workflows.editor import TYPES
 from tests.kit.fixtures.pages import Pages, RecordingClient, write, written
 from tests.kit.fixtures.responses.workflows import PLAN, RUN, SOURCE, workflow
 
-PAGE = "build.workflow"
+PAGE = "workflows.workflow"
 
 
 @pytest.fixture

@@ -28,6 +28,7 @@ def openapi():
 def undocumented_routes():
     """Routes outside OpenAPI, such as WebSockets, compatible APIs and calls between nodes."""
     with _application() as app:
+        app.state.router.load_all()
         return _routes(route for route in app.routes if not _is_documented(route))
 
 

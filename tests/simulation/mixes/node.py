@@ -6,7 +6,9 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+from app.features.heartbeats.writes import PingWrites
 from app.features.notifications.notifier import Notifier
+from app.features.triggers.writes import EventWrites
 from app.node.health import wait_alarms
 from app.node.keyring import Keyring
 from app.writes.gate import Gate
@@ -46,7 +48,7 @@ class InlineExecutor:
 class MixNode(SimNode):
     def crash(self) -> None:
         super().crash()
-        for writer in (self.gate.events, self.gate.pings):
+        for writer in (self.gate.writer(EventWrites), self.gate.writer(PingWrites)):
             if task := writer._gathering._task:
                 task.cancel()
 

@@ -5,6 +5,10 @@ from __future__ import annotations
 import asyncio
 from typing import Any
 
+from app.features.canaries.writes import CanaryWrites
+from app.features.heartbeats.writes import PingWrites
+from app.features.pauses.writes import PauseWrites
+from app.features.triggers.writes import EventWrites
 from app.features.workflows.resume import ResumePlanner
 from engine.core.clock import rfc3339
 from engine.model.events.event import event_of
@@ -55,7 +59,9 @@ class User(Person):
             for node in world.group.in_touch()[:1]:
                 for job in node.replica.view.jobs():
                     if job.spec.runs_elsewhere and world.endpoints.is_healthy(job.name):
-                        node.spawn(node.gate.pings.take(job, Signal.SUCCESS), asked=True)
+                        node.spawn(
+                            node.gate.writer(PingWrites).take(job, Signal.SUCCESS), asked=True
+                        )
 
     def _job(self) -> Job | None:
         jobs = [job for job in self._view().jobs() if job.name.startswith(("job", "flow"))]
@@ -79,7 +85,11 @@ class User(Person):
         rng, job = self._world.random, self._job()
         scope = f"job:{job.id}" if job and rng.random() < 0.7 else f"namespace:{TEAM}"
         pause = {"scope": scope, "for": f"{rng.randint(1, 3)}s"}
-        await self.ask(lambda gate, key: gate.pauses.pause(pause, actor=self._name, request_id=key))
+        await self.ask(
+            lambda gate, key: gate.writer(PauseWrites).pause(
+                pause, actor=self._name, request_id=key
+            )
+        )
 
     async def _try_canary(self) -> None:
         """Start a canary that calls another endpoint, or promote or roll back the current one."""
@@ -89,7 +99,7 @@ class User(Person):
         if self._view().canary(job.id):
             is_promoted = rng.random() < 0.5
             await self.ask(
-                lambda gate, key: gate.canaries.end(
+                lambda gate, key: gate.writer(CanaryWrites).end(
                     job.id, is_promoted=is_promoted, reason="", actor=self._name, request_id=key
                 )
             )
@@ -111,7 +121,7 @@ class User(Person):
                 source="/shop",
                 type_="order.placed",
             )
-            return gate.events.take([event], actor=self._name)
+            return gate.writer(EventWrites).take([event], actor=self._name)
 
         await self.ask(send)
 

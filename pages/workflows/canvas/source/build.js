@@ -8,7 +8,7 @@ import { createRequire } from "node:module"
 
 const { build } = createRequire(`${process.cwd()}/`)("esbuild")
 const NAME = process.argv[2]
-const MADE = `../../../static/${NAME}`
+const MADE = `../../../../app/static/${NAME}`
 const own = readdirSync(".").filter((name) => /\.(jsx?|css|json)$/.test(name)).sort()
 const digest = createHash("sha256")
 for (const name of own) digest.update(readFileSync(name))

@@ -1,0 +1,137 @@
+"""The declarations of the built-in features are complete and consistent."""
+
+import asyncio
+import re
+import sys
+from collections import Counter
+from graphlib import TopologicalSorter
+from types import SimpleNamespace
+
+import pytest
+
+from app.api.router import flatten, path_pattern
+from app.feature import Feature, Service, features
+from app.node import features as host
+from tests.kit.cluster import PATIENCE_S, ROOT
+
+FEATURES = {feature.package.rpartition(".")[2]: feature for feature in features()}
+each_feature = pytest.mark.parametrize("name", FEATURES)
+
+
+def sources(name):
+    return [path.read_text() for path in (ROOT / "app" / "features" / name).rglob("*.py")]
+
+
+@each_feature
+def test_every_reference_resolves(name):
+    feature = FEATURES[name]
+    refs = [part.ref for part in (*feature.routes, *feature.commands, *feature.services)]
+    refs += [*feature.metrics, *filter(None, (feature.alarms, feature.lifespan))]
+    assert all(feature.resolve(ref) is not None for ref in refs)
+
+
+@each_feature
+def test_a_feature_imports_exactly_the_features_that_it_requires(name):
+    imports = re.findall(r"^\s*from app\.features\.(\w+)", "\n".join(sources(name)), re.MULTILINE)
+    assert set(imports) - {name} == set(FEATURES[name].requires)
+
+
+def test_features_do_not_require_each_other_in_a_cycle():
+    graph = {name: feature.requires for name, feature in FEATURES.items()}
+    assert set(TopologicalSorter(graph).static_order()) == set(FEATURES)
+
+
+@each_feature
+def test_the_declared_prefixes_cover_every_route(name):
+    feature = FEATURES[name]
+    uncovered = [
+        route.path
+        for routes in feature.routes
+        if routes.under
+        for route in flatten(feature.resolve(routes.ref))
+        if not path_pattern(routes.under).match(route.path)
+    ]
+    assert uncovered == []
+
+
+def test_every_module_with_routes_is_declared():
+    declared = {
+        f"{name}/{routes.ref.partition(':')[0]}.py"
+        for name, feature in FEATURES.items()
+        for routes in feature.routes
+    }
+    modules = (ROOT / "app" / "features").glob("*/*api.py")
+    assert {f"{path.parent.name}/{path.name}" for path in modules} <= declared
+
+
+def test_every_page_is_declared():
+    pages = {
+        f"pages.{path.parent.name}.{path.stem}"
+        for path in (ROOT / "pages").glob("*/*.py")
+        if re.search(r"^PAGE\b", path.read_text(), re.MULTILINE)
+    }
+    assert pages == {page for feature in FEATURES.values() for page in feature.page_modules()}
+
+
+def test_names_of_commands_services_and_pages_are_unique():
+    names = Counter()
+    for feature in FEATURES.values():
+        names.update(("command", command.name) for command in feature.commands)
+        names.update(("service", service.name) for service in feature.services)
+        names.update(("page", page) for page in feature.pages)
+    assert [name for name, count in names.items() if count > 1] == []
+
+
+def test_the_files_of_the_mobile_app_are_public():
+    feature = FEATURES["notifications"]
+    assert set(feature.public_paths) == set(feature.resolve("phone_api:FILES"))
+
+
+async def test_routes_are_loaded_by_the_first_request_for_them(door, client):
+    def is_loaded():
+        return any(route.path == "/api/v1/backups/-/status" for route in door.app.routes)
+
+    assert (await client.get("/api/v1/backups")).status_code == 200
+    assert not is_loaded()
+    responses = await asyncio.gather(*(client.get("/api/v1/backups/-/status") for _ in range(3)))
+    assert [response.status_code for response in responses] == [200] * 3
+    assert [route.path for route in door.app.routes].count("/api/v1/backups/-/status") == 1
+
+
+async def test_a_wrong_method_is_reported_for_routes_that_were_not_loaded(client):
+    response = await client.put("/api/v1/fleet")
+    assert (response.status_code, response.headers["Allow"]) == (405, "GET, HEAD, OPTIONS")
+
+
+@pytest.mark.parametrize("path", ["/", "/nothing", "/api/v1/nothing", "/api/v1", "/api/v1/jobs2/1"])
+async def test_an_unknown_path_is_not_found(client, path):
+    assert (await client.get(path)).status_code == 404
+
+
+async def test_a_conditional_service_is_imported_once_its_condition_holds(
+    door, tmp_path, monkeypatch
+):
+    (tmp_path / "late_feature").mkdir()
+    (tmp_path / "late_feature" / "wiring.py").write_text("def task(node):\n    return node.task\n")
+    monkeypatch.syspath_prepend(tmp_path)
+    checks = []
+
+    def condition(_node):
+        checks.append("late_feature.wiring" in sys.modules)
+        return len(checks) == 3
+
+    service = Service("late", "wiring:task", when=condition, may_return=True)
+    feature = Feature(services=(service,), package="late_feature")
+    monkeypatch.setattr(host, "features", lambda: [feature])
+    monkeypatch.setattr(host, "CONDITION_POLL_S", 0)
+    started = asyncio.Event()
+
+    async def run():
+        started.set()
+
+    vars(door.context)["task"] = SimpleNamespace(run=run)
+    features_of_node = host.FeatureHost(door.context)
+    assert features_of_node.start_node_services() == []
+    await asyncio.wait_for(asyncio.gather(*features_of_node.start_leader_services()), PATIENCE_S)
+    assert checks == [False] * 3
+    assert started.is_set()
