@@ -12,9 +12,7 @@ import grpc
 import pytest
 
 from app.config.load import Config
-from app.features.autoscaling.keda import KedaServer
-from app.features.autoscaling.keda_factory import keda_server
-from app.features.autoscaling.wiring import decider
+from app.features.autoscaling.lifespan import serve_keda
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.cluster import free_ports
 from tests.kit.door import Door, open_door
@@ -41,24 +39,15 @@ NAMED = text(1, "workers")
 @contextmanager
 def keda_client(door: Door, address: str) -> Iterator[Callable[[str, bytes], bytes]]:
     """Start the node's KEDA listener, and yield a function that calls it."""
-    services = door.services
-    server = keda_server(
-        door.config, services.callers, services.view, services.context.get(decider), services.clock
-    )
-    assert isinstance(server, KedaServer)
-    server.start()
-    try:
-        with grpc.insecure_channel(address) as channel:
+    with serve_keda(door.context), grpc.insecure_channel(address) as channel:
 
-            def ask(method: str, message: bytes) -> bytes:
-                call = channel.unary_unary(f"/externalscaler.ExternalScaler/{method}")
-                response: bytes = call(message, timeout=20, wait_for_ready=True)
-                return response
+        def ask(method: str, message: bytes) -> bytes:
+            call = channel.unary_unary(f"/externalscaler.ExternalScaler/{method}")
+            response: bytes = call(message, timeout=20, wait_for_ready=True)
+            return response
 
-            ask.channel = channel
-            yield ask
-    finally:
-        server.stop()
+        ask.channel = channel
+        yield ask
 
 
 def config_with_listener(folder: Path, address: str, *, is_guarded: bool = False) -> Config:
