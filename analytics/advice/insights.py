@@ -89,7 +89,8 @@ def _describe_onset(
     days = np.abs(runs.at_us[rows] - runs.at_us[rows[0]]) / _DAY_US
     onset_row = rows[onset(days, values[rows], usual)]
     preposition = "until" if is_over else "since"
-    return f"{preposition} {format_local_day(int(runs.at_us[onset_row]), runs.timezone, int(runs.at_us.max()))}"
+    day = format_local_day(int(runs.at_us[onset_row]), runs.timezone, int(runs.at_us.max()))
+    return f"{preposition} {day}"
 
 
 def _describe_differences(beside: Comparison, than: str) -> str:

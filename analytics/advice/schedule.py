@@ -123,7 +123,10 @@ def _is_bad(runs: Runs, hours: NDArray[np.int64], hour: int) -> bool:
 
 def _drop_hours(timing: Timing, today: list[int], bad: list[int]) -> ScheduleAdvice:
     remaining = [hour for hour in today if hour not in bad]
-    reason = f"{_format_hours(bad)} is left out; the job would run at {len(remaining)} hours, not {len(today)}"
+    reason = (
+        f"{_format_hours(bad)} is left out; "
+        f"the job would run at {len(remaining)} hours, not {len(today)}"
+    )
     return ScheduleAdvice(
         schedule=with_hours(timing, remaining).text, dropped=tuple(bad), why=reason
     )

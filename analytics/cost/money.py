@@ -32,8 +32,12 @@ def round_preserving_sum(parts: Sequence[int], unit: int, whole: int | None = No
     Leftover units go to the parts that lost the most by rounding down. Pass `whole` if the total
     was already rounded as part of a larger sum.
 
-    >>> round_preserving_sum([333, 333, 334], 100), round_preserving_sum([250, 250], 100, 5), round_preserving_sum([249, 250], 100, 4)
-    ([3, 3, 4], [3, 2], [2, 2])
+    >>> round_preserving_sum([333, 333, 334], 100)
+    [3, 3, 4]
+    >>> round_preserving_sum([250, 250], 100, 5)
+    [3, 2]
+    >>> round_preserving_sum([249, 250], 100, 4)
+    [2, 2]
     """
     if whole is None:
         whole = (2 * sum(parts) + unit) // (2 * unit)

@@ -15,8 +15,12 @@ _SPANS: Final = ((86_400.0, "d"), (3_600.0, "h"), (60.0, "min"), (1.0, "s"))
 def format_with_unit(value: float, unit: str) -> str:
     """Format a value with its unit, scaling durations to a readable one.
 
-    >>> format_with_unit(1532.0, "ms"), format_with_unit(7260.0, "s"), format_with_unit(0.35, "share")
-    ('1.5 s', '2.0 h', '35 %')
+    >>> format_with_unit(1532.0, "ms")
+    '1.5 s'
+    >>> format_with_unit(7260.0, "s")
+    '2.0 h'
+    >>> format_with_unit(0.35, "share")
+    '35 %'
     """
     if math.isnan(value):
         return "unknown"
@@ -34,8 +38,12 @@ def format_with_unit(value: float, unit: str) -> str:
 def format_duration_change(before_ms: float, after_ms: float) -> str:
     """Format two durations as "A to B", in the unit of the longer one.
 
-    >>> format_duration_change(120_000, 192_000), format_duration_change(80, 1_500), format_duration_change(80, 150)
-    ('2.0 to 3.2 min', '0.1 to 1.5 s', '80 to 150 ms')
+    >>> format_duration_change(120_000, 192_000)
+    '2.0 to 3.2 min'
+    >>> format_duration_change(80, 1_500)
+    '0.1 to 1.5 s'
+    >>> format_duration_change(80, 150)
+    '80 to 150 ms'
     """
     size, name = _duration_unit(max(before_ms, after_ms) / 1000)
     before, after = (

@@ -12,8 +12,14 @@ _STEPS: Final = ((86_400_000, "d"), (3_600_000, "h"), (60_000, "min"), (1000, "s
 def format_cell(value: Cell, unit: Unit) -> str:
     """Format a report value for display, according to its unit.
 
-    >>> format_cell(0.9912, "share"), format_cell(90_000, "ms"), format_cell(12345, "count"), format_cell(None, "ms")
-    ('99.12 %', '1.5 min', '12,345', '-')
+    >>> format_cell(0.9912, "share")
+    '99.12 %'
+    >>> format_cell(90_000, "ms")
+    '1.5 min'
+    >>> format_cell(12345, "count")
+    '12,345'
+    >>> format_cell(None, "ms")
+    '-'
     """
     if value is None:
         return "-"

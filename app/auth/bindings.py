@@ -34,7 +34,7 @@ _WARNINGS_MAX: Final = 1_000
 
 
 class Admission(NamedTuple):
-    """The account that a principal maps to. If it is refused, `refusal` is a key of `LOGIN_FAILURES`."""
+    """The account that a principal maps to. If refused, `refusal` is a `LOGIN_FAILURES` key."""
 
     name: str
     groups: tuple[str, ...] = ()

@@ -71,7 +71,8 @@ def expand(document: Any, environ: Mapping[str, str], field: str = "") -> tuple[
 def find_unexpanded_variables(environ: Mapping[str, str], prefix: str) -> list[Problem]:
     """Report environment variables whose value is an unexpanded variable reference.
 
-    >>> [fault.field for fault in find_unexpanded_variables({"X_A__KEY": "${OPS_KEY}", "X_B__KEY": "a$b"}, "X_")]
+    >>> environment = {"X_A__KEY": "${OPS_KEY}", "X_B__KEY": "a$b"}
+    >>> [problem.field for problem in find_unexpanded_variables(environment, "X_")]
     ['X_A__KEY']
     """
     return [

@@ -31,8 +31,10 @@ def raise_limit() -> int:
 def divide_descriptors(limit: int, targets_max: int) -> ConnectionLimits:
     """Divide the open file limit: targets come first, but callers get at least a quarter.
 
-    >>> divide_descriptors(1024, 1000), divide_descriptors(20_000, 1000)
-    (Share(targets=672, callers=224), Share(targets=1000, callers=18872))
+    >>> divide_descriptors(1024, 1000)
+    ConnectionLimits(targets=672, callers=224)
+    >>> divide_descriptors(20_000, 1000)
+    ConnectionLimits(targets=1000, callers=18872)
 
     Args:
         limit: the number of files that the process may have open.

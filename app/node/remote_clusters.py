@@ -135,7 +135,8 @@ class ClusterClient:
                 content += part
                 if len(content) > RESPONSE_BYTES_MAX:
                     raise ClusterRequestError(
-                        f"the response from {node}{path} is larger than {RESPONSE_BYTES_MAX >> 20} MiB"
+                        f"the response from {node}{path} "
+                        f"is larger than {RESPONSE_BYTES_MAX >> 20} MiB"
                     )
         try:
             envelope = msgspec.json.decode(content, type=ResponseEnvelope)

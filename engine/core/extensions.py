@@ -132,7 +132,8 @@ def _check_version(point: EntryPoint) -> None:
             and not requirement.specifier.contains(VERSION, prereleases=True)
         ):
             raise UnusableExtension(
-                f"requires {DISTRIBUTION_NAME} {requirement.specifier}, but this is version {VERSION}"
+                f"requires {DISTRIBUTION_NAME} {requirement.specifier}, "
+                f"but this is version {VERSION}"
             )
 
 

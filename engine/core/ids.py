@@ -186,8 +186,10 @@ def sent_under(request_id: RequestId) -> str:
 def sub_request_id(request_id: RequestId, part: object) -> RequestId:
     """Derive the request ID for one write of a multi-write request, keeping any digest.
 
-    >>> sub_request_id("req_1", "job_2"), sent_under(sub_request_id(IdempotentRequestId("req_1", "digest"), "job_2"))
-    ('req_1:job_2', 'digest')
+    >>> sub_request_id("req_1", "job_2")
+    'req_1:job_2'
+    >>> sent_under(sub_request_id(IdempotentRequestId("req_1", "digest"), "job_2"))
+    'digest'
     """
     name = f"{request_id}:{part}"
     return (

@@ -43,7 +43,7 @@ class RemoteWork(ABC, Generic[Handle]):
 
     @abstractmethod
     async def start(self) -> Handle:
-        """Start the work under its `remote_work_name` name, or adopt existing work with that name."""
+        """Start the work under its `remote_work_name`, or adopt existing work with that name."""
 
     @abstractmethod
     async def outcome(self, handle: Handle) -> Reply:
@@ -65,7 +65,8 @@ def remote_work_name(execution: Execution) -> str:
 
     >>> from engine.model.runs.execution import Status, Trigger
     >>> run = {"job_id": "", "job_version": 1, "trigger": Trigger.SCHEDULE, "scheduled_us": 0}
-    >>> remote_work_name(Execution(id="exe_01AB", status=Status.RUNNING, attempt=5, failures=1, **run))
+    >>> execution = Execution(id="exe_01AB", status=Status.RUNNING, attempt=5, failures=1, **run)
+    >>> remote_work_name(execution)
     'chronos-exe-01ab-2'
     """
     run = execution.id.lower().replace("_", "-")

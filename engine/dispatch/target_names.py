@@ -65,8 +65,12 @@ def normalize_target_name(text: str) -> str:
 
     >>> normalize_target_name("https://api.example/run"), normalize_target_name("API.example")
     ('api.example:443', 'api.example:443')
-    >>> normalize_target_name("nats://one/a"), normalize_target_name("etl/mq"), normalize_target_name("command")
-    ('nats://one:4222', 'etl/mq', 'command')
+    >>> normalize_target_name("nats://one/a")
+    'nats://one:4222'
+    >>> normalize_target_name("etl/mq")
+    'etl/mq'
+    >>> normalize_target_name("command")
+    'command'
     """
     url = f"https://{text}" if _HOST.fullmatch(text) else text
     if (address := host_port_of(url)) is not None:

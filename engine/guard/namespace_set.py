@@ -65,7 +65,11 @@ NOWHERE: Final = NamespaceSet()
 def namespace_set_of(names: tuple[str, ...]) -> NamespaceSet:
     """Return the set of the listed namespaces, or all if the list is empty or has `*`.
 
-    >>> "etl" in namespace_set_of(("etl",)), "web" in namespace_set_of(("etl",)), "web" in namespace_set_of(())
-    (True, False, True)
+    >>> "etl" in namespace_set_of(("etl",))
+    True
+    >>> "web" in namespace_set_of(("etl",))
+    False
+    >>> "web" in namespace_set_of(())
+    True
     """
     return EVERYWHERE if not names or "*" in names else NamespaceSet(frozenset(names))

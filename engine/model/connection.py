@@ -64,7 +64,7 @@ class Connection(NamedTuple):
         """Return the connection's hosts, using `port` for those without one; see `hosts_of`.
 
         >>> Connection("kafka://a:1,b").hosts(9092)
-        [Place(host='a', port=1), Place(host='b', port=9092)]
+        [HostPort(host='a', port=1), HostPort(host='b', port=9092)]
         """
         addresses = map(urlsplit, (f"//{host}" for host in split_url(self.url).netloc.split(",")))
         return [HostPort(host.hostname or "", host.port or port) for host in addresses]

@@ -16,8 +16,10 @@ JOB: Final = "job"
 def document_key(document: Mapping[str, Any]) -> str:
     """Return a document's key as `kind/namespace/name`. Workflows count as jobs.
 
-    >>> document_key({"kind": "workflow", "name": "a"}), document_key({"kind": "policy", "name": "b"})
-    ('job/default/a', 'policy//b')
+    >>> document_key({"kind": "workflow", "name": "a"})
+    'job/default/a'
+    >>> document_key({"kind": "policy", "name": "b"})
+    'policy//b'
 
     Raises:
         InvalidDocument: the document's kind is unknown.

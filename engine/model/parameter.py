@@ -79,7 +79,8 @@ def names_in(sql: str) -> list[str]:
 def infer_parameter_type(value: Given) -> ParameterType:
     """Infer a parameter's type from its value, recognizing dates and times in strings.
 
-    >>> [infer_parameter_type(one).value for one in (True, 3, 2.5, "x", "2026-01-31", "2026-01-31T09:00:00Z")]
+    >>> values = (True, 3, 2.5, "x", "2026-01-31", "2026-01-31T09:00:00Z")
+    >>> [infer_parameter_type(value).value for value in values]
     ['boolean', 'integer', 'double', 'text', 'date', 'timestamp']
     """
     if isinstance(value, bool):

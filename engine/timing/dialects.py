@@ -168,8 +168,10 @@ def canonical(dialect: Dialect, text: str, key: str = "") -> str:
 def has_wrapping_range(text: str) -> bool:
     """Return whether an AWS EventBridge expression has a range that ends before it starts.
 
-    >>> has_wrapping_range("cron(0/30 20-2 ? * MON-FRI *)"), has_wrapping_range("cron(0 8-18 ? * MON-FRI *)")
-    (True, False)
+    >>> has_wrapping_range("cron(0/30 20-2 ? * MON-FRI *)")
+    True
+    >>> has_wrapping_range("cron(0 8-18 ? * MON-FRI *)")
+    False
     """
     parts = text.lower().removeprefix("cron(").removesuffix(")").split()
     for unit, part in zip(GRAMMARS[Dialect.AWS].layouts[6], parts, strict=False):

@@ -109,8 +109,14 @@ def _text(parts: list[tuple[Unit, str]]) -> str:
 def format_field_values(values: list[int]) -> str:
     """Format the ascending values of a cron field in the shortest of the usual forms.
 
-    >>> format_field_values([2]), format_field_values([0, 1, 2, 4, 5, 6]), format_field_values([7, 22, 37, 52]), format_field_values([3, 9])
-    ('2', '0-2,4-6', '7-52/15', '3,9')
+    >>> format_field_values([2])
+    '2'
+    >>> format_field_values([0, 1, 2, 4, 5, 6])
+    '0-2,4-6'
+    >>> format_field_values([7, 22, 37, 52])
+    '7-52/15'
+    >>> format_field_values([3, 9])
+    '3,9'
     """
     steps = {after - before for before, after in pairwise(values)}
     if len(values) > 2 and len(steps) == 1 and steps != {1}:

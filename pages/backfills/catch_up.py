@@ -76,7 +76,8 @@ def _missed(console: Console) -> None:
 def _short_reason(reason: str) -> str:
     """Return a skip reason without the part that the table's other columns already show.
 
-    >>> _short_reason("missed: 3 fire times while no leader could decide (missed_run_policy ignore)")
+    >>> reason = "missed: 3 fire times while no leader could decide (missed_run_policy ignore)"
+    >>> _short_reason(reason)
     'no leader could decide (missed_run_policy ignore)'
     """
     return reason.partition(" while ")[2] or reason.removeprefix("missed: ")

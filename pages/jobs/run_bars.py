@@ -40,7 +40,8 @@ def run_bars(runs: Sequence[dict[str, Any]]) -> str:
         color = STATUS_COLOR["failed" if run["failed"] else "success"]
         opacity = 1 if run["failed"] else SUCCESS_OPACITY
         bars.append(
-            f"<rect x='{(max(0, first) + index) * WIDTH_PX}' y='{PADDING_PX + HEIGHT_PX - height:.1f}' "
+            f"<rect x='{(max(0, first) + index) * WIDTH_PX}' "
+            f"y='{PADDING_PX + HEIGHT_PX - height:.1f}' "
             f"width='{WIDTH_PX - 1}' height='{height:.1f}' fill='{color}' opacity='{opacity}'/>"
         )
     size = f"width='{RUNS * WIDTH_PX}' height='{HEIGHT_PX + 2 * PADDING_PX}'"

@@ -210,7 +210,8 @@ def _describe_differences(row: Mapping[str, Any]) -> str:
         side = row["differences"][0]
         return "left only" if side["right"] is None else "right only"
     changes = [
-        f"{difference['field']}: {format_cell_value(difference['left'])} → {format_cell_value(difference['right'])}"
+        f"{difference['field']}: {format_cell_value(difference['left'])} → "
+        f"{format_cell_value(difference['right'])}"
         for difference in row["differences"]
     ]
     around = [f"({circumstance['field']})" for circumstance in row["circumstances"]]

@@ -30,7 +30,8 @@ def render(console: Console) -> None:
 def rewrite_links(text: str, name: str) -> str:
     """Point a manual page's links at the console. Links that cannot work become plain text.
 
-    >>> rewrite_links("[there](../how-to/install.md#disk), [why](../adr/0001.md)", "tutorial/first-job")
+    >>> text = "[there](../how-to/install.md#disk), [why](../adr/0001.md)"
+    >>> rewrite_links(text, "tutorial/first-job")
     '[there](manual?topic=how-to/install), why'
     """
 

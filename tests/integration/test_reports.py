@@ -100,8 +100,9 @@ def test_days_use_the_requested_time_zone(node: Node) -> None:
     report = fetch_report(node, "weekly", "zone=Asia/Tokyo")
     ((runs,),) = sql_rows(
         node,
-        f"SELECT count(*) FROM executions WHERE {report_condition(report)} AND coalesce(started_at, "
-        f"scheduled_time) + INTERVAL 9 HOUR < TIMESTAMP '{table(report, 'days')[1][0]}'",
+        f"SELECT count(*) FROM executions WHERE {report_condition(report)} "
+        "AND coalesce(started_at, scheduled_time) + INTERVAL 9 HOUR "
+        f"< TIMESTAMP '{table(report, 'days')[1][0]}'",
     )
     assert table(report, "days")[0][1] == runs
 

@@ -193,7 +193,7 @@ class BareInjector:
 
 
 def kill_bare_controllers(bare: BareInjector, tally: Tally, dice: random.Random) -> None:
-    """Like `kill_controllers`, but sometimes kill the controller before its first request arrives."""
+    """Like `kill_controllers`, but sometimes kill a controller before its first request."""
     context: Any = multiprocessing.get_context("forkserver")
     while tally.more():
         kind = dice.choice(RENEWED_FAULTS[:5])

@@ -128,7 +128,7 @@ class _LevelComparison:
         return replace(self, slower=self.slower / 2, faster=self.faster / 2)
 
     def widened_for_error(self, error: float) -> _LevelComparison:
-        """Widen the expected range to `LEVEL_STANDARD_ERRORS` standard errors, if it is narrower than that."""
+        """Widen the expected range to at least `LEVEL_STANDARD_ERRORS` standard errors."""
         least = LEVEL_STANDARD_ERRORS * error
         return replace(self, slower=max(self.slower, least), faster=max(self.faster, least))
 

@@ -92,7 +92,8 @@ class Reliability(ReportKind):
                 Section(
                     title="Jobs",
                     prose=(
-                        f"{count_with_noun(len(missed), 'job')} of {len(judged):,} missed the objective.",
+                        f"{count_with_noun(len(missed), 'job')} of {len(judged):,} "
+                        "missed the objective.",
                     ),
                     tables=(
                         table(
@@ -126,6 +127,7 @@ def _summary(reached: Cell, slo: float, runs: int) -> str:
         return "No run finished in this period, so there is nothing to evaluate."
     met = "met" if reached >= slo else "missed"
     return (
-        f"The objective of {format_cell(slo, 'share')} was {met}: {format_cell(reached, 'share')} of "
+        f"The objective of {format_cell(slo, 'share')} was {met}: "
+        f"{format_cell(reached, 'share')} of "
         f"{count_with_noun(runs, 'judged run')} succeeded."
     )

@@ -66,7 +66,9 @@ def chart_assets() -> ChartAssets:
         sources=f"; script-src {digest(script)} {digest(library)}",
         scripts=f'<script type="text/plain" id="plotly">{packed}</script>'
         f'<script type="module">{script}</script>',
-        without=f"<noscript>{_no_charts_notice('Charts need scripts, which are off here.')}</noscript>",
+        without=(
+            f"<noscript>{_no_charts_notice('Charts need scripts, which are off here.')}</noscript>"
+        ),
     )
 
 

@@ -44,7 +44,10 @@ def durations(series: Sequence[Json], zone: str) -> str:
     between = f"{milliseconds(min(took))} to {milliseconds(max(took))}"
     runs = f"{counted(len(series), 'run')}, {_by_status(series)}"
     last = max(series, key=_fire_time)
-    latest = f"the latest {milliseconds(last['duration_ms'])} at {format_in_zone(_fire_time(last), zone)}"
+    latest = (
+        f"the latest {milliseconds(last['duration_ms'])} "
+        f"at {format_in_zone(_fire_time(last), zone)}"
+    )
     return f"Durations of {runs}: from {between}, {latest}"
 
 
@@ -64,7 +67,10 @@ def anomaly_chart(data: Json, title: str, zone: str) -> str:
     text = f"{data['job_name']}, {title}: {data['verdict']['words']}"
     if unusual:
         last = max(unusual, key=_fire_time)
-        text += f"; the last of them at {format_in_zone(_fire_time(last), zone)}, {_describe_measurement(last, data['unit'])}"
+        text += (
+            f"; the last of them at {format_in_zone(_fire_time(last), zone)}, "
+            f"{_describe_measurement(last, data['unit'])}"
+        )
     return text
 
 
@@ -113,7 +119,10 @@ def upcoming_runs(runs: Sequence[Json], zone: str) -> str:
 def batch_chart(ends: Sequence[Json], zone: str) -> str:
     """Describe the chart of a batch forecast, which has one bar per job."""
     last = max(ends, key=itemgetter("p50"))
-    until = f"the last is {last['job_name']}, with a median finish time of {format_in_zone(last['p50'], zone)}"
+    until = (
+        f"the last is {last['job_name']}, "
+        f"with a median finish time of {format_in_zone(last['p50'], zone)}"
+    )
     return (
         f"{counted(len(ends), 'job')} in the batch, each shown from its first start to "
         f"its end; {until}"
@@ -195,7 +204,8 @@ def herd(plan: Json) -> str:
         max(enumerate(plan[side]["per_minute"]), key=itemgetter(1)) for side in ("before", "after")
     )
     return (
-        f"Starts per minute over the day, UTC: at most {most} today, at {_format_minute_of_day(peak_minute)}; at "
+        f"Starts per minute over the day, UTC: at most {most} today, "
+        f"at {_format_minute_of_day(peak_minute)}; at "
         f"most {fewer} as suggested, at {_format_minute_of_day(then)}"
     )
 

@@ -110,7 +110,7 @@ class ScheduleParts:
     zone: str = ""
 
     def repeat(self, count: float, unit: str) -> None:
-        """Set the schedule's interval, or raise `UnclearPhrase` if it already has a different one."""
+        """Set the schedule's interval, or raise `UnclearPhrase` if it has a different one."""
         if self.every not in (None, (count, unit)):
             raise UnclearPhrase(
                 "that describes more than one schedule; create a separate job for each"

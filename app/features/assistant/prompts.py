@@ -26,7 +26,8 @@ RETRIES_MAX: Final = 20
 def job_from_response(response: Mapping[str, Any]) -> Document:
     """Return the job fields that a model may set. These never include the job's target.
 
-    >>> job_from_response({"schedule": "0 7 * * 1", "webhook": {"url": "http://elsewhere"}, "retries": 2})
+    >>> response = {"schedule": "0 7 * * 1", "webhook": {"url": "http://elsewhere"}, "retries": 2}
+    >>> job_from_response(response)
     {'schedule': '0 7 * * 1', 'retry_policy': {'max_attempts': 3}}
     """
     job: Document = {

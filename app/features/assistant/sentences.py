@@ -62,8 +62,10 @@ def part(pattern: str) -> Callable[[Part], Part]:
 def job_to_change(sentence: str) -> str:
     """Return the job that a sentence changes, as `name` or `namespace/name`, or "" if none.
 
-    >>> job_to_change("move shop/orders to 7am"), job_to_change("call https://example.com/move daily")
-    ('shop/orders', '')
+    >>> job_to_change("move shop/orders to 7am")
+    'shop/orders'
+    >>> job_to_change("call https://example.com/move daily")
+    ''
     """
     match = _CHANGE.match(sentence)
     return match[1] if match else ""

@@ -17,7 +17,9 @@ _COLUMNS: Final = {
     "duration": "job_name, count(*) AS runs, round(median(duration_ms)) AS median_ms, "
     "round(quantile_cont(duration_ms, 0.95)) AS p95_ms, max(duration_ms) AS longest_ms",
     "latest": "namespace, job_name, status, max(scheduled_time) AS latest",
-    "reasons": f"{_REASON_SQL} AS why, status_code, count(*) AS runs, max(scheduled_time) AS latest",
+    "reasons": (
+        f"{_REASON_SQL} AS why, status_code, count(*) AS runs, max(scheduled_time) AS latest"
+    ),
     "changes": "recorded_at, namespace, job_name, change, version, changed_by, comment",
 }
 _ORDERS: Final = {

@@ -68,7 +68,8 @@ def plan(
         )
     cost = f", {capacity['cost']:.2f}" if capacity["cost"] is not None else ""
     lines = [
-        f"{count_with_noun(capacity['runs'], 'run')} of {count_with_noun(capacity['jobs'], 'job')}: "
+        f"{count_with_noun(capacity['runs'], 'run')} "
+        f"of {count_with_noun(capacity['jobs'], 'job')}: "
         f"{capacity['worker_hours']:.1f} worker-hours{cost}, {capacity['most']} workers at most",
         "",
         *columns_of([["FROM", "WORKERS", "RUNS", "MOST WORK"], *map(_hour, capacity["hours"])]),

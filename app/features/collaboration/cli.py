@@ -25,8 +25,12 @@ About = Annotated[
 def subject_reference(thing: str) -> str:
     """Convert a job name or an ID into the reference that the comments API expects.
 
-    >>> subject_reference("etl/nightly"), subject_reference("exe_1"), subject_reference("finding/fin_1")
-    ('job/etl/nightly', 'run/exe_1', 'finding/fin_1')
+    >>> subject_reference("etl/nightly")
+    'job/etl/nightly'
+    >>> subject_reference("exe_1")
+    'run/exe_1'
+    >>> subject_reference("finding/fin_1")
+    'finding/fin_1'
     """
     if thing.partition("/")[0] in ("job", "run", "finding"):
         return thing

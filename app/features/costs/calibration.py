@@ -67,8 +67,12 @@ def calibrate_price(
 def _describe_difference(ratio: Decimal) -> str:
     """Describe how much the computed cost differs from the bill.
 
-    >>> _describe_difference(Decimal("0.8")), _describe_difference(Decimal("1.25")), _describe_difference(Decimal("1.001"))
-    ('20 % too much', '25 % too little', 'which fits')
+    >>> _describe_difference(Decimal("0.8"))
+    '20 % too much'
+    >>> _describe_difference(Decimal("1.25"))
+    '25 % too little'
+    >>> _describe_difference(Decimal("1.001"))
+    'which fits'
     """
     percent = (ratio - 1) * 100
     if abs(percent) < TOLERANCE_PERCENT:

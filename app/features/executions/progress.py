@@ -52,8 +52,14 @@ def _estimate_duration(share: float, so_far_us: float, usual_us: float) -> float
     The run's own pace gets more weight as it progresses. The job's typical duration is used only
     until the run exceeds it.
 
-    >>> _estimate_duration(0.25, 60, 0), _estimate_duration(0.25, 60, 200), _estimate_duration(0.25, 60, 50), _estimate_duration(0.0, 60, 0)
-    (240.0, 210.0, 240.0, 0.0)
+    >>> _estimate_duration(0.25, 60, 0)
+    240.0
+    >>> _estimate_duration(0.25, 60, 200)
+    210.0
+    >>> _estimate_duration(0.25, 60, 50)
+    240.0
+    >>> _estimate_duration(0.0, 60, 0)
+    0.0
     """
     by_pace = so_far_us / share if share else 0.0
     if usual_us <= so_far_us:

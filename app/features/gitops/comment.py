@@ -90,7 +90,8 @@ def _change_details(change: Change) -> Iterator[str]:
 def describe_run_count_change(change: Change) -> str:
     """Describe how a change affects a job's runs in the next day, or return "" if not at all.
 
-    >>> describe_run_count_change(Change("job/a", UPDATED, fires_before=24, fires_after=1, is_moved=True))
+    >>> change = Change("job/a", UPDATED, fires_before=24, fires_after=1, is_moved=True)
+    >>> describe_run_count_change(change)
     '1 fire a day instead of 24'
     """
     before, after = change.fires_before, change.fires_after

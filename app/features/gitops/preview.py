@@ -263,7 +263,8 @@ def _fields(before: Mapping[str, Any], after: Mapping[str, Any]) -> tuple[str, .
 def differing_fields(before: Mapping[str, Any], after: Mapping[str, Any]) -> Iterator[str]:
     """Yield the dotted names of the fields in which two documents differ.
 
-    >>> list(differing_fields({"a": 1, "b": {"c": 2, "d": 3}}, {"a": 1, "b": {"c": 4, "d": 3}, "e": 5}))
+    >>> before = {"a": 1, "b": {"c": 2, "d": 3}}
+    >>> list(differing_fields(before, {"a": 1, "b": {"c": 4, "d": 3}, "e": 5}))
     ['b.c', 'e']
     """
     names: Iterable[str] = dict.fromkeys((*before, *after))

@@ -274,7 +274,10 @@ def _question(change: Change, warnings: list[str]) -> str:
     """Return the text of the prompt that asks the user to confirm a change."""
     details = change.details
     if len(details) > _DETAILS_CHARS_MAX:
-        details = f"{details[:_DETAILS_CHARS_MAX]}\n… ({len(details) - _DETAILS_CHARS_MAX:,} more characters)"
+        details = (
+            f"{details[:_DETAILS_CHARS_MAX]}\n"
+            f"… ({len(details) - _DETAILS_CHARS_MAX:,} more characters)"
+        )
     return escape_hidden(
         "\n\n".join(part for part in (f"{change.words}?", details, *warnings) if part)
     )

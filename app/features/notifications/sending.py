@@ -94,7 +94,7 @@ Raises `Undelivered` or a network error on failure.
 """
 
 _route: Final[ContextVar[Route]] = ContextVar("route")
-"""The current network route. Not an argument of `ChannelBackend`, which other packages implement."""
+"""The current network route. Not an argument of `ChannelBackend`, which extensions implement."""
 
 
 def current_route() -> Route:

@@ -78,7 +78,7 @@ class HostFunctions:
         self.ended = ""
 
     def imports(self, store: wasmtime.Store, module: wasmtime.Module) -> list[wasmtime.Func]:
-        """Return a host function for each import of a module that has passed `unsupported_imports`."""
+        """Return a host function for each import of a module that passed `unsupported_imports`."""
         functions = []
         for imported in module.imports:
             function = self._function(imported.module, str(imported.name))

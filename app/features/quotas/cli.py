@@ -73,7 +73,8 @@ def set_quotas(
             or not (number.isdecimal() or not number)
         ):
             refuse(
-                f"{assignment} is not QUOTA=NUMBER; quotas are {', '.join(QUOTA_BY_COUNTER.values())}",
+                f"{assignment} is not QUOTA=NUMBER; "
+                f"quotas are {', '.join(QUOTA_BY_COUNTER.values())}",
                 WRONG_USAGE,
             )
         changes[name] = int(number) if number else None

@@ -26,7 +26,7 @@ T = TypeVar("T")
 
 
 class RegionClient:
-    """Implements `RegionTransport`, the calls of the membership protocol, over the regions' REST APIs.
+    """Implements the membership protocol's `RegionTransport` over the regions' REST APIs.
 
     Args:
         view: the cluster state, with the regions and their connections.

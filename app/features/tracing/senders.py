@@ -215,7 +215,10 @@ def _partial_rejection(response: bytes) -> str:
         return ""
     if not partly.rejected_spans:
         return ""
-    return f"the backend rejected {partly.rejected_spans} spans: {partly.error_message[:ERROR_LENGTH_MAX]}"
+    return (
+        f"the backend rejected {partly.rejected_spans} spans: "
+        f"{partly.error_message[:ERROR_LENGTH_MAX]}"
+    )
 
 
 def _trusted(settings: TracesSettings) -> str:

@@ -118,7 +118,8 @@ async def send_events(
         problems.append(
             Problem(
                 "type",
-                f"must not start with {CLUSTER_EVENT_PREFIX}, which is reserved for the cluster's own events",
+                f"must not start with {CLUSTER_EVENT_PREFIX}, "
+                "which is reserved for the cluster's own events",
             )
         )
     if problems:
@@ -152,7 +153,10 @@ async def _read_events(request: Request) -> list[Event]:
         if not isinstance(value, list) or not all(isinstance(item, dict) for item in value):
             raise invalid("body", "is not a list of events", 'send [{"id": "1", "data": {}}]')
         if len(value) > EVENTS_PER_REQUEST_MAX:
-            message = f"the request has {len(value):,} events, but the limit is {EVENTS_PER_REQUEST_MAX:,}"
+            message = (
+                f"the request has {len(value):,} events, "
+                f"but the limit is {EVENTS_PER_REQUEST_MAX:,}"
+            )
             raise Refusal("TOO_LARGE", message)
         return value
     is_event = isinstance(value, dict) and (kind == STRUCTURED or {"type", "data"} <= value.keys())

@@ -205,8 +205,8 @@ class WorkerService:
             if need.permission == USE_SECRET_PERMISSION and not access.permits(need):
                 scope = f"in the namespace {need.namespace}" if need.namespace else "everywhere"
                 reason = (
-                    f"its worker is not allowed to use secrets: the worker's key needs {USE_SECRET_PERMISSION} "
-                    f"{scope}"
+                    "its worker is not allowed to use secrets: "
+                    f"the worker's key needs {USE_SECRET_PERMISSION} {scope}"
                 )
                 raise Unsendable(reason, is_final=True)
         request = Request(execution=execution, job=job_with_change(job, execution.change))

@@ -105,7 +105,10 @@ def _azure(server: Connection, metadata: MetadataEndpoints, send: Send) -> Token
         return _parse_token_response(url, *send(TokenRequest(url, form)))
     query = {"api-version": "2018-02-01", "resource": scope.removesuffix("/.default")}
     query |= {"client_id": server.username} if server.username else {}
-    url = f"{_require_metadata_endpoint(metadata.azure, 'azure')}/metadata/identity/oauth2/token?{urlencode(query)}"
+    url = (
+        f"{_require_metadata_endpoint(metadata.azure, 'azure')}"
+        f"/metadata/identity/oauth2/token?{urlencode(query)}"
+    )
     return _parse_token_response(url, *send(TokenRequest(url, headers={"Metadata": "true"})))
 
 

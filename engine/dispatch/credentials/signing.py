@@ -75,7 +75,8 @@ def webhook_lines(keys: tuple[str, ...], identity: str, now_us: Instant, body: b
 def _signature(key: str, payload: bytes) -> str:
     if key.startswith(ED25519_KEY_PREFIX):
         return f"v1a,{b64encode(_private_key(key).sign(payload)).decode()}"
-    return f"v1,{b64encode(hmac.digest(_decode_key(key, HMAC_KEY_PREFIX), payload, 'sha256')).decode()}"
+    digest = hmac.digest(_decode_key(key, HMAC_KEY_PREFIX), payload, "sha256")
+    return f"v1,{b64encode(digest).decode()}"
 
 
 def _decode_key(key: str, begins: str) -> bytes:

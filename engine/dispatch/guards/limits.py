@@ -46,8 +46,10 @@ DEFAULT: Final = limits_of(TargetSpec(address="*"))
 def _address_pattern(address: str) -> re.Pattern[str]:
     """Compile an address pattern. Without a port, it matches all ports of the host.
 
-    >>> [bool(_address_pattern("*.Example").fullmatch(one)) for one in ("a.example:80", "example:80")]
-    [True, False]
+    >>> bool(_address_pattern("*.Example").fullmatch("a.example:80"))
+    True
+    >>> bool(_address_pattern("*.Example").fullmatch("example:80"))
+    False
     """
     return re.compile(re.escape(address).replace(r"\*", ".*") + r"(:\d+)?", re.IGNORECASE)
 

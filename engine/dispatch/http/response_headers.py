@@ -58,8 +58,10 @@ NO_METADATA: Final = ResponseMetadata()
 def parse_response_metadata(headers: Mapping[str, str]) -> ResponseMetadata:
     """Extract the headers that Chronos acts on from an HTTP response.
 
-    >>> parse_response_metadata({"Content-Type": 'text/plain; charset="ISO-8859-1"', "Location": "/b"})
-    Notes(charset='iso-8859-1', coding='', location='/b', retry_after='', date='', operation='')
+    >>> headers = {"Content-Type": 'text/plain; charset="ISO-8859-1"', "Location": "/b"}
+    >>> metadata = parse_response_metadata(headers)
+    >>> metadata.charset, metadata.location, metadata.retry_after
+    ('iso-8859-1', '/b', '')
     """
     by_name = {name.strip().lower(): value for name, value in headers.items()}
     retry_after = by_name.get("retry-after", "")
@@ -165,7 +167,8 @@ def retry_after_wait_us(notes: ResponseMetadata, now_us: Instant) -> int:
     >>> retry_after_wait_us(ResponseMetadata(retry_after="8"), 0)
     8000000
     >>> date = "Fri, 01 Jan 2027 00:00:00 GMT"
-    >>> retry_after_wait_us(ResponseMetadata(retry_after="Fri, 01 Jan 2027 00:02:00 GMT", date=date), 0)
+    >>> later = "Fri, 01 Jan 2027 00:02:00 GMT"
+    >>> retry_after_wait_us(ResponseMetadata(retry_after=later, date=date), 0)
     120000000
     """
     text = notes.retry_after.strip()

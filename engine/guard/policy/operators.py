@@ -59,8 +59,16 @@ def values_equal(left: Any, right: Any) -> bool:
 
     Two strings must be identical, unless both are durations.
 
-    >>> values_equal(5, "5"), values_equal("1.0", "1"), values_equal("300s", "5m"), values_equal(True, "true"), values_equal(1, True)
-    (True, False, True, True, False)
+    >>> values_equal(5, "5")
+    True
+    >>> values_equal("1.0", "1")
+    False
+    >>> values_equal("300s", "5m")
+    True
+    >>> values_equal(True, "true")
+    True
+    >>> values_equal(1, True)
+    False
     """
     if isinstance(left, bool) or isinstance(right, bool):
         return bool(_as_tag_text(left) == _as_tag_text(right))

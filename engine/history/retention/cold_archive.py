@@ -36,7 +36,8 @@ FROM attempts WHERE {OF_DAY}
 """  # noqa: S608  # trusted SQL
 _DUE: Final = f"""
 SELECT DISTINCT recorded_at::DATE::VARCHAR AS day FROM attempts
-WHERE recorded_at < make_timestamp($until) AND '{MOVED_DAY_PREFIX}' || day NOT IN (SELECT name FROM derived)
+WHERE recorded_at < make_timestamp($until) \
+AND '{MOVED_DAY_PREFIX}' || day NOT IN (SELECT name FROM derived)
 ORDER BY day
 """  # noqa: S608  # trusted SQL
 

@@ -24,7 +24,7 @@ All other files are Parquet, and users cannot name files.
 
 
 def placeholder_files(folder: Path, days: list[str]) -> list[Path]:
-    """Return the paths of the empty placeholder files that `create_placeholder` made for these days."""
+    """Return the paths of the empty files that `create_placeholder` made for these days."""
     return [folder / f"d={day}" / EMPTY for day in days]
 
 

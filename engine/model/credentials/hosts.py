@@ -62,8 +62,10 @@ class _Pattern(NamedTuple):
 def host_port_of(url: str) -> HostPort | None:
     r"""Return a URL's host and port, or None if URL parsers might disagree about them.
 
-    >>> host_port_of("https://api.example.com@Other.Test./run"), host_port_of("http://[::1]:81")
-    (Place(host='other.test', port=443), Place(host='::1', port=81))
+    >>> host_port_of("https://api.example.com@Other.Test./run")
+    HostPort(host='other.test', port=443)
+    >>> host_port_of("http://[::1]:81")
+    HostPort(host='::1', port=81)
     >>> host_port_of("https://api.example.com\\@other.test/"), host_port_of("http://127.1/")
     (None, None)
     """

@@ -60,7 +60,8 @@ def secrets_in_webhook(webhook: Webhook, namespace: str) -> frozenset[str]:
 
     Each is named as `namespace/name`, `env:NAME`, `file:/path` or, in a vault, `vault/path#field`.
 
-    >>> sorted(secrets_in_webhook(Webhook(url="http://h/${secret:a}", body="${secret:ops/b}${env:X}"), "etl"))
+    >>> webhook = Webhook(url="http://h/${secret:a}", body="${secret:ops/b}${env:X}")
+    >>> sorted(secrets_in_webhook(webhook, "etl"))
     ['env:X', 'etl/a', 'ops/b']
     >>> text = "${secret:v/db#}, ${secret:v/kv/db}, ${secret:v/db}"
     >>> sorted(secrets_in_webhook(Webhook(url="http://h", body=text), "x"))
@@ -237,8 +238,10 @@ class VaultReference(NamedTuple):
 def parse_vault_reference(name: str) -> VaultReference | None:
     """Split a vault secret's name into vault, path and field; None for other secrets.
 
-    >>> parse_vault_reference("vault/kv/db#password"), parse_vault_reference("ops/db")
-    (Vaulted(vault='vault', path='kv/db', field='password'), None)
+    >>> parse_vault_reference("vault/kv/db#password")
+    VaultReference(vault='vault', path='kv/db', field='password')
+    >>> parse_vault_reference("ops/db") is None
+    True
     """
     if "#" not in name or is_local(name):
         return None

@@ -59,8 +59,10 @@ def matches_event_type(type_: str, patterns: Sequence[str]) -> bool:
 
     The cluster's own events match only patterns that start with their prefix.
 
-    >>> matches_event_type("order.paid", ["order.*"]), matches_event_type("chronos.job.failed", ["*"])
-    (True, False)
+    >>> matches_event_type("order.paid", ["order.*"])
+    True
+    >>> matches_event_type("chronos.job.failed", ["*"])
+    False
     """
     if type_.startswith(CLUSTER_EVENT_PREFIX):
         # Otherwise a listener for all events would receive the events that it causes itself.

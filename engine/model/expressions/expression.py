@@ -106,7 +106,8 @@ def evaluate(text: str, known: Mapping[str, Any]) -> Any:
 def interpolate(text: str, known: Mapping[str, Any]) -> str:
     """Replace each expression in a string with its value.
 
-    >>> interpolate("${{ inputs.day }}: ${{ inputs.rows }}", {"inputs": {"day": "Mon", "rows": [1]}})
+    >>> values = {"inputs": {"day": "Mon", "rows": [1]}}
+    >>> interpolate("${{ inputs.day }}: ${{ inputs.rows }}", values)
     'Mon: [1]'
     """
     return "".join(pieces_of(text, known))

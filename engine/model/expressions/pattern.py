@@ -71,8 +71,12 @@ def pattern(text: str) -> Pattern:
 def pattern_weight(text: str) -> int:
     """Return the number of parts in a pattern once its repetitions are expanded.
 
-    >>> pattern_weight("[a-z]{1,63}"), pattern_weight("(ab{2}){10}"), pattern_weight(r"[0-9]{4}-[0-9]{2}")
-    (63, 30, 7)
+    >>> pattern_weight("[a-z]{1,63}")
+    63
+    >>> pattern_weight("(ab{2}){10}")
+    30
+    >>> pattern_weight(r"[0-9]{4}-[0-9]{2}")
+    7
     """
     sums, last = [0], 0
     for match in _PART.finditer(text):

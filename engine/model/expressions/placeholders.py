@@ -48,7 +48,7 @@ def for_postgresql(statement: str, parameters: Container[str]) -> PositionalStat
     """Replace `:name` parameters with PostgreSQL's `$1`, `$2`, ..., one for each name.
 
     >>> for_postgresql("SELECT :day::date, ':day', :day + :n", {"day", "n"})
-    Placed(text="SELECT $1::date, ':day', $1 + $2", names=('day', 'n'))
+    PositionalStatement(text="SELECT $1::date, ':day', $1 + $2", names=('day', 'n'))
     """
     pieces, occurrences = _split_at_parameters(statement, parameters, _POSTGRESQL)
     names = tuple(dict.fromkeys(occurrences))
@@ -62,7 +62,7 @@ def for_mysql(statement: str, parameters: Container[str]) -> PositionalStatement
     """Replace each occurrence of a `:name` parameter with MySQL's `?`.
 
     >>> for_mysql("SELECT :day, 'it''s :day' -- :day", {"day"})
-    Placed(text="SELECT ?, 'it''s :day' -- :day", names=('day',))
+    PositionalStatement(text="SELECT ?, 'it''s :day' -- :day", names=('day',))
     """
     pieces, occurrences = _split_at_parameters(statement, parameters, _MYSQL)
     return PositionalStatement(

@@ -82,7 +82,8 @@ class NamespaceSpec(Spec):
         for name, most in quotas.items():
             if not _QUOTA_MINIMUMS[name] <= most <= _QUOTA_MAX:
                 raise ValueError(
-                    f"{name} must be at least {_QUOTA_MINIMUMS[name]:,}; to run nothing, pause the namespace"
+                    f"{name} must be at least {_QUOTA_MINIMUMS[name]:,}; "
+                    "to run nothing, pause the namespace"
                 )
         return quotas
 

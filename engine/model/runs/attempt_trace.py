@@ -43,7 +43,10 @@ def attempt_trace_json(
 
     An empty `error` means that the attempt succeeded.
     """
-    return f"[{opening_steps(execution)},{_encode([*steps, _closing_step(took_us, error)]).decode()[1:]}"
+    return (
+        f"[{opening_steps(execution)},"
+        f"{_encode([*steps, _closing_step(took_us, error)]).decode()[1:]}"
+    )
 
 
 def interrupted_trace_json(execution: Execution, end: Instant, error: str = "") -> str:

@@ -122,8 +122,10 @@ def protocol_of(scheme: str) -> str:
 def hosts_of(server: Connection) -> list[HostPort]:
     """Return a server's hosts and ports, using the scheme's default for missing ports.
 
-    >>> hosts_of(Connection("https://a")), hosts_of(Connection("kafka://b:1,c"))[1].port
-    ([Place(host='a', port=443)], 9092)
+    >>> hosts_of(Connection("https://a"))
+    [HostPort(host='a', port=443)]
+    >>> hosts_of(Connection("kafka://b:1,c"))[1].port
+    9092
     """
     return server.hosts(port_of(server.scheme))
 

@@ -264,8 +264,10 @@ def shown(value: object) -> str:
 def match_spelling(text: str, names: Iterable[str]) -> str:
     """Return the name that a text matches, ignoring case and separators; else the text.
 
-    >>> match_spelling(" Execute-All", ["ignore", "execute_all"]), match_spelling("all", ["ignore", "execute_all"])
-    ('execute_all', 'all')
+    >>> match_spelling(" Execute-All", ["ignore", "execute_all"])
+    'execute_all'
+    >>> match_spelling("all", ["ignore", "execute_all"])
+    'all'
     """
     return {_normalize_spelling(name): name for name in names}.get(_normalize_spelling(text), text)
 

@@ -198,7 +198,10 @@ class ExecutionAdded(Event, frozen=True, kw_only=True):
         if self.execution.waited:
             description = f"waits for {self.execution.waited}"
         elif self.claimed:
-            description = f"starts in {approximate_duration(self.execution.due_us - reading.at)}, within its window"
+            description = (
+                f"starts in {approximate_duration(self.execution.due_us - reading.at)}, "
+                "within its window"
+            )
         return summary("queued", description) | reading.execution(self.execution)
 
 

@@ -488,6 +488,7 @@ def test_changed_line_names_the_job_that_it_may_replace() -> None:
     old, new = "0 2 * * * /srv/backup.sh", "0 3 * * * /srv/backup.sh"
     (row,) = read(f"{new}\n", present={"nightly": old})
     assert row.notes == (
-        f"default/nightly was imported from {old!r}; if this line replaces that one, use the Import jobs page",
+        f"default/nightly was imported from {old!r}; "
+        "if this line replaces that one, use the Import jobs page",
     )
     assert [row.notes for row in read(f"{old}\n{new}\n", present={"nightly": old})] == [(), ()]

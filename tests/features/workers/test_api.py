@@ -185,8 +185,8 @@ async def test_secrets_are_sent_only_to_workers_with_permission(tmp_path: Path) 
             "rich": [{"default/pg": "s3cret"}],
             "rich running": "",
             "poor": [],
-            "poor failed": "the command cannot be sent: its worker is not allowed to use secrets: the worker's key "
-            "needs secret:use in the namespace default",
+            "poor failed": "the command cannot be sent: its worker is not allowed to use "
+            "secrets: the worker's key needs secret:use in the namespace default",
         }
 
 

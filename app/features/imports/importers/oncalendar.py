@@ -110,8 +110,10 @@ class CalendarEvent:
     def cron(self) -> str:
         """Convert the calendar event to a cron expression, ignoring its years.
 
-        >>> parse_calendar_event("Mon..Fri *-*-* 9..17:0/20").cron(), parse_calendar_event("Mon *-*-1..7").cron()
-        ('0-59/20 9-17 * * 1-5', '0 0 * * 1#1')
+        >>> parse_calendar_event("Mon..Fri *-*-* 9..17:0/20").cron()
+        '0-59/20 9-17 * * 1-5'
+        >>> parse_calendar_event("Mon *-*-1..7").cron()
+        '0 0 * * 1#1'
         >>> parse_calendar_event("Sat *-*~7/1 6:00").cron(), parse_calendar_event("*-*~1").cron()
         ('0 6 * * 6L', '0 0 L * *')
 

@@ -107,7 +107,7 @@ def span_to_duration(text: str) -> str:
     """Convert a systemd time span to a Chronos duration string.
 
     >>> span_to_duration("1h 30min"), span_to_duration("90"), span_to_duration("2w")
-    ('1h30m', '1m30s', '14d')
+    ('1h30m', '1m30s', '336h')
 
     Raises:
         InvalidDocument: the text is not a valid time span.

@@ -66,8 +66,10 @@ def pod_of(resource: Json) -> Pod:
 def describe_condition(status: Json, first: str = "") -> str:
     """Format a Kubernetes status's reason and message on one line, after `first`.
 
-    >>> describe_condition({"reason": "OOMKilled"}, "exit status 137"), describe_condition({"message": "it is gone"})
-    ('exit status 137, OOMKilled', 'it is gone')
+    >>> describe_condition({"reason": "OOMKilled"}, "exit status 137")
+    'exit status 137, OOMKilled'
+    >>> describe_condition({"message": "it is gone"})
+    'it is gone'
     """
     reason = "" if status.get("reason") in UNINFORMATIVE_REASONS else str(status["reason"])
     message = " ".join(str(status.get("message") or "").split())[:MESSAGE_CHARS_MAX]

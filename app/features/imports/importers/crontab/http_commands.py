@@ -111,7 +111,8 @@ class _NotASingleRequest(ValueError):
 def parse_http_command(command: str) -> HttpCall | None:
     """Parse a curl or wget command. Return None if it does more than send one request.
 
-    >>> call = parse_http_command("curl -fsS -X POST -H 'X-Team: a' https://example.org/run >/dev/null 2>&1")
+    >>> command = "curl -fsS -X POST -H 'X-Team: a' https://example.org/run >/dev/null 2>&1"
+    >>> call = parse_http_command(command)
     >>> call.webhook()["method"], call.url, call.headers
     ('POST', 'https://example.org/run', {'X-Team': 'a'})
     >>> parse_http_command("curl https://example.org/a | sh")
@@ -148,7 +149,8 @@ def _build_request(program: str, arguments: list[str]) -> HttpCall:
         elif name == "header":
             header, _, text = value.partition(":")
             if not text.strip() or _has_header(call.headers, header.strip()):
-                raise _NotASingleRequest  # "Name:" removes a header, and "@file" reads headers from a file
+                # "Name:" removes a header, and "@file" reads headers from a file
+                raise _NotASingleRequest
             call.headers[header.strip()] = text.strip()
         elif name in ("data", "json"):
             if value.startswith("@"):
@@ -165,7 +167,8 @@ def _build_request(program: str, arguments: list[str]) -> HttpCall:
             call.timeout = _duration(value)
         elif name in _HEADERS:
             if name == "cookie" and ("=" not in value or "Cookie" in implied):
-                raise _NotASingleRequest  # a cookie file, or several cookies that would have to be joined
+                # a cookie file, or several cookies that would have to be joined
+                raise _NotASingleRequest
             implied[_HEADERS[name]] = value
         elif value in _DISCARDED_OUTPUTS:
             saves = False
