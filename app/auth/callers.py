@@ -184,7 +184,7 @@ class Callers:
         return Caller(account.name, access, address, directory.granters)
 
     def refusal_of(self, name: str) -> str:
-        """Return the `LOGIN_FAILURES` code if an identity provider's name is refused, else "".
+        """Return the `LOGIN_FAILURES` code if a single sign-on user name is refused, else "".
 
         The names of local accounts, configured API keys and nodes are reserved, ignoring case, so
         that nobody else's actions can be mistaken for theirs.

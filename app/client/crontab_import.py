@@ -76,7 +76,7 @@ def _create(client: Client, rows: list[Row]) -> list[tuple[Row, str]]:
 
 
 def _refused(rows: list[Row], error: ApiError) -> dict[int, Row]:
-    """Return the rows that an API error rejects, by index; all rows if it names none."""
+    """Return the rows that an API error rejects, by index; all rows if it specifies none."""
     refused: dict[int, Row] = {}
     for detail in error.details:
         if match := _PLACE.fullmatch(str(detail.get("field", ""))):

@@ -39,7 +39,7 @@ FAULTS: Final = {
     LEADER: _node_fault("hands over to another leader", once=True),
     "partition": _node_fault("is cut off from {peers}", costs_node=True),
     LATENCY: _node_fault("has a slow connection to {peers}", costs_node=True),
-    "silence": _node_fault("answers nobody", costs_node=True),
+    "silence": _node_fault("stops responding", costs_node=True),
     RESTART: _node_fault("stops abruptly and restarts", costs_node=True, once=True),
     "clock": _node_fault("has its clock ahead", costs_node=True),
     "cpu": _node_fault("has little CPU left"),

@@ -281,7 +281,9 @@ def _term(dialect: Dialect, unit: Unit, term: str, key: str) -> str:
     if span == "?" and grammar.takes_question:
         return f"*{suffix}"
     if "?" in span:
-        raise FieldError(unit, f"{term!r}: '?' stands alone in a day field", "* for every value")
+        raise FieldError(
+            unit, f"{term!r}: '?' is only allowed by itself in a day field", "* for every value"
+        )
     first, dash, last = span.partition("-")
     low = parse_value(unit, first, term)
     high = parse_value(unit, last, term) if dash else (unit.high if slash else low)

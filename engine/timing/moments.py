@@ -56,7 +56,7 @@ def parse_moment(text: str, zone: str | None, now_us: Instant, field: str = "mom
 
     Args:
         text: the user's input.
-        zone: the IANA name of the time zone to use if the text names none. None means the machine's
+        zone: the IANA name of the time zone to use if the text has none. None means the machine's
             zone.
         now_us: the current time, in microseconds UTC.
         field: the field name to report in an error.

@@ -251,7 +251,7 @@ def test_the_next_leader_continues_an_experiment_that_silenced_the_old_one(nodes
         wait_for(lambda: not HTTP.get(f"{former.url}/health", timeout=1), what="its silence")
     current = status(leader, "silent")
     assert current["state"] == "running"
-    assert current["notes"][0]["text"].startswith(f"{former.name} answers nobody")
+    assert current["notes"][0]["text"].startswith(f"{former.name} stops responding")
     leader.request("POST", "/api/v1/experiments/-/stop-all", json={})
     assert result(leader, "silent")["state"] == "stopped"
     wait_for(former.healthy, what="it responds")

@@ -31,7 +31,7 @@ ROBFIG_REFUSED_BY_US = {
     "never fires": "a date that does not exist",
     "names no value": "a field of nothing but commas",
     "is not a value": "`+5`, `*-5`",
-    "stands alone": "`?-5`",
+    "only allowed by itself": "`?-5`",
     "is not allowed in the expression": "CRON_TZ=: the job has a time zone of its own",
     "number": "a value or step out of range",
 }

@@ -281,7 +281,7 @@ def calls_text(api: Api, *, is_async: bool) -> str:
         out.append(f'    """{_title(group, " ")}: see the methods."""\n')
         out += [_method(api, call, prefix, a) for call in groups[group]]
     out.append(f"\nclass {a}Calls({a}Asking):")
-    out.append('    """All calls: what stands alone, and a group for each thing."""\n')
+    out.append('    """All API calls: top-level methods, and a group for each resource."""\n')
     out.append(f"    def __init__(self, asks: {a}Asks):\n        super().__init__(asks)")
     for group in group_names:
         kind = kinds.get(group)

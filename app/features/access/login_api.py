@@ -69,7 +69,7 @@ async def begin(request: Request, challenge: str = "", return_to: str = "") -> R
         return page("Single sign-on is not configured", _NO_PROVIDER_TEXT, status=404)
     if not _CHALLENGE.fullmatch(challenge):
         text = "Start the login from the console, or with: chronosctl login --sso"
-        return page("Begin elsewhere", text, status=400)
+        return page("Invalid login request", text, status=400)
     if return_to and not is_allowed_return_url(return_to, config):
         log.warning(
             "login refused because its return URL is not allowed", return_to=return_to[:200]
@@ -78,7 +78,7 @@ async def begin(request: Request, challenge: str = "", return_to: str = "") -> R
             f"{return_to[:200]} is not allowed to receive your login. Allowed URLs are listed "
             "in auth.oidc.return_to."
         )
-        return page("Not there", text, status=400)
+        return page("Return URL not allowed", text, status=400)
     callback = _own_address(request, config) + CALLBACK
     try:
         begun = await login.begin(LoginClient(challenge, return_to), callback)

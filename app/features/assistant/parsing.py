@@ -64,7 +64,7 @@ def apply_parsing_rules(
 
 
 class ParsedSchedule(NamedTuple):
-    """The schedule parsed from a phrase. `timezone` is empty if the phrase names none."""
+    """The schedule parsed from a phrase. `timezone` is empty if the phrase has none."""
 
     schedule: str
     timezone: str = ""

@@ -39,7 +39,7 @@ class JobPlan(Shape):
     """
 
     action: Literal["create", "update", "none"]
-    job: str = Field(description="As namespace/name.")
+    job: str = Field(description="The job, as namespace/name.")
     job_id: str | None
     version: int | None = Field(description="Current version of the job that would be updated.")
     document: dict[str, Any]

@@ -76,7 +76,7 @@ def draft_from_sentence(sentence: str, timezone: str, now: Instant, before: str 
 
     Args:
         sentence: the user's description of the job.
-        timezone: the time zone to use if the sentence names none.
+        timezone: the time zone to use if the sentence does not specify one.
         now: the time from which words such as "tomorrow" are counted.
         before: the current schedule of the job being changed. Its days are kept if the sentence
             gives only a time.

@@ -38,8 +38,8 @@ Refused = Annotated[
     bool | None,
     typer.Option("--refused/--done", help=("Only refused requests, or only successful ones.")),
 ]
-Since = Annotated[str, typer.Option("--since", help="RFC 3339.")]
-Until = Annotated[str, typer.Option("--until", help="RFC 3339.")]
+Since = Annotated[str, typer.Option("--since", help="Start of the period (RFC 3339).")]
+Until = Annotated[str, typer.Option("--until", help="End of the period (RFC 3339).")]
 Words = Annotated[str, typer.Option("-q", help="Only records that contain these words.")]
 
 

@@ -84,7 +84,7 @@ class InclusionProof(Shape):
     """
 
     id: str
-    number: int = Field(description="From 0.")
+    number: int = Field(description="Zero-based index of the record in the tree.")
     size: int
     leaf: str
     path: list[str]

@@ -151,7 +151,7 @@ async def calibrate_rate(
     rate: Annotated[
         str, Query(description=("Name of the `rate` resource whose runs the bill covers."))
     ],
-    billed: Annotated[float, Query(gt=0, le=1e12, description="Dollars.")],
+    billed: Annotated[float, Query(gt=0, le=1e12, description="Billed amount, in dollars.")],
     since: Annotated[str, Query(description="Start of the billed period (RFC 3339).")],
     until: Annotated[str, Query(description="End of the billed period (RFC 3339).")],
 ) -> Response:

@@ -36,7 +36,7 @@ class Step(Shape):
 class Injected(Shape):
     """The effect of a chaos experiment on a run or attempt. Targets cannot set this."""
 
-    experiment: str = Field(description="As namespace/name.")
+    experiment: str = Field(description="The experiment, as namespace/name.")
     effect: Literal["failure", "delay"] = Field(
         description=(
             "`failure` if it failed only because of the experiment. `delay` if the "

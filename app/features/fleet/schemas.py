@@ -89,7 +89,7 @@ class UpgradeOrder(Shape):
 class Change(Shape):
     """The change that a baseline would make to one job or resource."""
 
-    thing: str = Field(description="As kind/namespace/name.")
+    thing: str = Field(description="The job or resource, as kind/namespace/name.")
     result: Literal["created", "updated", "deleted"]
 
 

@@ -119,7 +119,9 @@ def batch(
         str | None,
         typer.Option(help=("End of the period. Defaults to 12 hours after its start."), **TIME),
     ] = None,
-    by: Annotated[str | None, typer.Option(help="A deadline.", **TIME)] = None,
+    by: Annotated[
+        str | None, typer.Option(help="Show the chance of finishing by this deadline.", **TIME)
+    ] = None,
     disabled: Annotated[
         bool, typer.Option("--disabled", help="Include disabled jobs as if they were enabled.")
     ] = False,

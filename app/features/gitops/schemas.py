@@ -25,7 +25,7 @@ class DriftedField(Shape):
 class Drifted(Shape):
     """A job or resource that was changed in the cluster after it was synced from Git."""
 
-    thing: str = Field(description="As kind/namespace/name.")
+    thing: str = Field(description="The job or resource, as kind/namespace/name.")
     by: str = Field(description="Who last changed the job or resource. Empty if it was deleted.")
     fields: list[DriftedField] = Field(
         [], description=("The changed fields. Only included in the status of a single repository.")
@@ -67,7 +67,7 @@ class RepositoryStates(Shape):
 class PlannedChange(Shape):
     """The change that a commit would make to one job or resource."""
 
-    thing: str = Field(description="As kind/namespace/name.")
+    thing: str = Field(description="The job or resource, as kind/namespace/name.")
     result: Literal["created", "updated", "removed"]
     path: str = Field(
         description=("Path of the file in the repository that defines the job or resource.")

@@ -50,7 +50,7 @@ def command_location(
                 Problem(
                     "--user",
                     "only applies to commands run by a node or worker",
-                    "say --here or --host",
+                    "add --here or --host",
                 )
             ]
         )

@@ -22,7 +22,7 @@ from engine.model.incident import Incident
 
 router = APIRouter(include_in_schema=False)
 
-_BUTTON: Final = '<form method="post"><button>I look after it</button></form>'
+_BUTTON: Final = '<form method="post"><button>Acknowledge</button></form>'
 
 
 @router.get(PATH + "{token}")

@@ -204,7 +204,7 @@ def _is_reported(view: View, rule: Rule, job: Job, kind: AlertKind) -> bool:
 
 
 def _default_channels(view: View, incident: Incident) -> list[str]:
-    """Return the channels for a rule that names none: in `default` and the jobs' namespace."""
+    """Return the channels in `default` and the jobs' namespace, for a rule without channels."""
     namespaces = {incident.namespace}
     if not is_shared(incident):
         namespaces = {job.namespace for job in map(view.job, incident.jobs) if job is not None}

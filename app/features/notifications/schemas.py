@@ -14,7 +14,7 @@ class SentMessage(Shape):
     """A notification about an incident that was sent to a channel."""
 
     id: str
-    channel: str = Field(description="As namespace/name.")
+    channel: str = Field(description="The channel, as namespace/name.")
     event: Literal["opened", "updated", "reminder", "escalated", "resolved"]
     state: Literal["waiting", "delivered", "undelivered"]
     made_at: str

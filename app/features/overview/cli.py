@@ -35,7 +35,9 @@ def timeline(
     tag: Annotated[
         list[str] | None, typer.Option(help=("Only jobs with this tag, given as key:value or key."))
     ] = None,
-    text: Annotated[str | None, typer.Option("-q", help="In namespace/name.")] = None,
+    text: Annotated[
+        str | None, typer.Option("-q", help="Only jobs whose namespace/name contains this text.")
+    ] = None,
     status: Annotated[
         str | None, typer.Option(help=("Only runs with these statuses, separated by commas."))
     ] = None,

@@ -19,7 +19,7 @@ class PauseRequest(Shape):
     from_: str | None = Field(
         None, alias="from", description=("Start of the pause (RFC 3339). Defaults to now.")
     )
-    until: str | None = Field(None, description="RFC 3339.")
+    until: str | None = Field(None, description="End of the pause (RFC 3339).")
     for_: str | None = Field(
         None, alias="for", description=('Duration of the pause, such as "2h".')
     )

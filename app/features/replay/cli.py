@@ -92,7 +92,7 @@ def import_file(
 def compare(
     context: typer.Context,
     left: Annotated[str, typer.Argument(help="ID of the first run.")],
-    right: Annotated[str, typer.Argument(help="Another's.")],
+    right: Annotated[str, typer.Argument(help="ID of the second run.")],
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Compare two runs side by side. Exits with code 1 if they behaved differently."""

@@ -27,7 +27,7 @@ class GivenUp(Shape):
 class SubscriptionState(Shape):
     """The delivery status of an event subscription."""
 
-    subscription: str = Field(description="As namespace/name.")
+    subscription: str = Field(description="The subscription, as namespace/name.")
     state: str = Field(
         description=("State of the subscription: delivered, behind, failing or off.")
     )

@@ -24,7 +24,7 @@ class SwitchRequest(Shape):
     for_: str | None = Field(
         None, alias="for", description=('How long the change lasts, such as "2h".')
     )
-    until: str | None = Field(None, description="RFC 3339.")
+    until: str | None = Field(None, description="When the change ends (RFC 3339).")
 
 
 class TargetUse(Shape):

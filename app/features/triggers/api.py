@@ -84,7 +84,9 @@ async def send_events(
     source: Annotated[
         str, Query(description=("Default `source` for events that do not specify one."))
     ] = "",
-    type_: Annotated[str, Query(alias="type", description="Likewise.")] = "",
+    type_: Annotated[
+        str, Query(alias="type", description="Default `type` for events that do not specify one.")
+    ] = "",
     dry_run: Annotated[
         bool, Query(description=("Show what the events would trigger, without starting anything."))
     ] = False,

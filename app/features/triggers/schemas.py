@@ -29,7 +29,7 @@ class SentEvent(Shape):
 class Result(Shape):
     """How one trigger that listens for an event's type handled the event."""
 
-    trigger: str = Field(description="As namespace/name.")
+    trigger: str = Field(description="The trigger, as namespace/name.")
     execution_id: str = Field(
         description=("The run that the event starts. Empty if it starts none.")
     )
@@ -87,7 +87,7 @@ class TriggerEvents(Shape):
 class TriggerSource(Shape):
     """The status of a trigger's event source."""
 
-    trigger: str = Field(description="As namespace/name.")
+    trigger: str = Field(description="The trigger, as namespace/name.")
     up: bool | None = Field(
         description=(
             "Whether the trigger's server can be read. Null if the trigger reads from no server."

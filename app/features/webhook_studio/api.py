@@ -450,7 +450,7 @@ def _base_url(request: Request) -> str:
 def _parse_url(fields: Document) -> str:
     url = str(fields.get("url") or "")
     if not _URL.fullmatch(url):
-        raise invalid("url", "is no URL", "such as http://127.0.0.1:3000/hook")
+        raise invalid("url", "is not a valid URL", "such as http://127.0.0.1:3000/hook")
     return url
 
 

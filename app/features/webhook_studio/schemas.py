@@ -16,7 +16,7 @@ class CaptureSummary(Shape):
     id: str
     at: str
     node_id: str = Field(description="The node that received and stores the captured request.")
-    bin: str = Field(description="As namespace/name.")
+    bin: str = Field(description="The request bin, as namespace/name.")
     method: str
     path: str = Field(description="The part of the URL that followed the request bin's address.")
     content_type: str

@@ -3093,7 +3093,7 @@ class AsyncWorkflows(AsyncAsking):
 
 
 class AsyncCalls(AsyncAsking):
-    """All calls: what stands alone, and a group for each thing."""
+    """All API calls: top-level methods, and a group for each resource."""
 
     def __init__(self, asks: AsyncAsks):
         super().__init__(asks)

@@ -3041,7 +3041,7 @@ class Workflows(Asking):
 
 
 class Calls(Asking):
-    """All calls: what stands alone, and a group for each thing."""
+    """All API calls: top-level methods, and a group for each resource."""
 
     def __init__(self, asks: Asks):
         super().__init__(asks)

@@ -59,10 +59,12 @@ def read_region_config(job: Reader) -> RegionConfig | None:
         longitude=_degrees(reader, "longitude", 180),
     )
     if (config.latitude is None) != (config.longitude is None):
-        reader.fault("latitude", "stands alone", "latitude and longitude must be set together")
+        reader.fault("latitude", "must be set together with longitude", "set both or neither")
     if config.routing is Routing.FIXED and not config.regions:
         reader.fault(
-            "regions", "names none", "with fixed routing, the job runs in the first region listed"
+            "regions",
+            "must not be empty",
+            "with fixed routing, the job runs in the first region listed",
         )
     reader.close()
     return config if config != RegionConfig() else None

@@ -207,7 +207,7 @@ class _Reader:
         self, scheduled: Instant | None, started: Instant | None, completed: Instant, now: Instant
     ) -> None:
         if completed < 0:
-            self.fault("completed_at", "lies before 1970", "give the time when it ended")
+            self.fault("completed_at", "is before 1970", "give the time when it ended")
         if completed > now + CLOCK_SKEW_MAX_US:
             reason = f"{rfc3339(completed)} is in the future"
             self.fault("completed_at", reason, "only finished runs can be imported")

@@ -15,7 +15,7 @@ PREVIEW = {
     "next": [{"utc": f"2026-11-25T14:{minute:02}:00Z"} for minute in range(0, 50, 5)],
     "clock_change": None,
 }
-URL_ERROR = {"field": "webhook.url", "reason": "is no URL", "hint": "start with https://"}
+URL_ERROR = {"field": "webhook.url", "reason": "is not a valid URL", "hint": "start with https://"}
 SQL_RESULT = {
     "columns": [{"name": "job_name", "type": "VARCHAR"}, {"name": "runs", "type": "BIGINT"}],
     "rows": [["nightly", 3], ["hourly", 24]],
@@ -126,7 +126,7 @@ def test_rejected_job_keeps_the_input_and_shows_reason_and_hint() -> None:
     assert client.created[0]["webhook"]["url"] == "nowhere"
     assert field(app, "Name").value == "nightly"
     assert field(app, "URL").value == "nowhere"
-    assert "is no URL" in page_text(app)
+    assert "is not a valid URL" in page_text(app)
     assert plain("start with https://") in page_text(app)  # drawn as text, not as Markdown
 
 
@@ -154,7 +154,7 @@ def test_two_errors_in_one_field_are_both_shown() -> None:
     client = FakeClient(ApiError("VALIDATION_ERROR", "Not valid", [URL_ERROR, second], 400))
     app = draw("pages.jobs.editor", client)
     press(app, "Save")
-    assert "is no URL" in page_text(app)
+    assert "is not a valid URL" in page_text(app)
     assert "names no host" in page_text(app)
 
 

@@ -92,7 +92,7 @@ async def test_an_incident_can_be_acknowledged_by_its_link(
     path = acknowledgement_path(door.keyring, record, "channel/default/ops")
     page = await client.get(path)
     assert "&lt;a&gt; failed" in page.text
-    assert "<button>" in page.text
+    assert "<button>Acknowledge</button>" in page.text
     state = (await client.get("/api/v1/incidents/inc_1")).json()["data"]["state"]
     assert state == "open", "a mail program that looks at links answers nothing"
     assert "Nobody else will be paged" in (await client.post(path)).text

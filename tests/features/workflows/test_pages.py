@@ -71,11 +71,11 @@ def _labelled(elements, label):  # type: ignore[no-untyped-def]  # as above
 def test_the_form_of_the_selected_step_edits_the_yaml(
     pages: Pages, recorder: RecordingClient
 ) -> None:
-    detail = {"field": "nodes.load.config.url", "reason": "is no URL", "hint": ""}
+    detail = {"field": "nodes.load.config.url", "reason": "is not a valid URL", "hint": ""}
     recorder.refuse("plan_workflow", ApiError("VALIDATION_ERROR", "a fault", [detail], 400))
     at = pages.open(PAGE, id="job_1")
     assert not at.exception
-    assert "is no URL" in "".join(str(caption.value) for caption in at.caption)
+    assert "is not a valid URL" in "".join(str(caption.value) for caption in at.caption)
     _labelled(at.selectbox, "Method").set_value("POST").run()
     _labelled(at.text_input, "Timeout").set_value("1h").run()
     expected = (
@@ -98,10 +98,10 @@ def test_every_type_of_step_has_a_form(pages: Pages) -> None:
 
 
 def test_yaml_errors_are_shown_in_the_editor(pages: Pages, recorder: RecordingClient) -> None:
-    detail = {"field": "nodes.load.config.url", "reason": "is no URL", "hint": ""}
+    detail = {"field": "nodes.load.config.url", "reason": "is not a valid URL", "hint": ""}
     recorder.refuse("plan_workflow", ApiError("VALIDATION_ERROR", "a fault", [detail], 400))
     at = pages.open(PAGE, id="job_1")
-    assert "is no URL" in _page_text(at)
+    assert "is not a valid URL" in _page_text(at)
     write(at, "nodes: [")
     assert "is not YAML" in _page_text(at)
 
