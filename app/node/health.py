@@ -49,7 +49,7 @@ def find_health_problem(raft: RaftNode, node_id: str) -> HealthProblem | None:
     """Return the most serious problem that stops a node from serving, or None if healthy."""
     status = raft.status()
     if raft.disk_failed:
-        reason = f"{node_id} cannot write to its disk: {raft.fault}"
+        reason = f"{node_id} writes nothing: {raft.fault}"
         cure = "free up space or repair the disk"
         if NO_DESCRIPTOR in raft.fault:
             cure = "raise the node's open file limit, or stop whatever holds the files open"
@@ -60,28 +60,25 @@ def find_health_problem(raft: RaftNode, node_id: str) -> HealthProblem | None:
             "STORE_ERROR", f"{node_id} stops: {raft.fault}", "check the node's log, then restart it"
         )
     if raft.flushing_s() > STALL_THRESHOLD_S:
-        reason = f"the disk of {node_id} has not completed a flush for {raft.flushing_s():.0f} s"
+        reason = f"the disk of {node_id} has not answered a flush for {raft.flushing_s():.0f} s"
         return HealthProblem(
             "STORE_ERROR", reason, "check the disk; the node resumes once the disk responds"
         )
     if raft.silent_s() > STALL_THRESHOLD_S:
-        reason = f"{node_id} has not processed the Raft log for {raft.silent_s():.0f} s"
+        reason = f"{node_id} has not followed the log for {raft.silent_s():.0f} s"
         return HealthProblem("STORE_ERROR", reason, "check the load on the node's machine")
     if status.slow_disk:
         reason = f"the disk of {node_id} is slow: the last flush took {status.flush_s:.1f} s"
         return HealthProblem("STORE_ERROR", reason, "check which other processes write to the disk")
     if status.unheard:
-        reason = (
-            f"{node_id} lost its Raft data and is waiting for a response from "
-            f"{', '.join(status.unheard)}"
-        )
+        reason = f"{node_id} lost its past and waits to hear of {', '.join(status.unheard)}"
         return HealthProblem(
             "NO_LEADER",
             reason,
             "start those nodes: this node rejoins once all others have responded",
         )
     if status.rejoining:
-        reason = f"{node_id} lost its Raft data and is fetching it from the leader"
+        reason = f"{node_id} lost its past and fetches it from the leader"
         return HealthProblem(
             "NO_LEADER", reason, "wait for the node to catch up; it does not vote until then"
         )
@@ -100,22 +97,16 @@ def alarms(raft: RaftNode, history: History, lost: str, node_id: str) -> Iterato
     if problem is not None:
         yield f"{problem.reason}: {problem.hint}"
     if raft.status().snapshot_fault:
-        yield (
-            "snapshots cannot be written, so the Raft log keeps growing: "
-            f"{raft.status().snapshot_fault}"
-        )
+        yield (f"no snapshot can be written, so the log grows: {raft.status().snapshot_fault}")
     for stranger in raft.status().strangers:
         yield (
-            f"{stranger} treats this node as a member of its cluster, but is not one of "
-            "this node's peers: make cluster.raft.peers consistent on all nodes"
+            f"{stranger} takes this node for a member of its group and is none of its peers here: "
+            "bring cluster.raft.peers of all nodes into line"
         )
     for path in (*raft.set_aside, *history.set_aside):
-        yield (
-            "a damaged file was quarantined, and its data fetched again from the other "
-            f"nodes: {path}"
-        )
+        yield (f"damaged, set aside, and fetched anew from the other nodes: {path}")
     if history.over:
-        yield f"run history is unavailable until this node is restarted: {history.over}"
+        yield f"the history answers nothing until this node starts again: {history.over}"
     elif history.keeps_failing:
         # The text identifies the incident, so it omits the error, which may vary between retries.
         yield (
@@ -129,8 +120,7 @@ def alarms(raft: RaftNode, history: History, lost: str, node_id: str) -> Iterato
         )
     if lost:
         yield (
-            f"run history is missing log entries {lost}, and no other node has them: restore "
-            "a backup"
+            f"the history lacks the entries {lost}, and no other node has them: restore a backup"
         )
 
 
@@ -140,9 +130,8 @@ def clock_alarms(nodes: Iterable[Mapping[str, Any]]) -> Iterator[str]:
         if node["clock_agrees"] is False:
             offset = f"{node['clock_offset_us'] / 1e6:+.3f} s"
             yield (
-                f"the clock of {node['node_id']} is {offset} off the cluster's time: the "
-                "node still uses the cluster's time, but cannot become leader until its "
-                "clock is corrected"
+                f"the clock of {node['node_id']} is {offset} off the cluster's time: it goes by "
+                "that time all the same, and may not lead until its clock is set right"
             )
 
 
@@ -150,9 +139,8 @@ def time_alarm(now_us: Instant, reached_us: Instant) -> Iterator[str]:
     """Yield an alarm if the latest time in the Raft log is ahead of the cluster's time."""
     if reached_us - now_us > BEHIND_US:
         yield (
-            f"a clock was ahead, so schedules wait until {rfc3339(reached_us)}: the "
-            "leader corrects them within a minute; to do so now, run chronosctl cluster "
-            "set-time-back"
+            f"a clock was ahead, so schedules wait until {rfc3339(reached_us)}: the leader sets "
+            "them right within a minute; at once: chronosctl cluster set-time-back"
         )
 
 
@@ -164,7 +152,7 @@ def missing_worker_alarms(view: View, now_us: Instant) -> Iterator[str]:
     runs = sum(missing.runs for missing in view.missed_workers(now_us))
     if runs:
         subject = "1 run waits" if runs == 1 else f"{runs:,} runs wait"
-        yield f"{subject} for a worker that is not connected: see chronosctl worker list"
+        yield f"{subject} for a worker that is not there: see chronosctl worker list"
 
 
 def silent_worker_alarms(view: View) -> Iterator[str]:

@@ -26,7 +26,7 @@ LEAP_US = 24 * 3600 * 1_000_000
 """A gap between log entries longer than this means an idle cluster or a wrong clock."""
 IDEMPOTENCY_KEY_REUSED: Final = Rejected(
     code="IDEMPOTENCY_MISMATCH",
-    message="the idempotency key was already used for a different request; nothing was done",
+    message="the key stands for an earlier request that said something else; nothing was done",
     field="Idempotency-Key",
     hint="check the result of the earlier request, and send this request with a new key",
 )
@@ -85,7 +85,7 @@ def _decide(state: State, entry: Entry, context: Context, events: list[Event]) -
             events.append(event)
     except StopIteration as end:
         result: Result = end.value
-        assert isinstance(result, Accepted) or not events, "a rejected command changed the state"
+        assert isinstance(result, Accepted) or not events, "a refused command changed something"
         return result
     except Exception as error:
         # This is a bug, but every node hits it at the same point, so their states stay identical.

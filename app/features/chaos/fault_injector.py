@@ -71,7 +71,7 @@ class NodeFaultInjector:
         is_new = current is None or current.experiment != order.experiment
         if is_new is (lasts_us > 0):
             event = (
-                "an experiment injects a fault into this node"
+                "an experiment disturbs this node"
                 if lasts_us
                 else ("fault injection ended on this node")
             )
@@ -96,6 +96,4 @@ class NodeFaultInjector:
         order = self._order.value
         if order is None:
             return []
-        return [
-            (f"the experiment {order.experiment} injects a fault into this node: {order.fault}")
-        ]
+        return [(f"the experiment {order.experiment} disturbs this node: {order.fault}")]

@@ -87,7 +87,7 @@ class PullPlans:
         """Yield an alarm for each repository whose pull requests cannot get a plan."""
         for name, error in sorted(self._faults.copy().items()):
             if self._view.resource(f"{REPOSITORY}//{name}"):
-                yield f"cannot post plans on the pull requests of the repository {name}: {error}"
+                yield f"pull requests of the repository {name} get no plan: {error}"
 
     def _is_due(self, repository: Resource) -> bool:
         if not (self._view.is_active(repository) and repository.body.get("forge")):

@@ -168,7 +168,7 @@ class HostFunctions:
         return _write(caller, out, count.to_bytes(4, "little"))
 
     def _proc_exit(self, caller: wasmtime.Caller, code: int) -> None:
-        raise ModuleExit(f"it exited with code {code}")
+        raise ModuleExit(f"it ended with code {code}")
 
     def _proc_raise(self, caller: wasmtime.Caller, signal: int) -> None:
         self._proc_exit(caller, 128 + signal)

@@ -103,7 +103,7 @@ class PluginProcess:
             frame = None
         if frame is None:
             self._kill_process()
-            return PluginCallResult(fault="its process exited during the call")
+            return PluginCallResult(fault="its process ended during the call")
         return self._decode(frame)
 
     def _ensure_process(self) -> subprocess.Popen[bytes]:

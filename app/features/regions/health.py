@@ -27,8 +27,8 @@ def region_alarms(view: View, peer: Peer | None) -> Iterator[str]:
     for member in members:
         if member.state == AWAY:
             yield (
-                f"the region {member.name} is away: run chronosctl region jobs --of "
-                f"{member.name} to see where its jobs run"
+                f"the region {member.name} is away: chronosctl region jobs --of {member.name} "
+                "says where its jobs run"
             )
     if peer is None or len(members) < 2:
         return
@@ -36,11 +36,11 @@ def region_alarms(view: View, peer: Peer | None) -> Iterator[str]:
     silent = sorted(name for name in active if peer.silence_us(name) > SILENT_US)
     if silent:
         consequence = (
-            "no region can take over their jobs"
+            "nobody takes over jobs there"
             if peer.holds
-            else ("no shared job runs in this region")
+            else ("no job that regions share runs here")
         )
-        yield f"no response from {' and '.join(silent)}: without a majority, {consequence}"
+        yield f"nothing is heard of {' and '.join(silent)}: without a majority, {consequence}"
 
 
 class RegionMetrics(Collector):

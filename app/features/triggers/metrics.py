@@ -87,7 +87,7 @@ class SourceStates(Collector):
                 yield f"the trigger {trigger} cannot read its source: {state.fault}"
         for trigger, since in sorted(self.silent.copy().items()):
             if trigger.partition("/")[0] in namespaces:
-                yield f"the trigger {trigger} has received no event for {since}"
+                yield f"no event came to the trigger {trigger} for {since}"
 
     def collect(self) -> Iterator[Metric]:
         """Yield the availability and lag of each trigger's source."""

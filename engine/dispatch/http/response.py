@@ -116,7 +116,7 @@ def _content_length(values: set[str]) -> int | None:
         return None
     text = values.pop()
     if values or not text.isascii() or not text.isdigit() or len(text) > 18:
-        raise MalformedResponse("the response has an invalid Content-Length")
+        raise MalformedResponse("the response's Content-Length cannot be read")
     return int(text)
 
 
@@ -228,7 +228,7 @@ class ResponseParser:
             line, mark, behind = data.partition(b"\n")
             if not mark or len(line) > LINE_BYTES_MAX:
                 if len(line) > LINE_BYTES_MAX:
-                    raise MalformedResponse("the response contains a malformed chunk")
+                    raise MalformedResponse("a chunk of the response cannot be read")
                 break
             data = behind
             if self._chunk is _ChunkState.TRAILER and not line.strip():
@@ -243,7 +243,7 @@ class ResponseParser:
         if self._chunk is _ChunkState.SIZE:
             size = _SIZE.match(line)
             if size is None:
-                raise MalformedResponse("the response contains a malformed chunk")
+                raise MalformedResponse("a chunk of the response cannot be read")
             self._left = int(size[0], 16)
             self._chunk = _ChunkState.DATA if self._left else _ChunkState.TRAILER
         elif self._chunk is _ChunkState.END:

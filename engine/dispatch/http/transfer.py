@@ -40,12 +40,12 @@ _VERSIONS = {
 _ERROR_MESSAGES = {
     pycurl.E_COULDNT_CONNECT: "connection refused or not reachable",
     pycurl.E_COULDNT_RESOLVE_HOST: "the host name does not resolve",
-    pycurl.E_GOT_NOTHING: "the server disconnected without a response",
+    pycurl.E_GOT_NOTHING: "the server closed without an answer",
     pycurl.E_RECV_ERROR: "the connection broke while reading",
     pycurl.E_SEND_ERROR: "the connection broke while sending",
     pycurl.E_SSL_CONNECT_ERROR: "TLS could not be set up",
     pycurl.E_PEER_FAILED_VERIFICATION: "the server's certificate is not trusted",
-    pycurl.E_PARTIAL_FILE: "the connection broke before the whole response arrived",
+    pycurl.E_PARTIAL_FILE: "the connection broke before the whole answer came",
 }
 
 

@@ -107,7 +107,7 @@ class MqttClient:
             reason_text = getattr(packet.said, "ReasonString", "")
             detail = f"{reason}: {reason_text}" if reason_text else reason
             raise Refusal(
-                f"the server rejected the message: {detail}",
+                f"the server refused the message: {detail}",
                 is_final=packet.reason in PERMANENT_ERRORS,
             )
         return Reply(detail={"reason": reason})

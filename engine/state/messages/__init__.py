@@ -102,7 +102,12 @@ class Accepted:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Rejected:
-    """The result of a command that changed nothing. `code` is one of the API's error codes."""
+    """The result of a command that changed nothing. `code` is one of the API's error codes.
+
+    Every node hashes `code`, `message` and `field` into its audit tree. They are therefore a stored
+    format: if one were reworded, nodes of two releases would compute different trees from the same
+    log. Only `hint` may change freely.
+    """
 
     code: str
     message: str

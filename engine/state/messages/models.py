@@ -64,5 +64,5 @@ class TrainingRequested(Event, frozen=True, kw_only=True):
     at: Instant
 
     def shown(self, reading: EventContext) -> Document:
-        description = "training requested" + ("" if self.job_id else ", for all models")
+        description = "training asked for" + ("" if self.job_id else ", of all models")
         return reading.with_actor("model", description) | reading.job(self.job_id)

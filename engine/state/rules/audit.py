@@ -101,7 +101,7 @@ def sign(state: State, command: SignAudit, context: Context) -> Decision:
         return refusal
     previous = state.audit_head
     if previous is not None and command.head.size <= previous.size:
-        message = f"{previous.size} audit records are already signed"
+        message = f"{previous.size} records are signed already"
         return Rejected(code="CONFLICT", message=message, field="size")
     salt = command.head.signature[:16] if context.level >= 4 else ""
     yield AuditSigned(index=context.index, head=command.head, salt=salt)
@@ -172,7 +172,7 @@ def erase(state: State, command: ErasePerson, context: Context) -> Decision:
     for resource in state.resources.values():
         if resource.kind == HOLD and name in resource.body.get("people", ()):
             return _conflict(
-                f"the legal hold {resource.name} preserves the records of {name}",
+                f"the legal hold {resource.name} keeps what {name} did",
                 "lift the legal hold first",
             )
     if command.copies and next(reversed(state.erased), command.previous) != command.previous:

@@ -47,7 +47,7 @@ def start(state: State, command: StartBackfill, context: Context) -> Decision:
         sum(existing.state is BackfillState.RUNNING for existing in state.backfills.values())
         >= RUNNING_MAX
     ):
-        message = f"the limit of {RUNNING_MAX} running backfills has been reached"
+        message = f"{RUNNING_MAX} backfills are running, which is the most"
         return Rejected(
             code="CONFLICT",
             message=message,

@@ -43,9 +43,9 @@ def save(state: State, command: SaveCalendar, context: Context) -> Decision:
     if command.if_version is not None and command.if_version != version:
         message = f"calendar {calendar.name} is at version {version}, not {command.if_version}"
         if not stored:
-            message = f"the calendar {calendar.name} no longer exists"
+            message = f"there is no calendar {calendar.name} any more"
         if command.if_version == 0:
-            message = f"the calendar {calendar.name} already exists"
+            message = f"there is a calendar {calendar.name} already"
         hint = "reload the calendar and repeat the edit"
         return Rejected(code="CONFLICT", message=message, field="version", hint=hint)
     if stored and context.level >= 3:
@@ -53,12 +53,12 @@ def save(state: State, command: SaveCalendar, context: Context) -> Decision:
         if replace(calendar, **metadata) == stored:  # unchanged: leave jobs and backfills alone
             return Accepted(value=version)
     if stored is None and len(state.calendars) >= CALENDARS_MAX:
-        message = f"the limit of {CALENDARS_MAX} calendars has been reached"
+        message = f"there are {CALENDARS_MAX} calendars, which is the most"
         return Rejected(code="CONFLICT", message=message, field="name", hint="delete one")
     observers = {job.id: job for job in state.jobs.values() if job.spec.calendar == calendar.name}
     stated = {job_id: generation for job_id, generation, _ in command.moved}
     if stated != {job.id: job.generation for job in observers.values()}:
-        message = "the jobs that use the calendar changed during the edit"
+        message = "the jobs that observe it changed meanwhile"
         return Rejected(code="CONFLICT", message=message, field="moved", hint="try again")
     if command.is_exact:
         skips = {skip.job_id: skip for skip in command.superseded}
@@ -107,7 +107,7 @@ def delete(state: State, command: DeleteCalendar, context: Context) -> Decision:
     observers = [job.name for job in state.jobs.values() if job.spec.calendar == command.name]
     if observers:
         more = f" and {len(observers) - 1} more" if len(observers) > 1 else ""
-        message = f"the calendar is used by {observers[0]}{more}"
+        message = f"{observers[0]}{more} observes it"
         hint = "change these jobs to use another calendar, or none"
         return Rejected(code="CONFLICT", message=message, field="calendar", hint=hint)
     yield CalendarDeleted(name=command.name)

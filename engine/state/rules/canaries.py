@@ -41,7 +41,7 @@ def _find_canary(state: State, command: EndCanary | RaiseCanary) -> tuple[Job, C
         return job_not_found(command.job_id)
     canary = state.canaries.get(job.id)
     if canary is None or canary.version != command.version:
-        message = f"{job.name} has no canary for version {command.version}"
+        message = f"{job.name} tries no version {command.version}"
         return Rejected(
             code="CONFLICT",
             message=message,

@@ -39,7 +39,7 @@ def reject_stale_epoch(state: State, epoch: int) -> Rejected | None:
     """Return a rejection if a command comes from a leader whose epoch has ended, else None."""
     if epoch == state.epoch:
         return None
-    message = f"the leader of epoch {epoch} has been replaced; the current epoch is {state.epoch}"
+    message = f"epoch {epoch} is over, the leader's is {state.epoch}"
     return Rejected(code="NO_LEADER", message=message)
 
 

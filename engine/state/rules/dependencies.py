@@ -107,7 +107,7 @@ def _reject_missing(state: State, waits: Mapping[str, Sequence[str]]) -> Rejecte
     for dependencies in waits.values():
         for dependency in dependencies:
             if dependency not in waits and not job_id_by_name(state, dependency):
-                message = f"there is no job {dependency} to depend on"
+                message = f"there is no job {dependency} to wait for"
                 hint = "create that job first, or create both jobs in one request"
                 return Rejected(code="CONFLICT", message=message, field=FIELD, hint=hint)
     return None

@@ -67,7 +67,7 @@ def reject_undecided_fire(
         due = skip.next_us
     if due is None or due > at:
         return None
-    message = "a fire time came due during the edit"
+    message = "a fire time came due meanwhile"
     return Rejected(code="CONFLICT", message=message, field="superseded", hint="try again")
 
 
@@ -75,7 +75,7 @@ def reject_past_next_fire(next_us: Instant | None, at: Instant) -> Rejected | No
     """Return a rejection if an edit's next fire time is past and may already be decided."""
     if next_us is None or next_us > at:
         return None
-    message = "the job's next fire time came due during the edit"
+    message = "its next fire time came due meanwhile"
     return Rejected(code="CONFLICT", message=message, field="superseded", hint="try again")
 
 

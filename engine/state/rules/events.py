@@ -62,7 +62,7 @@ def take(state: State, command: TakeEvents, context: Context) -> Decision:
     """
     batches = state.batches
     if command.known_upto and batches.forgotten > command.known_upto:
-        message = "the history is too far behind to check these events for duplicates"
+        message = "the history that was searched for these events is too far behind"
         return Rejected(code="CONFLICT", message=message, field="moved", hint="try again")
     if command.events and (refusal := _reject_over_limit(batches, command)):
         return refusal
@@ -101,14 +101,9 @@ def _reject_over_limit(batches: EventBatches, command: TakeEvents) -> Rejected |
     alone = sum(command.intakes[event.intake].size == 1 for event in command.events)
     message = ""
     if size > WAITING_BYTES_MAX:
-        message = (
-            f"the limit of {WAITING_BYTES_MAX >> 20} MiB of events waiting for their runs has "
-            "been reached"
-        )
+        message = f"events of {WAITING_BYTES_MAX >> 20} MiB wait for their runs, which is the most"
     elif len(batches.waiting) + alone > WAITING_MAX:
-        message = (
-            f"the limit of {WAITING_MAX:,} runs waiting to be started by events has been reached"
-        )
+        message = f"{WAITING_MAX:,} runs wait to be started by events, which is the most"
     if not message:
         return None
     hint = "send the events again later, or group them with the trigger's debounce or batch setting"

@@ -391,11 +391,11 @@ def trigger(state: State, command: TriggerJob, context: Context) -> Decision:
         return refusal
     searched_upto = command.known_upto if context.level >= 3 else 0
     if searched_upto and context.index - searched_upto > REQUESTS_MAX:
-        message = "the history is too far behind to check whether this run already exists"
+        message = "the history that was searched for this run is too far behind"
         return Rejected(code="CONFLICT", message=message, field="moved", hint="try again")
     open_ids = state.open_by_job.get(job.id, ())
     if open_ids and job.spec.concurrency is Concurrency.FORBID:
-        message = f"the run {open_ids[0]} is still open and the job forbids overlap"
+        message = f"execution {open_ids[0]} is still open and the job forbids overlap"
         hint = "wait for that run to end, cancel it, or set concurrency to allow"
         return Rejected(code="CONFLICT", message=message, field="concurrency", hint=hint)
     if job.spec.concurrency is _QUEUE and len(open_ids) > QUEUED_RUNS_MAX:
@@ -459,7 +459,7 @@ def cancel(state: State, command: CancelExecution, context: Context) -> Decision
     """Cancel an open run. Its attempts record whether the target received it."""
     execution = state.executions.get(command.id)
     if execution is None:
-        message = f"the run {command.id} is not open"
+        message = f"execution {command.id} is not open"
         return Rejected(
             code="CONFLICT", message=message, field="id", hint=("the run has already ended")
         )

@@ -33,7 +33,7 @@ def ask(state: State, command: AskTrial, context: Context) -> Decision:
     names = [command.experiment] if command.experiment else list(state.trials)
     for name in names:
         if f"{EXPERIMENT}/{name}" not in state.resources:
-            message = f"there is no chaos experiment {name}"
+            message = f"there is no experiment {name}"
             return Rejected(code="NOT_FOUND", message=message, field="name")
         previous = state.trials.get(name, Trial())
         change = {"halted_us" if command.halts else "asked_us": context.at}

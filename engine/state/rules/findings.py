@@ -102,7 +102,7 @@ def change(state: State, command: ChangeFinding, context: Context) -> Decision:
     """Acknowledge, mute, resolve or reopen an anomaly on a user's request."""
     finding = state.findings.get(command.id)
     if finding is None:
-        message = f"there is no anomaly {command.id}"
+        message = f"there is no finding {command.id}"
         hint = "it may have expired: resolved anomalies are removed 30 days after their last run"
         return Rejected(code="NOT_FOUND", message=message, field="finding", hint=hint)
     changed = replace(finding, state=command.state, by=context.actor, note=command.note)

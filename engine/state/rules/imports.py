@@ -26,19 +26,16 @@ FINAL: Final = frozenset(Status) - {Status.PENDING, Status.RUNNING}
 def import_runs(state: State, command: ImportExecutions, context: Context) -> Decision:
     """Import all of the runs, or none if the proposer's view of the history is out of date."""
     if not command.label or not 1 <= len(command.runs) <= IMPORT_ROWS_MAX:
-        message = f"cannot import {len(command.runs)} runs under the label {command.label!r}"
+        message = f"{len(command.runs)} executions under the label {command.label!r}"
         hint = f"provide a label and 1 to {IMPORT_ROWS_MAX} runs"
         return Rejected(code="VALIDATION_ERROR", message=message, field="executions", hint=hint)
     unfit = sum(not _is_storable(run, len(command.jobs)) for run in command.runs)
     if unfit:
-        message = f"{unfit} runs are not finished, or have an invalid job or time"
+        message = f"{unfit} executions are not over, or name a job or a time that cannot be"
         return Rejected(code="VALIDATION_ERROR", message=message, field="executions")
     latest = state.imports.get(command.label, state.imports_floor)
     if command.known_upto < latest:
-        message = (
-            f"another import under the label {command.label} happened meanwhile, at log entry "
-            f"{latest}"
-        )
+        message = f"entry {latest} imported under the label {command.label} meanwhile"
         hint = "check again which runs have already been imported"
         return Rejected(code="CONFLICT", message=message, field="label", hint=hint)
     yield ExecutionsImported(

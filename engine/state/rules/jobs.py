@@ -249,13 +249,13 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
 def _reject_canary_conflict(state: State, job: Job, command: UpdateJob) -> Rejected | None:
     """Return a rejection if an edit conflicts with a canary or cannot be run as one."""
     if (canary := state.canaries.get(job.id)) and (command.canary or job.spec != command.spec):
-        message = f"{job.name} has a canary that uses version {canary.version} for some of its runs"
+        message = f"{job.name} tries version {canary.version} on some of its runs"
         hint = "promote the canary or roll it back, then edit the job"
         return Rejected(code="CONFLICT", message=message, field="canary", hint=hint)
     if command.canary is None:
         return None
     if field := first_unsupported_difference(job.spec, command.spec):
-        message = f"a canary can only change what a run does; both versions share the job's {field}"
+        message = f"both versions share the job's {field}; only what a run does can be tried"
         return Rejected(
             code="CONFLICT",
             message=message,
@@ -266,7 +266,7 @@ def _reject_canary_conflict(state: State, job: Job, command: UpdateJob) -> Rejec
         hint = "change what the job does"
         return Rejected(
             code="CONFLICT",
-            message="the canary is identical to the current version",
+            message="nothing is new",
             field="job",
             hint=hint,
         )
@@ -340,7 +340,7 @@ def delete(state: State, command: DeleteJob, context: Context) -> Decision:
     if job is None:
         return job_not_found(command.id)
     if command.if_spent and not is_spent(state, job):
-        return Rejected(code="CONFLICT", message=f"{job.name} can still run again", field="id")
+        return Rejected(code="CONFLICT", message=f"{job.name} can run again", field="id")
     if refusal := reject_if_referenced(state, job, context, command.deleted_with):
         return refusal
     if command.is_exact and (

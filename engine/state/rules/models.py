@@ -59,7 +59,7 @@ def request(state: State, command: TrainModels, context: Context) -> Decision:
         message = f"there is no job {command.job_id!r}"
         return Rejected(code="NOT_FOUND", message=message, field="job")
     if command.job_id not in state.trainings and len(state.trainings) >= REQUESTS_MAX:
-        message = f"the limit of {REQUESTS_MAX} waiting training requests has been reached"
+        message = f"{REQUESTS_MAX} trainings are waiting, which is the most"
         return Rejected(
             code="CONFLICT",
             message=message,

@@ -27,7 +27,7 @@ def pause(state: State, command: PauseJobs, context: Context) -> Decision:
     if scope.kind is ScopeKind.JOB and scope.value not in state.jobs:
         return job_not_found(scope.value)
     if len(state.pauses) >= PAUSES_MAX and not _expired_ids(state):
-        message = f"the limit of {PAUSES_MAX} pauses has been reached"
+        message = f"there are {PAUSES_MAX} pauses, which is the most"
         return Rejected(code="CONFLICT", message=message, field="scope", hint="end one")
     new_pause = replace(command.pause, changed_us=context.at if context.level >= 3 else 0)
     yield JobsPaused(pause=new_pause, forgotten=_expired_ids(state))

@@ -20,11 +20,11 @@ def save(state: State, command: SaveQuery, context: Context) -> Decision:
     query = command.query
     stored = state.queries.get(query.name)
     if not NAME.fullmatch(query.name):
-        message = f"{query.name[:80]!r} is not a valid query name"
+        message = f"{query.name[:80]!r} is not a name of a query"
         hint = "use lower-case letters, digits, _ and -"
         return Rejected(code="VALIDATION_ERROR", message=message, field="name", hint=hint)
     if stored is None and len(state.queries) >= QUERIES_MAX:
-        message = f"the limit of {QUERIES_MAX} saved queries has been reached"
+        message = f"there are {QUERIES_MAX} saved queries, which is the most"
         return Rejected(code="CONFLICT", message=message, field="name", hint="delete one")
     stale = _reject_stale_version(query.name, stored.version if stored else 0, command.if_version)
     if stale:
@@ -76,7 +76,7 @@ def _reject_stale_version(name: str, version: int, expected: int | None) -> Reje
         return None
     message = f"query {name} is at version {version}, not {expected}"
     if expected == 0:
-        message = f"the saved query {name} already exists"
+        message = f"there is a saved query {name} already"
     elif version == 0:
         message = f"there is no saved query {name} any more"
     hint = "reload the query and repeat the edit"

@@ -40,7 +40,7 @@ def start(state: State, command: StartRedrive, context: Context) -> Decision:
     """Start a redrive. Its first run may start immediately."""
     running = sum(existing.state is RedriveState.RUNNING for existing in state.redrives.values())
     if running >= RUNNING_MAX:
-        message = f"{RUNNING_MAX} redrives are running, which is the most allowed"
+        message = f"{RUNNING_MAX} redrives are running, which is the most"
         return Rejected(
             code="CONFLICT",
             message=message,

@@ -48,7 +48,7 @@ def ask(state: State, command: AskSync, context: Context) -> Decision:
         return Rejected(code="NOT_FOUND", message=message, field="name")
     previous = state.repositories.get(command.repository, RepositorySyncState())
     if command.agreed and command.agreed != previous.tried:
-        message = f"the repository's latest commit is now {previous.tried[:12] or 'not known'}"
+        message = f"the commit is {previous.tried[:12] or 'not known'} by now"
         hint = "review what the latest commit deletes, and approve that commit"
         return Rejected(code="CONFLICT", message=message, field="commit", hint=hint)
     agreed = command.agreed or previous.agreed

@@ -93,7 +93,7 @@ def _refusal(
             return _version_conflict(draft, version)
         if missing_ref := next((ref for ref in draft.refs if ref not in remaining_keys), None):
             return _conflict(
-                f"{draft.key} names {missing_ref}, which does not exist",
+                f"{draft.key} names {missing_ref}, which is not there",
                 "create the missing resource first",
             )
     for key in command.delete:
@@ -102,9 +102,7 @@ def _refusal(
         if user := next(_referrers(state, key, set(command.delete)), None):
             return _conflict(f"{user} names {key}", "remove that reference first")
     if len(remaining_keys) > RESOURCES_MAX and saved:
-        return _conflict(
-            f"the limit of {RESOURCES_MAX:,} resources has been reached", "delete some"
-        )
+        return _conflict(f"there are {RESOURCES_MAX:,} resources, which is the most", "delete some")
     return None
 
 
@@ -218,17 +216,15 @@ def _reject_unusable_vault(state: State, name: str, namespace: str) -> Rejected 
     hint = (
         f"ask the vault's administrator to run: chronosctl vault set {name} --namespace {namespace}"
     )
-    return _conflict(
-        f"the vault {name} is not available to jobs in the namespace {namespace}", hint
-    )
+    return _conflict(f"the vault {name} is not for jobs of the namespace {namespace}", hint)
 
 
 def _version_conflict(draft: Draft, version: int) -> Rejected:
     message = f"{draft.key} is at version {version}, not {draft.if_version}"
     if draft.if_version == 0:
-        message = f"the {draft.kind} {draft.name} already exists"
+        message = f"there is a {draft.kind} {draft.name} already"
     elif version == 0:
-        message = f"the {draft.kind} {draft.name} no longer exists"
+        message = f"there is no {draft.kind} {draft.name} any more"
     return Rejected(
         code="CONFLICT",
         message=message,

@@ -49,8 +49,8 @@ def reject_over_job_quota(state: State, specs: Sequence[JobSpec]) -> Rejected | 
         if most is not None and existing + requested > most:
             remaining = max(0, most - existing)
             message = (
-                f"the namespace {namespace} has a quota of {most:,} jobs and already has "
-                f"{existing:,}: {remaining:,} left"
+                f"namespace {namespace} may have {most:,} jobs and has {existing:,}: "
+                f"{remaining:,} left"
             )
             hint = "delete some jobs, or ask for the namespace's max_jobs to be raised"
             return Rejected(code="QUOTA_EXCEEDED", message=message, field="namespace", hint=hint)

@@ -34,10 +34,7 @@ CIRCUITS_MAX: Final = 1_000
 def switch(state: State, command: SwitchTarget, context: Context) -> Decision:
     """Open or close a circuit breaker manually, overriding its detected state."""
     if command.target not in state.circuits and len(state.circuits) >= CIRCUITS_MAX:
-        message = (
-            f"the limit of {CIRCUITS_MAX:,} open or manually closed circuit breakers has been "
-            "reached"
-        )
+        message = f"{CIRCUITS_MAX:,} targets are open or closed by hand, which is the most"
         return Rejected(code="CONFLICT", message=message, field="target", hint="end one")
     yield TargetsChanged(circuits=(command.circuit(context.at, context.actor),))
     return Accepted(value=command.target)

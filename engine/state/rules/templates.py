@@ -26,11 +26,11 @@ def publish(state: State, command: PublishTemplate, context: Context) -> Decisio
     parts = command.id.split("/")
     order = version_order(command.version)
     if len(parts) != 3 or order is None:
-        message = f"{command.id} {command.version} is not a valid template id and version"
+        message = f"{command.id} {command.version} does not name a version of a template"
         return Rejected(code="VALIDATION_ERROR", message=message, field="version", hint="1.0.0")
     versions = state.templates.get(command.id)
     if versions is None and len(state.templates) >= TEMPLATES_MAX:
-        message = f"the limit of {TEMPLATES_MAX} user-defined templates has been reached"
+        message = f"there are {TEMPLATES_MAX} own templates, which is the most"
         return Rejected(
             code="CONFLICT",
             message=message,
@@ -38,10 +38,7 @@ def publish(state: State, command: PublishTemplate, context: Context) -> Decisio
             hint=("withdraw a template that is no longer used"),
         )
     if versions is not None and order <= (version_order(versions[0].version) or ()):
-        message = (
-            f"version {command.version} is not later than the published version "
-            f"{versions[0].version}"
-        )
+        message = f"{command.version} is not later than the published {versions[0].version}"
         return Rejected(
             code="CONFLICT", message=message, field="version", hint=("use a higher version number")
         )
@@ -76,7 +73,7 @@ def withdraw(state: State, command: WithdrawTemplate, context: Context) -> Decis
         description = f"{command.id} {command.version}".strip()
         return Rejected(
             code="NOT_FOUND",
-            message=f"there is no user-defined template {description}",
+            message=f"there is no own template {description}",
             field="template",
         )
     yield TemplateWithdrawn(id=command.id, version=command.version)

@@ -71,10 +71,10 @@ def register(state: State, command: RegisterWorker, context: Context) -> Decisio
     """
     existing = state.workers.known.get(command.worker)
     if existing is None and len(state.workers.known) >= WORKERS_MAX:
-        message = f"the limit of {WORKERS_MAX:,} workers has been reached"
+        message = f"there are {WORKERS_MAX:,} workers, which is the most"
         return Rejected(code="CONFLICT", message=message, field="name", hint="end some")
     if existing is not None and existing.by != context.actor and not existing.is_silent(context.at):
-        message = f"the worker name {command.worker} is in use by another key"
+        message = f"another key's worker is called {command.worker}"
         return Rejected(
             code="CONFLICT", message=message, field="name", hint=("choose another name")
         )
@@ -164,7 +164,7 @@ def _reject_unknown_session(state: State, name: str, session: str) -> Rejected |
         message = f"there is no worker {name}"
         return Rejected(code="NOT_FOUND", message=message, field="name", hint="register it")
     if worker.session != session:
-        message = f"another process has registered as the worker {name}"
+        message = f"another process is the worker {name} by now"
         hint = "give each worker a unique name"
         return Rejected(code="CONFLICT", message=message, field="session", hint=hint)
     return None

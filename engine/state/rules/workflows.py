@@ -215,11 +215,11 @@ def answer(state: State, command: AnswerStep, context: Context) -> Decision:
     run = state.executions.get(command.run)
     step = flow.steps.get(command.node) if flow else None
     if flow is None or run is None or step is None:
-        message = f"there is no open run {command.run} with a step {command.node}"
+        message = f"no open run {command.run} has a step {command.node}"
         return Rejected(code="NOT_FOUND", message=message, field="node")
     node = graph_of(state.sent_by(run)).nodes[command.node]
     if step.status is not StepStatus.WAITING or node.type != "approval":
-        message = f"the step {command.node} is not waiting for approval"
+        message = f"{command.node} waits for nobody's approval"
         return Rejected(
             code="CONFLICT", message=message, field="node", hint=("check the run's current state")
         )

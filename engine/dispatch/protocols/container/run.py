@@ -130,7 +130,7 @@ class ContainerRun(RemoteWork[str]):
         if not self._is_read:
             self._log_error = self._log_error or "the container's log was not read to the end"
         if container is None:
-            reason = "the container was removed before its exit status could be read"
+            reason = "the container was removed before its result could be read"
             raise Refusal(reason, self.current_reply(), is_doubtful=True)
         reply = self.current_reply(container.exit_status)
         if self._is_success(container):

@@ -129,7 +129,7 @@ class Session(SSHClientSession[bytes]):
     def connection_lost(self, exc: Exception | None) -> None:
         """Mark the command as finished, with an error if the connection closed before it exited."""
         if not self._finished.is_set() and not self._timed_out:
-            reason = _reason(exc) if exc else "the host sent no exit status"
+            reason = _reason(exc) if exc else "the host sent no status"
             self._error = f"was still running when the connection closed: {reason}"
         self._output.connection_lost(exc)
         self._finished.set()
