@@ -23,7 +23,7 @@ from engine.core.errors import ChronosError
 from engine.core.ids import Instant, new_salt
 from engine.guard.caller import Caller
 from engine.guard.need import Need
-from engine.history.storage.rows import action_of
+from engine.history.storage.change_rows import action_of
 from engine.raft.batches import propose_batch
 from engine.raft.store import Store
 from engine.state.messages import Command

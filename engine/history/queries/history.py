@@ -23,8 +23,8 @@ from engine.history.queries.imported import ImportedName, imported_names
 from engine.history.queries.lanes import TimelineWindow, timeline_lanes
 from engine.history.readable import Readable
 from engine.history.storage.profile import HourOfWeek, week_profile
-from engine.history.storage.rows import imported_by
 from engine.history.storage.run_index import run_positions
+from engine.history.storage.run_rows import imported_by
 from engine.history.storage.sqlfiles import sql
 from engine.model.jobs.job import Document
 from engine.model.jobs.target_document import recorded_document, request_document

@@ -8,6 +8,7 @@ import pytest
 from msgspec import structs
 
 from engine.history.storage import rows as rowing
+from engine.history.storage.row_values import Rows
 from engine.history.storage.schema import EXECUTIONS, STORED
 from engine.history.storage.sqlfiles import migrations
 from engine.model.credentials.redaction import redacted_url
@@ -20,7 +21,7 @@ from tests.kit.cluster import ROOT
 from tests.kit.imported_runs import MORNING, batch, run
 
 
-def projected(*entries: object) -> rowing.Rows:
+def projected(*entries: object) -> Rows:
     rows = rowing.empty_rows()
     for entry in entries:
         rowing.project(entry, rows)  # type: ignore[arg-type]  # committed entries

@@ -1,0 +1,280 @@
+"""Builds the history rows of runs, attempts and workflow steps.
+
+The builders are pure, as `engine.history.storage.rows` requires. `head` is the index and the time
+of the log entry, and `position` is the number of the row within that entry.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+import msgspec
+import orjson
+
+from engine.core.ids import Instant, JobId
+from engine.history.storage.row_values import Row, clean_text, make_row, to_json
+from engine.model.credentials.redaction import redacted_url
+from engine.model.jobs.job import Job, JobSpec
+from engine.model.runs.change import change_document, job_with_change
+from engine.model.runs.execution import AttemptResult, Execution, Status
+from engine.state.messages import Event
+from engine.state.messages.executions import (
+    AttemptEnded,
+    ExecutionEnded,
+    FiresSkipped,
+    RetryScheduled,
+)
+from engine.state.messages.imports import ExecutionsImported
+from engine.state.messages.workflows import StepSettled
+
+JOB_COLUMNS_CACHE_SIZE: Final = 16_384
+"""Maximum number of jobs whose row columns are cached. The cache is cleared when it is full."""
+_RUNNING: Final = Status.RUNNING
+
+
+class _JobColumns(msgspec.Struct, frozen=True, gc=False):
+    """The job columns shared by the rows of all runs of one job version. `tags` is JSON."""
+
+    spec: JobSpec
+    name: str
+    namespace: str
+    url: str
+    method: str
+    tags: str
+
+
+_job_columns_cache: dict[JobId, _JobColumns] = {}
+_any_json: Final = msgspec.json.Decoder(msgspec.Raw)
+
+
+def _cached_job_columns(job: Job) -> _JobColumns:
+    """Return a job's cached columns. Edits replace the spec; enabling or disabling does not."""
+    spec = job.spec
+    columns = _job_columns_cache.get(job.id)
+    if columns is None or columns.spec is not spec:
+        if len(_job_columns_cache) >= JOB_COLUMNS_CACHE_SIZE:
+            _job_columns_cache.clear()
+        columns = _job_columns_cache[job.id] = _job_columns(spec)
+    return columns
+
+
+def _job_columns(spec: JobSpec) -> _JobColumns:
+    url = clean_text(redacted_url(spec.url))
+    return _JobColumns(spec, spec.name, spec.namespace, url, spec.method, to_json(spec.tags))
+
+
+def execution_row(head: tuple[int, Instant], position: int, event: ExecutionEnded) -> Row:
+    execution, job, result = event.execution, event.job, event.result
+    columns = (
+        _job_columns(job_with_change(job, execution.change).spec)
+        if execution.change
+        else _cached_job_columns(job)
+    )
+    started = execution.started_us or None
+    return (
+        head[0],
+        position,
+        head[1],
+        execution.id,
+        job.id,
+        columns.name,
+        columns.namespace,
+        execution.job_version,
+        event.status,  # already a str; `.value` would add a call to every run
+        clean_text(event.reason),
+        execution.trigger,
+        execution.scheduled_us,
+        None,
+        started,
+        event.completed_us,
+        None if started is None else (event.completed_us - started) / 1000,
+        None if started is None else max(0, started - _planned(execution)) / 1000,
+        execution.attempt if execution.status is _RUNNING else execution.attempt - 1,
+        result.status_code if result else 0,
+        clean_text(result.response) if result else "",
+        clean_text(result.error) if result else "",
+        execution.node,
+        execution.replay_of,
+        columns.url,
+        columns.method,
+        columns.tags,
+        1,
+    )
+
+
+def step_row(head: tuple[int, Instant], position: int, event: ExecutionEnded) -> Row:
+    """Return the row that links a run to the workflow run in which it was a step."""
+    execution, part = event.execution, event.execution.part
+    assert part is not None
+    error = "" if event.status is Status.SUCCESS else event.reason
+    item = None if part.item < 0 else part.item
+    started = execution.started_us or None
+    values = (part.run, event.job.namespace, part.node, item, execution.id, event.status.value)
+    result = event.result if event.status is Status.SUCCESS else None
+    output = clean_text(result.output or "") if result else ""
+    return make_row(head, position, (*values, started, event.completed_us, output, error, ""))
+
+
+def settled_step_row(head: tuple[int, Instant], position: int, event: StepSettled) -> Row:
+    """Return the row for a finished workflow step that did not run a job."""
+    step = event.settled
+    values = (step.run, event.job.namespace, step.node, None, "", step.status.value)
+    return make_row(
+        head, position, (*values, event.started_us, event.at, step.output, step.error, event.by)
+    )
+
+
+def _planned(execution: Execution) -> Instant:
+    """Return the time from which a run's start counts as late."""
+    return execution.planned_us or execution.scheduled_us
+
+
+def skipped_row(head: tuple[int, Instant], position: int, event: FiresSkipped) -> Row:
+    job, columns = event.job, _cached_job_columns(event.job)
+    return (
+        head[0],
+        position,
+        head[1],
+        event.id,
+        job.id,
+        columns.name,
+        columns.namespace,
+        job.version,
+        "skipped",
+        clean_text(event.reason),
+        "schedule",
+        event.first_us,
+        event.last_us,
+        None,
+        head[1],
+        None,
+        None,
+        0,
+        0,
+        "",
+        "",
+        "",
+        "",
+        columns.url,
+        columns.method,
+        columns.tags,
+        event.fires,
+    )
+
+
+def imported_rows(head: tuple[int, Instant], position: int, event: ExecutionsImported) -> list[Row]:
+    """Return the rows of imported runs with their original data; `node_id` names the import."""
+    jobs = [
+        (job.id, clean_text(job.name), clean_text(job.namespace), to_json(job.tags))
+        for job in event.jobs
+    ]
+    source = imported_by(clean_text(event.label))
+    rows = []
+    for row_position, run in enumerate(event.runs, position):
+        identity, name, namespace, tags = jobs[run.job]
+        started, completed = run.started_us, run.completed_us
+        rows.append(
+            (
+                head[0],
+                row_position,
+                head[1],
+                run.id,
+                identity,
+                name,
+                namespace,
+                0,
+                run.status.value,
+                clean_text(run.error) if run.status is Status.SKIPPED else "",
+                run.trigger.value,
+                run.scheduled_us,
+                None,
+                started,
+                completed,
+                None if started is None else (completed - started) / 1000,
+                None if started is None else (started - run.scheduled_us) / 1000,
+                run.attempts,
+                run.status_code,
+                "",
+                "" if run.status is Status.SKIPPED else clean_text(run.error),
+                source,
+                "",
+                "",
+                "",
+                tags,
+                1,
+            )
+        )
+    return rows
+
+
+def imported_by(label: str) -> str:
+    """Return the `node_id` value that marks runs imported under `label`.
+
+    >>> imported_by("airflow-2026")
+    'import:airflow-2026'
+    """
+    return f"import:{label}"
+
+
+def attempt_row(
+    head: tuple[int, Instant], position: int, event: AttemptEnded, follows: Event | None
+) -> Row:
+    execution, result, columns = event.execution, event.result, _cached_job_columns(event.job)
+    started = result.started_us or None
+    trace = _trace(result.trace)
+    if type(follows) is RetryScheduled:
+        trace = _with_retry(trace, result, follows.execution)
+    return (
+        head[0],
+        position,
+        head[1],
+        execution.id,
+        execution.job_id,
+        columns.name,
+        columns.namespace,
+        result.attempt,
+        result.outcome,
+        execution.node,
+        started,
+        result.finished_us,
+        None if started is None else (result.finished_us - started) / 1000,
+        result.status_code,
+        clean_text(result.error),
+        clean_text(result.response),
+        trace,
+    )
+
+
+def replay_change_row(head: tuple[int, Instant], position: int, execution: Execution) -> Row:
+    return (
+        head[0],
+        position,
+        head[1],
+        execution.id,
+        execution.job_id,
+        execution.replay_of,
+        to_json(change_document(execution.change)),
+    )
+
+
+def _with_retry(trace: str, result: AttemptResult, retry: Execution) -> str:
+    """Return an attempt's trace with a `retry` step added, because a retry was scheduled."""
+    waits_us = max(0, retry.due_us - result.finished_us)
+    detail = {"next_attempt": retry.attempt, "wait_ms": waits_us / 1000}
+    try:
+        steps = orjson.loads(trace)
+    except orjson.JSONDecodeError:  # a number too large for a double
+        steps = []
+    steps.append(["retry", max(0, result.finished_us - result.started_us), detail])
+    return orjson.dumps(steps).decode()
+
+
+def _trace(text: str) -> str:
+    """Return a trace if it is valid JSON, otherwise "[]". Invalid JSON fails the whole batch."""
+    if text == "[]":
+        return text
+    try:
+        _any_json.decode(text)  # validates it without building objects
+    except (msgspec.DecodeError, UnicodeEncodeError, RecursionError):
+        return "[]"
+    return text
