@@ -1,0 +1,47 @@
+"""The job editor's previews of the schedule and of what saving would change."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pandas as pd
+import streamlit as st
+
+from app.client.errors import ApiError, Unreachable
+from app.console.session import Console
+from app.console.widgets.format import counted, fire_times, plain
+from app.console.widgets.layout import card
+from pages.jobs.plans import show_plan
+
+
+def show_schedule_preview(console: Console, timing: dict[str, Any], identity: str) -> None:
+    with card("Schedule", key="preview"):
+        try:
+            preview = console.client.preview_schedule(timing, job=identity)
+        except ApiError as error:
+            for detail in error.details:
+                st.markdown(f":red[{plain(detail['reason'])}]")
+                st.caption(plain(detail.get("hint", "")))
+            return
+        except Unreachable:
+            st.caption("The node is not responding.")
+            return
+        st.markdown(f"**{preview['words']}**")
+        effect = preview.get("effect")
+        if effect and (effect["removed"] or effect["added"]):
+            st.markdown(f":orange-badge[:material/edit_calendar: {effect['words']}]")
+        table = pd.DataFrame(fire_times(preview["next"], timing["timezone"], console.zone))
+        alt_text = f"The next {counted(len(table), 'fire time')}"
+        st.dataframe(table, hide_index=True, key="editor_next", alt=alt_text)
+        if preview["clock_change"]:
+            st.caption(f":material/schedule: {preview['clock_change']['words']}")
+
+
+def show_save_plan(console: Console, document: dict[str, Any], identity: str) -> None:
+    """Show what saving the job would change, if the node can compute that."""
+    try:
+        plan = console.client.plan_job(document, identity)
+    except (ApiError, Unreachable):
+        return
+    with card("If you save it", key="plan"):
+        show_plan(plan)
