@@ -1,0 +1,142 @@
+"""REST routes to publish and withdraw custom templates."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from fastapi import Depends, Query
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.body import (
+    DEFAULT_CLIENT_TYPES,
+    YAML_TYPES,
+    body_of,
+    content_type,
+    read_json,
+    text_of,
+    unsupported,
+)
+from app.api.deps import (
+    Key,
+    actor_of,
+    confirm_read,
+    services_of,
+)
+from app.api.envelope import Envelope, documents, json_body
+from app.api.problems import Refusal, answer, invalid
+from app.api.routing import ApiRouter, needs
+from app.features.templates.api_common import Namespace, catalogue_of
+from app.features.templates.documents import template_detail
+from app.features.templates.marketplace import (
+    BUILT_IN,
+    CatalogEntry,
+    by_name,
+    find,
+)
+from app.features.templates.schemas import (
+    TemplateDetail,
+    TemplateDocument,
+    TemplateWithdrawn,
+)
+from app.features.templates.writes import TemplateWrites
+from app.formats.definitions import TEXT_BYTES_MAX, read_yaml
+from app.formats.document import write_yaml
+from engine.core.errors import InvalidDocument, Problem
+from engine.model.templates.template_document import (
+    parse_template,
+)
+
+router = ApiRouter(
+    prefix="/api/v1/templates",
+    needs="job:read",
+    tags=["templates"],
+    dependencies=[Depends(confirm_read)],
+)
+
+
+@router.post(
+    "",
+    status_code=201,
+    responses=documents(
+        201, Envelope[TemplateDetail], 400, 409, 503, dry_run=Envelope[TemplateDetail]
+    ),
+    openapi_extra=json_body(TemplateDocument),
+)
+@needs("template:create")
+async def publish_template(
+    request: Request, key: Key, namespace: Namespace = None, dry_run: bool = False
+) -> Response:
+    """Publish a custom template, or a new version of one, in a namespace.
+
+    The body is YAML or JSON. With `dry_run`, the template is only validated and the status is 200.
+    """
+    services = services_of(request)
+    text = await _text_of(request)
+    loaded = read_yaml(text)
+    if len(loaded) != 1:
+        raise invalid(
+            "template", f"contains {len(loaded)} documents", "send one template at a time"
+        )
+    template = parse_template(loaded[0])
+    target_namespace = namespace or "default"
+    if find(by_name(catalogue_of(services)), template.ref) is not None:
+        reason = f"{template.ref} is the name of a built-in template"
+        problem = Problem("name", reason, "choose another name")
+        raise Refusal("CONFLICT", reason, [problem])
+    if not dry_run:
+        await services.gate.writer(TemplateWrites).publish(
+            template, text, namespace=target_namespace, actor=actor_of(request), request_id=key
+        )
+    detail = template_detail(CatalogEntry(target_namespace, (template,)), template)
+    if dry_run:
+        return answer(detail)
+    location = f"/api/v1/templates/{template.ref}?namespace={target_namespace}"
+    return answer(detail, 201, {"Location": location})
+
+
+async def _text_of(request: Request) -> str:
+    """Return the request body as YAML text, converting JSON so that it is easier to read."""
+    kind, body = content_type(request), await body_of(request, TEXT_BYTES_MAX)
+    if "json" in kind:
+        return write_yaml(await read_json(request))
+    if kind not in YAML_TYPES | DEFAULT_CLIENT_TYPES:
+        raise unsupported(kind)
+    try:
+        return text_of(request, body)
+    except InvalidDocument as error:
+        problem = Problem("body", f"cannot be decoded as text: {error}", "YAML or JSON in UTF-8")
+        raise Refusal("INVALID_JSON", str(problem), [problem]) from None
+
+
+@router.delete(
+    "/{category}/{name}", responses=documents(200, Envelope[TemplateWithdrawn], 404, 409, 503)
+)
+@needs("template:delete")
+async def withdraw_template(
+    request: Request,
+    category: str,
+    name: str,
+    key: Key,
+    namespace: str = "default",
+    version: Annotated[
+        str, Query(description=("The version to withdraw. By default, all versions are withdrawn."))
+    ] = "",
+) -> Response:
+    """Withdraw a custom template, or one version of it.
+
+    Jobs that were created from the template are not affected.
+    """
+    services = services_of(request)
+    ref = f"{category}/{name}"
+    index = by_name(catalogue_of(services))
+    is_custom = (namespace, ref) in index
+    if not is_custom and (BUILT_IN, ref) in index:
+        reason = f"{ref} is a built-in template and cannot be withdrawn"
+        raise Refusal(
+            "CONFLICT", reason, [Problem("name", reason, "only custom templates can be withdrawn")]
+        )
+    await services.gate.writer(TemplateWrites).withdraw(
+        ref, namespace=namespace, version=version, actor=actor_of(request), request_id=key
+    )
+    return answer({"template": ref, "namespace": namespace, "version": version})

@@ -1,0 +1,203 @@
+"""REST route that upgrades a job to another version of its template."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from fastapi import Depends
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.body import (
+    read_object,
+)
+from app.api.deps import (
+    Key,
+    actor_of,
+    confirm_read,
+    find_job,
+    job_response,
+    services_of,
+)
+from app.api.envelope import Envelope, documents, json_body
+from app.api.problems import Refusal, answer, invalid, not_found
+from app.api.routing import ApiRouter, needs
+from app.features.templates.api_common import catalogue_of, reject_unknown_fields
+from app.features.templates.marketplace import (
+    TemplateInstance,
+    by_name,
+    redact_template_secrets,
+    template_instance,
+)
+from app.features.templates.schemas import (
+    TemplateUpgrade,
+    UpgradeRequest,
+)
+from app.features.templates.upgrade import (
+    UpgradePlan,
+    plan_upgrade,
+    redacted_changes,
+    secrets_of_plan,
+)
+from app.node.services import Services
+from engine.core.errors import InvalidDocument, Problem
+from engine.model.jobs.job import Document
+from engine.model.jobs.job import Job as StoredJob
+from engine.model.templates.template import Template, version_order
+from engine.model.templates.template_document import (
+    variable_document,
+)
+
+router = ApiRouter(
+    prefix="/api/v1/jobs",
+    needs="job:read",
+    tags=["templates"],
+    dependencies=[Depends(confirm_read)],
+)
+_UPGRADE_KEYS: Final = ("values", "version", "dry_run", "resolve")
+
+
+@router.post(
+    "/{ref:jobref}/template/upgrade",
+    responses=documents(200, Envelope[TemplateUpgrade], 400, 404, 409, 503),
+    openapi_extra=json_body(UpgradeRequest),
+)
+@needs("job:update")
+async def upgrade_job(request: Request, ref: str, key: Key) -> Response:
+    """Upgrade a job to another version of its template or to other values.
+
+    Local edits to the job are preserved. With `dry_run`, the response only shows what would change
+    and which fields both sides changed. Otherwise the request is refused until every such conflict
+    is decided in `resolve`, such as `{"timeout": "mine", "*": "theirs"}`.
+
+    `base` is the old template version with its values filled in, `mine` is the current job, and
+    `theirs` is the new version with its values filled in. `needs` lists the variables that must
+    first be given in `values`.
+    """
+    services = services_of(request)
+    job = find_job(services, ref)
+    body = await read_object(request)
+    reject_unknown_fields(body, _UPGRADE_KEYS)
+    dry_run, values, resolve = (
+        body.get("dry_run", False),
+        body.get("values") or {},
+        body.get("resolve") or {},
+    )
+    if not isinstance(dry_run, bool):
+        raise invalid("dry_run", f"{dry_run!r:.60} is not a boolean", "true or false")
+    for field, value in (("values", values), ("resolve", resolve)):
+        if not isinstance(value, dict):
+            raise invalid(field, f"{value!r:.60} is not an object", 'send {"key": ...}')
+    instance = _instance(services, job)
+    new = _target_version(instance, body.get("version") or "")
+    plan = plan_upgrade(instance, new, values, resolve, services.gate.jobs.defaults)
+    if dry_run:
+        would = await _preview_upgrade(services, plan, job, actor_of(request))
+        return answer(_plan_document(services, instance, plan, would))
+    _refuse_unfinished(plan)
+    if plan.new.version == plan.old.version and not values:
+        # The job is already at this version, so a repeated request does not create an empty job
+        # version.
+        return answer(_plan_document(services, instance, plan, job))
+    changed = await services.gate.jobs.update(
+        job.id,
+        plan.document,
+        actor=actor_of(request),
+        request_id=key,
+        if_version=job.version,
+        comment=f"template {instance.ref} {plan.old.version} to {plan.new.version}",
+    )
+    return answer(_plan_document(services, instance, plan, changed))
+
+
+async def _preview_upgrade(
+    services: Services, plan: UpgradePlan, job: StoredJob, actor: str
+) -> StoredJob:
+    """Return the job as the upgrade would leave it, or unchanged if values are missing."""
+    if plan.needs:
+        return job
+    return await services.gate.jobs.update(
+        job.id, plan.document, actor=actor, request_id="preview", dry_run=True
+    )
+
+
+def _instance(services: Services, job: StoredJob) -> TemplateInstance:
+    instance = template_instance(job, by_name(catalogue_of(services)))
+    if instance is None:
+        hint = "install one with POST /api/v1/templates/{category}/{name}/install"
+        raise Refusal(
+            "CONFLICT",
+            f"job {job.name} was not created from a template",
+            [Problem("ref", "refers to a job that has no template", hint)],
+        )
+    if instance.shelf is None:
+        raise not_found(
+            "template", instance.ref, "publish the template again, or edit the job manually"
+        )
+    if instance.shelf.version(instance.version) is None or not instance.version:
+        reason = f"version {instance.version!r} of {instance.ref} is no longer stored"
+        hint = (
+            "edit the job manually: without that version, local edits cannot be separated "
+            "from the template"
+        )
+        raise Refusal("CONFLICT", reason, [Problem("version", reason, hint)])
+    return instance
+
+
+def _target_version(instance: TemplateInstance, version: str) -> Template:
+    assert instance.shelf is not None, "checked before"
+    new = instance.shelf.version(version) if isinstance(version, str) else None
+    if new is None:
+        versions = ", ".join(template.version for template in instance.shelf.versions)
+        raise invalid(
+            "version", f"{version!r:.60} is not a version of this template", f"one of {versions}"
+        )
+    return new
+
+
+def _refuse_unfinished(plan: UpgradePlan) -> None:
+    """Refuse an upgrade plan that has missing values or unresolved conflicts."""
+    if plan.needs:
+        raise InvalidDocument(
+            Problem(f"values.{variable.name}", reason, variable.description or variable.title)
+            for variable, reason in plan.needs
+        )
+    if plan.conflicts:
+        raise Refusal(
+            "CONFLICT",
+            "the job and the template both changed " + ", ".join(plan.conflicts),
+            [
+                Problem(
+                    name,
+                    "was changed in both the job and the template",
+                    "set resolve to mine or theirs",
+                )
+                for name in plan.conflicts
+            ],
+        )
+
+
+def _plan_document(
+    services: Services, instance: TemplateInstance, plan: UpgradePlan, job: StoredJob
+) -> Document:
+    assert instance.shelf is not None, "checked before"
+    news = [
+        {"version": template.version, "changes": template.changes}
+        for template in instance.shelf.versions
+        if (version_order(plan.old.version) or ())
+        < (version_order(template.version) or ())
+        <= (version_order(plan.new.version) or ())
+    ]
+    return {
+        "job": redact_template_secrets(job_response(services, job), secrets_of_plan(plan)),
+        "template": instance.ref,
+        "from_version": plan.old.version,
+        "to_version": plan.new.version,
+        "news": news,
+        "changes": redacted_changes(plan),
+        "conflicts": plan.conflicts,
+        "needs": [
+            {"name": variable.name, "reason": reason, **variable_document(variable)}
+            for variable, reason in plan.needs
+        ],
+    }
