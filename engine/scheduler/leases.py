@@ -22,7 +22,8 @@ from engine.state.messages.executions import Lost
 from engine.state.messages.pings import Ping, RecordPings, Signal
 from engine.state.messages.workers import EndLeases
 from engine.state.view import View
-from engine.state.workers import SILENCE_US, lease_expiry_reason
+from engine.state.worker_registry import SILENCE_US
+from engine.state.workers import lease_expiry_reason
 
 log = structlog.get_logger(__name__)
 

@@ -43,7 +43,8 @@ from engine.model.workflows.workflow import (
 from engine.scheduler.inputs import allowed_change
 from engine.scheduler.step_values import StepValues
 from engine.state.broadcast import matching_workers
-from engine.state.flows import ITEMS_MAX, Items, Progress
+from engine.state.flow_progress import Progress
+from engine.state.flows import ITEMS_MAX, Items
 from engine.state.messages.workflows import AdvanceWorkflows, Going, Settled, Spread
 from engine.state.view import View
 from engine.timing.moments import parse_moment

@@ -7,20 +7,16 @@ extra label that only this worker has, so it waits and is claimed like any other
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from engine.core.clock import SECOND_US
 from engine.core.ids import Instant
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import Execution
 from engine.state.flows import Items
+from engine.state.state import State
+from engine.state.worker_registry import PIN, Worker
 
-if TYPE_CHECKING:
-    from engine.state.state import State
-    from engine.state.workers import Worker
-
-PIN: Final = "name:"
-"""Prefix of the label that pins an entry. Users' labels cannot contain a colon."""
 RETURN_US: Final = 30 * SECOND_US
 """How long an entry waits for a worker that is unavailable, which may only be restarting."""
 NAMES_SHOWN: Final = 20

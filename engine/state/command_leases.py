@@ -14,7 +14,7 @@ from engine.core.clock import SECOND_US
 from engine.core.ids import Instant
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import EXTERNAL_EPOCH, Execution, Lease
-from engine.state.workers import SILENCE_US
+from engine.state.worker_registry import SILENCE_US
 
 NODE_LEASE_US: Final = 10 * SECOND_US
 """How long a node lets a command run after the cluster last confirmed that it may."""

@@ -10,22 +10,17 @@ These functions only read the state; the state machine's rules update it.
 from __future__ import annotations
 
 from bisect import bisect_right
-from dataclasses import dataclass, field
 from itertools import islice
 from operator import attrgetter
-from typing import TYPE_CHECKING, Final, NamedTuple
-
-from msgspec import UNSET, UnsetType
+from typing import Final, NamedTuple
 
 from engine.core.clock import rfc3339
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.core.value import Record
 from engine.model.jobs.dependencies import Condition
 from engine.model.jobs.job import JobSpec
 from engine.model.runs.execution import Execution, Status
-
-if TYPE_CHECKING:
-    from engine.state.state import State
+from engine.state.dependency_state import FireOutcome
+from engine.state.state import State
 
 LISTED_DEPENDENCIES_MAX: Final = 3
 """Maximum number of dependencies that a waiting run's description lists by name."""
@@ -36,38 +31,6 @@ _STATUS_PHRASES: Final = {
     Status.SKIPPED: "was not run",
 }
 _FIRE_TIME_KEY: Final = attrgetter("fire_us")
-
-
-class FireOutcome(Record, frozen=True):
-    """The outcome of a job's fire times from `fire_us` to `last_us` (usually just one).
-
-    The status is `pending` until the run ends. `runs` holds the original run and its latest rerun.
-    `experiment` is set if a chaos experiment caused the outcome.
-    """
-
-    fire_us: Instant
-    last_us: Instant
-    status: Status
-    runs: tuple[ExecutionId, ...] = ()
-    reason: str = ""
-    experiment: str | UnsetType = UNSET
-
-
-@dataclass(slots=True)
-class DependencyState:
-    """Dependency tracking state, keyed by the id of each job that other jobs depend on.
-
-    Attributes:
-        users: the jobs that depend on it.
-        fates: the outcomes of its latest fire times, in ascending order.
-        waiting: the runs that are waiting for it.
-        ready: waiting runs to check again, because a dependency was decided since their last check.
-    """
-
-    users: dict[JobId, dict[JobId, None]] = field(default_factory=dict)
-    fates: dict[JobId, list[FireOutcome]] = field(default_factory=dict)
-    waiting: dict[JobId, dict[ExecutionId, None]] = field(default_factory=dict)
-    ready: dict[ExecutionId, None] = field(default_factory=dict)
 
 
 class DependencyCheck(NamedTuple):

@@ -2,17 +2,13 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from dataclasses import dataclass, field
+from typing import Any, Final, NamedTuple
 
 from engine.core.ids import ExecutionId, Instant
-from engine.model.jobs.job import Job
-from engine.model.runs.execution import AttemptOutcome, Execution, Status
+from engine.model.runs.execution import AttemptOutcome
 from engine.model.workflows.checkpoint import Checkpoint
 from engine.model.workflows.workflow import Graph, Step, StepStatus
-
-if TYPE_CHECKING:
-    from engine.state.state import State
 
 ITEMS_MAX: Final = 50_000
 """Maximum number of entries in the list of a fan-out step."""
@@ -112,42 +108,3 @@ class Flow:
             *filter(None, steps),
             *(key for fan_out in self.items.values() for key in fan_out.open.values()),
         ]
-
-
-class Progress(NamedTuple):
-    """A read-only snapshot of a workflow run's progress.
-
-    The collections inside `items` are shared with the live state, so callers must not retain them.
-    """
-
-    run: Execution
-    workflow: Job
-    inputs: dict[str, Any]
-    steps: dict[str, Step]
-    ready: tuple[str, ...]
-    waits: dict[str, Instant]
-    items: dict[str, Items]
-    is_over: bool
-    scheduled_us: Instant
-    abort: Abort | None
-
-
-def progress_of(state: State, run: ExecutionId) -> Progress | None:
-    """Return a snapshot of a workflow run's progress, or None if no such run is open."""
-    execution = state.executions.get(run)
-    if execution is None or not (workflow := state.sent_by(execution)).spec.is_workflow:
-        return None
-    flow = state.flows.get(run) or Flow()
-    is_running = execution.status is Status.RUNNING
-    return Progress(
-        run=execution,
-        workflow=workflow,
-        inputs=flow.inputs,
-        steps=flow.steps.copy(),
-        ready=tuple(flow.ready) if is_running else (),
-        waits=flow.waits.copy() if is_running else {},
-        items={name: replace(items) for name, items in flow.items.items()},
-        is_over=is_running and not flow.open,
-        scheduled_us=flow.scheduled_us or execution.scheduled_us,
-        abort=flow.abort if is_running else None,
-    )

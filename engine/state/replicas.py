@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from typing import Any, Final, TypeAlias
 
 import msgspec
 
@@ -14,9 +14,6 @@ from engine.federation.merging import Stamp
 from engine.model.calendar import Calendar
 from engine.model.jobs.job import Job
 from engine.model.resource import Resource
-
-if TYPE_CHECKING:
-    from engine.state.state import State
 
 JOB: Final = "job"
 CALENDAR: Final = "calendar"
@@ -136,13 +133,3 @@ def fingerprint_version(mark: int) -> int:
 def fingerprint_is_enabled(mark: int) -> bool:
     """Return whether the job was enabled, as encoded in its edit fingerprint."""
     return bool(mark % 2)
-
-
-def document_by_key(state: State, key: str) -> ReplicatedDocument | None:
-    """Return the job, calendar or resource with a key such as `job/default/backup`."""
-    kind, namespace, name = key.split("/", 2)
-    if kind == JOB:
-        return state.jobs.get(state.by_name.get(namespace, {}).get(name, ""))
-    if kind == CALENDAR:
-        return state.calendars.get(name)
-    return state.resources.get(key)

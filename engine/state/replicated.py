@@ -9,14 +9,8 @@ from engine.core.ids import Instant, JobId
 from engine.federation.assignments import Handoff
 from engine.model.jobs.job import Job
 from engine.state.dependencies import job_id_by_name
-from engine.state.replicas import (
-    JOB,
-    Conflict,
-    Replica,
-    ReplicatedDocument,
-    document_by_key,
-    edit_fingerprint,
-)
+from engine.state.replicas import JOB, Conflict, Replica, ReplicatedDocument, edit_fingerprint
+from engine.state.replicated_documents import document_by_key
 from engine.state.state import State, full_name
 
 

@@ -15,10 +15,9 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection
-from dataclasses import dataclass, field
 from itertools import islice
 from operator import itemgetter
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from engine.core.clock import SECOND_US
 from engine.core.ids import ExecutionId, Instant
@@ -26,9 +25,7 @@ from engine.model.jobs.job import Job
 from engine.model.kinds.namespace import PER_MINUTE, RUNNING
 from engine.model.resource import key_of
 from engine.model.runs.execution import Execution
-
-if TYPE_CHECKING:
-    from engine.state.state import State
+from engine.state.state import State
 
 MINUTE_US: Final = 60 * SECOND_US
 UNBOUNDED: Final = 1 << 60
@@ -38,25 +35,6 @@ _NAMESPACE: Final = key_of("namespace", "", "")
 _SEMAPHORE: Final = "semaphore/"
 _LOAN: Final = "loan/"
 """A permit that a workflow run lends has the key `loan/RUN/semaphore/NAMESPACE/NAME`."""
-
-
-@dataclass(slots=True)
-class SlotUsage:
-    """The usage of concurrency slots and per-minute quotas.
-
-    Slots are identified by the key of their resource, such as `semaphore/default/db-load`.
-
-    Attributes:
-        quotas: the quotas of each namespace that has any.
-        holders: the runs that hold a slot.
-        lines: the runs that wait for a slot, each with the log index at which it was queued.
-        minutes: the latest minute in which each namespace starts runs, and their number.
-    """
-
-    quotas: dict[str, dict[str, int]] = field(default_factory=dict)
-    holders: dict[str, dict[ExecutionId, None]] = field(default_factory=dict)
-    lines: dict[str, dict[ExecutionId, int]] = field(default_factory=dict)
-    minutes: dict[str, tuple[Instant, int]] = field(default_factory=dict)
 
 
 class Capacity(NamedTuple):

@@ -34,7 +34,7 @@ from engine.model.templates.template import PublishedTemplate
 from engine.model.trial import Trial
 from engine.model.workflows.workflow import step_job
 from engine.proof.head import AuditHead
-from engine.state.dependencies import DependencyState
+from engine.state.dependency_state import DependencyState
 from engine.state.event_batches import EventBatches
 from engine.state.flows import Flow
 from engine.state.messages import Accepted, Rejected, Result
@@ -42,9 +42,9 @@ from engine.state.messages.audit import AuditCheck
 from engine.state.messages.cluster import NodeRegistered, NodeStarted
 from engine.state.messages.time import TimeSetBack
 from engine.state.replicas import Replicas
-from engine.state.slots import SlotUsage
+from engine.state.slot_usage import SlotUsage
 from engine.state.subscriptions import Subscriptions
-from engine.state.workers import Workers
+from engine.state.worker_registry import Workers
 from engine.timing.schedule import Span
 
 REQUESTS_MAX = 10_000

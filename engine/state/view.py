@@ -48,7 +48,7 @@ from engine.model.workflows.workflow import is_step, step_job, workflow_id
 from engine.proof.head import AuditHead
 from engine.state.deadlocks import Deadlock, find_deadlock
 from engine.state.dependencies import runs_to_recheck
-from engine.state.flows import Progress, progress_of
+from engine.state.flow_progress import Progress, progress_of
 from engine.state.long_waits import long_waits
 from engine.state.messages import Result
 from engine.state.messages.audit import AuditCheck
@@ -67,9 +67,9 @@ from engine.state.spent import is_spent
 from engine.state.state import LastRun, State
 from engine.state.step_overlap import blockers
 from engine.state.subscriptions import DeliveryPosition
+from engine.state.worker_registry import Worker
 from engine.state.workers import (
     UnservedRuns,
-    Worker,
     matching_queues,
     next_run_for_worker,
     silent_workers_to_handle,

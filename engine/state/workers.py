@@ -1,4 +1,4 @@
-"""The state of workers, which run commands for the cluster, and of runs that wait for one.
+"""Queries on workers, which run commands for the cluster, and on runs that wait for one.
 
 Runs are assigned by fair queueing: each namespace gets a share according to its weight, and the
 jobs within a namespace take turns.
@@ -8,88 +8,23 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
-from dataclasses import dataclass, field
 from functools import lru_cache
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from engine.core.clock import SECOND_US
 from engine.core.durations import format_duration
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.core.value import Record
 from engine.guard.namespace_set import NamespaceSet
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import Execution, Status
-from engine.state.broadcast import PIN, pinned_worker
+from engine.state.broadcast import pinned_worker
+from engine.state.state import State
+from engine.state.worker_registry import SILENCE_US
 
-if TYPE_CHECKING:
-    from engine.state.state import State
-
-SILENCE_US: Final = 30 * SECOND_US
-"""How long a worker may be out of contact before it loses its runs."""
 WORKER_EXPIRY_US: Final = 24 * 3600 * SECOND_US
 """How long a worker may be out of contact before it is deregistered."""
 UNSERVED_ALARM_US: Final = SILENCE_US
 """How long runs may wait with no matching worker available before an alarm is raised."""
-
-
-class Worker(Record, frozen=True, kw_only=True):
-    """A registered worker.
-
-    Attributes:
-        session: identifies the worker's process.
-        by: the caller that registered it.
-        places: the number of commands that it runs at once.
-        turn: the number of its latest claim.
-        given: the runs assigned by that claim, in case the response was lost.
-        is_lost: it was out of contact for too long, and lost the runs that other workers can run.
-        namespaces: the namespaces whose jobs its API key may run.
-        others: if set, the key may run jobs of all namespaces except `namespaces`.
-    """
-
-    name: str
-    session: str
-    labels: tuple[str, ...] = ()
-    by: str = ""
-    version: str = ""
-    places: int = 1
-    since_us: Instant = 0
-    heard_us: Instant = 0
-    turn: int = 0
-    given: tuple[ExecutionId, ...] = ()
-    is_lost: bool = False
-    namespaces: tuple[str, ...] = ()
-    others: bool = True
-
-    @property
-    def scope(self) -> NamespaceSet:
-        """The namespaces whose jobs the worker may run, as of its registration or latest claim."""
-        return NamespaceSet(frozenset(self.namespaces), self.others)
-
-    @property
-    def all_labels(self) -> frozenset[str]:
-        """The worker's labels, plus the label that pins broadcast entries to it."""
-        return frozenset((*self.labels, PIN + self.name))
-
-    def is_silent(self, at: Instant) -> bool:
-        """Return whether the worker has been out of contact for too long."""
-        return at - self.heard_us > SILENCE_US
-
-
-@dataclass(slots=True)
-class Workers:
-    """The registered workers by name, and the runs that are waiting for one.
-
-    `waiting` holds the runs by their required labels, then by namespace and job. `turns` has each
-    namespace's next turn on a virtual clock that only advances with turns, and `turn` is the
-    clock's current value.
-    """
-
-    known: dict[str, Worker] = field(default_factory=dict)
-    waiting: dict[str, dict[str, dict[JobId, dict[ExecutionId, None]]]] = field(
-        default_factory=dict
-    )
-    turns: dict[str, float] = field(default_factory=dict)
-    turn: float = 0.0
 
 
 class UnservedRuns(NamedTuple):

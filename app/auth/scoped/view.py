@@ -41,12 +41,13 @@ from engine.model.runs.redrive import Redrive
 from engine.model.saved_query import SavedQuery
 from engine.model.templates.template import PublishedTemplate
 from engine.model.trial import Trial
-from engine.state.flows import Progress
+from engine.state.flow_progress import Progress
 from engine.state.slots import SemaphoreUsage
 from engine.state.state import LastRun
 from engine.state.subscriptions import DeliveryPosition
 from engine.state.view import View
-from engine.state.workers import UnservedRuns, Worker
+from engine.state.worker_registry import Worker
+from engine.state.workers import UnservedRuns
 
 UNFILTERED_MEMBERS: Final = frozenset(
     {

@@ -39,7 +39,8 @@ from engine.core.clock import rfc3339
 from engine.model.jobs.job import Document
 from engine.model.runs.execution import Execution
 from engine.state.view import View
-from engine.state.workers import SILENCE_US, Worker, runs_by_worker
+from engine.state.worker_registry import SILENCE_US, Worker
+from engine.state.workers import runs_by_worker
 
 router = ApiRouter(prefix="/api/v1/workers", needs="worker:run", tags=["workers"])
 

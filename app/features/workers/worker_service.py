@@ -47,7 +47,7 @@ from engine.state.messages.workers import (
     Said,
 )
 from engine.state.view import View
-from engine.state.workers import SILENCE_US, Worker
+from engine.state.worker_registry import SILENCE_US, Worker
 
 log = structlog.get_logger(__name__)
 

@@ -17,7 +17,8 @@ from engine.model.jobs.document import execution_document
 from engine.model.jobs.job import Document, Job
 from engine.model.workflows.step_output import NestedTooDeeply, parse_output
 from engine.model.workflows.workflow import Graph, Step, StepStatus, graph_of, is_instant_step
-from engine.state.flows import Items, Progress
+from engine.state.flow_progress import Progress
+from engine.state.flows import Items
 from engine.state.rules.steps import evaluate_join
 
 OUTPUT_SHOWN: Final = 10_000

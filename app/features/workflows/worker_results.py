@@ -8,7 +8,7 @@ from typing import Final
 from engine.history.queries.workflow_steps import PastStep, steps_of
 from engine.history.readable import Readable
 from engine.model.jobs.job import Document
-from engine.state.flows import Progress
+from engine.state.flow_progress import Progress
 from engine.state.view import View
 
 OUTPUT_SHOWN: Final = 1_000

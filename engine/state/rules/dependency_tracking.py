@@ -9,7 +9,8 @@ from msgspec import UNSET, structs
 from engine.core.ids import Instant, JobId, execution_id
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import Execution, Status, Trigger
-from engine.state.dependencies import FireOutcome, check_dependencies, job_id_by_name, outcome_index
+from engine.state.dependencies import check_dependencies, job_id_by_name, outcome_index
+from engine.state.dependency_state import FireOutcome
 from engine.state.messages.executions import ExecutionEnded, FiresSkipped
 from engine.state.rules.slots import count_run
 from engine.state.state import State

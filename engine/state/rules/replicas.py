@@ -18,9 +18,9 @@ from engine.state.replicas import (
     Conflict,
     Replicas,
     ReplicationUpdate,
-    document_by_key,
     edit_fingerprint,
 )
+from engine.state.replicated_documents import document_by_key
 from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State

@@ -44,9 +44,9 @@ from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.rules.slots import acquire_slots
 from engine.state.slots import is_bounded
 from engine.state.state import State
+from engine.state.worker_registry import Worker
 from engine.state.workers import (
     WORKER_EXPIRY_US,
-    Worker,
     exceeded_timeout,
     lease_expiry_reason,
     matching_queues,

@@ -18,7 +18,7 @@ from engine.state.messages.executions import (
 from engine.state.messages.jobs import DeleteJob
 from engine.state.messages.resources import ApplyResources, Draft
 from engine.state.messages.workers import EndLeases, ReportAttempts
-from engine.state.workers import SILENCE_US
+from engine.state.worker_registry import SILENCE_US
 from tests.engine.state.test_workers import claim, command, fire, join, lead, result, waiting
 from tests.kit.jobs import SECOND, Log, new_job
 

@@ -40,7 +40,8 @@ from engine.state.messages.workers import (
 )
 from engine.state.snapshot import decode_state, encode_state
 from engine.state.view import View
-from engine.state.workers import SILENCE_US, WORKER_EXPIRY_US
+from engine.state.worker_registry import SILENCE_US
+from engine.state.workers import WORKER_EXPIRY_US
 from tests.kit.jobs import SECOND, Log, new_job, spec
 
 

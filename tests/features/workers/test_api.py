@@ -11,7 +11,7 @@ import httpx
 from app.node.health import silent_worker_alarms
 from engine.state.messages.cluster import Barrier
 from engine.state.messages.workers import EndLeases, NoteWorkers
-from engine.state.workers import SILENCE_US
+from engine.state.worker_registry import SILENCE_US
 from tests.kit.access import bearer, config_with_auth, issue_key
 from tests.kit.cluster import wait_for
 from tests.kit.door import Door, open_door

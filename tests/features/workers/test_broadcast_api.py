@@ -8,7 +8,7 @@ from engine.scheduler.leases import GRACE_US, LeaseMonitor
 from engine.state.features import level_needed_by
 from engine.state.messages.cluster import Barrier
 from engine.state.messages.workers import NoteWorkers
-from engine.state.workers import SILENCE_US
+from engine.state.worker_registry import SILENCE_US
 from tests.features.workers.test_api import ROOT, claim, run_report
 from tests.features.workflows.test_api import FakeLeader, response_data
 from tests.kit.access import config_with_auth, issue_key

@@ -23,7 +23,7 @@ from engine.core.supervisor import Supervisor
 from engine.dispatch.commands import OnOutput, Order, Ran, RunOrder
 from engine.dispatch.commands.runner import CommandRunner
 from engine.dispatch.commands.shim import GRACE_S
-from engine.state.workers import SILENCE_US
+from engine.state.worker_registry import SILENCE_US
 from tests.features.workers.test_api import join, pending_run
 from tests.kit.commands import ALL
 from tests.kit.door import Door, open_door
