@@ -52,7 +52,8 @@ from app.writes.jobs import JOBS_MAX
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.credentials.redaction import redacted_url
 from engine.model.jobs.job import Job as StoredJob
-from engine.state.view import View, name_key
+from engine.state.view import View
+from engine.state.view.jobs import name_key
 
 router = ApiRouter(
     prefix="/api/v1/jobs", needs="job:read", tags=["jobs"], dependencies=[Depends(confirm_read)]

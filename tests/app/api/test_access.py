@@ -84,7 +84,7 @@ async def test_every_route_needs_a_key_and_a_403_names_the_permission(
 
 
 def test_scoped_view_filters_or_explicitly_shares_every_member() -> None:
-    public = {name for name in vars(View) if not name.startswith("_")}
+    public = {name for name in dir(View) if not name.startswith("_")}
     assert public <= set(vars(VisibleView)) | UNFILTERED_MEMBERS
     assert not UNFILTERED_MEMBERS & set(vars(VisibleView))
 

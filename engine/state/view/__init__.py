@@ -1,0 +1,76 @@
+"""Read-only queries on the current state, which are safe to call from any thread.
+
+The tick thread modifies the state under `lock`. Each query holds the lock only for its own
+duration, and returns frozen values or copies. The queries are defined in one module per subject,
+and `View` inherits them all.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from contextlib import AbstractContextManager
+
+from engine.federation.job_locator import JobLocator
+from engine.guard.policy.cache import PolicyCache
+from engine.guard.policy.runs import RunPolicies
+from engine.state.replicated import ReplicationView
+from engine.state.state import State
+from engine.state.view.cluster import ClusterView
+from engine.state.view.events import EventView
+from engine.state.view.insights import InsightView
+from engine.state.view.resources import ResourceView
+from engine.state.view.schedules import ScheduleView
+from engine.state.view.security import SecurityView
+from engine.state.view.workers import WorkerView
+
+
+class View(
+    ScheduleView, ResourceView, EventView, WorkerView, InsightView, SecurityView, ClusterView
+):
+    """A read-only view of this node's current state. It shares `lock` with the writer.
+
+    Looking up one key, or copying a map's values, is atomic without the lock. Frequent queries rely
+    on that, because a writer with a large backlog rarely releases the lock.
+    """
+
+    def __init__(
+        self, state: State, lock: AbstractContextManager[object], members: Collection[str] = ()
+    ):
+        self._state = state
+        self._configured_members = members
+        self._lock = lock
+        self._sorted = {}
+        self._self_deleting_jobs = None
+        self._job_changes = 0
+        self._changes = 0
+        self._resource_changes = 0
+        self._closures = {}
+        self._suspensions = -1, {}
+        book = PolicyCache(self.resources, lambda: self.resource_changes)
+        self._policies = RunPolicies(book, suspensions=self.suspensions)
+        self.replicated = ReplicationView(lambda: self._state, lock)
+        self.whereabouts = JobLocator(
+            self.resources,
+            lambda: self.resource_changes,
+            lambda: self.register.value,
+            self.replicated,
+        )
+        """Determines the regions in which each job runs."""
+
+    def replace_state(self, state: State) -> None:
+        """Switch to the state from a newly installed snapshot."""
+        with self._lock:
+            self._state = state
+            self.changed(jobs=True, resources=True)
+
+    def changed(self, *, jobs: bool, resources: bool) -> None:
+        """Record that a log entry changed the state, and whether jobs or resources changed.
+
+        Only the writer calls this.
+        """
+        self._changes += 1
+        self._resource_changes += resources
+        if jobs:
+            self._sorted = {}
+            self._self_deleting_jobs = None
+            self._job_changes += 1

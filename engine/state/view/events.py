@@ -1,0 +1,37 @@
+"""Queries on the events that triggers accept and subscriptions deliver."""
+
+from __future__ import annotations
+
+from engine.core.ids import ExecutionId
+from engine.model.events.event_batch import EventBatch
+from engine.state.subscriptions import DeliveryPosition
+from engine.state.view.base import BaseView
+
+
+class EventView(BaseView):
+    def event_batches(self) -> list[EventBatch]:
+        """Return the event batches that are waiting for their runs, oldest first."""
+        with self._lock:
+            return list(self._state.batches.waiting.values())
+
+    def event_batch(self, run: ExecutionId) -> EventBatch | None:
+        """Return the event batch that is waiting for this run, or None."""
+        return self._state.batches.waiting.get(run)
+
+    def is_event_accepted(self, mark: int) -> bool:
+        """Return whether a trigger recently accepted the event with this fingerprint."""
+        return mark in self._state.batches.taken
+
+    def delivered(self, subscription: str) -> DeliveryPosition | None:
+        """Return the delivery position of the subscription with this resource key."""
+        return self._state.subscriptions.delivered.get(subscription)
+
+    @property
+    def job_completions_index(self) -> int:
+        """The log index up to which job completions have been passed to triggers."""
+        return self._state.batches.heard
+
+    @property
+    def evicted_events_index(self) -> int:
+        """The latest log index whose accepted events are only in the history, or 0 if none."""
+        return self._state.batches.forgotten

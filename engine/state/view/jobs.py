@@ -1,0 +1,141 @@
+"""Queries on jobs, their versions and the references between them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from itertools import islice
+from typing import Any
+
+from engine.core.ids import JobId
+from engine.model.jobs.canary import Canary
+from engine.model.jobs.job import AfterLastRun, Job
+from engine.model.workflows.workflow import step_job
+from engine.state.referrers import is_referenced
+from engine.state.spent import is_spent
+from engine.state.view.base import BaseView
+from engine.timing.parse import is_reboot
+
+
+def _namespace_and_name(job: Job) -> tuple[str, str]:
+    spec = job.spec
+    return spec.namespace, spec.name
+
+
+def name_key(job: Job) -> tuple[str, str, str]:
+    """Return the key that sorts jobs by name, then namespace, then id."""
+    spec = job.spec
+    return spec.name, spec.namespace, job.id
+
+
+class JobView(BaseView):
+    _sorted: dict[Callable[[Job], Any], tuple[Job, ...]]
+    _self_deleting_jobs: tuple[Job, ...] | None
+
+    def job(self, ref: str) -> Job | None:
+        """Return a job by its id or its `namespace/name`, or None."""
+        job = self._state.jobs.get(ref)  # one lookup needs no lock; every attempt does this
+        if job is not None:
+            return job
+        if "/" not in ref:
+            workflow, _, step = ref.partition(".")
+            job = self._state.jobs.get(workflow) if step else None
+            return step_job(job, step) if job else None
+        with self._lock:
+            state = self._state
+            namespace, _, name = ref.partition("/")
+            names = state.by_name.get(namespace, {})
+            if name not in names:
+                workflow, _, step = name.rpartition(".")
+                job = state.jobs.get(names.get(workflow, ""))
+                return step_job(job, step) if job else None
+            return state.jobs[names[name]]
+
+    def jobs(self) -> Sequence[Job]:
+        """Return all jobs, sorted by namespace and name."""
+        return self._jobs_by(_namespace_and_name)
+
+    def jobs_by_name(self) -> Sequence[Job]:
+        """Return all jobs, sorted by `name_key`."""
+        return self._jobs_by(name_key)
+
+    def _jobs_by(self, key: Callable[[Job], Any]) -> Sequence[Job]:
+        sorted_jobs = self._sorted.get(key)
+        if sorted_jobs is not None:
+            return sorted_jobs
+        edition, jobs = self._job_changes, list(self._state.jobs.values())
+        # Sort outside the lock: a million jobs take a second, which would block log entries.
+        jobs.sort(key=key)
+        sorted_jobs = tuple(jobs)
+        with self._lock:
+            if self._job_changes == edition:
+                self._sorted[key] = sorted_jobs
+        return sorted_jobs
+
+    def oldest_jobs(self, most: int) -> list[Job]:
+        """Return up to `most` of the oldest existing jobs, oldest first."""
+        with self._lock:
+            return list(islice(self._state.jobs.values(), most))
+
+    def count_failing(self) -> int:
+        """Return the number of enabled jobs whose last run failed."""
+        state = self._state
+        failing = [key for key, last in list(state.last_runs.items()) if last.failures]
+        jobs = [state.jobs.get(key) for key in failing]
+        return sum(job is not None and job.enabled for job in jobs)
+
+    def count_jobs(self) -> tuple[int, int]:
+        """Return the total number of jobs and the number of enabled jobs."""
+        jobs = list(self._state.jobs.values())
+        return len(jobs), sum(job.enabled for job in jobs)
+
+    def canary(self, job_id: JobId) -> Canary | None:
+        """Return a job's canary, or None if it has none."""
+        return self._state.canaries.get(job_id)
+
+    def canaries(self) -> dict[JobId, Canary]:
+        """Return all canaries, by job id."""
+        with self._lock:
+            return dict(self._state.canaries)
+
+    def asked(self, job: Job, version: int = 0) -> Job:
+        """Return a job's canary version if `version` selects it, else its stable version."""
+        with self._lock:
+            return self._state.asked(job, version)
+
+    def version_for_next_run(self, job: Job, ahead: int) -> Job:
+        """Return the job version for its next run, or for the run after `ahead` more."""
+        with self._lock:
+            return self._state.version_for_next_run(job, ahead)
+
+    def reboot_jobs(self) -> tuple[JobId, ...]:
+        """Return the ids of the enabled jobs with the schedule `@reboot`. This scans all jobs."""
+        jobs = list(self._state.jobs.values())
+        return tuple(job.id for job in jobs if job.enabled and is_reboot(job.spec.schedule))
+
+    def spent_jobs(self) -> list[Job]:
+        """Return the jobs that are set to be deleted after their last run and have finished it."""
+        candidates = self._self_deleting_jobs
+        if candidates is None:
+            edition, jobs = self._job_changes, list(self._state.jobs.values())
+            candidates = tuple(
+                job for job in jobs if job.spec.after_last_run is AfterLastRun.DELETE
+            )
+            with self._lock:
+                if self._job_changes == edition:
+                    self._self_deleting_jobs = candidates
+        with self._lock:
+            state = self._state
+            return [job for job in candidates if job.id in state.jobs and is_spent(state, job)]
+
+    def waited_for_by(self, job_id: JobId) -> list[Job]:
+        """Return the jobs that depend on a job."""
+        if not self._state.awaited.users:
+            return []
+        with self._lock:
+            users = self._state.awaited.users.get(job_id, ())
+            return [self._state.jobs[user] for user in users]
+
+    def is_referenced(self, job: Job) -> bool:
+        """Return whether a dependency, a workflow step or a trigger refers to a job."""
+        with self._lock:
+            return is_referenced(self._state, job)

@@ -1,0 +1,35 @@
+"""Queries on the regions in which jobs run."""
+
+from __future__ import annotations
+
+from engine.federation.job_locator import JobLocator
+from engine.federation.register import Register
+from engine.model.jobs.job import Job
+from engine.model.workflows.workflow import is_step, workflow_id
+from engine.state.view.jobs import JobView
+
+
+class RegionView(JobView):
+    whereabouts: JobLocator
+
+    def barred(self, job: Job) -> str:
+        """Return why this cluster must not dispatch a job, or "" if it may.
+
+        A workflow's steps follow the same rule as the workflow.
+        """
+        workflow = self.job(workflow_id(job.id)) if is_step(job.id) else None
+        return self.whereabouts.barred((workflow or job).spec)
+
+    def run_elsewhere(self, job: Job) -> str:
+        """Describe which other region runs a job and why, or return "" if it runs in this one."""
+        choice = self.whereabouts.choice(job)
+        if choice is None or self.whereabouts.region in choice.regions:
+            return ""
+        if not choice.regions:
+            return f"no region runs it: {choice.reason}"
+        return f"it is assigned to {' and '.join(choice.regions)}: {choice.reason}"
+
+    @property
+    def register(self) -> Register:
+        """The state of this cluster's consensus with other regions."""
+        return self._state.register

@@ -1,0 +1,114 @@
+"""Queries on resources, their owners and status, and namespace limits."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from engine.guard.delegation import job_delegations, resource_delegations
+from engine.guard.need import Need
+from engine.model.backup_progress import BackupProgress
+from engine.model.egress import EgressPolicy, egress_policy_of
+from engine.model.kinds.namespace import HISTORY_BYTES
+from engine.model.ownership import Ownership
+from engine.model.repository_sync import RepositorySyncState
+from engine.model.resource import NAMESPACE, Resource, key_of
+from engine.model.templates.template import PublishedTemplate
+from engine.model.trial import Trial
+from engine.state.slots import (
+    begun_this_minute,
+    weight_of,
+)
+from engine.state.view.jobs import JobView
+
+
+class ResourceView(JobView):
+    _suspensions: tuple[int, Mapping[str, str]]
+
+    def synced(self, repository: str) -> RepositorySyncState:
+        """Return the sync status of the Git repository with this name."""
+        return self._state.repositories.get(repository) or RepositorySyncState()
+
+    def archived(self, backup: str) -> BackupProgress:
+        """Return the progress of the backup with this name."""
+        return self._state.backups.get(backup) or BackupProgress()
+
+    def trial(self, experiment: str) -> Trial:
+        """Return the latest run of the chaos experiment called `namespace/name`."""
+        return self._state.trials.get(experiment) or Trial()
+
+    def quotas(self, namespace: str) -> dict[str, int]:
+        """Return a namespace's quotas by name. A quota that is absent is unlimited."""
+        return self._state.shares.quotas.get(namespace, {})
+
+    def history_quotas(self) -> dict[str, int]:
+        """Return the bytes of text that each namespace's runs may store in the history."""
+        quotas = list(self._state.shares.quotas.items())
+        return {name: limits[HISTORY_BYTES] for name, limits in quotas if HISTORY_BYTES in limits}
+
+    def begun_this_minute(self, namespace: str) -> int:
+        """Return how many runs a namespace with a per-minute quota has started this minute."""
+        with self._lock:
+            return begun_this_minute(self._state, namespace)
+
+    def weight(self, namespace: str) -> float:
+        """Return a namespace's dispatch weight relative to others. The default is 1."""
+        return weight_of(self._state, namespace)
+
+    def reach(self, namespace: str) -> EgressPolicy | None:
+        """Return the targets that a namespace's jobs may call, or None if unrestricted."""
+        described = self._state.resources.get(key_of(NAMESPACE, "", namespace))
+        return egress_policy_of(namespace, described.body) if described else None
+
+    def templates(self) -> list[tuple[PublishedTemplate, ...]]:
+        """Return user-defined templates, sorted by id, each with its versions newest first."""
+        with self._lock:
+            templates = self._state.templates
+            return [tuple(templates[key]) for key in sorted(templates)]
+
+    def resources(self, kind: str = "") -> list[Resource]:
+        """Return the resources of one kind, or all resources, sorted by namespace and name.
+
+        This includes kinds that this node does not know.
+        """
+        with self._lock:
+            resources = [
+                resource
+                for resource in self._state.resources.values()
+                if kind in ("", resource.kind)
+            ]
+        return sorted(resources, key=lambda resource: (resource.namespace, resource.name))
+
+    def resource(self, key: str) -> Resource | None:
+        """Return the resource with this key (see `key_of`), or None."""
+        return self._state.resources.get(key)
+
+    def ownerships(self) -> dict[str, Ownership]:
+        """Return a copy of the owners of jobs and resources, by job id or resource key."""
+        return self._state.ownerships.copy()
+
+    def suspensions(self) -> Mapping[str, str]:
+        """Return the reason for each suspension, by job id or resource key."""
+        if self._suspensions[0] != (changes := self._resource_changes):
+            owned = self._state.ownerships.copy().items()
+            self._suspensions = (
+                changes,
+                {key: ownership.suspension for key, ownership in owned if ownership.missing},
+            )
+        return self._suspensions[1]
+
+    def suspension(self, key: str) -> str:
+        """Return why a job or resource is suspended, or "" if it is not."""
+        ownership = self._state.ownerships.get(key)
+        return ownership.suspension if ownership else ""
+
+    def is_active(self, resource: Resource) -> bool:
+        """Return whether a resource is active, that is, neither disabled nor suspended."""
+        return bool(resource.body.get("enabled", True)) and not self.suspension(resource.key)
+
+    def delegations(self, key: str) -> list[Need]:
+        """Return the delegated permissions of a resource, or of a job's versions in use."""
+        if (resource := self.resource(key)) is not None:
+            return list(resource_delegations(resource, self))
+        job = self.job(key)
+        versions = (job, *self._state.former.get(job.id, ())) if job else ()
+        return [need for version in versions for need in job_delegations(version.spec, self)]

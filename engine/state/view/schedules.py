@@ -1,0 +1,156 @@
+"""Queries on fire times, and the calendars, pauses and policies that affect them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from heapq import nsmallest
+from itertools import islice
+from operator import itemgetter
+from typing import Final
+
+from engine.core.ids import Instant, JobId
+from engine.guard.policy.runs import Denial, RunPolicies
+from engine.model.calendar import Calendar
+from engine.model.jobs.job import Job, JobSpec
+from engine.model.pause import Pause, pause_of
+from engine.state.view.regions import RegionView
+from engine.state.view.runs import RunView
+from engine.timing.closures import Closures
+from engine.timing.schedule import Schedule, excluding_spans
+
+BLOCKED_FIRES_MAX: Final = 14
+"""Number of consecutive blocked fire times after which the search for a next run stops.
+
+Policies repeat weekly, and job listings run this search for every job.
+"""
+
+
+class ScheduleView(RegionView, RunView):
+    _closures: dict[str, tuple[Calendar, Closures]]
+    _policies: RunPolicies
+
+    def unaimed(self, most: int) -> tuple[int, list[Job]]:
+        """Return how many jobs are still scheduled by a wrong time, and the first `most`."""
+        if not self._state.unaimed:
+            return 0, []
+        with self._lock:
+            first = islice(self._state.unaimed, most)
+            return len(self._state.unaimed), [self._state.jobs[job_id] for job_id in first]
+
+    def count_due(self, before_us: Instant) -> int:
+        """Return the number of jobs with an undecided fire time before `before_us`.
+
+        Jobs that wait for a run or a pause to end, or for a heartbeat ping, are not counted. Nor
+        are jobs that another region runs.
+        """
+        due = [key for key, fire_us in list(self._state.next_us.items()) if fire_us < before_us]
+        jobs = [job for key in due if not self.is_busy(key) and (job := self.job(key)) is not None]
+        return sum(
+            not job.spec.runs_elsewhere
+            and self.pause_at(job, self.now_us) is None
+            and not self.run_elsewhere(job)
+            for job in jobs
+        )
+
+    def next_us(self, job_id: JobId) -> Instant | None:
+        """Return a job's next unclaimed fire time, or None if it has none."""
+        return self._state.next_us.get(job_id)
+
+    def next_fires(self) -> dict[JobId, Instant]:
+        """Return a copy of every job's next unclaimed fire time, in no particular order."""
+        return self._state.next_us.copy()
+
+    def soonest(self, most: int) -> list[tuple[JobId, Instant]]:
+        """Return the `most` jobs that fire soonest with their next fire times, earliest first."""
+        with self._lock:
+            fires = list(self._state.next_us.items())
+        return nsmallest(most, fires, key=itemgetter(1))
+
+    def fires(self, job: Job) -> Schedule:
+        """Return a job's effective schedule, including the effect of its calendar."""
+        return self.fires_of(job.spec, job.id)
+
+    def fires_of(self, spec: JobSpec, key: str, closures: Closures | None = None) -> Schedule:
+        """Return the effective schedule of a job spec. A missing calendar has no effect.
+
+        Args:
+            spec: the job's spec.
+            key: the job's id.
+            closures: the calendar's new closures, if the calendar is being edited.
+
+        Raises:
+            InvalidDocument: the spec's schedule is invalid.
+        """
+        is_edited = closures is not None
+        if closures is None and spec.calendar:
+            closures = self._closures_of(spec.calendar)
+        schedule = spec.fires(key, closures)
+        ran = self._state.ran.get(key)
+        # A changed schedule or calendar starts a new generation, so `ran` does not apply to it.
+        if ran and not is_edited and self._state.jobs[key].spec.has_same_fire_times(spec):
+            return excluding_spans(schedule, ran)
+        return schedule
+
+    def _closures_of(self, name: str) -> Closures | None:
+        calendar = self._state.calendars.get(name)
+        if calendar is None:
+            return None
+        cached = self._closures.get(name)
+        if cached is None or cached[0] is not calendar:
+            cached = self._closures[name] = (calendar, calendar.closures)
+        return cached[1]
+
+    def calendars(self) -> list[Calendar]:
+        """Return all calendars, sorted by name."""
+        with self._lock:
+            calendars = self._state.calendars
+            return [calendars[name] for name in sorted(calendars)]
+
+    def calendar(self, name: str) -> Calendar | None:
+        """Return the calendar with this name, or None."""
+        return self._state.calendars.get(name)
+
+    def pauses(self) -> list[Pause]:
+        """Return all stored pauses in creation order, including ended and future ones."""
+        with self._lock:
+            return list(self._state.pauses.values())
+
+    def pause_at(self, job: Job, instant: Instant) -> Pause | None:
+        """Return the pause that covers a job's fire time; if several do, the one that ends last."""
+        if not self._state.pauses:
+            return None
+        return pause_of(self.pauses(), job, instant)
+
+    def denial_at(self, job: Job, instant: Instant) -> Denial | None:
+        """Return the policy denial that covers a job's fire time; of several, the last to end."""
+        if not self._policies:
+            return None
+        return pause_of(self._policies.denials(job, instant, instant), job, instant)
+
+    def denial_of_change(self, job: Job, changed: Job, instant: Instant) -> str:
+        """Return why policies forbid a run to send a modified request, or "" if they allow it."""
+        return self._policies.denial_of_change(job, changed, instant)
+
+    def held_at(self, job: Job, instant: Instant) -> Pause | None:
+        """Return the pause or policy denial that blocks a job at a fire time, if any."""
+        return self.pause_at(job, instant) or self.denial_at(job, instant)
+
+    def next_run(self, job: Job) -> Instant | None:
+        """Return a job's next undecided fire time that no pause or policy blocks."""
+        fire_us = self.next_us(job.id)
+        return None if fire_us is None else next(self.runs_from(job, fire_us), None)
+
+    def runs_from(self, job: Job, first: Instant) -> Iterator[Instant]:
+        """Yield a job's fire times from `first` on that no pause or policy blocks."""
+        fire_us: Instant | None = first
+        skipped = 0
+        while fire_us is not None and skipped < BLOCKED_FIRES_MAX:
+            blocker = self.held_at(job, fire_us)
+            if blocker is None:
+                yield fire_us
+                after, skipped = fire_us, 0
+            elif blocker.until_us is None:
+                return
+            else:
+                after, skipped = blocker.until_us - 1, skipped + 1
+            fire_us = self.fires(job).next_after(after)

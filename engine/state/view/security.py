@@ -1,0 +1,52 @@
+"""Queries on credentials, identities, the audit log and erased names."""
+
+from __future__ import annotations
+
+from engine.core.ids import Instant
+from engine.model.kinds.user import Identity
+from engine.proof.head import AuditHead
+from engine.state.messages.audit import AuditCheck
+from engine.state.view.base import BaseView
+
+
+class SecurityView(BaseView):
+    def last_use(self, key: str) -> Instant | None:
+        """Return when an API key was last used, by resource key. It lags by a few minutes."""
+        return self._state.last_uses.get(key)
+
+    def ended_until(self, session: str) -> Instant:
+        """Return when the sessions revoked under this id would have expired, or 0 if none were."""
+        return self._state.ended_sessions.get(session, 0)
+
+    def identity(self, name: str) -> Identity | None:
+        """Return the single sign-on binding and last known groups of a user or service client."""
+        return self._state.identities.get(name)
+
+    def identities(self) -> dict[str, Identity]:
+        """Return all single sign-on identities by name, oldest first."""
+        return self._state.identities.copy()
+
+    @property
+    def audit_head(self) -> AuditHead | None:
+        """The latest signed head of the audit log."""
+        return self._state.audit_head
+
+    @property
+    def audit_signed(self) -> int:
+        """The index of the log entry that last signed the audit log, or 0 if none has."""
+        return self._state.audit_signed
+
+    def audit_checks(self) -> dict[str, AuditCheck]:
+        """Return each node's latest check of the audit log, including former members."""
+        with self._lock:
+            return dict(self._state.audit_checks)
+
+    def erased(self) -> dict[str, str]:
+        """Return the recently erased names, by the pseudonym that replaced each."""
+        with self._lock:
+            return {person: erasure.name for person, erasure in self._state.erased.items()}
+
+    def erased_at(self, person: str) -> Instant:
+        """Return when the name behind a pseudonym was erased, or 0 if long ago or never."""
+        erased = self._state.erased.get(person)
+        return erased.at if erased else 0

@@ -1,0 +1,56 @@
+"""Queries on workers, and the runs that wait for one."""
+
+from __future__ import annotations
+
+from engine.core.ids import Instant
+from engine.guard.namespace_set import EVERYWHERE, NamespaceSet
+from engine.state.view.base import BaseView
+from engine.state.worker_registry import Worker
+from engine.state.workers import (
+    UnservedRuns,
+    matching_queues,
+    next_run_for_worker,
+    silent_workers_to_handle,
+    unserved_runs,
+)
+
+
+class WorkerView(BaseView):
+    def workers(self) -> list[Worker]:
+        """Return all workers, sorted by name."""
+        with self._lock:
+            workers = self._state.workers.known
+            return [workers[name] for name in sorted(workers)]
+
+    @property
+    def has_workers(self) -> bool:
+        """Whether any worker is registered. This is fast, as it is read for every log entry."""
+        return bool(self._state.workers.known)
+
+    def worker(self, name: str) -> Worker | None:
+        """Return the worker with this name, or None."""
+        return self._state.workers.known.get(name)
+
+    def silent_workers(self, at: Instant) -> list[str]:
+        """Return the unresponsive workers that must now be marked lost, lose runs or be removed."""
+        if not self._state.workers.known:
+            return []
+        with self._lock:
+            return silent_workers_to_handle(self._state, at)
+
+    def has_work(self, worker: Worker, namespaces: NamespaceSet) -> bool:
+        """Return whether a run in these namespaces is waiting for a worker like this one."""
+        if not self._state.workers.waiting:
+            return False
+        with self._lock:
+            lines = matching_queues(self._state, worker.all_labels)
+            return next_run_for_worker(self._state, lines, namespaces) is not None
+
+    def missed_workers(
+        self, at: Instant, namespaces: NamespaceSet = EVERYWHERE
+    ) -> list[UnservedRuns]:
+        """Return the groups of runs in these namespaces that no available worker can run."""
+        if not self._state.workers.waiting:
+            return []
+        with self._lock:
+            return list(unserved_runs(self._state, at, namespaces))
