@@ -3,19 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, Protocol
 
 import msgspec
 import orjson
 
 from engine.core.ids import ExecutionId, Instant
 from engine.history.readable import Readable
+from engine.history.storage.event_filter import EventBloomFilter
 from engine.history.storage.sqlfiles import sql
 from engine.model.events.event import DATA
 from engine.state.messages.events import EventsLeft, EventsTaken
-
-if TYPE_CHECKING:
-    from engine.history.store import History
 
 EVENT_MAX: Final = 8_192
 """Size above which an event's data is not stored. Its run's request has the parts it used."""
@@ -72,7 +70,15 @@ def _values(text: str, key: str, mark: int, run: ExecutionId, reason: str) -> tu
     return event.id, event.source, event.type, key, mark, run, reason, text
 
 
-def runs_of_accepted_events(history: History, marks: Collection[int]) -> dict[int, ExecutionId]:
+class EventHistory(Readable, Protocol):
+    """A history with a Bloom filter of the events that triggers have accepted."""
+
+    marks: EventBloomFilter
+
+
+def runs_of_accepted_events(
+    history: EventHistory, marks: Collection[int]
+) -> dict[int, ExecutionId]:
     """Return the run id, by event mark, for each of these events that a trigger has accepted."""
     if not (marks := history.marks.possibly_present(marks)):
         return {}

@@ -12,17 +12,15 @@ import contextlib
 import threading
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import duckdb
 
 from engine.core.clock import Clock
 from engine.core.supervisor import supervised_thread
+from engine.history.readable import Readable
 from engine.history.storage.rounds import pause_s
 from engine.history.storage.sqlfiles import sql
-
-if TYPE_CHECKING:
-    from engine.history.store import History  # avoids an import cycle
 
 INTERVAL_S: Final = 10.0
 ENTRIES_MAX: Final = 20_000  # per step, so that a long catch-up does not hog the CPU
@@ -111,7 +109,7 @@ class DerivedTableUpdater:
 
     def __init__(
         self,
-        history: History,
+        history: Readable,
         tables: tuple[DerivedTable, ...],
         *,
         clock: Clock,
