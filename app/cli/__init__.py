@@ -1,0 +1,1 @@
+"""The `chronosctl` entry point, its core commands and the helpers that commands share."""

@@ -1,0 +1,1 @@
+"""The REST client that `chronosctl` and the console use."""

@@ -1,0 +1,1 @@
+"""The node's settings, and how they are loaded and validated."""

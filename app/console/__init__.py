@@ -1,0 +1,1 @@
+"""The console's shared code: login, navigation, drafts and widgets."""

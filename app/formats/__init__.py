@@ -1,0 +1,1 @@
+"""Reads and writes file formats such as YAML, JSON and CSV."""

@@ -1,0 +1,1 @@
+"""The node process, which assembles the engine, the API and the features."""

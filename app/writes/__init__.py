@@ -1,0 +1,1 @@
+"""The write service, which validates changes and proposes them to the Raft log."""

@@ -1,0 +1,1 @@
+"""ASGI middleware of the REST API, such as authentication, limits and timeouts."""

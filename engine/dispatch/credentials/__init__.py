@@ -1,0 +1,1 @@
+"""Authenticates requests to targets with tokens, signatures and client certificates."""

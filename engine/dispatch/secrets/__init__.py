@@ -1,0 +1,1 @@
+"""Substitutes secrets into requests, and redacts them from results."""

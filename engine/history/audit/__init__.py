@@ -1,0 +1,1 @@
+"""The audit log: its rows, queries, hash tree, export and erasure."""

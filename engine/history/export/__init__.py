@@ -1,0 +1,1 @@
+"""Exports the history to files, and reads the exported files."""

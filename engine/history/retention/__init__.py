@@ -1,0 +1,1 @@
+"""Deletes old history, or moves it to cold storage."""

@@ -1,0 +1,1 @@
+"""Validates users' SQL queries and runs them in separate worker processes."""

@@ -1,0 +1,1 @@
+"""The history database: its schema, rows and derived tables."""

@@ -1,0 +1,1 @@
+"""References to secrets, the hosts that may receive them, and redaction."""

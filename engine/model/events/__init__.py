@@ -1,0 +1,1 @@
+"""The events that start jobs, with their schemas, batches and signatures."""

@@ -1,0 +1,1 @@
+"""The expressions, placeholders and patterns that definitions can contain."""

@@ -1,0 +1,1 @@
+"""Job definitions: their fields, validation and document format."""

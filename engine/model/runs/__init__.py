@@ -1,0 +1,1 @@
+"""Runs and attempts, and the backfills and redrives that create runs."""

@@ -1,0 +1,1 @@
+"""Job templates: their definition, document format and rendering."""

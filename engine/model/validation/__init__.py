@@ -1,0 +1,1 @@
+"""Helpers that read and validate the fields of user-supplied documents."""

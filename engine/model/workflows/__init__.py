@@ -1,0 +1,1 @@
+"""Workflow definitions, step outputs and checkpoints."""
