@@ -11,10 +11,11 @@ from app.cli import serve
 from app.config import component_settings
 from app.node import control, status
 from engine.core import version
-from engine.state import entry, view
+from engine.state import entry
+from engine.state.view import cluster
 
 if __name__ == "__main__":
     version.LEVEL = version.RELEASED_LEVEL
-    component_settings.LEVEL = control.LEVEL = view.LEVEL = entry.LEVEL = version.LEVEL
+    component_settings.LEVEL = control.LEVEL = cluster.LEVEL = entry.LEVEL = version.LEVEL
     component_settings.VERSION = control.VERSION = status.VERSION = "0.1.0"
     serve.main()

@@ -42,6 +42,7 @@ from engine.state.messages.executions import LoseAttempts, RecoverExecutions, St
 from engine.state.rules import attempts, calendars, endings, executions, jobs
 from engine.state.rules import workers as worker_rules
 from engine.state.rules.registry import DECIDES
+from engine.state.view import runs as run_view
 from tests.simulation.raft_sim.world import Disk
 from tests.simulation.runner import WORLDS
 from tests.simulation.targets import SimDispatcher
@@ -191,7 +192,7 @@ def _no_places(stack: contextlib.ExitStack) -> None:
 
 
 def _endless_line(stack: contextlib.ExitStack) -> None:
-    _swap(stack, view, "next_in_line", lambda _state, _most: [])
+    _swap(stack, run_view, "startable_queued_runs", lambda _state, _most: [])
 
 
 def _kept_by_the_dead(stack: contextlib.ExitStack) -> None:

@@ -26,7 +26,7 @@ from app.writes import jobs as job_writes
 from engine.core.ids import Instant
 from engine.dispatch import watchdog
 from engine.scheduler import leases
-from engine.state import origin, workers
+from engine.state import origin, worker_registry
 from engine.state.view import View
 from tests.simulation.edge import FaultRates, Group
 from tests.simulation.loop import VirtualLoop
@@ -289,7 +289,7 @@ def _deterministic(rng: random.Random) -> Iterator[None]:
     # leaders change often here
     look_s, watchdog.CHECK_INTERVAL_S = watchdog.CHECK_INTERVAL_S, LOOK_S
     quick = {
-        (workers, "SILENCE_US"): SILENCE_US,
+        (worker_registry, "SILENCE_US"): SILENCE_US,
         (worker_service, "HEARD_S"): 0.5,
         (program, "WAIT_S"): 0.5,
     }
