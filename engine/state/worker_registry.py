@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import dataclass, field
 from typing import Final
 
@@ -74,3 +75,12 @@ class Workers:
     )
     turns: dict[str, float] = field(default_factory=dict)
     turn: float = 0.0
+
+
+def describe_worker(labels: Collection[str]) -> str:
+    """Describe the worker that a run with these labels is waiting for.
+
+    >>> describe_worker(("host=db1", "region=eu"))
+    'a worker with host=db1, region=eu'
+    """
+    return f"a worker with {', '.join(labels)}"

@@ -35,15 +35,6 @@ class UnservedRuns(NamedTuple):
     since_us: Instant
 
 
-def describe_worker(labels: Collection[str]) -> str:
-    """Describe the worker that a run with these labels is waiting for.
-
-    >>> describe_worker(("host=db1", "region=eu"))
-    'a worker with host=db1, region=eu'
-    """
-    return f"a worker with {', '.join(labels)}"
-
-
 def matching_queues(state: State, labels: Collection[str]) -> list[str]:
     """Return the keys of the waiting-run queues that a worker with these labels can serve."""
     worker_labels = frozenset(labels)

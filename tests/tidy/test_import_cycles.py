@@ -17,3 +17,6 @@ def test_engine_has_no_new_import_cycles() -> None:
     for importer, imported in KNOWN_CYCLES:
         imports[importer].remove(imported)
     TopologicalSorter(imports).prepare()  # raises CycleError, which lists the modules
+
+    # `State` imports this package, which imports all of its modules dynamically, unseen by grimp.
+    assert not graph.chain_exists("engine.state.messages", "engine.state.state", as_packages=True)

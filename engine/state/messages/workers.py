@@ -12,8 +12,7 @@ from engine.model.runs.execution import AttemptResult, Execution
 from engine.state.event_documents import EventContext, summary
 from engine.state.messages import Command, Event
 from engine.state.messages.executions import Lost
-from engine.state.worker_registry import Worker
-from engine.state.workers import describe_worker
+from engine.state.worker_registry import Worker, describe_worker
 
 
 class RegisterWorker(Command, frozen=True, kw_only=True):

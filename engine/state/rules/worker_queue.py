@@ -12,7 +12,7 @@ from engine.model.runs.execution import Execution, Status
 from engine.state.rules.slots import update_slot_usage
 from engine.state.slots import weight_of
 from engine.state.state import State
-from engine.state.workers import describe_worker
+from engine.state.worker_registry import describe_worker
 
 
 def waiting_for_worker(execution: Execution, labels: Sequence[str], at: Instant) -> Execution:
