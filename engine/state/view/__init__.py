@@ -17,16 +17,12 @@ from engine.state.replicated import ReplicationView
 from engine.state.state import State
 from engine.state.view.cluster import ClusterView
 from engine.state.view.events import EventView
-from engine.state.view.insights import InsightView
 from engine.state.view.resources import ResourceView
-from engine.state.view.schedules import ScheduleView
 from engine.state.view.security import SecurityView
 from engine.state.view.workers import WorkerView
 
 
-class View(
-    ScheduleView, ResourceView, EventView, WorkerView, InsightView, SecurityView, ClusterView
-):
+class View(ResourceView, EventView, WorkerView, SecurityView, ClusterView):
     """A read-only view of this node's current state. It shares `lock` with the writer.
 
     Looking up one key, or copying a map's values, is atomic without the lock. Frequent queries rely

@@ -18,10 +18,11 @@ from engine.state.slots import (
     begun_this_minute,
     weight_of,
 )
-from engine.state.view.jobs import JobView
+from engine.state.view.insights import InsightView
+from engine.state.view.schedules import ScheduleView
 
 
-class ResourceView(JobView):
+class ResourceView(ScheduleView, InsightView):
     _suspensions: tuple[int, Mapping[str, str]]
 
     def synced(self, repository: str) -> RepositorySyncState:
