@@ -1,8 +1,8 @@
 """Entry points of `chronos` and `chronosctl`, and the location of their code.
 
 In a wheel, engine, analytics, app, pages and data are inside this folder, so they cannot overwrite
-or shadow another distribution's `app` package. Only these entry points put the folder first on
-`sys.path`. In a source checkout, the packages are next to this folder.
+or shadow another distribution's `app` package. Only these entry points and `chronos_cron.plugin`
+put the folder first on `sys.path`. In a source checkout, the packages are next to this folder.
 """
 
 from __future__ import annotations
