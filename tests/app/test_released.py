@@ -1,6 +1,5 @@
 """Tests that the current code is compatible with every release's recorded interface."""
 
-import ast
 import json
 from copy import deepcopy
 from functools import cache
@@ -13,7 +12,6 @@ from tests.kit.cluster import ROOT
 from tests.kit.compatibility import ACCEPTS, RETURNS, breaking_api_changes, breaking_changes
 from tests.kit.interface import PARTS
 from tests.kit.interface.log import describe_type
-from tests.kit.interface.python import EXTENSION_IMPORTS
 from tests.kit.releases import FOLDER, recorded
 
 RECORDINGS = sorted((path.parent.name, path.stem) for path in FOLDER.glob("*/*.json"))
@@ -69,21 +67,6 @@ def test_the_released_interface_still_works(release, part):
 
 def test_every_part_of_the_interface_has_a_recording():
     assert {part for _, part in RECORDINGS} == set(PARTS)
-
-
-def test_the_example_package_imports_only_public_names():
-    imported = {
-        (node.module, alias.name)
-        for path in (ROOT / "data" / "plugins" / "python").rglob("*.py")
-        for node in ast.walk(ast.parse(path.read_text()))
-        if isinstance(node, ast.ImportFrom)
-        and node.module.startswith(("analytics", "app", "engine"))
-        for alias in node.names
-    }
-    public = {
-        (module, name) for module, names in EXTENSION_IMPORTS.items() for name in names.split()
-    }
-    assert imported - public == set()
 
 
 @pytest.mark.parametrize(("release", "part"), [key for key in RECORDINGS if key[1] != "openapi"])

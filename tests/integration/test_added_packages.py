@@ -22,7 +22,8 @@ from tests.kit.event_receiver import EventReceiver
 
 pytestmark = pytest.mark.external
 
-EXAMPLE = ROOT / "data" / "plugins" / "python"
+EXAMPLE = ROOT / "tests" / "data" / "released" / "300809ae" / "example"
+"""The example package as it was released. It must keep working unchanged."""
 BROKEN = {
     "ends": ("chronos.kinds", "ends", "raise SystemExit(3)"),
     "lacks": ("chronos.dispatchers", "lacks", "import a_library_that_nobody_has"),

@@ -32,7 +32,7 @@ EXTENSION_IMPORTS = {
     "engine.model.targets": "Options protocol",
     "engine.model.targets.server": "Message Server hosts_of",
 }
-"""Used by `data/plugins/python`, or needed for an entry-point group.
+"""Used by the released example package, or needed for an entry-point group.
 
 These import paths are public. If one of the modules moves, its old path must keep working.
 """

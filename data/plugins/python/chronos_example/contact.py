@@ -1,4 +1,4 @@
-"""Contacts: whom to call about a service."""
+"""A resource kind for contacts."""
 
 from __future__ import annotations
 
@@ -6,12 +6,12 @@ from typing import Annotated
 
 from pydantic import Field
 
-from engine.model.kinds import Spec, kind
+from chronos_cron.plugin import Spec, kind
 
 
 @kind("contact", plural="contacts")
 class Contact(Spec):
-    """Whom to call about a service."""
+    """The person to call about a service."""
 
     phone: Annotated[str, Field(pattern=r"^\+?[0-9 ]{3,20}$", description="Such as +49 30 1234.")]
     services: Annotated[tuple[str, ...], Field(max_length=100)] = ()

@@ -1,29 +1,28 @@
-"""Secrets in files of the node, as Docker and systemd leave them; `mount` is their folder."""
+"""A secret provider that reads files on the node, such as Docker and systemd secrets."""
 
 from __future__ import annotations
 
 import asyncio
 from pathlib import Path
 
-from engine.dispatch.vaults.calls import NoSecret
-from engine.dispatch.vaults.provider import Found, Provider, found_in
+from chronos_cron.plugin import FetchedSecret, SecretProvider, SecretUnavailable, secret_from_text
 
 
-class Folder(Provider):
-    """A path is that of a file below the folder."""
+class Folder(SecretProvider):
+    """Reads each secret from a file below the vault's `mount` folder."""
 
-    async def read(self, path: str) -> Found:
-        """What is in the file."""
+    async def read(self, path: str) -> FetchedSecret:
+        """Return the contents of the file."""
         return await asyncio.to_thread(self._read, path)
 
     async def check(self) -> None:
-        """See whether the folder is there."""
+        """Check that the folder exists."""
         if not await asyncio.to_thread(Path(self.access.mount).is_dir):
-            raise NoSecret(f"there is no folder {self.access.mount}")
+            raise SecretUnavailable(f"there is no folder {self.access.mount}")
 
-    def _read(self, path: str) -> Found:
+    def _read(self, path: str) -> FetchedSecret:
         folder = Path(self.access.mount).resolve()
         file = (folder / path).resolve()
         if not file.is_relative_to(folder) or not file.is_file():
-            raise NoSecret(f"there is no file {path}")
-        return found_in(file.read_text(encoding="utf-8").rstrip("\n"))
+            raise SecretUnavailable(f"there is no file {path}")
+        return secret_from_text(file.read_text(encoding="utf-8").rstrip("\n"))

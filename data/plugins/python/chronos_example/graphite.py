@@ -1,4 +1,4 @@
-"""Graphite: a value of a metric, by the plaintext protocol."""
+"""Graphite: send a metric value with the plaintext protocol."""
 
 from __future__ import annotations
 
@@ -7,13 +7,12 @@ from typing import Annotated, ClassVar
 
 from pydantic import Field
 
-from engine.model.targets import protocol
-from engine.model.targets.server import Server
+from chronos_cron.plugin import ServerOptions, protocol
 
 
 @protocol("graphite")
-class Graphite(Server):
-    """Which metric has which value."""
+class Graphite(ServerOptions):
+    """The metric and the value to send."""
 
     METHOD: ClassVar[str] = "SEND"
     PORTS: ClassVar[Mapping[str, int]] = {"graphite": 2003}
@@ -23,5 +22,5 @@ class Graphite(Server):
 
     @property
     def place(self) -> str:
-        """The metric."""
+        """The destination on the server, which is the name of the metric."""
         return self.metric

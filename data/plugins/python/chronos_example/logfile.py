@@ -1,4 +1,4 @@
-"""Notifications as lines of a file on the node that sends them: `logfile:///var/log/ops.log`."""
+"""A channel that appends notifications to a file on the node: `logfile:///var/log/ops.log`."""
 
 from __future__ import annotations
 
@@ -6,10 +6,10 @@ import json
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from app.notify.sending import Note
+from chronos_cron.plugin import NotificationContent
 
 
-def send(address: str, note: Note) -> None:
+def send(address: str, note: NotificationContent) -> None:
     """Write one line of JSON."""
     line = {"id": note.id, "news": note.news, "title": note.title, "text": note.text}
     with Path(urlsplit(address).path).open("a", encoding="utf-8") as file:

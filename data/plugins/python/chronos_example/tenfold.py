@@ -1,14 +1,13 @@
-"""Runs that took ten times as long as usual."""
+"""An anomaly detector for runs that took ten times as long as usual."""
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import reindex
 from typing import ClassVar
 
 import numpy as np
 
-from analytics.models.detector import Judgement, Signal, banded
-from analytics.models.runs import Runs
+from chronos_cron.plugin import DetectorResult, Runs, Signal, result_with_band
 
 
 class Tenfold:
@@ -20,11 +19,11 @@ class Tenfold:
     least: ClassVar[int] = 10
     runs: ClassVar[int] = 200
 
-    def judge(self, runs: Runs) -> Judgement:
-        """Judge each run by those before it, in milliseconds."""
+    def judge(self, runs: Runs) -> DetectorResult:
+        """Return the expected range of each run's duration, in milliseconds."""
         took = runs.duration_ms
         usual = np.full(len(runs), np.nan)
-        for place in range(self.least, len(runs)):
-            usual[place] = np.nanmedian(took[:place])
-        judged = banded(took, usual, 9 * usual, "ms")
-        return replace(judged, low=np.zeros(len(runs)))
+        for index in range(self.least, len(runs)):
+            usual[index] = np.nanmedian(took[:index])
+        judged = result_with_band(took, usual, 9 * usual, "ms")
+        return reindex(judged, low=np.zeros(len(runs)))
