@@ -5,14 +5,18 @@ under `app/features`; other distributions name theirs in the entry-point group `
 
 A declaration refers to code as `"module:attribute"`, relative to its package. Reading it therefore
 imports nothing, and each program imports only the parts that it uses.
+
+An error in a third-party feature must not affect the rest of Chronos, so its code runs under
+`Feature.isolate`.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from enum import StrEnum
-from functools import cache
+from functools import cache, partial
 from importlib import import_module
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple
@@ -23,6 +27,7 @@ if TYPE_CHECKING:
 
 ENTRY_POINT_GROUP: Final = "chronos.features"
 _FOLDER: Final = Path(__file__).parent / "features"
+_failures: Final[set[tuple[str, str]]] = set()
 
 
 def always(_: object) -> bool:
@@ -117,6 +122,32 @@ class Feature:
     lifespan: str = ""
     package: str = ""
 
+    @property
+    def is_builtin(self) -> bool:
+        return self.package.startswith("app.features.")
+
+    @contextmanager
+    def isolate(self, part: str) -> Iterator[None]:
+        """Suppress and record an error in a part of a third-party feature.
+
+        The error is logged once, and `failed_parts` lists the part until it succeeds. An error in a
+        built-in feature propagates, because a node must not run without, say, its access control.
+        """
+        key = self.package, part
+        try:
+            yield
+        except (Exception, SystemExit):
+            if self.is_builtin:
+                raise
+            if key not in _failures:
+                import structlog  # `chronosctl` starts faster without it
+
+                _failures.add(key)
+                log = structlog.get_logger(__name__)
+                log.exception("feature failed", feature=self.package, part=part)
+        else:
+            _failures.discard(key)
+
     def resolve(self, ref: str) -> Any:
         """Import and return the object that a reference of this declaration names."""
         module, _, attribute = ref.partition(":")
@@ -125,8 +156,18 @@ class Feature:
     def page_modules(self) -> list[str]:
         """Return the full module names of this feature's console pages."""
         name = self.package.removeprefix("app.features.")
-        package = self.package if name == self.package else f"pages.{name}"
+        package = f"pages.{name}" if self.is_builtin else self.package
         return [f"{package}.{page}" for page in self.pages]
+
+
+_ITEM_TYPES: Final[dict[str, type]] = {
+    "routes": Routes,
+    "public_paths": str,
+    "commands": Command,
+    "pages": str,
+    "services": Service,
+    "metrics": str,
+}
 
 
 def features(*, first: str = "") -> Iterator[Feature]:
@@ -139,6 +180,11 @@ def features(*, first: str = "") -> Iterator[Feature]:
     for name in sorted(_builtin_names(), key=lambda name: not name.startswith(first)):
         yield _declaration(f"app.features.{name}")
     yield from _installed()
+
+
+def failed_parts() -> list[tuple[str, str]]:
+    """Return the package and the part of each failure that `Feature.isolate` has recorded."""
+    return sorted(_failures)
 
 
 @cache
@@ -164,7 +210,35 @@ def _installed() -> list[Feature]:
             raise UnusableExtension("must name a package that defines FEATURE")
         if name in installed or name in _builtin_names():
             raise UnusableExtension(f"declares the feature {name}, which already exists")
-        installed[name] = _declaration(package.__name__)
+        feature = _declaration(package.__name__)
+        for field, item_type in _ITEM_TYPES.items():
+            items = getattr(feature, field)
+            if type(items) not in (tuple, list) or not all(isinstance(i, item_type) for i in items):
+                raise UnusableExtension(f"must declare {field} as a tuple of {item_type.__name__}")
+        if not all(isinstance(command.heading, Heading) for command in feature.commands):
+            raise UnusableExtension("must declare each command with a Heading")
+        installed[name] = _isolate_conditions(feature)
 
     load(ENTRY_POINT_GROUP, installed, add)
     return list(installed.values())
+
+
+def _isolate_conditions(feature: Feature) -> Feature:
+    """Return the feature with conditions on settings that are false if they raise an exception."""
+
+    def holds(ref: str, condition: Callable[[Config], bool], config: Config) -> bool:
+        with feature.isolate(f"condition of {ref}"):
+            return condition(config)
+        return False
+
+    return replace(
+        feature,
+        routes=tuple(
+            routes._replace(when=partial(holds, routes.ref, routes.when))
+            for routes in feature.routes
+        ),
+        services=tuple(
+            service._replace(enabled=partial(holds, service.ref, service.enabled))
+            for service in feature.services
+        ),
+    )

@@ -15,6 +15,7 @@ from fastapi import APIRouter
 from starlette.routing import BaseRoute
 from starlette.types import Receive, Scope, Send
 
+from app.api.problems import Refusal
 from app.feature import Feature, Routes
 
 API: Final = "/api/"
@@ -39,12 +40,13 @@ class FeatureRouter:
     def __init__(self, router: APIRouter, declared: Iterable[tuple[Feature, Routes]]):
         self._router = router
         self._pending: list[PendingRoutes] = []
+        self._failed: list[PendingRoutes] = []
         self._lock = asyncio.Lock()
         for feature, routes in declared:
             if routes.under:
                 self._pending.append(PendingRoutes(path_pattern(routes.under), feature, routes.ref))
             else:
-                router.routes.extend(flatten(feature.resolve(routes.ref)))
+                router.routes.extend(_import_routes(feature, routes.ref) or ())
         self._index()
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
@@ -60,19 +62,31 @@ class FeatureRouter:
     def load_all(self) -> None:
         """Import all routes now."""
         for pending in [*self._pending]:
-            self._add(pending, pending.feature.resolve(pending.ref))
+            self._add(pending, _import_routes(pending.feature, pending.ref))
         self._index()
 
     async def _load(self, path: str) -> None:
         """Import the routes that may serve a path, in a thread so that other requests go on."""
         async with self._lock:
             for pending in [pending for pending in self._pending if pending.paths.match(path)]:
-                self._add(pending, await asyncio.to_thread(pending.feature.resolve, pending.ref))
+                routes = await asyncio.to_thread(_import_routes, pending.feature, pending.ref)
+                self._add(pending, routes)
                 self._index()
 
-    def _add(self, pending: PendingRoutes, routes: Any) -> None:
-        self._router.routes.extend(flatten(routes))
+    def _add(self, pending: PendingRoutes, routes: list[BaseRoute] | None) -> None:
+        if routes is None:
+            self._failed.append(pending)
+        else:
+            self._router.routes.extend(routes)
         self._pending.remove(pending)
+
+    async def _no_route(self, scope: Scope, receive: Receive, send: Send) -> None:
+        """Respond with 404, or with 500 if routes that failed to load might have matched."""
+        for failed in self._failed:
+            if scope["type"] == "http" and failed.paths.match(scope["path"]):
+                message = f"the routes of feature {failed.feature.package} could not be loaded"
+                raise Refusal("STORE_ERROR", f"{message}; see the node's log for details")
+        await self._router.not_found(scope, receive, send)
 
     def _index(self) -> None:
         self._router.routes.sort(key=precedence)
@@ -84,11 +98,18 @@ class FeatureRouter:
                 for group in groups.values():
                     group.append(route)
         self._by_prefix = {
-            prefix: APIRouter(redirect_slashes=False, routes=routes)
+            prefix: APIRouter(redirect_slashes=False, routes=routes, default=self._no_route)
             for prefix, routes in groups.items()
         }
         patterns = [pending.paths.pattern for pending in self._pending]
         self._any_pending = re.compile("|".join(patterns) or "(?!)", re.DOTALL)
+
+
+def _import_routes(feature: Feature, ref: str) -> list[BaseRoute] | None:
+    """Return the routes that a reference names, or None if a third-party feature's failed."""
+    with feature.isolate(f"routes {ref}"):
+        return list(flatten(feature.resolve(ref)))
+    return None
 
 
 def flatten(routes: Any) -> Iterator[BaseRoute]:

@@ -5,6 +5,7 @@ Exit codes: 0 success, 1 refused or failed, 2 incorrect usage, 3 cluster not rea
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Any
 
 import typer
@@ -12,7 +13,7 @@ from typer.core import TyperGroup
 from typer.main import get_command, get_group
 
 from app.cli.files import Encoding, remember_encoding
-from app.cli.session import ApiKey, Confirmed, Url, store_client_options
+from app.cli.session import ApiKey, Confirmed, Url, refuse, store_client_options
 from app.cli.version import VersionOption
 from app.feature import Command, Feature, Heading, features
 
@@ -34,16 +35,28 @@ class FeatureCommands(TyperGroup):
 
 
 def _load_command(feature: Feature, declared: Command) -> Any:
-    target = feature.resolve(declared.ref)
-    if isinstance(target, typer.Typer):
-        command: Any = get_group(target)
-    else:
-        wrapper = typer.Typer(add_completion=False)
-        wrapper.command()(target)
-        command = get_command(wrapper)
+    try:
+        target = feature.resolve(declared.ref)
+        command: Any = get_group(target) if isinstance(target, typer.Typer) else _command_of(target)
+    except (Exception, SystemExit) as error:
+        if feature.is_builtin:
+            raise
+        # `--help` loads every command, so the error must wait until this one is run.
+        reason = f"{feature.package} cannot load this command: {type(error).__name__}: {error}"
+        command = _command_of(
+            lambda: refuse(reason),
+            help="Not available. Run it to see why.",
+            context_settings={"allow_extra_args": True, "ignore_unknown_options": True},
+        )
     command.name = declared.name
     command.rich_help_panel = declared.heading.value
     return command
+
+
+def _command_of(function: Callable[..., Any], **options: Any) -> Any:
+    wrapper = typer.Typer(add_completion=False)
+    wrapper.command(**options)(function)
+    return get_command(wrapper)
 
 
 app = typer.Typer(

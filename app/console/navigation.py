@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import importlib
-from collections.abc import Callable
+from collections.abc import Callable, Container
 from dataclasses import dataclass
+
+from streamlit.string_util import validate_icon_or_emoji
 
 from app.console.page import Page
 from app.console.session import Console
@@ -31,9 +33,27 @@ def is_offered(page: Page, console: Console) -> bool:
 
 def find_pages() -> list[ConsolePage]:
     """Return the pages of all features, in the order of the menu."""
-    pages = []
+    pages: dict[str, ConsolePage] = {}
     for feature in features():
         for name in feature.page_modules():
-            module = importlib.import_module(name)
-            pages.append(ConsolePage(name.rpartition(".")[2], module.PAGE, module.render))
-    return sorted(pages, key=lambda entry: (SECTIONS.index(entry.page.section), entry.page.order))
+            path = name.rpartition(".")[2]
+            with feature.isolate(f"page {path}"):
+                module = importlib.import_module(name)
+                entry = ConsolePage(path, module.PAGE, module.render)
+                if not feature.is_builtin:
+                    _check_page(entry, pages)
+                pages[path] = entry
+    return sorted(
+        pages.values(), key=lambda entry: (SECTIONS.index(entry.page.section), entry.page.order)
+    )
+
+
+def _check_page(entry: ConsolePage, taken_paths: Container[str]) -> None:
+    """Raise an exception for a page that would break the menu, and so every other page."""
+    if entry.path in taken_paths:
+        raise ValueError(f"another page already has the URL /{entry.path}; rename the module")
+    if entry.page.section not in SECTIONS:
+        raise ValueError(f"the page's section must be one of {SECTIONS}")
+    if not entry.page.title.strip() or not isinstance(entry.page.order, int):
+        raise ValueError("the page needs a title, and an integer as its order")
+    validate_icon_or_emoji(entry.page.icon)

@@ -3,41 +3,67 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterator
-from contextlib import ExitStack
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import AbstractContextManager, ExitStack, suppress
 from functools import partial
 from typing import Final
 
 from prometheus_client import Metric
 from prometheus_client.registry import Collector
 
-from app.feature import Feature, Service, features
+from app.feature import Feature, Service, failed_parts, features
 from app.node.context import NodeContext
-from engine.core.supervisor import spawn
+from chronos_cron import plugin
+from engine.core.extensions import installed
+from engine.core.registry import add_installed
+from engine.core.supervisor import UnexpectedExitError, spawn
 from engine.guard.namespace_set import NamespaceSet
 
 CONDITION_POLL_S: Final = 0.5
+_LAZY_REGISTRIES: Final = {
+    "channels": "NotificationContent",
+    "chat": "chat_command",
+    "detectors": "detectors",
+    "exporters": "exporters",
+    "importers": "importers",
+    "reports": "report_kinds",
+    "sources": "sources",
+    "vaults": "secret_providers",
+}
+"""For each entry-point group that loads on demand, a public name from its registry's module."""
+
+
+def load_extensions() -> None:
+    """Load all installed extensions, so that the node can report which of them work."""
+    for extension in installed():
+        if name := _LAZY_REGISTRIES.get(extension.adds):
+            with suppress(ModuleNotFoundError):  # the registry needs an extra that is missing
+                getattr(plugin, name)
+    add_installed()
 
 
 class FeatureHost:
     """The features of one node. Creating it loads all that must exist before the log is read."""
 
     def __init__(self, node: NodeContext):
+        load_extensions()
         self._node = node
-        declared = list(features())
-        self._services = [
-            (feature, service)
-            for feature in declared
-            for service in feature.services
-            if service.enabled(node.config)
-        ]
-        for feature, service in self._services:
-            if service.when is None:
-                node.get(feature.resolve(service.ref))
-        self._alarms = [feature.resolve(feature.alarms) for feature in declared if feature.alarms]
-        self._lifespans = [
-            feature.resolve(feature.lifespan) for feature in declared if feature.lifespan
-        ]
+        self._services: list[tuple[Feature, Service]] = []
+        self._alarms: list[tuple[Feature, Callable[..., Iterable[str]]]] = []
+        self._lifespans: list[tuple[Feature, Callable[..., AbstractContextManager[object]]]] = []
+        for feature in features():
+            for service in feature.services:
+                if service.enabled(node.config):
+                    with feature.isolate(f"service {service.name}"):
+                        if service.when is None:
+                            node.get(feature.resolve(service.ref))
+                        self._services.append((feature, service))
+            if feature.alarms:
+                with feature.isolate("alarms"):
+                    self._alarms.append((feature, feature.resolve(feature.alarms)))
+            if feature.lifespan:
+                with feature.isolate("lifespan"):
+                    self._lifespans.append((feature, feature.resolve(feature.lifespan)))
         self._entered = ExitStack()
 
     def start_leader_services(self) -> list[asyncio.Task[None]]:
@@ -47,16 +73,27 @@ class FeatureHost:
         return self._start("every node")
 
     def enter_lifespans(self) -> None:
-        for lifespan in self._lifespans:
-            self._entered.enter_context(lifespan(self._node))
+        for feature, lifespan in self._lifespans:
+            with feature.isolate("lifespan"):
+                entered = ExitStack()
+                entered.enter_context(lifespan(self._node))
+                self._entered.callback(_exit_lifespan, feature, entered)
 
     def exit_lifespans(self) -> None:
         self._entered.close()
 
     def alarms(self, namespaces: NamespaceSet) -> Iterator[str]:
         """Yield the alarms of all features that a reader of these namespaces may see."""
-        for alarms in self._alarms:
-            yield from alarms(self._node, namespaces)
+        texts: list[str] = []
+        for feature, alarms in self._alarms:
+            with feature.isolate("alarms"):
+                texts += map(str, alarms(self._node, namespaces))
+        yield from texts
+        for package, part in failed_parts():
+            yield (
+                f"feature {package} failed on {self._node.id} ({part}): see that node's log for "
+                "the traceback"
+            )
 
     def _start(self, on: str) -> list[asyncio.Task[None]]:
         return [
@@ -66,12 +103,21 @@ class FeatureHost:
         ]
 
     async def _run(self, feature: Feature, service: Service) -> None:
-        if service.when is not None:
-            while not service.when(self._node):  # noqa: ASYNC110  # Raft's thread changes the state
-                await asyncio.sleep(CONDITION_POLL_S)
-            # The scheduler runs in this event loop, so the import must not.
-            await asyncio.to_thread(feature.resolve, service.ref)
-        await self._node.get(feature.resolve(service.ref)).run()
+        try:
+            if service.when is not None:
+                # This polls because Raft's thread changes the state.
+                while not service.when(self._node):  # noqa: ASYNC110
+                    await asyncio.sleep(CONDITION_POLL_S)
+                # The scheduler runs in this event loop, so the import must not.
+                await asyncio.to_thread(feature.resolve, service.ref)
+            await self._node.get(feature.resolve(service.ref)).run()
+        except SystemExit as error:  # it would stop the event loop, and with it the node
+            raise UnexpectedExitError(service.name) from error
+
+
+def _exit_lifespan(feature: Feature, entered: ExitStack) -> None:
+    with feature.isolate("lifespan"):
+        entered.close()
 
 
 class FeatureCollector(Collector):
@@ -85,6 +131,21 @@ class FeatureCollector(Collector):
         return iter(())
 
     def collect(self) -> Iterator[Metric]:
+        metrics: list[Metric] = []
         for feature in features():
             for ref in feature.metrics:
-                yield from self._node.get(feature.resolve(ref)).collect()
+                with feature.isolate(f"metrics {ref}"):
+                    collected = list(self._node.get(feature.resolve(ref)).collect())
+                    if not feature.is_builtin:
+                        _check_samples(collected)
+                    metrics += collected
+        return iter(metrics)
+
+
+def _check_samples(metrics: Iterable[Metric]) -> None:
+    """Raise an exception for a sample that would make the whole scrape fail when it is rendered."""
+    for metric in metrics:
+        for sample in metric.samples:
+            float(sample.value)
+            if not all(isinstance(value, str) for value in sample.labels.values()):
+                raise TypeError(f"the label values of {sample.name} must be strings")
