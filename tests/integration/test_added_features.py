@@ -146,6 +146,7 @@ def in_this_process(packages, monkeypatch):
     declared = [feature._declaration(name) for name in ("chronos_notes", *WELL_FORMED)]
     monkeypatch.setattr(feature, "_installed", lambda: declared)
     monkeypatch.setattr(feature, "_failures", set())
+    monkeypatch.setattr(feature, "_builtin_names", lambda: ["overview"])
 
 
 def test_every_public_name_resolves_and_is_documented():
@@ -206,6 +207,7 @@ def test_the_page_works_next_to_broken_ones(node):
         render(Console(client, {}))
 
     pages = {entry.path: entry for entry in find_pages()}
+    assert "overview" in pages
     assert "parts" not in pages
     assert feature.failed_parts() == [(name, "page parts") for name in sorted(WELL_FORMED)]
     with closing(plugin.Client(node.url)) as client:

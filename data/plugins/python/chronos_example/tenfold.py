@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import reindex
+from dataclasses import replace
 from typing import ClassVar
 
 import numpy as np
@@ -26,4 +26,4 @@ class Tenfold:
         for index in range(self.least, len(runs)):
             usual[index] = np.nanmedian(took[:index])
         judged = result_with_band(took, usual, 9 * usual, "ms")
-        return reindex(judged, low=np.zeros(len(runs)))
+        return replace(judged, low=np.zeros(len(runs)))
