@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from app.config.environment import user_config_dir
+from engine.core.files import write_atomically
 
 NAME: Final = "sessions.json"
 
@@ -49,8 +50,5 @@ def _write(sessions: dict[str, dict[str, Any]]) -> Path:
     folder = user_config_dir()
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     file, partial = folder / NAME, folder / f"{NAME}.{os.getpid()}"
-    descriptor = os.open(partial, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
-    with os.fdopen(descriptor, "w", encoding="utf-8") as out:
-        json.dump(sessions, out, indent=1)
-    partial.replace(file)
+    write_atomically(file, json.dumps(sessions, indent=1).encode(), temporary=partial, private=True)
     return file

@@ -21,6 +21,7 @@ from typing import Any, Final
 import structlog
 
 from engine.core.errors import ChronosError, CorruptData
+from engine.core.files import open_atomically
 
 log = structlog.get_logger(__name__)
 
@@ -174,20 +175,20 @@ def back_up(data_dir: Path, archive: Path, version: str) -> int:
         raise DataDirTaken(f"{data_dir} is not the data directory of a node: it has no raft/")
     partial = archive.with_name(archive.name + ".partial")
     digests: dict[str, str] = {}
-    with lock_data_dir(data_dir), partial.open("wb") as file:
-        partial.chmod(0o600)  # the archive contains job secrets
-        with tarfile.open(fileobj=file, mode="w:gz", compresslevel=1) as tar:
-            for path in sorted(data_dir.rglob("*")):
-                name = str(path.relative_to(data_dir))
-                is_left_out = name in (LOCK, KEYS, ADMIN_PASSWORD) or name.startswith(STAGING)
-                if path.is_file() and not is_left_out:
-                    digests[name] = _digest(path)
-                    tar.add(path, name)
-            manifest = {"format": FORMAT, "version": version, "files": digests}
-            _add_text(tar, MANIFEST, json.dumps(manifest, indent=2))
-        file.flush()
-        os.fsync(file.fileno())
-    partial.replace(archive)
+    with (
+        lock_data_dir(data_dir),
+        # The archive is private because it contains job secrets.
+        open_atomically(archive, temporary=partial, fsync=True, private=True) as file,
+        tarfile.open(fileobj=file, mode="w:gz", compresslevel=1) as tar,
+    ):
+        for path in sorted(data_dir.rglob("*")):
+            name = str(path.relative_to(data_dir))
+            is_left_out = name in (LOCK, KEYS, ADMIN_PASSWORD) or name.startswith(STAGING)
+            if path.is_file() and not is_left_out:
+                digests[name] = _digest(path)
+                tar.add(path, name)
+        manifest = {"format": FORMAT, "version": version, "files": digests}
+        _add_text(tar, MANIFEST, json.dumps(manifest, indent=2))
     return len(digests)
 
 

@@ -26,6 +26,7 @@ from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from app.node.datadir import KEYS
 from app.node.peers import peer_client_options
 from engine.core.errors import ChronosError, CorruptData, NotReady
+from engine.core.files import write_atomically
 
 log = structlog.get_logger(__name__)
 
@@ -263,12 +264,8 @@ class Keyring:
 
     def _write(self) -> None:
         partial = self._path.with_suffix(".partial")
-        with partial.open("w", encoding="utf-8") as file:
-            partial.chmod(0o600)
-            file.write(_serialize_keys(self._keys))
-            file.flush()
-            os.fsync(file.fileno())
-        partial.replace(self._path)
+        keys = _serialize_keys(self._keys).encode()
+        write_atomically(self._path, keys, temporary=partial, fsync=True, private=True)
 
 
 def _transport_cipher(secret: str) -> AESGCM:

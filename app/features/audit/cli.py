@@ -13,6 +13,7 @@ import typer
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import connected, refuse
 from app.client.errors import ApiError
+from engine.core.files import open_atomically
 from engine.proof.check import Checker, VerifiedPrefix, check
 from engine.proof.record import count_records
 
@@ -147,9 +148,8 @@ def export(
             _copy(lines, sys.stdout.buffer)
             return
         partial = file.with_name(file.name + ".partial")
-        with partial.open("wb") as target:
+        with open_atomically(file, temporary=partial) as target:
             _copy(lines, target)
-        partial.replace(file)
 
 
 def _copy(lines: Iterable[bytes], target: Any) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import shutil
 import tempfile
 from collections.abc import Iterator
@@ -15,6 +14,7 @@ from pyarrow import fs
 
 from app.features.backups.messages import StorageLocation
 from engine.core.errors import ChronosError
+from engine.core.files import open_atomically
 
 PIECE_BYTES: Final = 8 << 20
 CONNECT_S: Final = 10
@@ -68,11 +68,11 @@ class Storage:
             target = Path(self._full_path(name))
             target.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
             part = target.with_name(f".{target.name}.part")
-            with source.open("rb") as file, part.open("wb") as copy:
+            with (
+                source.open("rb") as file,
+                open_atomically(target, temporary=part, fsync=True) as copy,
+            ):
                 shutil.copyfileobj(file, copy, PIECE_BYTES)
-                copy.flush()
-                os.fsync(copy.fileno())
-            part.replace(target)
 
     @contextmanager
     def local(self, name: str) -> Iterator[Path]:

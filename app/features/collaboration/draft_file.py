@@ -12,6 +12,8 @@ import zlib
 from pathlib import Path
 from typing import BinaryIO, Final
 
+from engine.core.files import write_atomically
+
 _HEAD: Final = struct.Struct("<II")
 UNMERGED_BYTES_MAX: Final = 256 * 1024
 """Size of individual edits, in bytes, above which they are merged into one record."""
@@ -67,12 +69,8 @@ class DraftFile:
         if not self._unmerged_bytes:
             return
         new = self._path.with_suffix(".new")
-        with new.open("wb") as file:
-            os.fchmod(file.fileno(), 0o600)
-            file.write(_record(self._name) + _record(merged))
-            file.flush()
-            os.fsync(file.fileno())
-        new.replace(self._path)
+        records = _record(self._name) + _record(merged)
+        write_atomically(self._path, records, temporary=new, fsync=True, private=True)
         self._unmerged_bytes = 0
 
     def close(self) -> None:

@@ -11,7 +11,7 @@ from typing import Final
 import msgspec
 
 from app.features.plugins.engine import compile_and_inspect, new_engine
-from app.features.plugins.files import ModuleFiles, write_atomically
+from app.features.plugins.files import ModuleFiles, write_module_file
 from app.features.plugins.protocol import ModuleDescription
 
 MEMORY_MAX: Final = 2 << 30
@@ -34,6 +34,6 @@ def compile_into(files: ModuleFiles, data: bytes) -> ModuleDescription:
     path = files.compiled(description.digest)
     path.parent.mkdir(mode=0o700, exist_ok=True)
     if module is not None:
-        write_atomically(path, bytes(module.serialize()))
-    write_atomically(path.with_suffix(".json"), msgspec.json.encode(description))
+        write_module_file(path, bytes(module.serialize()))
+    write_module_file(path.with_suffix(".json"), msgspec.json.encode(description))
     return description

@@ -14,6 +14,7 @@ import msgspec
 
 from app.features.plugins.exports import exports_of
 from app.features.plugins.protocol import ENGINE, HOOKS, ModuleDescription
+from engine.core.files import write_atomically
 
 SUFFIX: Final = ".wasm"
 UNUSED_RETENTION_S: Final = 30 * 86_400
@@ -48,7 +49,7 @@ class ModuleFiles:
         digest = sha256(data).hexdigest()
         if not self.has(digest):
             self.folder.mkdir(mode=0o700, exist_ok=True)
-            write_atomically(self.path(digest), data)
+            write_module_file(self.path(digest), data)
         return digest
 
     def read(self, digest: str) -> bytes | None:
@@ -106,11 +107,7 @@ class ModuleFiles:
                 path.unlink(missing_ok=True)
 
 
-def write_atomically(path: Path, data: bytes) -> None:
-    """Write a file atomically, so that it is complete or absent even after a power failure."""
+def write_module_file(path: Path, data: bytes) -> None:
+    """Write a file that is complete or absent, even if several processes write it at once."""
     part = path.with_name(f".{path.name}.{os.getpid()}")
-    with part.open("wb") as file:
-        file.write(data)
-        file.flush()
-        os.fsync(file.fileno())
-    part.replace(path)
+    write_atomically(path, data, temporary=part, fsync=True)

@@ -19,6 +19,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from engine.core.errors import ChronosError
+from engine.core.files import open_atomically
 
 TEXTS_MAX: Final = 200_000
 """Maximum number of embedded texts. Any others are found by keyword only."""
@@ -157,8 +158,6 @@ class EmbeddingStore:
             keys = [key for key, number in self._numbers.items() if number not in self._waiting]
             numbers = [self._numbers[key] for key in keys]
             vectors = self._vectors[numbers].astype(np.float16)
-        partial = file.with_suffix(".partial")
         self._kept = {}
-        with partial.open("wb") as out:
+        with open_atomically(file, temporary=file.with_suffix(".partial")) as out:
             np.savez(out, keys=np.frombuffer(b"".join(keys), np.uint8), vectors=vectors)
-        partial.replace(file)

@@ -13,6 +13,8 @@ from typing import Final, NamedTuple
 
 import msgspec
 
+from engine.core.files import write_atomically
+
 REMOVED_MAX: Final = 10_000
 """Number of reported files remembered after their removal, to recognize a redelivery."""
 _AT_FDCWD: Final = -100
@@ -102,8 +104,7 @@ class FileTracker:
         saved = _Checkpoint(self.since_ns, preexisting, reported, _encoded(self._removed.values()))
         path.parent.mkdir(exist_ok=True)
         partial = path.with_suffix(".partial")
-        partial.write_bytes(msgspec.msgpack.encode(saved))
-        partial.replace(path)
+        write_atomically(path, msgspec.msgpack.encode(saved), temporary=partial)
         self.is_saved = True
 
     def mark_reported(self, files: Iterable[TrackedFile]) -> None:

@@ -24,6 +24,7 @@ from app.client.reaching import reaching
 from app.client.studio import LATEST
 from app.client.transport import Json
 from app.config.environment import user_config_dir
+from engine.core.files import write_atomically
 
 app = commands_of(
     "bin",
@@ -415,11 +416,9 @@ def _load_cursors() -> dict[str, dict[str, str]]:
 def _save_cursor(cursor_key: str, cursor: dict[str, str]) -> None:
     folder: Path = user_config_dir()
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-    partial = folder / f"{CURSORS_FILE}.{os.getpid()}"
-    partial.write_text(
-        json.dumps(_load_cursors() | {cursor_key: cursor}, indent=1), encoding="utf-8"
-    )
-    partial.replace(folder / CURSORS_FILE)
+    cursors = json.dumps(_load_cursors() | {cursor_key: cursor}, indent=1).encode()
+    temporary = folder / f"{CURSORS_FILE}.{os.getpid()}"
+    write_atomically(folder / CURSORS_FILE, cursors, temporary=temporary)
 
 
 def _without_none(values: dict[str, Any]) -> dict[str, Any]:

@@ -9,7 +9,6 @@ readers rely on the layout, which is documented in the schema reference.
 from __future__ import annotations
 
 import contextlib
-import os
 import shutil
 import threading
 from pathlib import Path
@@ -21,6 +20,7 @@ import orjson
 from engine.core.clock import SECOND_US, Clock, to_datetime
 from engine.core.containment import report_item_failure, report_item_success
 from engine.core.errors import NotReady
+from engine.core.files import atomic_path, write_atomically
 from engine.core.ids import Instant
 from engine.core.supervisor import supervised_thread
 from engine.history.export.jobs import write_jobs
@@ -291,10 +291,8 @@ class Exporter:
         self._jobs_count = count
 
     def _save_progress(self, as_of: Instant) -> None:
-        path = self._history.export_dir / PROGRESS
-        spare = path.with_suffix(".tmp")
-        spare.write_bytes(orjson.dumps({"index": self._index, "as_of_us": as_of}))
-        spare.replace(path)
+        progress = orjson.dumps({"index": self._index, "as_of_us": as_of})
+        write_atomically(self._history.export_dir / PROGRESS, progress)
 
     def _recover(self) -> int:
         root = self._history.export_dir
@@ -329,14 +327,9 @@ def export_progress(export_dir: Path) -> tuple[int, Instant]:
 
 def _write_parquet(cursor: duckdb.DuckDBPyConnection, source: str, path: Path) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
-    spare = path.with_suffix(".tmp")
-    cursor.execute(f"COPY ({source}) TO {_quoted(str(spare))} (FORMAT parquet, COMPRESSION zstd)")
-    file = os.open(spare, os.O_RDONLY)
-    try:
-        os.fsync(file)
-    finally:
-        os.close(file)
-    spare.replace(path)
+    with atomic_path(path, fsync=True) as temporary:
+        target = _quoted(str(temporary))
+        cursor.execute(f"COPY ({source}) TO {target} (FORMAT parquet, COMPRESSION zstd)")
 
 
 def _quoted(text: str) -> str:

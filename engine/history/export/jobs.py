@@ -13,6 +13,7 @@ import orjson
 import pyarrow.parquet as pq
 
 from engine.core.clock import from_datetime
+from engine.core.files import atomic_path
 from engine.core.ids import Instant
 from engine.history.storage import transfer
 from engine.history.storage.schema import JOBS
@@ -44,12 +45,13 @@ def write_jobs(export_dir: Path, documents: JobsSource) -> None:
     """
     folder = export_dir / "jobs"
     folder.mkdir(parents=True, exist_ok=True)
-    spare = folder / "jobs.tmp"
     rows = map(_row, documents)
-    with pq.ParquetWriter(spare, JOBS.arrow, compression="zstd") as writer:
+    with (
+        atomic_path(folder / "jobs.parquet") as temporary,
+        pq.ParquetWriter(temporary, JOBS.arrow, compression="zstd") as writer,
+    ):
         while part := list(islice(rows, ROWS_AT_ONCE)):
             writer.write_table(transfer.batch(JOBS, part))
-    spare.replace(folder / "jobs.parquet")
 
 
 def _row(document: Document) -> tuple[Any, ...]:

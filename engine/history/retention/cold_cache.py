@@ -21,6 +21,7 @@ from typing import Final
 import msgspec
 
 from engine.core.errors import ChronosError, CorruptData, NotReady
+from engine.core.files import atomic_path, write_atomically
 from engine.core.ids import Instant
 from engine.core.value import Record
 from engine.history.export.segments import day_folders
@@ -128,9 +129,7 @@ class ColdStorageCache:
                 )
         file = self.folder / DAYS / f"{day.day}.json"
         file.parent.mkdir(parents=True, exist_ok=True)
-        spare = file.with_suffix(".tmp")
-        spare.write_bytes(msgspec.json.encode(day))
-        spare.replace(file)
+        write_atomically(file, msgspec.json.encode(day))
         create_placeholder(self.folder / NONE, day.day)
         self._days = dict(sorted({**self.days(), day.day: day}.items()))
         with self._lock:
@@ -206,14 +205,10 @@ class ColdStorageCache:
         with alone:
             if not path.exists():
                 path.parent.mkdir(parents=True, exist_ok=True)
-                spare = path.with_suffix(".tmp")
-                try:
-                    self.fetch(depot, piece.name, spare)
-                    if sha256_of(spare) != piece.sha256:
+                with atomic_path(path) as temporary:
+                    self.fetch(depot, piece.name, temporary)
+                    if sha256_of(temporary) != piece.sha256:
                         raise NotReady(f"{piece.name} in the cold storage {depot} is damaged")
-                    spare.replace(path)
-                finally:
-                    spare.unlink(missing_ok=True)
             os.utime(path)
 
     def _evict(self) -> None:

@@ -15,7 +15,6 @@ from __future__ import annotations
 
 import contextlib
 import logging
-import os
 import shutil
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, fields
@@ -27,6 +26,7 @@ import duckdb
 import orjson
 
 from engine.core.clock import SECOND_US
+from engine.core.files import atomic_path, fsync_file, write_atomically
 from engine.core.ids import Instant
 from engine.history.retention.expiry import (
     JOB_REFERENCES,
@@ -195,9 +195,7 @@ class ClockStability:
             since, last = int(noted["since_us"]), int(noted["last_us"])
         if not 0 <= now_us - last <= CHECK_GAP_MAX_US:
             since = now_us
-        spare = self._path.with_suffix(".tmp")
-        spare.write_bytes(orjson.dumps({"since_us": since, "last_us": now_us}))
-        spare.replace(self._path)
+        write_atomically(self._path, orjson.dumps({"since_us": since, "last_us": now_us}))
         return now_us - since >= GRACE_US
 
 
@@ -316,7 +314,7 @@ def _temporary_parquet(
         name = str(path).replace("'", "''")
         db.execute(f"COPY temp.pruned TO '{name}' (FORMAT parquet, COMPRESSION zstd)")
         row = db.execute(_ARCHIVE_FILE_NAME).fetchone()
-        _fsync(path)
+        fsync_file(path)
         assert row is not None
         yield path, row[0], row[1]
     finally:
@@ -327,18 +325,8 @@ def _temporary_parquet(
 def _move(file: Path, to: Path) -> None:
     """Copy a file to its destination atomically, even if that is on another disk."""
     to.parent.mkdir(parents=True, exist_ok=True)
-    spare = to.with_suffix(".tmp")
-    shutil.copyfile(file, spare)
-    _fsync(spare)
-    spare.replace(to)
-
-
-def _fsync(path: Path) -> None:
-    descriptor = os.open(path, os.O_RDONLY)
-    try:
-        os.fsync(descriptor)
-    finally:
-        os.close(descriptor)
+    with atomic_path(to, fsync=True) as temporary:
+        shutil.copyfile(file, temporary)
 
 
 def describe_retention(retention: Retention) -> Sequence[str]:

@@ -13,6 +13,7 @@ import msgspec
 
 from app.features.workers.exchange import FinishedCommand
 from engine.core.errors import ChronosError
+from engine.core.files import write_atomically
 
 FILE: Final = "ended.jsonl"
 BYTES_MAX: Final = 4 << 20
@@ -97,9 +98,7 @@ class Journal:
         """Rewrite the journal with only undelivered results, and open it for appending."""
         partial = self._path.with_suffix(".partial")
         text = b"".join(line + b"\n" for line in self._kept.values())
-        partial.write_bytes(text)
-        partial.chmod(0o600)
-        partial.replace(self._path)
+        write_atomically(self._path, text, temporary=partial, private=True)
         self._size = len(text)
         return os.open(self._path, os.O_WRONLY | os.O_APPEND)
 
