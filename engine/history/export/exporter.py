@@ -30,6 +30,7 @@ from engine.history.retention.policy import ClockStability, prune
 from engine.history.storage.rounds import pause_s
 from engine.history.storage.schema import INJECTIONS, STORED, Table
 from engine.history.storage.sizes import NamespaceSize, sizes_of
+from engine.history.storage.sqlfiles import quote_literal
 
 if TYPE_CHECKING:
     from engine.history.store import History  # avoids an import cycle
@@ -244,7 +245,7 @@ class Exporter:
         folder: Path,
         chosen: list[Segment],
     ) -> None:
-        files = ", ".join(_quoted(str(segment.path)) for segment in chosen)
+        files = ", ".join(quote_literal(str(segment.path)) for segment in chosen)
         source = (
             # trusted table names
             f"SELECT {', '.join(table.names)} FROM read_parquet([{files}]) "  # noqa: S608
@@ -328,9 +329,5 @@ def export_progress(export_dir: Path) -> tuple[int, Instant]:
 def _write_parquet(cursor: duckdb.DuckDBPyConnection, source: str, path: Path) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
     with atomic_path(path, fsync=True) as temporary:
-        target = _quoted(str(temporary))
+        target = quote_literal(str(temporary))
         cursor.execute(f"COPY ({source}) TO {target} (FORMAT parquet, COMPRESSION zstd)")
-
-
-def _quoted(text: str) -> str:
-    return "'" + text.replace("'", "''") + "'"

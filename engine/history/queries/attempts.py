@@ -14,7 +14,7 @@ from engine.core.ids import ExecutionId, Instant
 from engine.history.readable import Readable
 from engine.history.retention.cold_archive import archived_days
 from engine.history.storage.derived import transaction
-from engine.history.storage.sqlfiles import sql
+from engine.history.storage.sqlfiles import quote_literal, sql
 from engine.model.jobs.job import Document
 
 
@@ -58,7 +58,7 @@ def attempts_detail(
                 history.cursor() as db,
             ):
                 if paths:
-                    files = ", ".join("'" + str(path).replace("'", "''") + "'" for path in paths)
+                    files = ", ".join(quote_literal(str(path)) for path in paths)
                     older = f"WITH attempts AS (FROM read_parquet([{files}])) "
                     rows = _attempt_rows(db, execution_id, since, until, older) + rows
         except ChronosError as error:

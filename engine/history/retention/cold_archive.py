@@ -18,6 +18,7 @@ from engine.history.export.rewrite import mark_for_rewrite
 from engine.history.export.segments import segment_path
 from engine.history.retention.cold_cache import Day, Piece, sha256_of
 from engine.history.storage.schema import ATTEMPTS, EXECUTIONS, Table
+from engine.history.storage.sqlfiles import quote_literal
 
 if TYPE_CHECKING:
     from engine.history.store import History
@@ -132,10 +133,10 @@ def write_rows(
         ).fetchall()[0]
         path = segment_path(folder, table.name, day, summary[1], upto)
         path.parent.mkdir(parents=True, exist_ok=True)
-        name = str(path).replace("'", "''")
+        target = quote_literal(str(path))
         db.execute(
             f"COPY (SELECT {', '.join(table.names)} {rows} ORDER BY raft_index, raft_pos) "
-            f"TO '{name}' (FORMAT parquet, COMPRESSION zstd)"
+            f"TO {target} (FORMAT parquet, COMPRESSION zstd)"
         )
         sha256 = sha256_of(path)
         path = path.rename(path.with_stem(f"{path.stem}-{sha256[:8]}"))

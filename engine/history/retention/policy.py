@@ -39,6 +39,7 @@ from engine.history.retention.expiry import (
     held_runs,
 )
 from engine.history.storage.schema import Table
+from engine.history.storage.sqlfiles import quote_literal
 
 if TYPE_CHECKING:
     from engine.history.store import History
@@ -311,8 +312,8 @@ def _temporary_parquet(
     )
     db.execute(f"CREATE OR REPLACE TEMP TABLE pruned AS {chosen}", values)
     try:
-        name = str(path).replace("'", "''")
-        db.execute(f"COPY temp.pruned TO '{name}' (FORMAT parquet, COMPRESSION zstd)")
+        target = quote_literal(str(path))
+        db.execute(f"COPY temp.pruned TO {target} (FORMAT parquet, COMPRESSION zstd)")
         row = db.execute(_ARCHIVE_FILE_NAME).fetchone()
         fsync_file(path)
         assert row is not None

@@ -14,6 +14,7 @@ import duckdb
 import orjson
 
 from engine.history.storage.schema import ATTEMPTS
+from engine.history.storage.sqlfiles import quote_literal
 
 EMPTY: Final = "none.csv"
 _SCAN: Final = "READ_CSV"
@@ -37,7 +38,7 @@ def create_placeholder(folder: Path, day: str) -> None:
 
 def publish_placeholders(db: duckdb.DuckDBPyConnection, files: list[Path]) -> None:
     """Define the `attempts` view over the empty placeholder files, for query planning."""
-    names = ", ".join("'" + str(file).replace("'", "''") + "'" for file in files)
+    names = ", ".join(quote_literal(str(file)) for file in files)
     columns = ", ".join(f'x::{column.type} AS "{column.name}"' for column in ATTEMPTS.columns)
     db.execute(
         # trusted table names

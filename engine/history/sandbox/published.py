@@ -22,7 +22,7 @@ import pyarrow as pa
 from engine.history.export.segments import live_paths
 from engine.history.retention.cold_cache import FOLDER, NONE
 from engine.history.storage.schema import ATTEMPTS, DAY, EXECUTIONS, JOBS, STEPS, STORED, Table
-from engine.history.storage.sqlfiles import sql
+from engine.history.storage.sqlfiles import quote_literal, sql
 
 TABLES: Final = {
     **{table.name: Table(table.name, "", (*table.columns, DAY)) for table in STORED},
@@ -103,7 +103,7 @@ class PublishedTables:
         if not paths:
             nulls = ", ".join(f'NULL::{column.type} AS "{column.name}"' for column in table.columns)
             return f"SELECT {nulls} WHERE false"
-        files = ", ".join(_quoted(str(path)) for path in paths)
+        files = ", ".join(quote_literal(str(path)) for path in paths)
         # trusted table names
         return f"SELECT {_columns(table)} FROM read_parquet([{files}]{options})"  # noqa: S608
 
@@ -170,11 +170,7 @@ def _connect(folder: Path, seconds_max: float, memory_mb: int) -> duckdb.DuckDBP
         db.execute(f"LOAD {extension}")
     db.execute("SET GLOBAL TimeZone='UTC'")
     db.execute(f"SET GLOBAL max_execution_time={int(seconds_max * 1000)}")
-    db.execute(f"SET GLOBAL allowed_directories=[{_quoted(f'{folder}/')}]")
+    db.execute(f"SET GLOBAL allowed_directories=[{quote_literal(f'{folder}/')}]")
     db.execute("SET GLOBAL enable_external_access=false")
     db.execute("SET GLOBAL lock_configuration=true")
     return db
-
-
-def _quoted(text: str) -> str:
-    return "'" + text.replace("'", "''") + "'"

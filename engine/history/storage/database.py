@@ -16,7 +16,7 @@ import duckdb
 from engine.core.clock import Clock
 from engine.core.errors import CorruptData, Incompatible
 from engine.core.quarantine import quarantine_files
-from engine.history.storage.sqlfiles import migrations
+from engine.history.storage.sqlfiles import migrations, quote_literal
 
 ROW_GROUP_SIZE: Final = 40_960  # a checkpoint rewrites the growing row group: keep it small
 CHECKPOINT_THRESHOLD: Final = "32MB"
@@ -123,7 +123,9 @@ def _open(file: Path, data_dir: Path) -> duckdb.DuckDBPyConnection:
     try:
         for extension in ("parquet", "json", "icu"):
             connection.execute(f"LOAD {extension}")
-        connection.execute(f"ATTACH {_quoted(str(file))} AS h (ROW_GROUP_SIZE {ROW_GROUP_SIZE})")
+        connection.execute(
+            f"ATTACH {quote_literal(str(file))} AS h (ROW_GROUP_SIZE {ROW_GROUP_SIZE})"
+        )
         connection.execute("USE h")
         connection.execute(f"SET GLOBAL checkpoint_threshold='{CHECKPOINT_THRESHOLD}'")
         connection.execute("SET GLOBAL TimeZone='UTC'")
@@ -133,7 +135,7 @@ def _open(file: Path, data_dir: Path) -> duckdb.DuckDBPyConnection:
             connection.execute("CHECKPOINT h")
         _migrate(connection)
         _verify(connection, file)
-        export = _quoted(f"{data_dir / 'export'}/")
+        export = quote_literal(f"{data_dir / 'export'}/")
         connection.execute(f"SET GLOBAL allowed_directories=[{export}]")
         connection.execute("SET GLOBAL enable_external_access=false")
         connection.execute("SET GLOBAL lock_configuration=true")
@@ -180,7 +182,3 @@ def _is_broken(error: duckdb.Error) -> bool:
         return True
     text = str(error).lower()
     return any(sign in text for sign in _CORRUPTION_MESSAGES)
-
-
-def _quoted(text: str) -> str:
-    return "'" + text.replace("'", "''") + "'"

@@ -1,4 +1,7 @@
-"""Loads this package's SQL queries by name. Each has its own file, so it can be tested."""
+"""Loads this package's SQL queries by name, and quotes strings for use in SQL.
+
+Each query has its own file, so it can be tested.
+"""
 
 from __future__ import annotations
 
@@ -21,3 +24,8 @@ def migrations() -> list[tuple[int, str]]:
     folder = files("engine.history").joinpath("sql", "migrations")
     entries = [entry for entry in folder.iterdir() if entry.name.endswith(".sql")]
     return sorted((int(entry.name.split("_")[0]), entry.read_text("utf-8")) for entry in entries)
+
+
+def quote_literal(text: str) -> str:
+    """Return text as a SQL string literal."""
+    return "'" + text.replace("'", "''") + "'"
