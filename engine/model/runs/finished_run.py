@@ -14,6 +14,7 @@ from engine.core.clock import SECOND_US, from_datetime, rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 from engine.model.runs.execution import Status, Trigger
+from engine.model.validation.reader import shown
 
 FIELDS: Final = (
     "job_id",
@@ -134,7 +135,7 @@ class _Reader:
     def __init__(self, document: Mapping[Any, Any]):
         self.document = document
         self.problems = [
-            Problem(_short_repr(key), "is not a known field", "one of " + ", ".join(FIELDS))
+            Problem(shown(key), "is not a known field", "one of " + ", ".join(FIELDS))
             for key in document
             if key not in FIELDS
         ]
@@ -147,7 +148,7 @@ class _Reader:
         if value is None:
             return ""
         if not isinstance(value, str):
-            self.fault(field, f"{_short_repr(value)} is not text", "a string")
+            self.fault(field, f"{shown(value)} is not text", "a string")
             return ""
         return value
 
@@ -169,7 +170,7 @@ class _Reader:
                 or not text.translate(_JOINERS).isprintable()
             ):
                 hint = f"use 1 to {NAME_MAX} printable characters and no slash"
-                self.fault(field, f"{_short_repr(text)} is not a name", hint)
+                self.fault(field, f"{shown(text)} is not a name", hint)
         return "", space or namespace, name
 
     def time(self, field: str) -> Instant | None:
@@ -179,7 +180,7 @@ class _Reader:
         try:
             return from_datetime(datetime.fromisoformat(value))
         except (ValueError, TypeError, OverflowError):
-            self.fault(field, f"{_short_repr(value)} is not a time", _TIME_HINT)
+            self.fault(field, f"{shown(value)} is not a time", _TIME_HINT)
             return None
 
     def word(self, field: str, choices: tuple[str, ...], default: str | None) -> str:
@@ -187,9 +188,7 @@ class _Reader:
         if value in (None, "") and default is not None:
             return default
         if value not in choices:
-            reason = (
-                "is missing" if value in (None, "") else f"{_short_repr(value)} is not a {field}"
-            )
+            reason = "is missing" if value in (None, "") else f"{shown(value)} is not a {field}"
             self.fault(field, reason, "one of " + ", ".join(choices))
             return ""
         return str(value)
@@ -199,7 +198,7 @@ class _Reader:
         if value is None:
             return default
         if not isinstance(value, int) or isinstance(value, bool) or not 0 <= value <= NUMBER_MAX:
-            self.fault(field, f"{_short_repr(value)} is not a count", f"0 to {NUMBER_MAX}")
+            self.fault(field, f"{shown(value)} is not a count", f"0 to {NUMBER_MAX}")
             return default
         return value
 
@@ -218,8 +217,3 @@ class _Reader:
             if not 0 <= scheduled <= latest:
                 hint = "scheduled_time <= started_at"
                 self.fault("scheduled_time", "is after the start of the run", hint)
-
-
-def _short_repr(value: object) -> str:
-    text = repr(value)
-    return text if len(text) <= 60 else text[:57] + "..."

@@ -20,6 +20,7 @@ from engine.core.durations import parse_duration
 from engine.model.expressions.expression import expressions_in
 from engine.model.targets import Options, protocol
 from engine.model.validation.checked import Checked, Duration, Expression, reference_schema
+from engine.model.validation.texts import texts_in
 
 NODES_MAX: Final = 10_000
 EDGES_MAX: Final = 50_000
@@ -370,20 +371,11 @@ def _cycle(before: dict[str, list[str]]) -> list[str]:
     return []
 
 
-def texts_in(value: Any) -> Iterator[str]:
-    """Yield every string in a JSON value."""
-    if isinstance(value, str):
-        yield value
-    elif isinstance(value, dict | list | tuple):
-        for child in value.values() if isinstance(value, dict) else value:
-            yield from texts_in(child)
-
-
 def expressions_of(node: Node) -> Iterator[str]:
     """Yield every expression in a workflow step."""
     if node.each:
         yield node.each
     if isinstance(expression := node.config.get("expression"), str):
         yield expression
-    for text in texts_in(node.config):
+    for _, text in texts_in(node.config):
         yield from expressions_in(text)

@@ -24,7 +24,7 @@ from engine.model.templates.template_rendering import (
     placeholders,
     render_template,
 )
-from engine.model.validation.reader import one_of
+from engine.model.validation.reader import one_of, shown
 from engine.timing.parse import parse_schedule
 
 VALUE_LENGTH_MAX: Final = 4096
@@ -74,16 +74,11 @@ class _ProblemCollector:
         if value is None:
             return default
         if not isinstance(value, str):
-            self.add(field, f"{_short_repr(value)} is not text", "put it in quotes")
+            self.add(field, f"{shown(value)} is not text", "put it in quotes")
             return default
         if len(value) > _TEXT_MAX:
             self.add(field, f"is longer than {_TEXT_MAX} characters", "shorten it")
         return value.strip()
-
-
-def _short_repr(value: object) -> str:
-    text = repr(value)
-    return text if len(text) <= 60 else text[:57] + "..."
 
 
 def _suggestion(value: object, names: Iterable[str]) -> str:
@@ -102,17 +97,13 @@ def parse_template(document: object) -> Template:
     """
     if not isinstance(document, Mapping):
         raise InvalidDocument(
-            [
-                Problem(
-                    "template", f"{_short_repr(document)} is not an object", "name: ..., job: {...}"
-                )
-            ]
+            [Problem("template", f"{shown(document)} is not an object", "name: ..., job: {...}")]
         )
     errors = _ProblemCollector()
     errors.unknown(document, _KEYS)
     job = document.get("job")
     if not isinstance(job, Mapping):
-        reason = "is missing" if job is None else f"{_short_repr(job)} is not an object"
+        reason = "is missing" if job is None else f"{shown(job)} is not an object"
         errors.add("job", reason, "give a job's document, as chronosctl job get shows it")
         job = {}
     template = Template(
@@ -143,7 +134,7 @@ def _check_metadata(
     def wrong(key: str, value: str, hint: str) -> None:
         is_text = document.get(key) is None or isinstance(document[key], str)
         if is_text:  # otherwise it has already been reported
-            errors.add(key, f"{_short_repr(value)} is not a {key}" if value else "is missing", hint)
+            errors.add(key, f"{shown(value)} is not a {key}" if value else "is missing", hint)
 
     if template.category not in CATEGORIES:
         wrong("category", template.category, _suggestion(template.category, CATEGORIES))
@@ -167,7 +158,7 @@ def _tags(value: object, errors: _ProblemCollector) -> tuple[str, ...]:
     if value is None:
         return ()
     if not isinstance(value, list) or not all(isinstance(tag, str) for tag in value):
-        errors.add("tags", f"{_short_repr(value)} is not a list of strings", "tags: [slack, chat]")
+        errors.add("tags", f"{shown(value)} is not a list of strings", "tags: [slack, chat]")
         return ()
     return tuple(value)
 
@@ -176,18 +167,16 @@ def _variables(value: object, errors: _ProblemCollector) -> Iterable[Variable]:
     if value is None:
         return
     if not isinstance(value, Mapping) or len(value) > VARIABLES_MAX:
-        reason = f"{_short_repr(value)} is not an object of at most {VARIABLES_MAX} variables"
+        reason = f"{shown(value)} is not an object of at most {VARIABLES_MAX} variables"
         errors.add("variables", reason, "database: {type: string, title: Database}")
         return
     for name, definition in value.items():
         path = f"variables.{name}"
         if not isinstance(name, str) or not _VARIABLE.fullmatch(name):
             hint = "start with a lower-case letter, then use lower-case letters, digits and _"
-            errors.add(path, f"{_short_repr(name)} is not the name of a variable", hint)
+            errors.add(path, f"{shown(name)} is not the name of a variable", hint)
         elif not isinstance(definition, Mapping):
-            errors.add(
-                path, f"{_short_repr(definition)} is not an object", "type: string, title: ..."
-            )
+            errors.add(path, f"{shown(definition)} is not an object", "type: string, title: ...")
         else:
             variable = _variable(name, definition, path, errors)
             if variable is not None:
@@ -200,13 +189,11 @@ def _variable(
     errors.unknown(definition, _VARIABLE_KEYS, path)
     kind = definition.get("type", "string")
     if kind not in list(VariableType):
-        errors.add(
-            f"{path}.type", f"{_short_repr(kind)} is not a type", _suggestion(kind, VariableType)
-        )
+        errors.add(f"{path}.type", f"{shown(kind)} is not a type", _suggestion(kind, VariableType))
         return None
     required = definition.get("required", False)
     if not isinstance(required, bool):
-        errors.add(f"{path}.required", f"{_short_repr(required)} is not a boolean", "true or false")
+        errors.add(f"{path}.required", f"{shown(required)} is not a boolean", "true or false")
         required = False
     variable = Variable(
         name=name,
@@ -239,7 +226,7 @@ def _choices(
         isinstance(value, list) and value and all(type(choice) in (str, int) for choice in value)
     )
     if not plain:
-        reason = f"{_short_repr(value)} is not a list of strings or numbers"
+        reason = f"{shown(value)} is not a list of strings or numbers"
         errors.add(f"{path}.choices", reason, "choices: [small, large]")
         return ()
     return tuple(value)
@@ -263,9 +250,9 @@ def _check_constraints(variable: Variable, path: str, errors: _ProblemCollector)
             continue
         if variable.type is VariableType.DURATION:
             if not isinstance(bound, str) or _duration(bound) is None:
-                errors.add(f"{path}.{key}", f"{_short_repr(bound)} is not a duration", '"30s"')
+                errors.add(f"{path}.{key}", f"{shown(bound)} is not a duration", '"30s"')
         elif isinstance(bound, bool) or not isinstance(bound, int):
-            errors.add(f"{path}.{key}", f"{_short_repr(bound)} is not a whole number", "e.g. 1")
+            errors.add(f"{path}.{key}", f"{shown(bound)} is not a whole number", "e.g. 1")
     return len(errors.problems) == before
 
 
@@ -396,9 +383,7 @@ def validate_template_values(template: Template, supplied: object) -> dict[str, 
     """
     if not isinstance(supplied, Mapping):
         hint = 'send {"variable": value, ...}'
-        raise InvalidDocument(
-            [Problem("values", f"{_short_repr(supplied)} is not an object", hint)]
-        )
+        raise InvalidDocument([Problem("values", f"{shown(supplied)} is not an object", hint)])
     errors = _ProblemCollector()
     errors.unknown(supplied, [variable.name for variable in template.variables], "values")
     values = {}
@@ -442,13 +427,13 @@ def _coerce_value(variable: Variable, value: Any) -> Any:
             (choice for choice in variable.choices if str(choice) == as_text(value)), value
         )
     elif not isinstance(value, str):
-        label = "it" if kind is VariableType.SECRET else _short_repr(value)
+        label = "it" if kind is VariableType.SECRET else shown(value)
         raise _InvalidValue(f"{label} is not text", "put it in quotes")
     if isinstance(value, str):
         _check_text(variable, value)
     if variable.choices and value not in variable.choices:
         raise _InvalidValue(
-            f"{_short_repr(value)} is not a choice", _suggestion(value, map(str, variable.choices))
+            f"{shown(value)} is not a choice", _suggestion(value, map(str, variable.choices))
         )
     if kind is VariableType.INTEGER:
         _check_range(variable, value, "")
@@ -459,7 +444,7 @@ def _integer(value: Any) -> int:
     if isinstance(value, str) and re.fullmatch(r"[+-]?\d{1,18}", value.strip()):
         return int(value)
     if isinstance(value, bool) or not isinstance(value, int):
-        raise _InvalidValue(f"{_short_repr(value)} is not a whole number", "e.g. 7")
+        raise _InvalidValue(f"{shown(value)} is not a whole number", "e.g. 7")
     return value
 
 
@@ -467,12 +452,12 @@ def _boolean(value: Any) -> bool:
     if isinstance(value, str) and value.strip().lower() in ("true", "false"):
         return value.strip().lower() == "true"
     if not isinstance(value, bool):
-        raise _InvalidValue(f"{_short_repr(value)} is not a boolean", "true or false")
+        raise _InvalidValue(f"{shown(value)} is not a boolean", "true or false")
     return value
 
 
 def _check_text(variable: Variable, value: str) -> None:
-    kind, label = variable.type, _short_repr(value)
+    kind, label = variable.type, shown(value)
     if len(value) > VALUE_LENGTH_MAX:
         raise _InvalidValue(f"is longer than {VALUE_LENGTH_MAX} characters", "shorten it")
     if kind is VariableType.SECRET:
