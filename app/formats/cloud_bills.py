@@ -15,7 +15,7 @@ from fnmatch import fnmatchcase
 from typing import BinaryIO, Final, NamedTuple, cast
 
 from app.client.outcomes import plain
-from app.formats.sheets import Line, Sheet, form_of
+from app.client.sheets import Line, Sheet, form_of
 from app.formats.spelled import Spelling, Unreadable, moment, number_of
 from engine.core.errors import InvalidDocument, Problem
 

@@ -40,13 +40,13 @@ def load_extensions() -> None:
             with suppress(ModuleNotFoundError):  # the registry needs an extra that is missing
                 getattr(plugin, name)
     add_installed()
+    list(features())
 
 
 class FeatureHost:
     """The features of one node. Creating it loads all that must exist before the log is read."""
 
     def __init__(self, node: NodeContext):
-        load_extensions()
         self._node = node
         self._services: list[tuple[Feature, Service]] = []
         self._alarms: list[tuple[Feature, Callable[..., Iterable[str]]]] = []

@@ -12,8 +12,8 @@ from typing import Any, Final
 import structlog
 
 from app.config.load import Config
-from app.feature import features
 from app.node.datadir import check_restore_finished, lock_data_dir, set_private_umask
+from app.node.features import load_extensions
 from app.node.health import wait_for_writable_disk
 from app.node.logs import reopen_logs
 from app.node.memory import configure_allocator
@@ -22,7 +22,6 @@ from app.node.ports import check_ports
 from app.node.restart import restart_process
 from engine.core.clock import SystemClock
 from engine.core.extensions import installed
-from engine.core.registry import add_installed
 from engine.dispatch.commands.orphans import wait_for_orphans
 
 log = structlog.get_logger(__name__)
@@ -71,8 +70,7 @@ def serve(config: Config) -> int:
 
 def _add_installed() -> None:
     """Load the extensions of installed Python packages, and log those that cannot be used."""
-    add_installed()
-    list(features())
+    load_extensions()
     for extension in installed():
         added = extension._asdict()
         if extension.problem:

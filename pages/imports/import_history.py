@@ -13,12 +13,12 @@ from app.client.columns import IGNORED, Plan, make_plan
 from app.client.errors import ApiError, Unreachable
 from app.client.history_import import Account, import_lines, label_of
 from app.client.past_runs import Reading, own_words, settled, to_document, zone_note, zone_of
+from app.client.sheets import Sheet, form_of
 from app.console.page import Page
 from app.console.session import Console, show_error
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.upload import encoding_choice, show_file_problems
-from app.formats.sheets import Sheet, form_of
 from app.formats.spelled import Order, Sign
 from engine.core.errors import InvalidDocument
 

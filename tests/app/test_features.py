@@ -68,7 +68,7 @@ def test_every_page_is_declared():
     pages = {
         f"pages.{path.parent.name}.{path.stem}"
         for path in (ROOT / "pages").glob("*/*.py")
-        if re.search(r"^PAGE\b", path.read_text(), re.MULTILINE)
+        if re.search(r"^PAGE\b.* = Page\(", path.read_text(), re.MULTILINE)
     }
     assert pages == {page for feature in FEATURES.values() for page in feature.page_modules()}
 

@@ -273,7 +273,7 @@ def _own_clock(stack: contextlib.ExitStack) -> None:
 
 
 def _wrong_clock_leads(stack: contextlib.ExitStack) -> None:
-    _swap(stack, Clocks, "_lay_down", lambda _self: None)
+    _swap(stack, Clocks, "_hand_over_for_clock", lambda _self: None)
 
 
 # ---- mixes of features --------------------------------------------------------------------------
@@ -345,7 +345,7 @@ def _anywhere(stack: contextlib.ExitStack) -> None:
 
 
 def _unheard(stack: contextlib.ExitStack) -> None:
-    _swap(stack, region_choice, "_drawback", lambda *_: 0)
+    _swap(stack, region_choice, "_penalty", lambda *_: 0)
 
 
 def _early_take_over(stack: contextlib.ExitStack) -> None:

@@ -290,7 +290,7 @@ def _deterministic(rng: random.Random) -> Iterator[None]:
     look_s, watchdog.CHECK_INTERVAL_S = watchdog.CHECK_INTERVAL_S, LOOK_S
     quick = {
         (worker_registry, "SILENCE_US"): SILENCE_US,
-        (worker_service, "HEARD_S"): 0.5,
+        (worker_service, "LIVENESS_INTERVAL_S"): 0.5,
         (program, "WAIT_S"): 0.5,
     }
     quick[leases, "GRACE_US"] = SILENCE_US

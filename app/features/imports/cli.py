@@ -17,6 +17,7 @@ from app.cli.session import connected, print_notice
 from app.client.columns import Plan, make_plan
 from app.client.history_import import REFUSALS_MAX, Account, import_lines, label_of
 from app.client.past_runs import Reading, own_words, settled, zone_note, zone_of
+from app.client.sheets import Sheet, form_named, form_of
 from app.features.imports.crontabs import (
     command_location,
     crontabs_of,
@@ -28,7 +29,6 @@ from app.features.imports.crontabs import (
 from app.features.imports.import_report import item_lines, pack_import_input
 from app.features.imports.importers.crontab.rows import IMPORTED, REFUSED, Options, read_crontab
 from app.features.imports.importers.importer import Importer, importers
-from app.formats.sheets import Sheet, form_named, form_of
 from app.formats.text import STDIN, read_bytes
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import new_request_id

@@ -177,6 +177,7 @@ async def test_new_streaming_route_is_aborted_with_a_visible_error(node: Node) -
         yield b"first row\n"
         await asyncio.Event().wait()
 
+    node.served.door.app.state.router.load_all()
     router = node.served.door.app.router
     router.routes.append(Route("/download", lambda _: StreamingResponse(rows())))
     router.middleware_stack = router.app

@@ -77,7 +77,7 @@ def test_failing_alert_rules_and_incidents_do_not_suppress_notifications(injecto
     invalid = Draft(kind="rule", namespace="default", name="a", body={"after": "never"})
     story.log.ok(ApplyResources(save=(invalid,)))
     story.define("rule", "b", longer_than="1h")
-    injector.fail(alerts, "_long", lambda *_: True)
+    injector.fail(alerts, "_long_run_alerts", lambda *_: True)
     injector.fail(routing, "_reported_jobs", lambda _view, rule, *_: rule.key.endswith("/b"))
     injector.fail(
         planning, "_with_alerts", lambda _, found, __: found[:1] and "bad" in found[0].key
@@ -97,7 +97,7 @@ async def test_failing_trigger_does_not_block_an_event_for_others(node, injector
     _, client = node
     for name in NAMES:
         await post_ok(client, "triggers", TRIGGER | {"name": name})
-    injector.fail(events, "_ask", lambda trigger, *_: trigger.name == "default/bad")
+    injector.fail(events, "_match_trigger", lambda trigger, *_: trigger.name == "default/bad")
     ((bad, good),) = (event["results"] for event in await send(client, ORDER))
     assert REASON in bad["reason"]
     assert good["execution_id"]
@@ -118,7 +118,7 @@ async def test_an_oversized_internal_event_does_not_block_its_batch(node):
 async def test_an_event_run_that_cannot_be_prepared_fails_with_the_cause(node, injector):
     door, client = node
     await post_ok(client, "triggers", TRIGGER)
-    injector.fail(inputs, "with_values", lambda _, known: known["event"]["id"] == "bad")
+    injector.fail(inputs, "evaluate_request", lambda _, known: known["event"]["id"] == "bad")
     sent = await send(client, [ORDER | {"id": name} for name in NAMES])
     bad, good = (event["results"][0]["execution_id"] for event in sent)
     view = door.store.view
@@ -173,7 +173,9 @@ async def test_a_failing_canary_does_not_stop_others(node, injector):
         )
         await post_ok(client, f"jobs/{ids[-1]}/canary", NEW)
     judged = []
-    injector.fail(controller, "tried_runs", lambda _, job, __: judged.append(job) or job == ids[0])
+    injector.fail(
+        controller, "canary_version_runs", lambda _, job, __: judged.append(job) or job == ids[0]
+    )
     await controller.CanaryController("n1", door.store, door.history, door.clock).look()
     assert judged == ids
     assert injector.reported == [("canary", ids[0])]

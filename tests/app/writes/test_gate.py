@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
+from app.features.pauses.writes import PauseWrites
 from app.node.keyring import Keyring
 from app.writes.gate import Gate
 from engine.core.clock import SystemClock
@@ -78,6 +79,8 @@ async def test_pause_not_yet_replicated_to_this_node_can_be_ended() -> None:
     scope = Scope(kind=ScopeKind.ALL)
     pause = Pause(id="pau_1", scope=scope, from_us=0, until_us=None, note="", by="alice")
     lagging.elsewhere = PauseJobs(pause=pause)
-    assert (await gate(lagging).pauses.resume("pau_1", actor="a", request_id="1")).id == "pau_1"
+    assert (
+        await gate(lagging).writer(PauseWrites).resume("pau_1", actor="a", request_id="1")
+    ).id == "pau_1"
     (ended,) = lagging.view.pauses()
     assert ended.until_us is not None

@@ -14,7 +14,7 @@ from tests.kit.federated import Region, federated, until
 
 @pytest.fixture(autouse=True)
 def often(monkeypatch: pytest.MonkeyPatch) -> None:
-    for name in ("NOTE_S", "ASK_S", "AGAIN_S"):
+    for name in ("RECORD_INTERVAL_S", "POLL_INTERVAL_S", "RETRY_DELAY_S"):
         monkeypatch.setattr(replication, name, 0.02)
 
 

@@ -225,7 +225,7 @@ def test_runs_wait_while_a_target_is_down_and_are_sent_when_it_recovers(leader: 
 @pytest.fixture
 def open_breaker(leader: Leader, monkeypatch: pytest.MonkeyPatch) -> None:
     """Jobs 0 to 11 have opened the breaker, which stays open. Job 12 is healthy and has not run."""
-    for name in ("REST_US", "REST_US_MAX"):
+    for name in ("OPEN_DURATION_US", "OPEN_DURATION_US_MAX"):
         monkeypatch.setattr(breaker_module, name, 3600 * SECOND)
     leader.jobs(13, DOWN)
     leader.web.down.add(DOWN)

@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 
 from app.client.columns import make_plan
 from app.client.past_runs import Reading, settled, to_document
-from app.formats.sheets import Sheet
+from app.client.sheets import Sheet
 from engine.core.errors import InvalidDocument
 
 HEADING = "job,start,end,status"
