@@ -886,7 +886,7 @@ class Cost(Asking):
 
         Args:
             rate: Name of the `rate` resource whose runs the bill covers.
-            billed: Dollars.
+            billed: Billed amount, in dollars.
             since: Start of the billed period (RFC 3339).
             until: End of the billed period (RFC 3339).
         """
@@ -1044,7 +1044,7 @@ class Events(Asking):
         Args:
             namespace: Deliver the events only to triggers in this namespace.
             source: Default `source` for events that do not specify one.
-            type: Likewise.
+            type: Default `type` for events that do not specify one.
             dry_run: Show what the events would trigger, without starting anything.
         """
         found: types.ReceivedEvents = self._asks(

@@ -1291,7 +1291,7 @@ class CaptureDocument(TypedDict):
     node_id: str
     """The node that received and stores the captured request."""
     bin: str
-    """As namespace/name."""
+    """The request bin, as namespace/name."""
     method: str
     path: str
     """The part of the URL that followed the request bin's address."""
@@ -1324,7 +1324,7 @@ class CaptureSummary(TypedDict):
     node_id: str
     """The node that received and stores the captured request."""
     bin: str
-    """As namespace/name."""
+    """The request bin, as namespace/name."""
     method: str
     path: str
     """The part of the URL that followed the request bin's address."""
@@ -1351,7 +1351,7 @@ class Change(TypedDict):
     """The change that a baseline would make to one job or resource."""
 
     thing: str
-    """As kind/namespace/name."""
+    """The job or resource, as kind/namespace/name."""
     result: Literal["created", "updated", "deleted"]
 
 
@@ -2572,7 +2572,7 @@ class Drifted(TypedDict):
     """A job or resource that was changed in the cluster after it was synced from Git."""
 
     thing: str
-    """As kind/namespace/name."""
+    """The job or resource, as kind/namespace/name."""
     by: str
     """Who last changed the job or resource. Empty if it was deleted."""
     fields: NotRequired[list[DriftedField]]
@@ -3659,7 +3659,7 @@ class InclusionProof(TypedDict):
 
     id: str
     number: int
-    """From 0."""
+    """Zero-based index of the record in the tree."""
     size: int
     leaf: str
     path: list[str]
@@ -3670,7 +3670,7 @@ class Injected(TypedDict):
     """The effect of a chaos experiment on a run or attempt. Targets cannot set this."""
 
     experiment: str
-    """As namespace/name."""
+    """The experiment, as namespace/name."""
     effect: Literal["failure", "delay"]
     """`failure` if it failed only because of the experiment. `delay` if the experiment changed
     its duration but not its outcome.
@@ -3966,7 +3966,7 @@ class JobPlan(TypedDict):
 
     action: Literal["create", "update", "none"]
     job: str
-    """As namespace/name."""
+    """The job, as namespace/name."""
     job_id: str | None
     version: int | None
     """Current version of the job that would be updated."""
@@ -5149,7 +5149,7 @@ class PlannedChange(TypedDict):
     """The change that a commit would make to one job or resource."""
 
     thing: str
-    """As kind/namespace/name."""
+    """The job or resource, as kind/namespace/name."""
     result: Literal["created", "updated", "removed"]
     path: str
     """Path of the file in the repository that defines the job or resource."""
@@ -6661,7 +6661,7 @@ class Result(TypedDict):
     """How one trigger that listens for an event's type handled the event."""
 
     trigger: str
-    """As namespace/name."""
+    """The trigger, as namespace/name."""
     execution_id: str
     """The run that the event starts. Empty if it starts none."""
     repeated: bool
@@ -7451,7 +7451,7 @@ class SentMessage(TypedDict):
 
     id: str
     channel: str
-    """As namespace/name."""
+    """The channel, as namespace/name."""
     event: Literal["opened", "updated", "reminder", "escalated", "resolved"]
     state: Literal["waiting", "delivered", "undelivered"]
     made_at: str
@@ -7805,7 +7805,7 @@ class SubscriptionState(TypedDict):
     """The delivery status of an event subscription."""
 
     subscription: str
-    """As namespace/name."""
+    """The subscription, as namespace/name."""
     state: str
     """State of the subscription: delivered, behind, failing or off."""
     waits_since: str | None
@@ -7829,7 +7829,7 @@ class SubscriptionStatus(TypedDict):
     """A subscription's delivery status, with its undeliverable events, newest first."""
 
     subscription: str
-    """As namespace/name."""
+    """The subscription, as namespace/name."""
     state: str
     """State of the subscription: delivered, behind, failing or off."""
     waits_since: str | None
@@ -8697,7 +8697,7 @@ class TriggerSource(TypedDict):
     """The status of a trigger's event source."""
 
     trigger: str
-    """As namespace/name."""
+    """The trigger, as namespace/name."""
     up: bool | None
     """Whether the trigger's server can be read. Null if the trigger reads from no server."""
     fault: str
