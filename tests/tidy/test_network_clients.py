@@ -13,6 +13,9 @@ OTHER_PROGRAMS = (
     "app/client/",
     "app/console/",
     "app/sdk/",
+    "app/features/heartbeats/cli.py",
+    "app/features/mcp/",
+    "app/features/webhook_studio/cli.py",
     "app/features/workers/agent/",
 )
 LIBRARIES = (

@@ -4,7 +4,13 @@ import re
 from pathlib import Path
 
 ROOT = Path(__file__).parents[2]
-OTHER_PROGRAMS = ("app/cli/", "app/console/", "app/sdk/")
+OTHER_PROGRAMS = (
+    "app/cli/",
+    "app/console/",
+    "app/sdk/",
+    "app/features/heartbeats/cli.py",
+    "app/features/replay/debugger/",
+)
 UNSUPERVISED = {
     "engine/core/supervisor.py": "creates the supervised threads",
     "engine/raft/pysync/resolver.py": "resolves one host name",

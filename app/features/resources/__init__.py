@@ -20,5 +20,5 @@ FEATURE = Feature(
         Command("delete", "cli:delete", Heading.RESOURCES),
         Command("explain", "cli:explain", Heading.RESOURCES),
     ),
-    pages=("resources"),
+    pages=("resources",),
 )

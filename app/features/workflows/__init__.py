@@ -9,5 +9,5 @@ FEATURE = Feature(
         Routes("api:router", under=("/api/v1/workflows",)),
     ),
     commands=(Command("workflow", "cli:app", Heading.OPERATE),),
-    pages=("workflow"),
+    pages=("workflow",),
 )

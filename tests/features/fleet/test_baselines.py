@@ -96,7 +96,8 @@ class Fleet:
 
     async def poll(self) -> dict[str, str]:
         """Poll every member once as a new leader, and return the baseline's states."""
-        door, known = self.door, self.door.services
+        door, context = self.door, self.door.context
+        states = context.get(fleet_states)
         done = set[str]()
 
         class Watched(BaselineEnforcer):
@@ -104,22 +105,28 @@ class Fleet:
                 await super().keep(key, *rest)
                 done.add(key.rpartition("/")[2])
 
-        enforcer = Watched(known.view, door.gate, known.fleet, door.clock)
-        known.fleet.forget()
+        enforcer = Watched(context.view, door.gate, states, door.clock)
+        states.forget()
         task = asyncio.create_task(
-            FleetMonitor("chronos-1", door.store, known.fleet, known.dialer, enforcer).run()
+            FleetMonitor(
+                "chronos-1",
+                door.store,
+                states,
+                context.get(cluster_connector),
+                enforcer,
+            ).run()
         )
-        names = {cluster.name for cluster in known.view.resources("cluster")}
+        names = {cluster.name for cluster in context.view.resources("cluster")}
         try:
             async with asyncio.timeout(PATIENCE_S):
-                while names - done - {n for n, s in known.fleet.known.items() if s.fault}:  # noqa: ASYNC110
+                while names - done - {n for n, s in states.known.items() if s.fault}:  # noqa: ASYNC110
                     await asyncio.sleep(0.005)
-            observed = dict(known.fleet.known)
+            observed = dict(states.known)
         finally:
             task.cancel()
             await asyncio.gather(task, return_exceptions=True)
-        known.fleet.known.update(observed)
-        return self.states() if known.view.resource(f"baseline//{self.name}") else {}
+        context.get(fleet_states).known.update(observed)
+        return self.states() if context.view.resource(f"baseline//{self.name}") else {}
 
     def run(self, *words: str, stdin: str | None = None) -> Result:
         env = {"CHRONOS_URL": self.served.url}
