@@ -321,11 +321,15 @@ def _result(console: Console, chosen: ImportSelection) -> None:
 def _console_hint(hint: str) -> str:
     """Rewrite a hint to point to this page's setting instead of a `chronosctl` option.
 
-    >>> _console_hint("say which comes first: --dates dmy or mdy")
-    'say which comes first, under Spelling'
+    >>> _console_hint("specify the decimal separator with --decimal . or ,")
+    'specify the decimal separator under Spelling'
+    >>> _console_hint("specify the time zone, for example with --timezone Europe/Paris")
+    'specify the time zone'
     """
-    advice, option, _ = hint.partition(": --")
-    return f"{advice}, under Spelling" if option and "zone" not in advice else advice
+    advice, _, option = hint.partition(" with --")
+    if option.startswith("timezone"):
+        return advice.removesuffix(", for example")
+    return f"{advice} under Spelling" if option else hint
 
 
 def _refusals(account: Account) -> None:

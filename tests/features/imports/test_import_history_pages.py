@@ -116,7 +116,7 @@ def test_columns_can_be_mapped_manually(page: AppTest, recorder: Any) -> None:
     [
         ("a.csv", "", "is empty"),
         ("a.parquet", b"nothing", "not Parquet"),
-        ("a.csv", "a,a\n1,2\n", "twice"),
+        ("a.csv", "a,a\n1,2\n", "appears more than once"),
     ],
 )
 def test_an_invalid_file_shows_an_error(
@@ -180,4 +180,5 @@ def test_status_mappings_and_hints_use_the_terms_of_the_page(page: AppTest) -> N
     at = press(upload(page, f"task,start,end,state\n{rows}"), "Dry run")
     assert "UNSTABLE as failed (1)" in page_text(at)
     hints = at.dataframe[-1].value["what would be right"].tolist()
-    assert "say which comes first, under Spelling" in hints
+    assert "specify the order of day and month under Spelling" in hints
+    assert "map it under Spelling" in hints
