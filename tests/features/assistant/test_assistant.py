@@ -89,7 +89,7 @@ def test_question_can_refer_to_any_job_name() -> None:
     now = datetime.fromtimestamp(NOW / 1e6, UTC)
     for question in ("how often did orders fail", "runs of orders", "which runs of job orders"):
         assert parse_question(question, now, lambda _: False).where[0] == "job_name = 'orders'"
-    with pytest.raises(UnknownWords, match='say "job orders"'):
+    with pytest.raises(UnknownWords, match='write "job orders"'):
         parse_question("which orders failed", now, lambda _: False)
     assert parse_question("which orders failed", now, lambda name: name == "orders").shows == "runs"
 

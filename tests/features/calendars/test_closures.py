@@ -210,7 +210,7 @@ def test_too_many_closures_are_rejected(monkeypatch: pytest.MonkeyPatch) -> None
 
 def test_rules_that_take_too_long_are_refused(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(closures, "EXPANSION_TIMEOUT_US", -1)
-    assert ics_error(events("UID:1\nDTSTART;VALUE=DATE:20260101")) == "takes too long"
+    assert ics_error(events("UID:1\nDTSTART;VALUE=DATE:20260101")) == "takes too long to expand"
 
 
 def test_trailing_whitespace_is_kept_only_in_folded_lines() -> None:

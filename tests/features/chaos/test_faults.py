@@ -115,7 +115,7 @@ def test_new_fault_replaces_the_previous_one() -> None:
 
 def test_every_valid_node_fault_has_a_handler() -> None:
     assert {name for name, kind in FAULTS.items() if kind.on_node} == FAULT_HANDLERS.keys()
-    with pytest.raises(Refused, match="does not know"):
+    with pytest.raises(Refused, match="does not support the fault"):
         Node().order("flood")
     with pytest.raises(InvalidDocument, match="partition"):
         KINDS["experiment"].read({"name": "e", "fault": "flood"})

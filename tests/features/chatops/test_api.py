@@ -235,7 +235,7 @@ async def test_mistyped_command_gets_a_suggestion(pair: Pair) -> None:
     for text, expected in (
         ("run nightly-laod", "perhaps default/nightly-load"),
         ("statsu", "did you mean status?"),
-        ("run", "run JOB: Run a job now, and tell how it ended."),
+        ("run", "run JOB: Run a job now and report the result."),
         ("", "ack INCIDENT: "),
         ("pause nightly-load for ever", "is not a duration"),
     ):

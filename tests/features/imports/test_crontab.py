@@ -480,7 +480,7 @@ def test_direct_mode_converts_requests_and_keeps_other_commands() -> None:
 
 
 def test_a_url_and_commands_exclude_each_other() -> None:
-    with pytest.raises(InvalidDocument, match="keep one of them"):
+    with pytest.raises(InvalidDocument, match="use either a URL template or commands"):
         read("", commands=CommandRunner())
 
 

@@ -50,7 +50,7 @@ async def test_runs_and_jobs_report_their_dependencies_and_dependents(pair: Pair
     explanation = (await client.get(f"/api/v1/jobs/{ids[0]}/why", params={"at": fire_time})).json()[
         "data"
     ]
-    assert f"at most for default/extract of {fire_time}" in explanation["words"]
+    assert f"Waits for default/extract of {fire_time}, until " in explanation["words"]
     door.finish(run)
     door.begin(waiting.id)
     assert view.open_executions(ids[0])[0].started_us

@@ -236,7 +236,7 @@ def test_missed_events_and_connection_errors_are_shown(
 ) -> None:
     recorder.answers["recent_events"] = {"events": [], "newest": "9-0", "missed": True}
     at = pages.open("overview.live")
-    assert "too many" in at.warning[0].value
+    assert "arrived too quickly" in at.warning[0].value
     press(at, "Clear")
     recorder.refuse("recent_events", silence)
-    assert "does not answer" in texts(pages.open("overview.live"))
+    assert "The node is not responding" in texts(pages.open("overview.live"))

@@ -98,7 +98,7 @@ CONTAINED_MODULES = {
             "(call $exit (i32.const 3)) (i64.const 0)",
             imports=f'(import "{WASI}" "proc_exit" (func $exit (param i32)))',
         ),
-        "it exited with code 3",
+        "it ended with code 3",
     ),
     # Memory bounds and limits.
     "read behind its memory": (plugin("(i64.load (i32.const 65536))"), "outside of its memory"),
@@ -176,7 +176,7 @@ CONTAINED_MODULES = {
         plugin(f"(i64.const {0xFFFF0000 << 32 | 64})"),
         "its response is not in its memory",
     ),
-    "answer without end": (plugin("(i64.const 0xffffffff)"), "bytes, and 4,194,304 is the most"),
+    "answer without end": (plugin("(i64.const 0xffffffff)"), "but the maximum is 4,194,304"),
     "room that is not its own": (plugin(alloc="(i32.const -64)"), "not in its memory"),
     "no room": (plugin(alloc="(i32.const 0)"), "alloc could not allocate"),
 }

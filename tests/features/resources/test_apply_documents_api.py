@@ -42,10 +42,10 @@ async def test_errors_name_the_document_index_and_field(client: httpx.AsyncClien
     fields = {detail["field"] for detail in refused.json()["error"]["details"]}
     assert fields == {"documents[0].done_by", "documents[1].schedule"}
     refused = await client.post(PATH, json={"documents": documents[2:]})
-    assert "names channel/default/none" in refused.text
+    assert "refers to channel/default/none" in refused.text
     for wrong, message in (
         ({"kind": "robot", "name": "x"}, "is not a kind"),
-        (JOB, "documents[0], too"),
+        (JOB, "is already defined in documents[0]"),
     ):
         refused = await client.post(PATH, json={"documents": [JOB, wrong]})
         assert message in refused.text

@@ -33,12 +33,12 @@ def test_a_directory_of_resources_is_applied_listed_and_deleted(run: Run, tmp_pa
 
 
 def test_explain_describes_kinds_and_fields(run: Run) -> None:
-    assert "Where messages go." in run("explain").output
+    assert "A destination for notifications" in run("explain").output
     assert "How long each channel stays on call." in run("explain", "rota.turn").output
     assert "schedule" in run("explain", "job").output
     assert "One of ignore, execute_one, execute_all." in run("explain", "job").output
     assert "starts_with" in run("explain", "policy.rules.condition.operator").output
-    assert "The only values" in run("explain", "template.variables.choices").output
+    assert "The allowed values" in run("explain", "template.variables.choices").output
     wrong = run("explain", "rotas.turns")
     assert wrong.exit_code == 2
     assert "did you mean turn?" in wrong.stderr

@@ -204,7 +204,7 @@ async def test_events_that_violate_a_schema_or_loop_are_rejected(
         response = await client.post("/api/v1/events", json=event)
         assert (response.status_code, "data is invalid" in response.text) == (400, True)
         response = await client.post("/api/v1/events", json=event | {"data": {}, "chronoshops": 25})
-        assert (response.status_code, "circle" in response.text) == (409, True)
+        assert (response.status_code, "delivery loop" in response.text) == (409, True)
         response = await client.post("/api/v1/schemas", json=schema | {"definition": {"type": "x"}})
         assert response.status_code == 400
 

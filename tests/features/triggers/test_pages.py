@@ -30,7 +30,7 @@ def test_events_are_shown_even_without_a_leader(pages: Any, recorder: Any, refus
 
 
 def test_a_trigger_is_created_from_a_job_connection_and_topic(pages: Any, recorder: Any) -> None:
-    at = pages.open_part("triggers.triggers", "read_messages")
+    at = pages.open_part("triggers.triggers", "message_trigger_dialog")
     assert at.button[-1].disabled
     at.text_input(key="reading_topic").input("orders").run()
     at.button[-1].click().run()

@@ -173,7 +173,7 @@ async def test_size_and_rate_limits_are_enforced(client: httpx.AsyncClient) -> N
         ({"answers": [{"headers": {"Set-Cookie": "a=b"}}]}, "Set-Cookie"),
         ({"answers": [{"headers": {"A": "b\r\nC: d"}}]}, "cannot carry"),
         ({"answers": [{"delay": "1h"}]}, "longer than 5m"),
-        ({"webhook": "github"}, "belong together"),
+        ({"webhook": "github"}, "must be set together"),
         ({"keep_for": "1000d"}, "up to 90d"),
         ({"rate": "often"}, "not a rate"),
     ],

@@ -71,7 +71,7 @@ def test_a_capture_is_compared_with_another(pages: Any, recorder: Any) -> None:
 
 
 def test_a_new_bin_with_a_signature_scheme_needs_a_secret(pages: Any, recorder: Any) -> None:
-    at = pages.open_part("webhook_studio.webhooks", "new_bin")
+    at = pages.open_part("webhook_studio.webhooks", "new_bin_dialog")
     at.text_input(key="bin_name").input("pushes").run()
     at.selectbox(key="bin_sender").set_value("github").run()
     assert at.button[-1].disabled

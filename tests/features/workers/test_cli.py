@@ -25,7 +25,7 @@ COUNT = 60
     ("flags", "words"),
     [
         ([], "this machine runs no commands yet"),
-        (["--commands", "host", "--labels", "db1"], "'db1' is not a valid label"),
+        (["--commands", "host", "--labels", "db1"], "'db1' is not a name=value label"),
         (["--commands", "hosts"], "dispatcher.commands.modes"),
         (["--commands", "host", "--grace", "soon"], "--grace"),
     ],
