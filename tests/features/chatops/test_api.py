@@ -187,8 +187,8 @@ async def test_workflow_step_is_approved_from_chat(pair: Pair) -> None:
     assert labels == ["Pause", "Approve sign", "Reject sign", "Approve check", "Reject check"]
     assert await slack_reply(client, f"approve {run[:10]} sign") == "weekly: sign approved"
     assert "approved by bob, and not by ann" in await slack_reply(client, f"reject {run} check")
-    assert "is not waiting for approval" in await slack_reply(client, f"reject {run} sign")
-    assert "there is no open run" in await slack_reply(client, "approve exe_x sign")
+    assert "waits for nobody's approval" in await slack_reply(client, f"reject {run} sign")
+    assert "no open run" in await slack_reply(client, "approve exe_x sign")
 
 
 async def test_rate_limited_user_gets_an_explanation(tmp_path: Path) -> None:

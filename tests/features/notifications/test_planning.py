@@ -299,14 +299,14 @@ def test_a_missed_deadline_is_an_incident_until_the_job_runs() -> None:
 def test_long_run_and_alarm_incidents_last_as_long_as_their_cause() -> None:
     story = NotifierScenario("a")
     story.define("rule", "slow", longer_than="30m")
-    story.alarms = ["the disk of n1 has not completed a flush for 7 s"]
+    story.alarms = ["the disk of n1 has not answered a flush for 7 s"]
     story.log.ok(TriggerJob(job_id="job_a", execution_id="exe_x"))
     story.log.ok(StartExecutions(epoch=story.log.state.epoch, begins=(Begin("exe_x", 1),)))
     story.round()
     assert story.round(GROUP_WAIT_US) == OPENED
-    story.alarms = ["the disk of n1 has not completed a flush for 9 s"]
+    story.alarms = ["the disk of n1 has not answered a flush for 9 s"]
     assert story.round() == []
-    assert story.incident.title == "the disk of n1 has not completed a flush for 7 s"
+    assert story.incident.title == "the disk of n1 has not answered a flush for 7 s"
     story.alarms = []
     assert story.round() == RESOLVED
     story.round(HOUR)

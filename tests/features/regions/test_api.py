@@ -53,5 +53,5 @@ def test_alarms_without_a_majority_state_which_jobs_do_not_run(door: Door) -> No
         return [*region_alarms(door.store.view, peer)]
 
     assert alarms(10_000_000, holds=False) == [], "it has only begun"
-    assert "no region can take over" in alarms(20_000_000, holds=True)[0]
-    assert "no shared job runs in this region" in alarms(20_000_000, holds=False)[0]
+    assert "nobody takes over" in alarms(20_000_000, holds=True)[0]
+    assert "no job that regions share runs here" in alarms(20_000_000, holds=False)[0]

@@ -49,7 +49,7 @@ async def test_jobs_reference_vault_secrets_within_allowed_namespaces_and_hosts(
 
     assert (
         await reason(client, job())
-        == "the vault k8s is not available to jobs in the namespace default"
+        == "the vault k8s is not for jobs of the namespace default"
     )
     written = await client.post(JOBS, json=job(namespace="etl"))
     assert written.status_code == 201, written.text
