@@ -47,10 +47,7 @@ async def test_jobs_reference_vault_secrets_within_allowed_namespaces_and_hosts(
     opened = open_vault(door.store.view, door.keyring, "k8s")
     assert (opened.access.password, opened.namespaces) == ("canary-token", ("etl",))
 
-    assert (
-        await reason(client, job())
-        == "the vault k8s is not for jobs of the namespace default"
-    )
+    assert await reason(client, job()) == "the vault k8s is not for jobs of the namespace default"
     written = await client.post(JOBS, json=job(namespace="etl"))
     assert written.status_code == 201, written.text
     assert written.json()["data"]["webhook"]["auth"]["token"] == "${secret:k8s/default/db#password}"
