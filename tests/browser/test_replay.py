@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from contextlib import suppress
 from pathlib import Path
 
 import httpx
@@ -10,7 +11,7 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from tests.browser.test_console import THEMES, current_accessibility_violations, idle
-from tests.kit.cluster import Node
+from tests.kit.cluster import Node, wait_for
 
 pytestmark = pytest.mark.browser
 
@@ -126,9 +127,18 @@ def test_playback_stops_at_a_breakpoint(console: str, page: Page, failing: str) 
     status = page.locator(".stMarkdownBadge", has_text=STATUSES)
     page.keyboard.press("p")
     expect(status).to_have_text("running")
-    idle(page)  # a key press during a rerender may be lost
-    page.keyboard.press("p")
-    expect(status).to_have_text("paused")
+
+    def has_paused():
+        """Press a key again, because one that arrives while playback redraws the page is lost."""
+        idle(page)
+        shown = status.inner_text()
+        if shown != "paused":
+            page.keyboard.press("Home" if shown == "completed" else "p")
+            with suppress(AssertionError):
+                expect(status).not_to_have_text(shown, timeout=5_000)
+        return shown == "paused"
+
+    wait_for(has_paused, what="playback pauses")
     page.wait_for_url("**step=*")
     idle(page)
     page.keyboard.press("Home")
