@@ -142,7 +142,7 @@ def test_the_local_cache_stays_within_its_size_limit(nodes: Make, tmp_path: Path
             assert [path.exists() for path in paths] == [True]
     assert len([*node.elsewhere.folder.glob("attempts/*/*.parquet")]) == 1
     with (
-        pytest.raises(ColdCacheLimitExceeded, match="reads"),
+        pytest.raises(ColdCacheLimitExceeded, match="can read only"),
         node.elsewhere.local_copies(days, 0, FOREVER_US),
     ):
         pass
@@ -153,9 +153,9 @@ def test_a_manifest_with_unsafe_paths_is_rejected(nodes: Make, tmp_path: Path) -
     (day, *_) = archive_days(node, tmp_path / "depot")
     for name in ("../../history.duckdb", "/etc/hosts", "attempts/d=2026-01-01/../x.parquet"):
         piece = structs.replace(day.pieces[0], name=name)
-        with pytest.raises(CorruptData, match="names"):
+        with pytest.raises(CorruptData, match="lists an invalid file"):
             node.elsewhere.learn(structs.replace(day, pieces=(piece,)))
-    with pytest.raises(CorruptData, match="names"):
+    with pytest.raises(CorruptData, match="lists an invalid file"):
         node.elsewhere.learn(structs.replace(day, day="../2026"))
 
 

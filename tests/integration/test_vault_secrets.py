@@ -178,7 +178,7 @@ def test_without_its_secret_an_attempt_fails_with_the_reason(bench: Bench) -> No
     bench.clouds.secrets["default/db"] = {"password": OLD}
     bench.clock.ahead_us += 10 * SECOND
     result = bench.run("exe_b")
-    assert "is not available to jobs in the namespace default" in result.error
+    assert "is not for jobs of the namespace default" in result.error
     assert result.retry_after_us is None
 
 

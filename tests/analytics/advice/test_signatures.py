@@ -150,7 +150,7 @@ def test_wrongly_encoded_secret_is_diagnosed() -> None:
 def test_wrong_headers_are_diagnosed() -> None:
     secret, timestamp, headers, body = PUBLISHED["slack"]
     (reason,) = diagnose("github", secret, Hook(headers, body), 0).reasons
-    assert "as Slack does" in reason.what
+    assert "has a Slack signature" in reason.what
     (reason,) = diagnose("github", "s", Hook({"x-hub-signature": "sha1=00"}, b""), 0).reasons
     assert "SHA-1" in reason.what
     _, timestamp, headers, body = PUBLISHED["standard"]

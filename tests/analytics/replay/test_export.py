@@ -69,7 +69,7 @@ def test_every_error_in_a_file_is_reported_with_its_location(session: Session) -
         ({"version": 2}, "export it again"),
         ({"steps": None}, "steps: is not a list"),
         ({"steps": [1]}, r"steps\[0\]: is not an object"),
-        ({"execution": {}}, "execution: has no id"),
+        ({"execution": {}}, "execution: has no string id"),
         ({"watches": [1]}, r"watches\[0\]: is not a string"),
         ({"breakpoints": ["1"] * 51}, "at most 50"),
         ({"cursor": True}, "cursor"),

@@ -208,7 +208,7 @@ def test_comment_in_json_lines_does_not_affect_other_lines() -> None:
     [
         ("\n", "csv", "is empty"),
         ("// runs", "jsonl", "is not JSON"),
-        ("runs", "json", "is not an object"),
+        ("runs", "json", "is not a JSON object"),
     ],
 )
 def test_file_without_rows_is_rejected_with_the_reason(text: str, form: str, why: str) -> None:

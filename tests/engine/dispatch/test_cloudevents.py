@@ -116,7 +116,7 @@ def test_a_webhook_and_a_message_are_sent_as_events() -> None:
         ({"type": ""}, "empty"),
         ({"subject": "a\nb"}, "control character"),
         ({"source": "a b"}, "URI reference"),
-        ({"dataschema": "/x"}, "no URI"),
+        ({"dataschema": "/x"}, "not a URI"),
         ({"team": "${secret:a}"}, "names a secret"),
     ],
 )

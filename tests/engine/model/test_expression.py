@@ -56,7 +56,7 @@ def test_results_are_json_values(text, value):
         ("inputs.n / 0", "divide by zero"),
         ("inputs.n +", "syntax error"),
         ("secrets.key", "undeclared reference to 'secrets.key'"),
-        ("", "is missing"),
+        ("", "is empty"),
         ("1" + " + 1" * 300, "1,000 characters"),
         ("(" * 400 + "1" + ")" * 400, "recursion limit"),
     ],

@@ -57,7 +57,7 @@ def test_a_manifest_may_refer_to_secrets() -> None:
     ("options", "reason"),
     [
         ({}, "needs an image, a manifest or a cronjob"),
-        ({"manifest": JOB, "cronjob": "nightly"}, "keep one of them"),
+        ({"manifest": JOB, "cronjob": "nightly"}, "keep only one of them"),
         ({"manifest": {"kind": "Pod"}}, "must have one of the kinds Job, CronJob, PodTemplate"),
         (
             {"manifest": {"kind": "Job", "spec": {}}},

@@ -159,7 +159,7 @@ def test_a_journal_without_its_snapshot_refuses_to_start(tmp_path: Path) -> None
     until((tmp_path / "raft.snapshot").exists)
     stop([member])
     (tmp_path / "raft.snapshot").unlink()
-    with pytest.raises(Fatal, match=r"raft\.snapshot is gone"):
+    with pytest.raises(Fatal, match=r"raft\.snapshot is missing"):
         Member(tmp_path, address)
 
 

@@ -121,7 +121,7 @@ def test_s3_oversized_frame_from_an_unknown_peer_is_rejected_by_its_header(seale
 
 
 def test_s3_decompression_bomb_is_rejected() -> None:
-    with pytest.raises(ValueError, match="unfolds"):
+    with pytest.raises(ValueError, match="decompresses to more than"):
         unpack(b"\x01" + zlib.compress(bytes(wire.FRAME_BYTES_MAX + 1), 1))
 
 
@@ -231,7 +231,7 @@ def test_frames_are_encrypted_and_cannot_be_replayed() -> None:
     back = acceptor.seal(b"answer", mine=b, theirs=a)
     assert dialler.open(back, mine=a, theirs=b) == b"answer"
     for replayed in (frame, back):
-        with pytest.raises(ValueError, match="seal"):
+        with pytest.raises(ValueError, match="failed authentication"):
             acceptor.open(replayed, mine=b, theirs=a)
 
 
@@ -239,7 +239,7 @@ def test_flipped_bit_fails_authentication() -> None:
     session = Session(SECRET.encode(), dialled=True)
     frame = bytearray(session.seal(b"x" * 32, mine=b"r" * 32, theirs=None))
     frame[-1] ^= 1
-    with pytest.raises(ValueError, match="seal"):
+    with pytest.raises(ValueError, match="failed authentication"):
         Session(SECRET.encode(), dialled=False).open(bytes(frame), mine=None, theirs=None)
 
 
