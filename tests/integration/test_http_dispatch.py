@@ -247,7 +247,7 @@ def test_oversized_responses_use_little_memory_and_block_no_other_attempt(
 def test_a_closed_connection_is_reported(bench: Bench, target: str) -> None:
     result = bench.one(webhook={"url": f"{target}/close"})
     assert result.outcome is AttemptOutcome.FAILED
-    assert "disconnected without a response" in result.error
+    assert "closed" in result.error
 
 
 def test_a_refused_connection_is_reported(bench: Bench) -> None:

@@ -84,8 +84,8 @@ def test_bulk_actions_work(url: str) -> None:
     with closing(Client(url)) as client:
         jobs = [client.job("default/a"), client.job("default/b")]
         enable = next(action for action in ACTIONS if action.do == "enable")
-        Pages(client).open_part("jobs.jobs", "ask", enable, jobs).button(
+        Pages(client).open_part("jobs.bulk", "confirm_bulk_action", enable, jobs).button(
             key="bulk_really"
         ).click().run()
         assert [client.job(job["id"])["enabled"] for job in jobs] == [True, True]
-        assert not Pages(client).open_part("jobs.jobs", "earlier_changes").exception
+        assert not Pages(client).open_part("jobs.bulk", "undoable_changes").exception

@@ -291,7 +291,7 @@ def _deterministic(rng: random.Random) -> Iterator[None]:
     quick = {
         (worker_registry, "SILENCE_US"): SILENCE_US,
         (worker_service, "LIVENESS_INTERVAL_S"): 0.5,
-        (program, "WAIT_S"): 0.5,
+        (program, "CLAIM_WAIT_S"): 0.5,
     }
     quick[leases, "GRACE_US"] = SILENCE_US
     usual = {(owner, name): getattr(owner, name) for owner, name in quick}

@@ -72,7 +72,7 @@ async def test_every_request_passes_the_same_checks_in_the_same_order(
         spent = next(addresses)
         limits.address.bucket(spent).here = 0
         status, text = await ask(route, spent, wrong)
-        assert (status, "this address asked" in text) == (429, True), context
+        assert (status, "this address sent" in text) == (429, True), context
         # 2. Authentication.
         is_guarded = isinstance(route, GuardedRoute) and not is_open(route.path_format)
         if is_guarded:
@@ -80,7 +80,7 @@ async def test_every_request_passes_the_same_checks_in_the_same_order(
         # 3. The caller rate limit, before authorization.
         limits.caller.bucket("key:nobody").here = 0
         status, text = await ask(route, next(addresses), nobody)
-        assert (status, "this caller asked" in text) == (429, True), context
+        assert (status, "this caller sent" in text) == (429, True), context
         # 4. Authorization, before the request is parsed.
         limits.caller.bucket("key:nobody").here = 9
         if is_guarded and route.needs:
