@@ -11,6 +11,7 @@ from app.node.replication import Replication
 from engine.core.supervisor import Work, spawn
 from engine.dispatch.guards.coordinator import TargetCoordinator
 from engine.dispatch.watchdog import Watchdog
+from engine.dispatch.worker import Worker
 from engine.history.queries.ran_ahead import TimeResetHistory
 from engine.scheduler.events import EventRuns
 from engine.scheduler.leases import LeaseMonitor
@@ -23,32 +24,50 @@ class LeaderWork:
 
     Args:
         scheduler: plans runs. It returns when the epoch is over, which ends all other tasks.
+        engine_tasks: the engine's other leader tasks, by name.
         start_services: starts the leader services of features.
     """
 
     def __init__(
         self,
+        scheduler: Scheduler,
+        watchdog: Watchdog,
+        time_corrector: LogTimeCorrector,
+        worker: Worker,
+        engine_tasks: dict[str, Work],
+        start_services: Callable[[], list[asyncio.Task[None]]] = list,
+    ):
+        self._scheduler = scheduler
+        self._watchdog = watchdog
+        self._time_corrector = time_corrector
+        self._worker = worker
+        self._engine_tasks = engine_tasks
+        self._start_services = start_services
+
+    @classmethod
+    def for_node(
+        cls,
         replication: Replication,
         dispatch: Dispatch,
         scheduler: Scheduler,
         start_services: Callable[[], list[asyncio.Task[None]]],
-    ):
+    ) -> LeaderWork:
+        """Create the engine's leader tasks from the components of a node."""
         node, store, clock = replication.id, replication.store, replication.clock
         epoch, level = replication.epoch, replication.level
-        self._scheduler = scheduler
-        self._worker = worker = dispatch.worker
-        self._start_services = start_services
-        self._watchdog = Watchdog(node, store, worker, dispatch.outbox, level)
+        worker = dispatch.worker
+        watchdog = Watchdog(node, store, worker, dispatch.outbox, level)
         resets = TimeResetHistory(replication.history)
-        self._time_corrector = LogTimeCorrector(node, store, clock, resets, level)
+        time_corrector = LogTimeCorrector(node, store, clock, resets, level)
         event_runs = EventRuns(node, store, epoch)
         replication.replica.subscribe(event_runs.take, contain_errors=True)
         targets = TargetCoordinator(node, store, worker.guards, epoch=epoch, level=level)
-        self._engine_tasks: dict[str, Work] = {
+        engine_tasks: dict[str, Work] = {
             "events": event_runs.run,
             "leases": LeaseMonitor(node, store, clock, level=level, ask=dispatch.feed.ask).run,
             "target-guards": targets.run,
         }
+        return cls(scheduler, watchdog, time_corrector, worker, engine_tasks, start_services)
 
     async def run(self, epoch: int) -> None:
         """Run until cancelled. Attempts that are still queued then are left to the next leader."""

@@ -102,7 +102,9 @@ class Node:
         for essential in (replication.feed, self._scheduler, dispatch.feed):
             replication.replica.subscribe(essential.take)
         self._standby = StandbyGate(config.cluster.held)
-        work = LeaderWork(replication, dispatch, self._scheduler, self._start_leader_services)
+        work = LeaderWork.for_node(
+            replication, dispatch, self._scheduler, self._start_leader_services
+        )
         self._leadership = Leadership(self.id, replication.store, self._standby.before(work.run))
         self._sessions = Sessions(replication.keyring, replication.clock)
         self._context = self._create_context(started_us)
