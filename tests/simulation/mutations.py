@@ -118,15 +118,15 @@ def _no_memory(stack: contextlib.ExitStack) -> None:
 
 
 def _no_line(stack: contextlib.ExitStack) -> None:
-    _swap(stack, planner, "lines_up", lambda _spec: False)
+    _swap(stack, planner, "runs_backlog_serially", lambda _spec: False)
 
 
 def _one_version(stack: contextlib.ExitStack) -> None:
-    _swap(stack, jobs, "is_used", lambda _state, _job: False)
+    _swap(stack, jobs, "is_version_in_use", lambda _state, _job: False)
 
 
 def _disabled_waits(stack: contextlib.ExitStack) -> None:
-    _swap(stack, jobs, "stop_waiting", lambda _state, _job, _context: ())
+    _swap(stack, jobs, "cancel_pending_scheduled_runs", lambda _state, _job, _context: ())
 
 
 def _early_watermark(stack: contextlib.ExitStack) -> None:
@@ -172,7 +172,7 @@ def _unasked(stack: contextlib.ExitStack) -> None:
 
 def _edits_leave_due(stack: contextlib.ExitStack) -> None:
     for module in (jobs, calendars):
-        _swap(stack, module, "leaves_due", lambda _state, _job, _skip, _at: None)
+        _swap(stack, module, "reject_undecided_fire", lambda _state, _job, _skip, _at: None)
 
 
 def _dice(stack: contextlib.ExitStack) -> None:
@@ -197,7 +197,7 @@ def _endless_line(stack: contextlib.ExitStack) -> None:
 
 def _kept_by_the_dead(stack: contextlib.ExitStack) -> None:
     _swap(stack, worker_rules, "runs_by_worker", lambda _executions: defaultdict(list))
-    _swap(stack, worker_rules, "overdue", lambda _execution, _at: "")
+    _swap(stack, worker_rules, "lease_expiry_reason", lambda _execution, _at: "")
 
 
 def _queued_cancelled(stack: contextlib.ExitStack) -> None:

@@ -116,6 +116,7 @@ def test_every_chart_and_table_call_passes_alt_text() -> None:
         if isinstance(call, ast.Call)
         and isinstance(call.func, ast.Attribute)
         and (call.func.attr.endswith("_chart") or call.func.attr in ("dataframe", "table"))
+        and ast.unparse(call.func.value) not in ("descriptions", "figures")  # these draw nothing
         and "alt" not in {keyword.arg for keyword in call.keywords}
     ]
     assert silent == []
