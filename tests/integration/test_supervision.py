@@ -34,7 +34,7 @@ CRITICAL_THREADS = {"raft", "api"}
 """Threads that are unsafe to restart, so their failure stops the node."""
 UNSUPERVISED_THREADS = ("asyncio_", "AnyIO worker thread", "notify_", "Thread-")
 """Pools, whose errors reach the caller that waits for them, and this test's own servers."""
-UNSUPERVISED_TASKS = {"Hold.before.<locals>.released", "Event.wait"}
+UNSUPERVISED_TASKS = {"StandbyGate.before.<locals>.released", "Event.wait"}
 """The two halves of `Leadership`'s wait, whose errors it raises."""
 
 
