@@ -169,7 +169,7 @@ def _resolve_ended(
             note = (
                 "back to normal"
                 if finding.detector == LASTING_CHANGE_DETECTOR
-                else (f"followed by {RUNS_TO_RESOLVE} normal runs")
+                else f"followed by {RUNS_TO_RESOLVE} normal runs"
             )
             yield replace(finding, state=FindingState.RESOLVED, by=ANALYST, note=note)
 

@@ -80,7 +80,7 @@ def _split_cost_change(now: CostSums, before: CostSums) -> Iterator[CostChangeCa
         description = (
             f"ran {count_with_noun(now.runs, 'time')}, and not at all before"
             if now.runs
-            else ("no longer ran")
+            else "no longer ran"
         )
         yield CostChangeCause("new" if now.runs else "gone", now.total - before.total, description)
         return

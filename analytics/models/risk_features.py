@@ -188,13 +188,13 @@ def describe_feature(column: str, value: float, fire_hour: int) -> str:
         "recent_failures": f"{value:.0%} of the last {RECENT} runs failed",
         "last_slow": "the previous run was slow or late"
         if value
-        else ("the previous run was neither slow nor late"),
+        else "the previous run was neither slow nor late",
         "recent_slow": f"{value:.0%} of the last {RECENT} runs were slow or late",
         "last_duration": f"the previous run took {np.exp(value):.1f} times as long as usual",
         "last_attempts": f"attempts of the previous run: {np.exp(value):.0f}",
         "version_new": "the job was changed recently"
         if value
-        else ("the job has not been changed recently"),
+        else "the job has not been changed recently",
     }
     return descriptions[column]
 
@@ -205,5 +205,5 @@ def _describe_failure_streak(value: float) -> str:
     return (
         f"{count}{suffix} failures in a row before this run"
         if count
-        else ("no failure directly before this run")
+        else "no failure directly before this run"
     )

@@ -332,7 +332,7 @@ class _Parser:
         token = self._next
         if token.text not in fields:
             reason = (
-                f"{owner.text} has no {token.text!r}" if token.text else ("a field name is missing")
+                f"{owner.text} has no {token.text!r}" if token.text else "a field name is missing"
             )
             raise ExpressionError(token.position, reason, hint)
         self._at += 1

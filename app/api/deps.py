@@ -41,9 +41,7 @@ _IDEMPOTENCY_KEY: Final = re.compile(r"[\x21-\x7e]{1,200}")
 _ETAG: Final = re.compile(r'(?:W/)?"?(\d{1,18})(?:-[0-9a-f]+)?"?')
 
 Limit = Annotated[int, Query(ge=1, le=LIMIT_MAX, description="Maximum number of rows to return.")]
-Cursor = Annotated[
-    str | None, Query(description=("The `next_cursor` value from the previous page."))
-]
+Cursor = Annotated[str | None, Query(description="The `next_cursor` value from the previous page.")]
 
 
 def rows_to_skip(

@@ -98,7 +98,7 @@ def documents(
     if dry_run is not None:
         responses[200] = {
             "model": dry_run,
-            "description": ("Dry run: the changes that the request would make."),
+            "description": "Dry run: the changes that the request would make.",
         }
     for code in failures:
         responses[code] = {"model": Failure, "description": _STATUS_DESCRIPTIONS[code]}

@@ -32,7 +32,7 @@ SCHEMES: Final = {
         "type": "apiKey",
         "in": "header",
         "name": "X-API-Key",
-        "description": ("An API key or a session token, sent in the X-API-Key header."),
+        "description": "An API key or a session token, sent in the X-API-Key header.",
     },
 }
 

@@ -30,7 +30,7 @@ class SsoBinding(Shape):
     issuer: str
     subject: str
     groups: list[str] = Field(
-        description=("The groups from the user's last login that grant a role.")
+        description="The groups from the user's last login that grant a role."
     )
 
 
@@ -45,7 +45,7 @@ class HoldProtection(Shape):
         )
     )
     unmatched: list[str] = Field(
-        description=("Entries of the hold that match nothing, such as `job shop/x`.")
+        description="Entries of the hold that match nothing, such as `job shop/x`."
     )
     error: str = Field(description="Why the state of the hold is unknown.")
 
@@ -65,7 +65,7 @@ COMPUTED_FIELDS: Final[dict[str, dict[str, Any]]] = {
     "trigger": {
         "unwatched": (
             bool,
-            Field(description=("Whether this node is not allowed to watch the trigger's files.")),
+            Field(description="Whether this node is not allowed to watch the trigger's files."),
         )
     },
     "bin": {
@@ -81,7 +81,7 @@ COMPUTED_FIELDS: Final[dict[str, dict[str, Any]]] = {
     "user": {
         "has_password": (
             bool,
-            Field(description=("Whether the user is a local account with a password.")),
+            Field(description="Whether the user is a local account with a password."),
         ),
         "sso_binding": (
             SsoBinding | None,
@@ -148,7 +148,7 @@ class ResourceVersions(Shape):
     versions: list[ResourceVersion]
     total: int
     deleted: Deletion | None = Field(
-        description=("Details of the deletion, if the resource has been deleted.")
+        description="Details of the deletion, if the resource has been deleted."
     )
 
 
@@ -157,7 +157,7 @@ class RolledBackResource(Shape):
 
     resource: dict[str, Any]
     rolled_back_from: int = Field(
-        description=("The version before the rollback, or 0 if the resource was deleted.")
+        description="The version before the rollback, or 0 if the resource was deleted."
     )
     new_version: int
     kept: list[str] = Field(
@@ -175,11 +175,11 @@ class KindOfThing(Shape):
     plural: str = Field(description="Plural name of the kind, as used in /api/v1/<plural>.")
     about: str
     is_global: bool = Field(
-        description=("Whether resources of this kind are cluster-wide instead of namespaced.")
+        description="Whether resources of this kind are cluster-wide instead of namespaced."
     )
     total: int
     schema_: dict[str, Any] = Field(
-        alias="schema", description=("JSON Schema of the kind's own fields.")
+        alias="schema", description="JSON Schema of the kind's own fields."
     )
 
 

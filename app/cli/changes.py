@@ -14,7 +14,7 @@ from engine.core.errors import InvalidDocument, Problem
 
 Url = Annotated[
     str | None,
-    typer.Option("--url", help=("Call this URL instead of the job's, for this run only.")),
+    typer.Option("--url", help="Call this URL instead of the job's, for this run only."),
 ]
 Method = Annotated[str | None, typer.Option("--method", help="GET, POST, ...")]
 Headers = Annotated[
@@ -28,10 +28,10 @@ Headers = Annotated[
 ]
 Body = Annotated[
     str | None,
-    typer.Option("--body", help=("Request body to send instead of the job's, as text or @file.")),
+    typer.Option("--body", help="Request body to send instead of the job's, as text or @file."),
 ]
 Timeout = Annotated[
-    str | None, typer.Option("--timeout", help=("Timeout for this run, such as 30s."))
+    str | None, typer.Option("--timeout", help="Timeout for this run, such as 30s.")
 ]
 Options = Annotated[
     list[str] | None,
@@ -48,7 +48,7 @@ DryRun = Annotated[
     bool,
     typer.Option(
         "--dry-run",
-        help=("Show the request and how it differs from the original, without sending it."),
+        help="Show the request and how it differs from the original, without sending it.",
     ),
 ]
 

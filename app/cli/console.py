@@ -25,7 +25,7 @@ def console(
         str | None,
         typer.Option(
             "--http",
-            help=("Address to listen on. Defaults to 127.0.0.1:8501, or the next free port."),
+            help="Address to listen on. Defaults to 127.0.0.1:8501, or the next free port.",
         ),
     ] = None,
     url: Annotated[
@@ -39,14 +39,12 @@ def console(
     ] = None,
     data_dir: Annotated[
         Path | None,
-        typer.Option(
-            "--data-dir", help=("Data directory (cluster.data_dir) of the embedded node.")
-        ),
+        typer.Option("--data-dir", help="Data directory (cluster.data_dir) of the embedded node."),
     ] = None,
     cert_file: Annotated[
         Path | None,
         typer.Option(
-            "--cert-file", help=("TLS certificate with which to serve the console over HTTPS.")
+            "--cert-file", help="TLS certificate with which to serve the console over HTTPS."
         ),
     ] = None,
     key_file: Annotated[

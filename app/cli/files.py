@@ -29,7 +29,7 @@ Encoding = Annotated[
     str,
     typer.Option(
         "--encoding",
-        help=("Encoding of input files that are not Unicode, such as cp1252. It is never guessed."),
+        help="Encoding of input files that are not Unicode, such as cp1252. It is never guessed.",
     ),
 ]
 _ENCODING: Final = ContextVar("encoding", default="")

@@ -16,7 +16,7 @@ from app.client.transport import Json
 File = Annotated[
     Path,
     typer.Option(
-        "--file", "-f", help=("YAML or JSON file with the resources. Use - for standard input.")
+        "--file", "-f", help="YAML or JSON file with the resources. Use - for standard input."
     ),
 ]
 
@@ -92,7 +92,7 @@ def add_status(
     def status(
         context: typer.Context,
         name: Annotated[
-            str, typer.Argument(help=("Name of the resource to show. By default, all are listed."))
+            str, typer.Argument(help="Name of the resource to show. By default, all are listed.")
         ] = "",
         output: OutputOption = Output.TABLE,
     ) -> None:

@@ -49,7 +49,7 @@ BUCKET: Final = "s3://"
 
 Archive = Annotated[Path, typer.Argument(help="Path of the backup archive, a .tar.gz file.")]
 ConfigFile = Annotated[
-    Path | None, typer.Option("--config", help=("YAML configuration file of the node."))
+    Path | None, typer.Option("--config", help="YAML configuration file of the node.")
 ]
 NodeId = Annotated[str | None, typer.Option("--node-id", help="cluster.node_id")]
 DataDir = Annotated[Path | None, typer.Option("--data-dir", help="cluster.data_dir")]
@@ -57,7 +57,7 @@ Http = Annotated[str | None, typer.Option("--http", help="server.http.address")]
 Raft = Annotated[str | None, typer.Option("--raft", help="cluster.raft.address")]
 Peer = Annotated[
     list[str] | None,
-    typer.Option("--peer", help=("Raft address of another node. Repeat it for each peer.")),
+    typer.Option("--peer", help="Raft address of another node. Repeat it for each peer."),
 ]
 LogLevel = Annotated[str | None, typer.Option("--log-level", help="logging.level")]
 Held = Annotated[
@@ -162,17 +162,17 @@ def restore(
         str,
         typer.Option(
             "--at",
-            help=("Point in time to restore, such as 2026-12-24T06:00Z. Defaults to the latest."),
+            help="Point in time to restore, such as 2026-12-24T06:00Z. Defaults to the latest.",
         ),
     ] = "",
     replace: Annotated[
-        bool, typer.Option("--replace", help=("Overwrite existing data in the data directory."))
+        bool, typer.Option("--replace", help="Overwrite existing data in the data directory.")
     ] = False,
     new_region: Annotated[
         bool,
         typer.Option(
             "--new-region",
-            help=("Restore as an additional region alongside the cluster that was backed up."),
+            help="Restore as an additional region alongside the cluster that was backed up.",
         ),
     ] = False,
 ) -> None:
@@ -245,7 +245,7 @@ def report_errors() -> Iterator[None]:
 @app.command()
 def openapi(
     output: Annotated[
-        Path | None, typer.Option("--output", help=("File to write. Defaults to standard output."))
+        Path | None, typer.Option("--output", help="File to write. Defaults to standard output.")
     ] = None,
 ) -> None:
     """Print the OpenAPI document of the REST API."""

@@ -26,7 +26,7 @@ NOT_REACHABLE: Final = 3
 Url = Annotated[
     str | None,
     typer.Option(
-        "--url", help=("URL of a node. Defaults to CHRONOS_URL, or else http://127.0.0.1:8080.")
+        "--url", help="URL of a node. Defaults to CHRONOS_URL, or else http://127.0.0.1:8080."
     ),
 ]
 ApiKey = Annotated[
@@ -43,7 +43,7 @@ Confirmed = Annotated[
     bool,
     typer.Option(
         "--confirmed",
-        help=("Use linearizable reads, which see all earlier acknowledged writes on any node."),
+        help="Use linearizable reads, which see all earlier acknowledged writes on any node.",
     ),
 ]
 

@@ -165,7 +165,7 @@ def _tell_codes_apart(
         return []
     chosen["exit_code"] = chosen.pop("status_code")
     return [
-        (f"{column!r} is read as exit codes, because not all of its values are HTTP status codes")
+        f"{column!r} is read as exit codes, because not all of its values are HTTP status codes"
     ]
 
 

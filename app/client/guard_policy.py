@@ -36,7 +36,7 @@ class FrontendPolicy(Policy):
         return False
 
     async def accepts_host(self, request: Request) -> bool:
-        """Reject every host name that the request guard does not already allow."""
+        """Reject an incoming `Host` header that is not one of the names allowed by default."""
         return False
 
     async def accepts_user(self, request: Request) -> bool:

@@ -20,7 +20,7 @@ class CurrentJobs:
 
     @property
     def changes(self) -> int:
-        """The view's change counter; see `View.changes`."""
+        """A counter that increases whenever a job changes in the cluster's state."""
         return self._view.changes
 
     def __iter__(self) -> Iterator[Document]:

@@ -97,14 +97,14 @@ def alarms(raft: RaftNode, history: History, lost: str, node_id: str) -> Iterato
     if problem is not None:
         yield f"{problem.reason}: {problem.hint}"
     if raft.status().snapshot_fault:
-        yield (f"no snapshot can be written, so the log grows: {raft.status().snapshot_fault}")
+        yield f"no snapshot can be written, so the log grows: {raft.status().snapshot_fault}"
     for stranger in raft.status().strangers:
         yield (
             f"{stranger} takes this node for a member of its group and is none of its peers here: "
             "bring cluster.raft.peers of all nodes into line"
         )
     for path in (*raft.set_aside, *history.set_aside):
-        yield (f"damaged, set aside, and fetched anew from the other nodes: {path}")
+        yield f"damaged, set aside, and fetched anew from the other nodes: {path}"
     if history.over:
         yield f"the history answers nothing until this node starts again: {history.over}"
     elif history.keeps_failing:

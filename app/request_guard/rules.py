@@ -92,7 +92,7 @@ class Policy(ABC):
         """Return whether to serve a request that is from neither the server's user nor root."""
 
     def is_open_to_any_user(self, request: Request) -> bool:
-        """Return whether to serve a request without looking up its local user."""
+        """Return whether any operating system user of this machine may make this request."""
         return False
 
     def expects_json(self, request: Request) -> bool:

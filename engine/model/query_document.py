@@ -137,7 +137,7 @@ def _parameters(documents: Any, named: list[str], problems: list[Problem]) -> tu
             reason = (
                 "stands twice"
                 if name in parameters
-                else ("does not appear in the statement as $name")
+                else "does not appear in the statement as $name"
             )
             hint = "one of " + (", ".join(named) or "none: the statement has no parameters")
             problems.append(Problem(f"{path}.name", f"{name[:60]!r} {reason}", hint))

@@ -182,7 +182,7 @@ def _user_details(console: Console, name: str, user: Json | None, teams: list[Js
             if st.button(
                 label,
                 icon=":material/lock:",
-                help=("Locking a user immediately ends their sessions and disables their API keys"),
+                help="Locking a user immediately ends their sessions and disables their API keys",
             ):
                 switch = partial(change, {"enabled": not user["enabled"]})
                 _apply_change(console, f"lock_{name}_{user['version']}", switch, f"{label}ed")

@@ -209,9 +209,7 @@ def _preview(console: Console, document: dict[str, Any]) -> None:
         return
     coming = [closure for closure in preview["closed"] if closure["to"] >= _today()][:8]
     lines = [f"- {closure['from']} {plain(closure['label'])}" for closure in coming]
-    st.markdown(
-        "\n".join(["Upcoming closures:", "", *lines]) if lines else ("No upcoming closures.")
-    )
+    st.markdown("\n".join(["Upcoming closures:", "", *lines]) if lines else "No upcoming closures.")
 
 
 def _save(console: Console, stored: dict[str, Any] | None, document: dict[str, Any]) -> None:

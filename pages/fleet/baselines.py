@@ -50,9 +50,7 @@ def _summary(status: dict[str, Any]) -> str:
     version = status.get("pushed_version")  # an older node does not report it
     if version is None:
         return (
-            "Pushed."
-            if status["is_pushed"]
-            else ("This baseline is not enforced until you push it.")
+            "Pushed." if status["is_pushed"] else "This baseline is not enforced until you push it."
         )
     pending = "" if status["is_pushed"] else " The baseline or its clusters have changed since."
     return f"The last pushed version is {version}.{pending}"

@@ -52,7 +52,7 @@ def render(console: Console) -> None:
         if st.button(
             "Train now",
             icon=":material/model_training:",
-            help=("Retrain the forecast models now, on the leader"),
+            help="Retrain the forecast models now, on the leader",
         ):
             _train(console, st.query_params.get("job"))
     models = console.client.models(limit=1000)

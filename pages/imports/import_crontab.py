@@ -166,7 +166,7 @@ def _over_ssh(console: Console) -> CommandRunner | None:
         "Connection",
         list(connections),
         key="crontab_connection",
-        help=("The commands run as the user that this connection logs in as."),
+        help="The commands run as the user that this connection logs in as.",
     )
     return connections[connection_name]
 
@@ -258,7 +258,7 @@ def _show_created(console: Console) -> None:
     count, refused, is_on = created
     is_left = count and not is_on
     then = (
-        (" Run one now to test it, and enable each job after removing its line from the crontab.")
+        " Run one now to test it, and enable each job after removing its line from the crontab."
         if is_left
         else ""
     )

@@ -113,7 +113,7 @@ def _options(console: Console, system: dict[str, Any]) -> dict[str, Any]:
             "Time zone",
             "UTC",
             key="import_jobs_zone",
-            help=("The time zone of schedules that do not specify one."),
+            help="The time zone of schedules that do not specify one.",
         ),
     }
     if system["runs_by"] == "connection":
@@ -134,7 +134,7 @@ def _options(console: Console, system: dict[str, Any]) -> dict[str, Any]:
     options["enabled"] = st.toggle(
         "Fire at once",
         key="import_jobs_enabled",
-        help=("Enable the jobs immediately. Otherwise they are created disabled."),
+        help="Enable the jobs immediately. Otherwise they are created disabled.",
     )
     options["overwrite"] = st.toggle(
         "The file decides",

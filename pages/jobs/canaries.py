@@ -82,7 +82,7 @@ def _action_buttons(console: Console, job_id: str, canary: dict[str, Any]) -> No
             "Reason",
             key="canary_reason",
             max_chars=500,
-            placeholder=("optional, saved with the change"),
+            placeholder="optional, saved with the change",
         )
         clicked = [
             name
@@ -120,7 +120,7 @@ def canary_form(console: Console, job: dict[str, Any]) -> None:
             "What is new, as JSON",
             _EXAMPLE,
             key="canary_changes",
-            help=("The job fields that differ in the new version."),
+            help="The job fields that differ in the new version.",
         )
         steps = st.multiselect(
             "Shares of the fires in turn, %",

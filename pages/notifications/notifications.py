@@ -166,11 +166,11 @@ def _incident_actions(console: Console, incident: dict[str, Any]) -> None:
             if incident["state"] == "open" and st.button(
                 "Acknowledge",
                 icon=":material/visibility:",
-                help=("Stop notifying further people about this incident."),
+                help="Stop notifying further people about this incident.",
             ):
                 _update_incident(console, incident, "acknowledge", note)
             if st.button(
-                "Resolve", icon=":material/check_circle:", help=("Mark this incident as resolved.")
+                "Resolve", icon=":material/check_circle:", help="Mark this incident as resolved."
             ):
                 _update_incident(console, incident, "resolve", note)
         if incident["execution_id"] and st.button("The run", icon=":material/receipt_long:"):

@@ -141,7 +141,7 @@ def _status_text(console: Console, region: Mapping[str, Any]) -> str:
         parts.append(
             f"last responded at {clock(last_seen, console.zone)}"
             if last_seen
-            else ("is not responding")
+            else "is not responding"
         )
     elif region["state"] == "silent":
         parts.append("is not responding, and the jobs that it ran have not been taken over")

@@ -141,7 +141,7 @@ def _header_actions(walk: ReplayNavigator, facts: Mapping[str, Any]) -> None:
         "With a change",
         icon=":material/edit:",
         key="again_changed",
-        help=("Run it again with a modified request."),
+        help="Run it again with a modified request.",
     ):
         console.go("again", id=walk.name)
     for form, mime, icon in (

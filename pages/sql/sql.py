@@ -158,10 +158,10 @@ def _buttons(
         plan = st.button(
             "Plan",
             icon=":material/account_tree:",
-            help=("Show DuckDB's query plan without running the query"),
+            help="Show DuckDB's query plan without running the query",
         )
         analyze = st.button(
-            "Analyze", icon=":material/timer:", help=("Run the query and show its plan")
+            "Analyze", icon=":material/timer:", help="Run the query and show its plan"
         )
         if st.button("Save", icon=":material/save:"):
             _save(console, sql, values, query)
@@ -255,7 +255,7 @@ def _save(console: Console, sql: str, values: dict[str, Any], query: dict[str, A
     name = st.text_input(
         "Name",
         editable["name"] if editable else "",
-        help=("Use lower-case letters, digits, _ and -"),
+        help="Use lower-case letters, digits, _ and -",
     )
     title = st.text_input("Title", editable["title"] if editable else "")
     description = st.text_area(

@@ -89,7 +89,7 @@ def _table(targets: list[dict[str, Any]]) -> None:
             ),
             "failed": st.column_config.NumberColumn(format="percent"),
             "waiting": st.column_config.NumberColumn(
-                help=("The number of runs that are waiting for the target to accept requests.")
+                help="The number of runs that are waiting for the target to accept requests."
             ),
         },
     )

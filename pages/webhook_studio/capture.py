@@ -61,7 +61,7 @@ def _request(console: Console, found: Json, namespace: str) -> None:
         st.toggle(
             "Show credentials",
             key="capture_revealed",
-            help=("Showing credentials is recorded in the audit log."),
+            help="Showing credentials is recorded in the audit log.",
         )
     st.dataframe(
         pd.DataFrame(found["headers"], columns=["header", "value"]),
@@ -154,7 +154,7 @@ def _send(console: Console, request_bin: Json, name: str, identity: str) -> None
         headers = st.text_area(
             "Other headers",
             height=80,
-            placeholder=("One 'Name: value' per line. 'Name:' alone removes the header."),
+            placeholder="One 'Name: value' per line. 'Name:' alone removes the header.",
         )
         body = st.text_area("Another body", height=100, placeholder="Unchanged")
         left, right = st.columns(2)

@@ -137,5 +137,5 @@ def _truncation_note(jobs: int) -> str:
     return (
         f"The first {JOBS_SHOWN} of {jobs:,} jobs are listed."
         if jobs > JOBS_SHOWN
-        else ("All jobs are listed.")
+        else "All jobs are listed."
     )

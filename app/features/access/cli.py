@@ -16,11 +16,11 @@ app = typer.Typer(
 )
 
 Permission = Annotated[
-    str, typer.Argument(metavar="PERMISSION", help=("The permission to check, such as job:delete."))
+    str, typer.Argument(metavar="PERMISSION", help="The permission to check, such as job:delete.")
 ]
 Namespace = Annotated[
     str,
-    typer.Option("--namespace", "-n", help=("Namespace to check. Defaults to the whole cluster.")),
+    typer.Option("--namespace", "-n", help="Namespace to check. Defaults to the whole cluster."),
 ]
 
 
@@ -65,7 +65,7 @@ def who_can(
 def password(
     context: typer.Context,
     user: Annotated[
-        str | None, typer.Argument(help=("The user whose password to set. Defaults to yourself."))
+        str | None, typer.Argument(help="The user whose password to set. Defaults to yourself.")
     ] = None,
 ) -> None:
     """Set a user's password. This ends all of the user's existing sessions."""

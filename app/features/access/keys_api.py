@@ -39,7 +39,7 @@ KeySecret: Final[Any] = create_model(
 )
 
 Overlap = Annotated[
-    str, Query(description=("How long the old secret remains valid. 0s revokes it immediately."))
+    str, Query(description="How long the old secret remains valid. 0s revokes it immediately.")
 ]
 
 

@@ -32,24 +32,24 @@ def create(
     name: Name,
     role: Annotated[
         list[str] | None,
-        typer.Option("--role", "-r", help=("Role to grant, such as viewer. Can be repeated.")),
+        typer.Option("--role", "-r", help="Role to grant, such as viewer. Can be repeated."),
     ] = None,
     namespace: Annotated[
         list[str] | None,
         typer.Option(
             "--namespace",
             "-n",
-            help=("Namespace in which the key is valid. Defaults to all namespaces."),
+            help="Namespace in which the key is valid. Defaults to all namespaces.",
         ),
     ] = None,
     expires: Annotated[
         str,
-        typer.Option(help=("When the key expires: a duration such as 90d, or an RFC 3339 time.")),
+        typer.Option(help="When the key expires: a duration such as 90d, or an RFC 3339 time."),
     ] = "",
     owner: Annotated[
         str,
         typer.Option(
-            help=("User who owns the key. The key never has more permissions than its owner.")
+            help="User who owns the key. The key never has more permissions than its owner."
         ),
     ] = "",
     description: Annotated[str, typer.Option(help="What the key is used for.")] = "",

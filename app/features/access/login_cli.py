@@ -20,12 +20,12 @@ def login(
     url: Annotated[
         str | None,
         typer.Argument(
-            metavar="[URL]", help=("URL of a node. Defaults to the URL that other commands use.")
+            metavar="[URL]", help="URL of a node. Defaults to the URL that other commands use."
         ),
     ] = None,
     user: Annotated[
         str | None,
-        typer.Option("--user", "-u", help=("User name. If omitted, you are prompted for it.")),
+        typer.Option("--user", "-u", help="User name. If omitted, you are prompted for it."),
     ] = None,
     by_provider: Annotated[
         bool, typer.Option("--sso", help="Log in through the identity provider, in a browser.")
@@ -34,7 +34,7 @@ def login(
         bool | None,
         typer.Option(
             "--browser/--no-browser",
-            help=("With --sso, open a browser on this machine, or only print the login URL."),
+            help="With --sso, open a browser on this machine, or only print the login URL.",
         ),
     ] = None,
 ) -> None:
@@ -62,7 +62,7 @@ def logout(
     everywhere: Annotated[
         bool,
         typer.Option(
-            "--everywhere", help=("End all of your sessions, including those on other machines.")
+            "--everywhere", help="End all of your sessions, including those on other machines."
         ),
     ] = False,
 ) -> None:

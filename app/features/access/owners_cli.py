@@ -10,7 +10,7 @@ from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
 
 app = typer.Typer(
-    help=("List and transfer the owners of jobs and resources that act across namespaces."),
+    help="List and transfer the owners of jobs and resources that act across namespaces.",
     no_args_is_help=True,
 )
 
@@ -22,7 +22,7 @@ def list_owned(
     context: typer.Context,
     owner: Annotated[str, typer.Option(help="Only jobs and resources of this owner.")] = "",
     suspended: Annotated[
-        bool, typer.Option("--suspended", help=("Only suspended jobs and resources."))
+        bool, typer.Option("--suspended", help="Only suspended jobs and resources.")
     ] = False,
     output: OutputOption = Output.TABLE,
 ) -> None:
@@ -39,11 +39,11 @@ def transfer(
     resources: Annotated[
         list[str] | None,
         typer.Argument(
-            help=("The jobs and resources to transfer, such as job/web/deploy or trigger/web/push.")
+            help="The jobs and resources to transfer, such as job/web/deploy or trigger/web/push."
         ),
     ] = None,
     previous: Annotated[
-        str, typer.Option("--from", help=("Transfer all jobs and resources of this owner."))
+        str, typer.Option("--from", help="Transfer all jobs and resources of this owner.")
     ] = "",
     output: OutputOption = Output.TABLE,
 ) -> None:

@@ -22,7 +22,7 @@ class OwnedResource(Shape):
         )
     )
     permissions: list[str] = Field(
-        description=("The permissions that the owner needs, and in which namespaces.")
+        description="The permissions that the owner needs, and in which namespaces."
     )
     suspended_reason: str = Field(
         description=(
@@ -51,5 +51,5 @@ class TransferRequest(Shape):
     from_: str = Field(
         "",
         alias="from",
-        description=("Transfer all jobs and resources that this owner currently has."),
+        description="Transfer all jobs and resources that this owner currently has.",
     )

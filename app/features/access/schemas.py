@@ -58,7 +58,7 @@ class LoggedIn(Shape):
 
     user: str
     token: str | None = Field(
-        description=("Session token. Send it in the header Authorization: Bearer <token>.")
+        description="Session token. Send it in the header Authorization: Bearer <token>."
     )
     expires_at: str | None
 

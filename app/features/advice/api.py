@@ -107,12 +107,12 @@ async def apply_recommendations(
     if_version: IfVersion,
     part: Annotated[
         Literal["all", "schedule", "retry"],
-        Query(description=("Which part of the recommendation to apply.")),
+        Query(description="Which part of the recommendation to apply."),
     ] = "all",
     note: Annotated[
         str,
         Query(
-            max_length=500, description=("Reason for the change, stored with the new job version.")
+            max_length=500, description="Reason for the change, stored with the new job version."
         ),
     ] = "",
 ) -> Response:

@@ -21,19 +21,17 @@ def advice(
     job: Annotated[str, typer.Argument(help="The job, by ID or as namespace/name.")],
     preview: Annotated[
         bool,
-        typer.Option(
-            "--preview", help=("Simulate the last 30 days with the recommended schedule.")
-        ),
+        typer.Option("--preview", help="Simulate the last 30 days with the recommended schedule."),
     ] = False,
     apply: Annotated[
         bool,
-        typer.Option("--apply", help=("Apply the recommendation as a new version of the job.")),
+        typer.Option("--apply", help="Apply the recommendation as a new version of the job."),
     ] = False,
     part: Annotated[
-        str, typer.Option(help=("With --apply, the part to apply: all, schedule or retry."))
+        str, typer.Option(help="With --apply, the part to apply: all, schedule or retry.")
     ] = "all",
     note: Annotated[
-        str, typer.Option(help=("With --apply, a comment to store with the new job version."))
+        str, typer.Option(help="With --apply, a comment to store with the new job version.")
     ] = "",
     output: OutputOption = Output.TABLE,
 ) -> None:
@@ -94,16 +92,16 @@ def _preview_lines(result: dict[str, Any]) -> list[str]:
 def balance(
     context: typer.Context,
     apply: Annotated[
-        bool, typer.Option("--apply", help=("Apply the proposed changes to the jobs' start times."))
+        bool, typer.Option("--apply", help="Apply the proposed changes to the jobs' start times.")
     ] = False,
     job: Annotated[
         list[str] | None,
         typer.Option(
-            "--job", help=("With --apply, move only the job with this ID. Can be repeated.")
+            "--job", help="With --apply, move only the job with this ID. Can be repeated."
         ),
     ] = None,
     undo: Annotated[
-        str | None, typer.Option(help=("Undo the batch of moves with this ID, such as bal_..."))
+        str | None, typer.Option(help="Undo the batch of moves with this ID, such as bal_...")
     ] = None,
     namespace: Annotated[str | None, typer.Option("--namespace", "-n")] = None,
     switched_off: Annotated[

@@ -62,7 +62,7 @@ async def list_findings(
     ] = None,
     job_id: Annotated[
         str | None,
-        Query(description=("Only anomalies of this job, given by ID or namespace/name.")),
+        Query(description="Only anomalies of this job, given by ID or namespace/name."),
     ] = None,
     limit: Limit = 100,
     cursor: Cursor = None,
@@ -161,7 +161,7 @@ async def judge_finding(
     action: Literal["acknowledge", "mute", "resolve", "reopen"],
     key: Key,
     note: Annotated[
-        str, Query(max_length=1000, description=("A note on the reason, stored with the anomaly."))
+        str, Query(max_length=1000, description="A note on the reason, stored with the anomaly.")
     ] = "",
 ) -> Response:
     """Acknowledge, mute, resolve or reopen an anomaly. A muted one stays hidden until it ends."""
@@ -179,7 +179,7 @@ async def job_anomalies(
     ref: str,
     detector: Annotated[
         str | None,
-        Query(description=("Name of the detector. Defaults to the one that suits the job best.")),
+        Query(description="Name of the detector. Defaults to the one that suits the job best."),
     ] = None,
     runs: Annotated[int, Query(ge=1, le=2000)] = RUNS_MAX,
 ) -> Response:

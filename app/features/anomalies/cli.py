@@ -33,9 +33,7 @@ def list_findings(
     ] = "open,acknowledged",
     job: Annotated[
         str | None,
-        typer.Option(
-            "--job", help=("Only anomalies of this job, given by ID or as namespace/name.")
-        ),
+        typer.Option("--job", help="Only anomalies of this job, given by ID or as namespace/name."),
     ] = None,
     limit: Annotated[int, typer.Option(min=1, max=1000)] = 100,
     output: OutputOption = Output.TABLE,

@@ -17,9 +17,7 @@ class Finding(Shape):
     job_name: str
     namespace: str
     imported: bool
-    timezone: str = Field(
-        "", description=("The job's time zone. Empty if the job no longer exists.")
-    )
+    timezone: str = Field("", description="The job's time zone. Empty if the job no longer exists.")
     detector: str
     title: str
     explanation: str
@@ -52,7 +50,7 @@ class Verdict(Shape):
 
     unusual: int = Field(description="Number of runs outside the expected range.")
     latest: int = Field(
-        description=("Number of consecutive most recent runs that were outside the expected range.")
+        description="Number of consecutive most recent runs that were outside the expected range."
     )
     words: str
 

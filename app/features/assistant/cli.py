@@ -16,10 +16,10 @@ from app.features.sql.cli import show_sql_result
 
 SLOTS: Final = ("schedule", "description", "use_case", "starts")
 Yes = Annotated[
-    bool, typer.Option("--yes", help=("Apply the change without asking for confirmation."))
+    bool, typer.Option("--yes", help="Apply the change without asking for confirmation.")
 ]
 Zone = Annotated[
-    str | None, typer.Option(help=("Time zone to use if the sentence does not specify one."))
+    str | None, typer.Option(help="Time zone to use if the sentence does not specify one.")
 ]
 
 
@@ -40,7 +40,7 @@ def ask(
         typer.Option(
             "--namespace",
             "-n",
-            help=("Namespace of the job, if the sentence does not specify one."),
+            help="Namespace of the job, if the sentence does not specify one.",
         ),
     ] = None,
     yes: Yes = False,
@@ -96,7 +96,7 @@ def troubleshoot(
     fix: Annotated[
         int,
         typer.Option(
-            min=0, help=("Preview the suggested fix with this number, and apply it if you confirm.")
+            min=0, help="Preview the suggested fix with this number, and apply it if you confirm."
         ),
     ] = 0,
     yes: Yes = False,
@@ -143,7 +143,7 @@ def suggest(
     context: typer.Context,
     description: Annotated[
         list[str],
-        typer.Argument(help=("What the job does, such as: nightly backup of the orders.")),
+        typer.Argument(help="What the job does, such as: nightly backup of the orders."),
     ],
     timezone: Zone = None,
     output: OutputOption = Output.TABLE,

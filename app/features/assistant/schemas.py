@@ -16,10 +16,10 @@ class Sentence(BaseModel):
 
     input: str = Field(min_length=1)
     timezone: str = Field(
-        "UTC", description=("Time zone to use if the sentence does not specify one.")
+        "UTC", description="Time zone to use if the sentence does not specify one."
     )
     namespace: str = Field(
-        "default", description=("Namespace to use if the sentence does not specify one.")
+        "default", description="Namespace to use if the sentence does not specify one."
     )
 
 
@@ -47,17 +47,17 @@ class JobPlan(Shape):
     against: list[Detail] = Field(description="Reasons why the change would be refused.")
     violations: list[Violation] = Field(description="Policy rules that forbid the change.")
     warnings: list[Violation] = Field(
-        description=("Policy rules that warn about the change but allow it.")
+        description="Policy rules that warn about the change but allow it."
     )
     differences: list[JobFieldChange]
     preview: Preview | None = Field(
-        description=("When the job would run. Null if the change would be refused.")
+        description="When the job would run. Null if the change would be refused."
     )
     effect: EditEffect | None = Field(
-        description=("How an update would change the job's fire times in the next day.")
+        description="How an update would change the job's fire times in the next day."
     )
     cost: PlannedCost | None = Field(
-        description=("How an update would change the cost of the job's runs.")
+        description="How an update would change the cost of the job's runs."
     )
 
 
@@ -81,15 +81,15 @@ class Parsed(Shape):
         )
     )
     provider: str = Field(
-        description=("What parsed the sentence: `grammar`, or the name of a language model.")
+        description="What parsed the sentence: `grammar`, or the name of a language model."
     )
     confidence: float = Field(
-        description=("1 if every word of the sentence was understood, otherwise 0.")
+        description="1 if every word of the sentence was understood, otherwise 0."
     )
     schedule: str | None
     timezone: str
     draft: dict[str, Any] = Field(
-        description=("A job document with the fields that the sentence specifies.")
+        description="A job document with the fields that the sentence specifies."
     )
     missing: list[str] = Field(
         description=(
@@ -98,11 +98,11 @@ class Parsed(Shape):
     )
     message: str = Field(description="What is unclear in the sentence. Empty if nothing is.")
     choices: list[str] = Field(
-        description=("Phrases that resolve the ambiguity when appended to the input.")
+        description="Phrases that resolve the ambiguity when appended to the input."
     )
     preview: Preview | None = Field(description="When the described job would run.")
     plan: JobPlan | None = Field(
-        description=("The plan for saving the job, if the sentence describes it completely.")
+        description="The plan for saving the job, if the sentence describes it completely."
     )
 
 
@@ -130,10 +130,10 @@ class Problem(BaseModel):
     """A failure to diagnose, described in natural language."""
 
     problem: str = Field(
-        description=("Description of the failure, such as: orders-backup fails with 503.")
+        description="Description of the failure, such as: orders-backup fails with 503."
     )
     context: Any = Field(
-        None, description=("Additional details about the failure, such as log lines.")
+        None, description="Additional details about the failure, such as log lines."
     )
 
 
@@ -147,7 +147,7 @@ class Repair(Shape):
     seen: int
     of: int
     change: dict[str, Any] | None = Field(
-        description=("A JSON merge patch that applies the fix to the job.")
+        description="A JSON merge patch that applies the fix to the job."
     )
     rollback_to: int | None = Field(description="The job version to roll back to.")
 
@@ -206,7 +206,7 @@ class WorkToSchedule(BaseModel):
     """A natural-language description of a task that needs a schedule."""
 
     description: str = Field(
-        description=("What the job does, such as: nightly backup of the orders database.")
+        description="What the job does, such as: nightly backup of the orders database."
     )
     timezone: str = "UTC"
 
@@ -230,7 +230,7 @@ class Suggested(Shape):
     timezone: str
     days: int
     fullest_minute: int = Field(
-        description=("Number of run starts in the busiest minute of the day.")
+        description="Number of run starts in the busiest minute of the day."
     )
     suggestions: list[Suggestion]
 
@@ -240,7 +240,7 @@ class Question(BaseModel):
 
     input: str = Field(description="The question, such as: which jobs failed last night?")
     timezone: str = Field(
-        "UTC", description=("Time zone in which to interpret the times in the question.")
+        "UTC", description="Time zone in which to interpret the times in the question."
     )
 
 
@@ -251,13 +251,13 @@ class Statement(Shape):
     """
 
     provider: str = Field(
-        description=("Source of the SQL: `grammar`, `saved`, or the name of a language model.")
+        description="Source of the SQL: `grammar`, `saved`, or the name of a language model."
     )
     sql: str
     query: str = Field(
-        description=("Name of the saved query that the SQL comes from. Empty if there is none.")
+        description="Name of the saved query that the SQL comes from. Empty if there is none."
     )
     message: str = Field(description="What is unclear in the question. Empty if nothing is.")
     choices: list[str] = Field(
-        description=("Phrases that resolve the ambiguity when substituted for the unclear words.")
+        description="Phrases that resolve the ambiguity when substituted for the unclear words."
     )

@@ -91,17 +91,17 @@ def audit_filter(
     success: Annotated[
         bool | None,
         Query(
-            description=("Set to false for refused actions only, or true for successful ones only.")
+            description="Set to false for refused actions only, or true for successful ones only."
         ),
     ] = None,
     start_time: Annotated[
-        str | None, Query(description=("Only records at or after this time (RFC 3339)."))
+        str | None, Query(description="Only records at or after this time (RFC 3339).")
     ] = None,
     end_time: Annotated[
         str | None, Query(description="Only records before this time (RFC 3339).")
     ] = None,
     q: Annotated[
-        str, Query(max_length=500, description=("Only records that contain all of these words."))
+        str, Query(max_length=500, description="Only records that contain all of these words.")
     ] = "",
 ) -> AuditFilter:
     """Build the audit record filter from a request's query parameters."""
@@ -171,7 +171,7 @@ async def export_audit(
         int,
         Query(
             ge=0,
-            description=("For the proof format, the number of already verified records to skip."),
+            description="For the proof format, the number of already verified records to skip.",
         ),
     ] = 0,
 ) -> Response:
@@ -273,7 +273,7 @@ async def prove_inclusion(
         int | None,
         Query(
             ge=1,
-            description=("Size of the tree to prove against. Defaults to the latest signed size."),
+            description="Size of the tree to prove against. Defaults to the latest signed size.",
         ),
     ] = None,
 ) -> Response:
@@ -314,7 +314,7 @@ async def prove_consistency(
     request: Request,
     before: Annotated[int, Query(ge=1, description="Size of the earlier tree.")],
     size: Annotated[
-        int | None, Query(ge=1, description=("Size of the later tree. Defaults to all records."))
+        int | None, Query(ge=1, description="Size of the later tree. Defaults to all records.")
     ] = None,
 ) -> Response:
     """Return a Merkle proof that an earlier state of the audit log has not been altered."""

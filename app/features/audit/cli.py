@@ -26,18 +26,18 @@ COLUMNS: Final = (
 SHOWN_MAX: Final = 4
 User = Annotated[str, typer.Option("--user", help="Only records of actions by this user.")]
 Action = Annotated[
-    str, typer.Option("--action", help=("Only records of this action, such as update_job."))
+    str, typer.Option("--action", help="Only records of this action, such as update_job.")
 ]
 Resource = Annotated[
     str, typer.Option("--on", help="Only records about this job, run or resource.")
 ]
 Namespace = Annotated[str, typer.Option("--namespace", "-n")]
 Address = Annotated[
-    str, typer.Option("--ip", help=("Only records of requests from this IP address."))
+    str, typer.Option("--ip", help="Only records of requests from this IP address.")
 ]
 Refused = Annotated[
     bool | None,
-    typer.Option("--refused/--done", help=("Only refused requests, or only successful ones.")),
+    typer.Option("--refused/--done", help="Only refused requests, or only successful ones."),
 ]
 Since = Annotated[str, typer.Option("--since", help="Start of the period (RFC 3339).")]
 Until = Annotated[str, typer.Option("--until", help="End of the period (RFC 3339).")]
@@ -128,7 +128,7 @@ def export(
     ] = "jsonl",
     file: Annotated[
         Path | None,
-        typer.Option("--file", "-f", help=("File to write. Defaults to standard output.")),
+        typer.Option("--file", "-f", help="File to write. Defaults to standard output."),
     ] = None,
     user: User = "",
     action: Action = "",
@@ -164,7 +164,7 @@ def verify(
     file: Annotated[
         Path | None,
         typer.Argument(
-            help=("A file exported with --format proof. By default, the log is read from the node.")
+            help="A file exported with --format proof. By default, the log is read from the node."
         ),
     ] = None,
     remember: Annotated[
@@ -178,9 +178,7 @@ def verify(
     ] = None,
     key: Annotated[
         list[str] | None,
-        typer.Option(
-            help=("Fingerprint of a trusted signing key. By default, any key is accepted.")
-        ),
+        typer.Option(help="Fingerprint of a trusted signing key. By default, any key is accepted."),
     ] = None,
 ) -> None:
     """Verify the audit log, listing records that were changed, added or removed.
@@ -260,13 +258,13 @@ def _report(checker: Checker) -> None:
 def resolve(
     context: typer.Context,
     reason: Annotated[
-        str, typer.Option(help=("What happened and what was done about it, for the audit log."))
+        str, typer.Option(help="What happened and what was done about it, for the audit log.")
     ],
     restart_signing: Annotated[
         bool,
         typer.Option(
             "--restart-signing",
-            help=("Discard the earlier signatures, if no node's log matches them."),
+            help="Discard the earlier signatures, if no node's log matches them.",
         ),
     ] = False,
     accept_old_erasures: Annotated[
@@ -274,8 +272,8 @@ def resolve(
         typer.Option(
             "--accept-old-erasures",
             help=(
-                "Accept, in their current state, records that an erasure in an earlier "
-                "release blanked."
+                "Trust the audit records from which an earlier release erased personal data, "
+                "although they cannot be verified."
             ),
         ),
     ] = False,
@@ -308,7 +306,7 @@ def _lines(state: dict[str, Any]) -> Iterator[str]:
 def erase(
     context: typer.Context,
     person: Annotated[
-        str, typer.Argument(help=("The person's name, as it appears in the audit log."))
+        str, typer.Argument(help="The person's name, as it appears in the audit log.")
     ],
     yes: Annotated[bool, typer.Option("--yes", help="Do not ask for confirmation.")] = False,
 ) -> None:

@@ -28,26 +28,24 @@ def set_hold(
     context: typer.Context,
     name: str,
     reason: Annotated[
-        str, typer.Option(help=("Reason for the hold, such as the case or who requested it."))
+        str, typer.Option(help="Reason for the hold, such as the case or who requested it.")
     ] = "",
     namespace: Annotated[
         Names,
         typer.Option(
-            "--namespace", "-n", help=("Namespace to hold, by name or as a pattern such as pay-*.")
+            "--namespace", "-n", help="Namespace to hold, by name or as a pattern such as pay-*."
         ),
     ] = None,
     job: Annotated[
         Names,
         typer.Option(
             "--job",
-            help=("Job to hold: an ID, a name, namespace/name, or a pattern such as etl/*."),
+            help="Job to hold: an ID, a name, namespace/name, or a pattern such as etl/*.",
         ),
     ] = None,
     person: Annotated[
         Names,
-        typer.Option(
-            "--person", help=("Hold the runs of jobs that this person changed or started.")
-        ),
+        typer.Option("--person", help="Hold the runs of jobs that this person changed or started."),
     ] = None,
 ) -> None:
     """Create or replace a legal hold.

@@ -13,7 +13,7 @@ class AuditChange(Shape):
     """A field that an audited command changed. Secrets are redacted."""
 
     of: str = Field(
-        description=("The job or resource that the field belongs to, such as default/backup.")
+        description="The job or resource that the field belongs to, such as default/backup."
     )
     field: str
     before: Any
@@ -26,17 +26,17 @@ class AuditRecord(Shape):
     id: str = Field(description="Position of the record in the log.")
     timestamp: str
     user_id: str = Field(
-        description=("The user who acted, or their pseudonym if their personal data was erased.")
+        description="The user who acted, or their pseudonym if their personal data was erased."
     )
     person: str = Field(description="The pseudonym that represents the user in audit proofs.")
     ip_address: str
     action: str
     resource: str
     resource_name: str = Field(
-        description=("Name of the affected resource. For a job, this is its latest name.")
+        description="Name of the affected resource. For a job, this is its latest name."
     )
     namespace: str = Field(
-        description=("Namespace of the action. Empty if it did not concern exactly one namespace.")
+        description="Namespace of the action. Empty if it did not concern exactly one namespace."
     )
     success: bool
     error: str = Field(description="Why the request was refused.")
@@ -65,7 +65,7 @@ class SignedHead(Shape):
     key: str = Field(description="The Ed25519 public key that verifies the signature.")
     fingerprint: str
     signature: str = Field(
-        description=("Signature over a TreeHeadSignature structure, as defined in RFC 6962.")
+        description="Signature over a TreeHeadSignature structure, as defined in RFC 6962."
     )
 
 
@@ -118,7 +118,7 @@ class PersonErased(Shape):
         )
     )
     matched_keys: list[str] = Field(
-        description=("The person's deleted API keys, whose names were also erased.")
+        description="The person's deleted API keys, whose names were also erased."
     )
     remains: list[str] = Field(description="Locations where the person's name may still appear.")
 
@@ -127,7 +127,7 @@ class AuditVerdict(Shape):
     """The result of verifying the audit log across the whole cluster."""
 
     verified: bool | None = Field(
-        description=("Whether the audit log passed verification. Null if unknown.")
+        description="Whether the audit log passed verification. Null if unknown."
     )
     reason: str
     alarms: list[str] = Field(description="Audit alarms that have not been resolved yet.")
@@ -137,7 +137,7 @@ class ResolveAuditAlarm(Shape):
     """A request to resolve the open audit alarms, with the reason."""
 
     reason: str = Field(
-        description=("What happened and what was done about it. This is recorded in the audit log.")
+        description="What happened and what was done about it. This is recorded in the audit log."
     )
     restart_signing: bool = Field(
         default=False,

@@ -71,7 +71,7 @@ class CapacityQuery:
         ] = None,
         namespace: Annotated[
             list[str] | None,
-            Query(description=("Only jobs in this namespace. Repeat for several namespaces.")),
+            Query(description="Only jobs in this namespace. Repeat for several namespaces."),
         ] = None,
         tag: Annotated[
             list[str] | None,
@@ -84,10 +84,10 @@ class CapacityQuery:
         target: Annotated[str | None, Query(description="Only jobs that call this target.")] = None,
         runs_per_worker: Annotated[
             int | None,
-            Query(description=("Number of runs that one worker handles at once. Defaults to 1.")),
+            Query(description="Number of runs that one worker handles at once. Defaults to 1."),
         ] = None,
         max_workers: Annotated[
-            int | None, Query(description=("Maximum number of workers. Defaults to 100."))
+            int | None, Query(description="Maximum number of workers. Defaults to 100.")
         ] = None,
     ):
         self.scaler = scaler
@@ -177,7 +177,7 @@ async def capacity_backtest(
     request: Request,
     asked: Annotated[CapacityQuery, Depends()],
     days: Annotated[
-        int, Query(ge=1, le=14, description=("Maximum number of full days to simulate."))
+        int, Query(ge=1, le=14, description="Maximum number of full days to simulate.")
     ] = 7,
 ) -> Response:
     """Simulate recent days to compare planned autoscaling with reactive autoscaling."""

@@ -31,22 +31,22 @@ JOBS_SHOWN: Final = 3
 Scaler = Annotated[
     str | None,
     typer.Argument(
-        help=("Autoscaler to plan for, by name or as namespace/name. Defaults to all jobs.")
+        help="Autoscaler to plan for, by name or as namespace/name. Defaults to all jobs."
     ),
 ]
 Namespace = Annotated[
     list[str] | None,
-    typer.Option("--namespace", "-n", help=("Only jobs in this namespace. Can be repeated.")),
+    typer.Option("--namespace", "-n", help="Only jobs in this namespace. Can be repeated."),
 ]
 Tag = Annotated[
     list[str] | None,
     typer.Option(
-        help=("Only jobs with this tag, given as key:value. If repeated, any tag may match.")
+        help="Only jobs with this tag, given as key:value. If repeated, any tag may match."
     ),
 ]
 Size = Annotated[
     int | None,
-    typer.Option(min=1, help=("Number of runs that one worker can execute concurrently.")),
+    typer.Option(min=1, help="Number of runs that one worker can execute concurrently."),
 ]
 
 add_status(scalers, "scaler", COLUMNS, "Show how many workers each autoscaler requests.")
@@ -90,7 +90,7 @@ def backtest(
     tag: Tag = None,
     runs_per_worker: Size = None,
     days: Annotated[
-        int, typer.Option(min=1, max=14, help=("Maximum number of complete days to simulate."))
+        int, typer.Option(min=1, max=14, help="Maximum number of complete days to simulate.")
     ] = 7,
     output: OutputOption = Output.TABLE,
 ) -> None:

@@ -11,9 +11,7 @@ class CapacityPoint(Shape):
     """The predicted need for workers in one interval, taken from its busiest minute."""
 
     at: str
-    workers: int = Field(
-        description=("Number of workers to request, within the configured limits.")
-    )
+    workers: int = Field(description="Number of workers to request, within the configured limits.")
     mean: float = Field(description="Average number of workers needed, ignoring the limits.")
     low: float = Field(
         description=(
@@ -61,7 +59,7 @@ class CapacityPlan(Shape):
     most: int
     worker_hours: float
     cost: float | None = Field(
-        description=("Cost of the plan at the autoscaler's `price`. Null if it has no price.")
+        description="Cost of the plan at the autoscaler's `price`. Null if it has no price."
     )
     points: list[CapacityPoint]
     hours: list[CapacityHour]
@@ -73,7 +71,7 @@ class CapacityResult(Shape):
     worker_hours: float
     wait_mean_s: float
     wait_p95_s: float = Field(
-        description=("Mean of the daily 95th percentiles of waiting time, in seconds.")
+        description="Mean of the daily 95th percentiles of waiting time, in seconds."
     )
     late: float = Field(description="Fraction of runs that waited longer than allowed.")
     changes: int = Field(description="Number of times that the worker count changed.")
@@ -117,7 +115,7 @@ class ScalerStatus(Shape):
     workers: int = Field(description="Number of workers that the autoscaler currently requests.")
     planned: int
     needed: int = Field(
-        description=("Number of workers needed for the runs that are currently running or waiting.")
+        description="Number of workers needed for the runs that are currently running or waiting."
     )
     told: int | None = Field(
         description=(

@@ -90,7 +90,7 @@ async def start_backfill(request: Request, ref: str, key: Key, dry_run: bool = F
 async def list_backfills(
     request: Request,
     job: Annotated[
-        str, Query(description=("Only backfills of this job, given by ID or namespace/name."))
+        str, Query(description="Only backfills of this job, given by ID or namespace/name.")
     ] = "",
 ) -> Response:
     """List backfills, newest first."""
@@ -136,7 +136,7 @@ async def list_missed(
     ] = "",
     job: Annotated[
         str,
-        Query(description=("Only missed fire times of this job, given by ID or namespace/name.")),
+        Query(description="Only missed fire times of this job, given by ID or namespace/name."),
     ] = "",
 ) -> Response:
     """List the fire times that the scheduler missed and did not catch up on."""

@@ -37,7 +37,7 @@ def start(
     note: str = "",
     dry_run: Annotated[
         bool,
-        typer.Option("--dry-run", help=("Show what would run, without starting the backfill.")),
+        typer.Option("--dry-run", help="Show what would run, without starting the backfill."),
     ] = False,
     output: OutputOption = Output.TABLE,
 ) -> None:

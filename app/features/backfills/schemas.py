@@ -14,7 +14,7 @@ class BackfillRequest(Shape):
 
     from_: str = Field(alias="from", description="RFC 3339; included.")
     until: str | None = Field(
-        None, description=("End of the period (RFC 3339, exclusive). Defaults to now.")
+        None, description="End of the period (RFC 3339, exclusive). Defaults to now."
     )
     which: Literal["undone", "skipped", "failed", "all"] = "undone"
     parallel: int = Field(

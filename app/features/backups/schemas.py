@@ -21,7 +21,7 @@ class BackupStatus(Shape):
     )
     size_bytes: int
     fault: str = Field(
-        description=("The error that has stopped the backup from progressing, if any.")
+        description="The error that has stopped the backup from progressing, if any."
     )
 
 

@@ -66,14 +66,14 @@ def apply(
     file: Annotated[
         Path,
         typer.Option(
-            "--file", "-f", help=("YAML or JSON file with the calendars. Use - for standard input.")
+            "--file", "-f", help="YAML or JSON file with the calendars. Use - for standard input."
         ),
     ],
     ics: Annotated[
-        Path | None, typer.Option(help=("An iCalendar file to use as the calendar's `ics` field."))
+        Path | None, typer.Option(help="An iCalendar file to use as the calendar's `ics` field.")
     ] = None,
     dry_run: Annotated[
-        bool, typer.Option("--dry-run", help=("Validate the calendars without saving them."))
+        bool, typer.Option("--dry-run", help="Validate the calendars without saving them.")
     ] = False,
 ) -> None:
     """Create or update the business calendars defined in a file."""
@@ -113,7 +113,7 @@ def delete(context: typer.Context, name: Name) -> None:
 def countries(
     context: typer.Context,
     q: Annotated[
-        str, typer.Option("-q", help=("Filter by part of the country's name, or by its code."))
+        str, typer.Option("-q", help="Filter by part of the country's name, or by its code.")
     ] = "",
     output: OutputOption = Output.TABLE,
 ) -> None:

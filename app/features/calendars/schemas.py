@@ -13,11 +13,11 @@ class CalendarRequest(Shape):
     name: str
     description: str = ""
     weekend: list[str] = Field(
-        [], description=("Days of the week that are always closed, such as SAT.")
+        [], description="Days of the week that are always closed, such as SAT."
     )
     country: str = Field(
         "",
-        description=("Country whose public holidays are closed days, as an ISO 3166 alpha-2 code."),
+        description="Country whose public holidays are closed days, as an ISO 3166 alpha-2 code.",
     )
     subdivision: str = Field(
         "",
@@ -27,7 +27,7 @@ class CalendarRequest(Shape):
     )
     dates: list[str] = Field([], description="Additional closed days, as ISO dates.")
     open_dates: list[str] = Field(
-        [], description=("Days that are open even if a weekend or holiday would close them.")
+        [], description="Days that are open even if a weekend or holiday would close them."
     )
     ics: str = Field(
         "",

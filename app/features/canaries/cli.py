@@ -30,18 +30,18 @@ def start(
         list[str] | None,
         typer.Argument(
             metavar="FIELD=VALUE...",
-            help=("The fields that the new version changes, as in `job set`."),
+            help="The fields that the new version changes, as in `job set`.",
         ),
     ] = None,
     file: Annotated[
         Path | None,
-        typer.Option("--file", "-f", help=("A file with the fields that the new version changes.")),
+        typer.Option("--file", "-f", help="A file with the fields that the new version changes."),
     ] = None,
     steps: Annotated[
         str,
         typer.Option(
             metavar="PERCENT,...",
-            help=("Percentage of runs that use the new version at each step, before all runs do."),
+            help="Percentage of runs that use the new version at each step, before all runs do.",
         ),
     ] = "10",
     after_runs: Annotated[
@@ -54,7 +54,7 @@ def start(
         ),
     ] = 0,
     after: Annotated[
-        str, typer.Option(help=("Also advance a step after this much time, such as 24h."))
+        str, typer.Option(help="Also advance a step after this much time, such as 24h.")
     ] = "",
     roll_back: Annotated[
         bool, typer.Option(help="Roll back automatically once the new version is clearly worse.")

@@ -14,7 +14,7 @@ class CanaryRequest(Shape):
     """A request to start a canary: the changes to a job and how to roll them out."""
 
     changes: dict[str, Any] = Field(
-        description=("A JSON merge patch (RFC 7396) that turns the job into the new version.")
+        description="A JSON merge patch (RFC 7396) that turns the job into the new version."
     )
     steps: list[int] = Field(
         [10],
@@ -78,7 +78,7 @@ class CanarySide(Shape):
     failed: int
     success_rate: Interval | None
     median_ms: Interval | None = Field(
-        description=("Median duration of successful runs. Null if there are fewer than 6.")
+        description="Median duration of successful runs. Null if there are fewer than 6."
     )
 
 

@@ -48,7 +48,7 @@ def run(
         bool,
         typer.Option(
             "--wait",
-            help=("Wait for the result, and exit with code 1 unless it is `held` (passed)."),
+            help="Wait for the result, and exit with code 1 unless it is `held` (passed).",
         ),
     ] = False,
     output: OutputOption = Output.TABLE,
@@ -93,7 +93,7 @@ def _wait_for_result(client: Client, name: str) -> Json:
 def stop(
     context: typer.Context,
     name: Annotated[
-        str, typer.Argument(help=("Name of the experiment to stop. By default, all are stopped."))
+        str, typer.Argument(help="Name of the experiment to stop. By default, all are stopped.")
     ] = "",
     output: OutputOption = Output.TABLE,
 ) -> None:

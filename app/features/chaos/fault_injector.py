@@ -73,7 +73,7 @@ class NodeFaultInjector:
             event = (
                 "an experiment disturbs this node"
                 if lasts_us
-                else ("fault injection ended on this node")
+                else "fault injection ended on this node"
             )
             log.warning(event, experiment=order.experiment, fault=order.fault)
         FAULT_HANDLERS[order.fault](self._seams, order, lasts_us)
@@ -96,4 +96,4 @@ class NodeFaultInjector:
         order = self._order.value
         if order is None:
             return []
-        return [(f"the experiment {order.experiment} disturbs this node: {order.fault}")]
+        return [f"the experiment {order.experiment} disturbs this node: {order.fault}"]

@@ -13,10 +13,10 @@ class TrialRuns(Shape):
     runs: int = Field(description="Number of runs that succeeded or failed.")
     failed: int = Field(description="Number of runs that failed permanently.")
     missed: int = Field(
-        description=("Number of fire times that the cluster did not process in time.")
+        description="Number of fire times that the cluster did not process in time."
     )
     skipped: int = Field(
-        description=("Number of runs that were skipped or cancelled. They count as failed.")
+        description="Number of runs that were skipped or cancelled. They count as failed."
     )
     unrecorded: int = Field(description="Number of fire times of which there is no record.")
     open: int = Field(description="Number of runs that have not started or not finished.")
@@ -27,7 +27,7 @@ class TrialRuns(Shape):
     )
     retried: int = Field(description="Number of runs that needed more than one attempt.")
     late_ms: float = Field(
-        description=("99th percentile of how late the runs started, in milliseconds.")
+        description="99th percentile of how late the runs started, in milliseconds."
     )
 
 
@@ -49,11 +49,11 @@ class ExperimentStatus(Shape):
     )
     begun_at: str | None
     ends_at: str | None = Field(
-        description=("When the injected faults ended, or the latest time at which they will end.")
+        description="When the injected faults ended, or the latest time at which they will end."
     )
     ended_at: str | None
     before: TrialRuns = Field(
-        description=("Outcomes of runs in an equally long period before the experiment.")
+        description="Outcomes of runs in an equally long period before the experiment."
     )
     during: TrialRuns
     notes: list[TrialNote]
@@ -74,9 +74,7 @@ class TrialPoint(Shape):
     failed: int
     missed: int
     skipped: int
-    late_ms: float = Field(
-        description=("The longest start delay among these runs, in milliseconds.")
-    )
+    late_ms: float = Field(description="The longest start delay among these runs, in milliseconds.")
 
 
 class TrialFault(Shape):
@@ -84,7 +82,7 @@ class TrialFault(Shape):
 
     since: str | None
     until: str | None = Field(
-        description=("When the fault ended, or the latest time at which it will end.")
+        description="When the fault ended, or the latest time at which it will end."
     )
     text: str
 

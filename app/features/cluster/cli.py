@@ -125,7 +125,7 @@ def transfer(
     context: typer.Context,
     to: Annotated[
         str | None,
-        typer.Option("--to", help=("ID of the new leader. Defaults to the most up-to-date node.")),
+        typer.Option("--to", help="ID of the new leader. Defaults to the most up-to-date node."),
     ] = None,
 ) -> None:
     """Transfer leadership of the cluster to another node."""
@@ -141,7 +141,7 @@ def release(
         bool,
         typer.Option(
             "--from-now",
-            help=("Skip fire times that came due during standby, and cancel unfinished runs."),
+            help="Skip fire times that came due during standby, and cancel unfinished runs.",
         ),
     ] = False,
 ) -> None:

@@ -13,7 +13,7 @@ class DispatchStatus(Shape):
     """Counts of the attempts that this node is currently dispatching."""
 
     in_flight: int = Field(
-        description=("Number of attempts that their targets are currently processing.")
+        description="Number of attempts that their targets are currently processing."
     )
     in_flight_max: int = Field(
         description=(
@@ -27,11 +27,9 @@ class DispatchStatus(Shape):
             "target."
         )
     )
-    longest_wait_s: float = Field(
-        description=("Longest wait among the queued attempts, in seconds.")
-    )
+    longest_wait_s: float = Field(description="Longest wait among the queued attempts, in seconds.")
     unrecorded: int = Field(
-        description=("Number of finished attempts whose results are not yet in the Raft log.")
+        description="Number of finished attempts whose results are not yet in the Raft log."
     )
 
 
@@ -45,11 +43,9 @@ class HistoryStatus(Shape):
     lag_entries: int
     rows: int
     bytes: int = Field(0, description="Size of the history files on disk, in bytes.")
-    oldest: str | None = Field(
-        None, description=("When the oldest run in the history was recorded.")
-    )
+    oldest: str | None = Field(None, description="When the oldest run in the history was recorded.")
     retention: list[str] = Field(
-        [], description=("The retention rules for runs, described in words.")
+        [], description="The retention rules for runs, described in words."
     )
     backfilling: bool
     fault: str | None
@@ -86,38 +82,36 @@ class ClusterStatus(Shape):
         )
     )
     history: HistoryStatus = Field(
-        description=("How up to date this node's run history is with the Raft log.")
+        description="How up to date this node's run history is with the Raft log."
     )
     uptime_s: float = 0.0
     version: str = ""
     epoch: int = Field(0, description="Raft log index at which the current leader took over.")
     leader_silence_s: float = Field(
         0.0,
-        description=("Seconds since this node last heard from the leader. 0 on the leader itself."),
+        description="Seconds since this node last heard from the leader. 0 on the leader itself.",
     )
     commit_index: int = 0
     applied_index: int = 0
     log_entries: int = 0
     lease_valid: bool = Field(
-        False, description=("Whether this node currently holds a valid leader lease.")
+        False, description="Whether this node currently holds a valid leader lease."
     )
     level: int = Field(0, description="Highest log format level that this node understands.")
-    cluster_level: int = Field(
-        0, description=("Lowest log format level among the cluster's nodes.")
-    )
+    cluster_level: int = Field(0, description="Lowest log format level among the cluster's nodes.")
     dispatch: DispatchStatus | None = Field(
-        None, description=("The attempts that this node is dispatching as leader.")
+        None, description="The attempts that this node is dispatching as leader."
     )
     healthy: bool = Field(
-        True, description=("Whether this node can serve requests, as reported by /health.")
+        True, description="Whether this node can serve requests, as reported by /health."
     )
     held: bool = Field(
         False,
-        description=("Whether this node is on standby, and so runs no jobs until it is released."),
+        description="Whether this node is on standby, and so runs no jobs until it is released.",
     )
     alarms: list[str] = Field(
         [],
-        description=("Problems on this node that need an operator's attention, one sentence each."),
+        description="Problems on this node that need an operator's attention, one sentence each.",
     )
     traces: TracesStatus | None = Field(
         None,
@@ -165,7 +159,7 @@ class Released(Shape):
 
     held: bool
     cancelled: int = Field(
-        description=("Number of unfinished runs that were cancelled and will not be run again.")
+        description="Number of unfinished runs that were cancelled and will not be run again."
     )
 
 
@@ -191,7 +185,7 @@ class Health(Shape):
     status: Literal["healthy"]
     degraded: bool = Field(False, description="Whether a background task of this node is failing.")
     failing_tasks: list[str] = Field(
-        [], description=("Names of the background tasks that are failing.")
+        [], description="Names of the background tasks that are failing."
     )
     timestamp: str
     leader: str | None

@@ -12,20 +12,18 @@ class DepotStatus(Shape):
 
     depot: str
     state: str = Field(
-        description=("State of the cold storage: kept (working), empty, failing or off.")
+        description="State of the cold storage: kept (working), empty, failing or off."
     )
     first_day: str | None = Field(
-        description=("The oldest day (UTC) whose attempts are in cold storage.")
+        description="The oldest day (UTC) whose attempts are in cold storage."
     )
     last_day: str | None = Field(
-        description=("The latest day (UTC) whose attempts are in cold storage.")
+        description="The latest day (UTC) whose attempts are in cold storage."
     )
     days: int
     attempts: int
     size_bytes: int
-    fault: str = Field(
-        description=("The error that prevents attempts from being archived, if any.")
-    )
+    fault: str = Field(description="The error that prevents attempts from being archived, if any.")
 
 
 class DepotStates(Shape):

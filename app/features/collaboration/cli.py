@@ -17,7 +17,7 @@ _KINDS_BY_ID_PREFIX: Final = {"exe_": "run", "fin_": "finding"}
 About = Annotated[
     str,
     typer.Argument(
-        metavar="THING", help=("A job's namespace/name, or the ID of a job, run or anomaly.")
+        metavar="THING", help="A job's namespace/name, or the ID of a job, run or anomaly."
     ),
 ]
 

@@ -19,12 +19,12 @@ def compliance(
     context: typer.Context,
     framework: Annotated[
         str,
-        typer.Argument(help=("Compliance framework to evaluate, such as soc2. Defaults to all.")),
+        typer.Argument(help="Compliance framework to evaluate, such as soc2. Defaults to all."),
     ] = "",
     file: Annotated[
         Path | None,
         typer.Option(
-            "--file", "-f", help=("Write a report to this file: .html, .pdf, .xlsx or .csv.")
+            "--file", "-f", help="Write a report to this file: .html, .pdf, .xlsx or .csv."
         ),
     ] = None,
     check: Annotated[

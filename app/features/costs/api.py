@@ -64,7 +64,7 @@ PeriodText = Annotated[
     ),
 ]
 Zone = Annotated[
-    str, Query(alias="timezone", description=("IANA time zone that defines days and periods."))
+    str, Query(alias="timezone", description="IANA time zone that defines days and periods.")
 ]
 
 
@@ -89,7 +89,7 @@ async def cost_reasons(
     period: PeriodText = "month",
     zone: Zone = "UTC",
     limit: Annotated[
-        int, Query(ge=1, le=REASONS_MAX, description=("Maximum number of reasons to return."))
+        int, Query(ge=1, le=REASONS_MAX, description="Maximum number of reasons to return.")
     ] = 10,
 ) -> Response:
     """Explain why a period cost more or less than the same part of the previous period."""
@@ -103,7 +103,7 @@ async def cost_chargeback(
     request: Request,
     group_by: Annotated[
         str,
-        Query(description=("How to group costs: job, team, namespace, target, rate or tag:KEY.")),
+        Query(description="How to group costs: job, team, namespace, target, rate or tag:KEY."),
     ] = "team",
     period: PeriodText = "month",
     zone: Zone = "UTC",
@@ -149,7 +149,7 @@ async def list_budget_states(request: Request) -> Response:
 async def calibrate_rate(
     request: Request,
     rate: Annotated[
-        str, Query(description=("Name of the `rate` resource whose runs the bill covers."))
+        str, Query(description="Name of the `rate` resource whose runs the bill covers.")
     ],
     billed: Annotated[float, Query(gt=0, le=1e12, description="Billed amount, in dollars.")],
     since: Annotated[str, Query(description="Start of the billed period (RFC 3339).")],
@@ -179,7 +179,7 @@ async def list_savings(request: Request) -> Response:
         **documents(200, None, 400),
         200: {
             "content": {"text/csv": {}},
-            "description": ("The costs in FOCUS 1.2 format, with one row per charge."),
+            "description": "The costs in FOCUS 1.2 format, with one row per charge.",
         },
     },
 )
@@ -219,7 +219,7 @@ async def job_cost(
 async def list_cost_alerts(
     request: Request,
     unacknowledged: Annotated[
-        bool, Query(description=("Only alerts that have not been acknowledged."))
+        bool, Query(description="Only alerts that have not been acknowledged.")
     ] = False,
 ) -> Response:
     """List budget alerts. They are incidents, and are acknowledged like any other incident."""

@@ -81,7 +81,7 @@ def by_group(
     context: typer.Context,
     group: Annotated[
         str,
-        typer.Argument(help=("What to group by: job, team, namespace, target, rate or tag:KEY.")),
+        typer.Argument(help="What to group by: job, team, namespace, target, rate or tag:KEY."),
     ],
     period: Period = "month",
     timezone: Zone = "UTC",
@@ -125,7 +125,7 @@ def savings(context: typer.Context, output: OutputOption = Output.TABLE) -> None
     show(
         suggestions,
         output,
-        lines if suggestions else [("(no saving was confirmed by a backtest on later runs)")],
+        lines if suggestions else ["(no saving was confirmed by a backtest on later runs)"],
     )
 
 
@@ -149,7 +149,7 @@ def export(
     timezone: Zone = "UTC",
     file: Annotated[
         Path | None,
-        typer.Option("--output", "-o", help=("File to write. Defaults to standard output.")),
+        typer.Option("--output", "-o", help="File to write. Defaults to standard output."),
     ] = None,
 ) -> None:
     """Export a period's costs as a CSV file in FOCUS 1.2 format, for FinOps tools."""
@@ -165,16 +165,16 @@ def export(
 def calibrate(
     context: typer.Context,
     rate: Annotated[
-        str, typer.Argument(help=("Name of the price (`rate`) whose runs the bill covers."))
+        str, typer.Argument(help="Name of the price (`rate`) whose runs the bill covers.")
     ],
     file: Annotated[
-        Path, typer.Argument(help=("The bill, in FOCUS format or as an AWS Cost and Usage Report."))
+        Path, typer.Argument(help="The bill, in FOCUS format or as an AWS Cost and Usage Report.")
     ],
     where: Annotated[
         list[str] | None,
         typer.Option(
             metavar="COLUMN=TEXT",
-            help=("Use only the bill's rows that match. Can be repeated, and * is a wildcard."),
+            help="Use only the bill's rows that match. Can be repeated, and * is a wildcard.",
         ),
     ] = None,
     yes: Annotated[bool, typer.Option("--yes", "-y", help="Do not ask for confirmation.")] = False,

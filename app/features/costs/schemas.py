@@ -24,10 +24,10 @@ class CostBreakdown(Shape):
     invocations: float = 0
     egress: float = 0
     retries: float = Field(
-        0, description=("Total cost of the attempts before each run's final attempt.")
+        0, description="Total cost of the attempts before each run's final attempt."
     )
     waiting: float = Field(
-        0, description=("Cost of the time that runs spent queued or waiting for a retry.")
+        0, description="Cost of the time that runs spent queued or waiting for a retry."
     )
     idle: float = Field(0, description="Cost of machines that were paid for but had no work.")
 
@@ -64,10 +64,10 @@ class CostSummary(CostSpan):
     breakdown: CostBreakdown
     trend: CostTrend
     unpriced_jobs: int = Field(
-        description=("Number of jobs that ran but have no price (`rate`) defined.")
+        description="Number of jobs that ran but have no price (`rate`) defined."
     )
     unpriced_executions: int = Field(
-        description=("Number of runs of jobs that have no price (`rate`) defined.")
+        description="Number of runs of jobs that have no price (`rate`) defined."
     )
 
 
@@ -82,7 +82,7 @@ class ExecutionCost(Shape):
     job_name: str
     currency: str
     total_cost: float | None = Field(
-        description=("Total cost of the run. Null if no price (`rate`) applies to its job.")
+        description="Total cost of the run. Null if no price (`rate`) applies to its job."
     )
     rate: str
     breakdown: CostBreakdown
@@ -104,7 +104,7 @@ class CostCause(Shape):
     """One cause of a change in a job's cost."""
 
     kind: str = Field(
-        description=("Type of cause: runs, duration, retries, waiting, price, new, gone or idle.")
+        description="Type of cause: runs, duration, retries, waiting, price, new, gone or idle."
     )
     change: float
     words: str
@@ -211,10 +211,10 @@ class BudgetState(Shape):
     percent_used: float
     forecast_spend: float = Field(description="Predicted spending at the end of the period.")
     exceeded_on: str | None = Field(
-        description=("The day on which the budget was, or is predicted to be, exceeded.")
+        description="The day on which the budget was, or is predicted to be, exceeded."
     )
     state: str = Field(
-        description=("One of kept (within budget), nearly spent, will be exceeded or exceeded.")
+        description="One of kept (within budget), nearly spent, will be exceeded or exceeded."
     )
     words: str
     filters: AttributionFilters
@@ -235,7 +235,7 @@ class Saving(Shape):
     job_name: str
     namespace: str
     saves: float = Field(
-        description=("The amount that the recommendation would have saved in the analyzed days.")
+        description="The amount that the recommendation would have saved in the analyzed days."
     )
     words: str
     tested: str = Field(
@@ -285,11 +285,11 @@ class Calibration(Shape):
     currency: str
     billed_cost: float
     computed_cost: float = Field(
-        description=("The cost that Chronos computed, excluding the cost of waiting.")
+        description="The cost that Chronos computed, excluding the cost of waiting."
     )
     execution_count: int
     discount: float = Field(
-        description=("The discount currently set on the price (`rate`), in percent.")
+        description="The discount currently set on the price (`rate`), in percent."
     )
     suggested_discount: float | None = Field(
         description=(

@@ -51,7 +51,7 @@ router = ApiRouter(
 async def list_dead_letters(
     request: Request,
     target: Annotated[
-        str, Query(description=("Only runs with this target: a host and port, or a connection."))
+        str, Query(description="Only runs with this target: a host and port, or a connection.")
     ] = "",
     namespace: str = "",
     job: Annotated[
@@ -59,9 +59,7 @@ async def list_dead_letters(
     ] = "",
     since: Annotated[
         str,
-        Query(
-            description=("Only runs that ended since this time (RFC 3339). Default: a week ago.")
-        ),
+        Query(description="Only runs that ended since this time (RFC 3339). Default: a week ago."),
     ] = "",
     until: Annotated[
         str, Query(description="Only runs that ended before this time (RFC 3339).")

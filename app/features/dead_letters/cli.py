@@ -23,15 +23,15 @@ REDRIVES: Final = ("id", "state", "total", "begun", "left", "per_minute", "lasts
 
 Target = Annotated[
     str,
-    typer.Option(help=("Only runs for this target, given as host and port or as a connection.")),
+    typer.Option(help="Only runs for this target, given as host and port or as a connection."),
 ]
 Namespace = Annotated[str, typer.Option("--namespace", "-n")]
 JobOption = Annotated[
-    str, typer.Option("--job", help=("Only runs of this job, given by ID or as namespace/name."))
+    str, typer.Option("--job", help="Only runs of this job, given by ID or as namespace/name.")
 ]
 Since = Annotated[
     str,
-    typer.Option(help=("Only runs that ended after this time. Defaults to one week ago."), **TIME),
+    typer.Option(help="Only runs that ended after this time. Defaults to one week ago.", **TIME),
 ]
 Until = Annotated[str, typer.Option(help="Only runs that ended before this time.", **TIME)]
 Recovered = Annotated[
@@ -50,7 +50,7 @@ def list_dead_letters(
     until: Until = "",
     recovered: Recovered = None,
     by_target: Annotated[
-        bool, typer.Option("--by-target", help=("Only show the number of dead letters per target."))
+        bool, typer.Option("--by-target", help="Only show the number of dead letters per target.")
     ] = False,
     limit: Annotated[int, typer.Option(min=1, max=1000)] = 100,
     output: OutputOption = Output.TABLE,
@@ -78,7 +78,7 @@ def redrive(
     executions: Annotated[
         list[str] | None,
         typer.Argument(
-            help=("IDs of the runs to redrive. Alternatively, select them with the options.")
+            help="IDs of the runs to redrive. Alternatively, select them with the options."
         ),
     ] = None,
     target: Target = "",
@@ -94,7 +94,7 @@ def redrive(
     dry_run: Annotated[
         bool,
         typer.Option(
-            "--dry-run", help=("Show how many runs would be sent and how long it would take.")
+            "--dry-run", help="Show how many runs would be sent and how long it would take."
         ),
     ] = False,
     output: OutputOption = Output.TABLE,

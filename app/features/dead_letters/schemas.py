@@ -62,10 +62,10 @@ class RedriveRequest(Shape):
     target: str = ""
     namespace: str = ""
     job: str = Field(
-        "", description=("Only dead letters of this job, given by ID or as namespace/name.")
+        "", description="Only dead letters of this job, given by ID or as namespace/name."
     )
     since: str | None = Field(
-        None, description=("Start of the period (RFC 3339). Defaults to one week ago.")
+        None, description="Start of the period (RFC 3339). Defaults to one week ago."
     )
     until: str | None = None
     recovered: bool | None = Field(
@@ -75,7 +75,7 @@ class RedriveRequest(Shape):
         ),
     )
     per_minute: int = Field(
-        60, description=("Maximum number of dead letters to run again per minute.")
+        60, description="Maximum number of dead letters to run again per minute."
     )
     note: str = ""
 

@@ -19,9 +19,7 @@ def load(
     context: typer.Context,
     history: Annotated[
         bool,
-        typer.Option(
-            "--history", help=("Also import a synthetic run history covering --days days.")
-        ),
+        typer.Option("--history", help="Also import a synthetic run history covering --days days."),
     ] = False,
     days: Annotated[int, typer.Option(min=1, max=90)] = 90,
 ) -> None:

@@ -32,9 +32,7 @@ async def echo(
     status: Annotated[int, Query(ge=200, le=599)] = 200,
     fail_every: Annotated[
         int,
-        Query(
-            ge=0, le=1_000_000, description=("Respond with 500 to every Nth call. 0 means never.")
-        ),
+        Query(ge=0, le=1_000_000, description="Respond with 500 to every Nth call. 0 means never."),
     ] = 0,
 ) -> Response:
     """Echo the request back after `delay`, with the HTTP status `status`."""

@@ -82,20 +82,20 @@ async def list_executions(
         ),
     ] = None,
     job_id: Annotated[
-        str | None, Query(description=("Only runs of this job, given by ID or namespace/name."))
+        str | None, Query(description="Only runs of this job, given by ID or namespace/name.")
     ] = None,
     namespace: str | None = None,
     since: Annotated[
         str | None,
-        Query(description=("Only runs that ended or were due since this time (RFC 3339).")),
+        Query(description="Only runs that ended or were due since this time (RFC 3339)."),
     ] = None,
     until: Annotated[
         str | None,
-        Query(description=("Only runs that ended or were due before this time (RFC 3339).")),
+        Query(description="Only runs that ended or were due before this time (RFC 3339)."),
     ] = None,
     q: Annotated[
         str | None,
-        Query(description=("Only runs with these words in the job name, reason, error or ID.")),
+        Query(description="Only runs with these words in the job name, reason, error or ID."),
     ] = None,
     limit: Limit = 20,
     cursor: Cursor = None,
@@ -476,7 +476,7 @@ async def trigger_job(
         int,
         Query(
             ge=0,
-            description=("The job version to run during a canary. 0 means the previous version."),
+            description="The job version to run during a canary. 0 means the previous version.",
         ),
     ] = 0,
 ) -> Response:

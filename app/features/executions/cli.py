@@ -40,18 +40,18 @@ def list_executions(
     context: typer.Context,
     job: Annotated[
         str | None,
-        typer.Option("--job", help=("Only runs of this job, given by ID or as namespace/name.")),
+        typer.Option("--job", help="Only runs of this job, given by ID or as namespace/name."),
     ] = None,
     status: Annotated[
-        str | None, typer.Option(help=("Only runs with these statuses, separated by commas."))
+        str | None, typer.Option(help="Only runs with these statuses, separated by commas.")
     ] = None,
     namespace: Annotated[str | None, typer.Option("--namespace", "-n")] = None,
     since: Annotated[
-        str | None, typer.Option(help=("Only runs that ended or were due after this time."), **TIME)
+        str | None, typer.Option(help="Only runs that ended or were due after this time.", **TIME)
     ] = None,
     until: Annotated[
         str | None,
-        typer.Option(help=("Only runs that ended or were due before this time."), **TIME),
+        typer.Option(help="Only runs that ended or were due before this time.", **TIME),
     ] = None,
     limit: Annotated[int, typer.Option(min=1, max=1000)] = 20,
     output: OutputOption = Output.TABLE,
@@ -105,7 +105,7 @@ def output(
     context: typer.Context,
     identity: Id,
     follow: Annotated[
-        bool, typer.Option("--follow", "-f", help=("Keep printing output until the run ends."))
+        bool, typer.Option("--follow", "-f", help="Keep printing output until the run ends.")
     ] = False,
 ) -> None:
     """Print the output of a command, even while it is still running.

@@ -18,13 +18,13 @@ class ChangeDocument(Shape):
     url: str | None = None
     method: str | None = None
     headers: dict[str, str] | None = Field(
-        None, description=("All headers to send. The value `***` keeps a stored secret.")
+        None, description="All headers to send. The value `***` keeps a stored secret."
     )
     body: str | None = None
     timeout: str | None = Field(None, description="Timeout of the replay, such as 30s.")
     options: dict[str, Any] | None = Field(
         None,
-        description=("Options of a protocol other than HTTP, such as the subject of a message."),
+        description="Options of a protocol other than HTTP, such as the subject of a message.",
     )
 
 

@@ -64,7 +64,7 @@ class RunInputs(Shape):
     """Input values for a run."""
 
     inputs: dict[str, Any] = Field(
-        {}, description=("Input values by name. The job refers to them as `${{ inputs.NAME }}`.")
+        {}, description="Input values by name. The job refers to them as `${{ inputs.NAME }}`."
     )
 
 
@@ -76,7 +76,7 @@ class Execution(Shape):
     job_name: str
     namespace: str
     timezone: str = Field(
-        "", description=("The job's time zone at the time of the run. Empty for imported runs.")
+        "", description="The job's time zone at the time of the run. Empty for imported runs."
     )
     job_version: int = Field(0, description="The job version that was run. 0 for imported runs.")
     scheduled_time: str
@@ -102,7 +102,7 @@ class Execution(Shape):
     request: CalledRequest | None
     replay_of: str
     change: ChangeDocument | None = Field(
-        None, description=("The changes to the request, if this run is a modified replay.")
+        None, description="The changes to the request, if this run is a modified replay."
     )
     replay_count: int
     injected: Injected | None = None
@@ -140,22 +140,20 @@ class ExecutionDetail(Execution):
 
     attempts_detail: list[AttemptDetail]
     attempts_missing: str = Field(
-        "", description=("The reason why some of the run's attempts cannot be read, if any.")
+        "", description="The reason why some of the run's attempts cannot be read, if any."
     )
     differences: list[FieldChanged] = Field(
-        [], description=("For a modified replay, how its request differs from the original run's.")
+        [], description="For a modified replay, how its request differs from the original run's."
     )
-    replays: list[ReplayLink] = Field(
-        [], description=("Up to 50 replays of this run, oldest first.")
-    )
+    replays: list[ReplayLink] = Field([], description="Up to 50 replays of this run, oldest first.")
     trace_url: str = Field(
-        "", description=("URL at which the run's trace can be viewed. Empty if it has no trace.")
+        "", description="URL at which the run's trace can be viewed. Empty if it has no trace."
     )
     step_of: StepOf | None = Field(
-        None, description=("The workflow run that this run is a step of, if any.")
+        None, description="The workflow run that this run is a step of, if any."
     )
     progress: Progress | None = Field(
-        None, description=("Progress of the run, if it is still running and reports progress.")
+        None, description="Progress of the run, if it is still running and reports progress."
     )
 
 
@@ -172,7 +170,7 @@ class Output(Shape):
     missed: bool = Field(description="Whether some earlier output has already been discarded.")
     status: Status
     node_id: str = Field(
-        description=("The node that runs or ran the command. Request the output from that node.")
+        description="The node that runs or ran the command. Request the output from that node."
     )
 
 
@@ -192,5 +190,5 @@ class Replayed(Shape):
     message: str
     differences: list[FieldChanged] = Field([])
     request: CalledRequest | None = Field(
-        None, description=("For a dry run, the request that would be sent.")
+        None, description="For a dry run, the request that would be sent."
     )

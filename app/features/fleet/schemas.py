@@ -21,7 +21,7 @@ class FleetCluster(Shape):
     since: str | None = Field(description="When the cluster entered its current state.")
     seen_at: str | None = Field(description="When the cluster last responded.")
     well_since: str | None = Field(
-        description=("Since when the cluster has been healthy on its current version.")
+        description="Since when the cluster has been healthy on its current version."
     )
     labels: dict[str, str]
     wave: int
@@ -32,7 +32,7 @@ class FleetCluster(Shape):
         )
     )
     console: str = Field(
-        description=("URL of the cluster's web console. Empty if it is not configured.")
+        description="URL of the cluster's web console. Empty if it is not configured."
     )
     version: str | None = Field(
         description=(
@@ -46,7 +46,7 @@ class FleetCluster(Shape):
     running: int | None
     failed: int | None = Field(description="Number of runs that failed in the last 24 hours.")
     success_rate: float | None = Field(
-        description=("Success rate of the cluster's runs in the last 24 hours.")
+        description="Success rate of the cluster's runs in the last 24 hours."
     )
     failing: list[str] = Field(description="Jobs that are failing on the cluster, worst first.")
 
@@ -108,7 +108,7 @@ class BaselinePlan(Shape):
     baseline: str
     version: int = Field(description="Version of the baseline. Send it with the push request.")
     plan_id: str = Field(
-        description=("An ID that identifies the baseline's content and its selected clusters.")
+        description="An ID that identifies the baseline's content and its selected clusters."
     )
     clusters: list[ClusterPlan]
 
@@ -118,7 +118,7 @@ class Push(Shape):
 
     version: int | None = Field(
         None,
-        description=("Expected version of the baseline. The push fails if the version differs."),
+        description="Expected version of the baseline. The push fails if the version differs.",
     )
     plan_id: str | None = Field(
         None,
@@ -141,10 +141,10 @@ class ClusterKeeps(Shape):
     )
     why: str
     drifted: list[str] = Field(
-        description=("The documents that differ from the baseline on the cluster.")
+        description="The documents that differ from the baseline on the cluster."
     )
     checked_at: str | None = Field(
-        description=("When the leader last compared the cluster with the baseline.")
+        description="When the leader last compared the cluster with the baseline."
     )
 
 
@@ -156,6 +156,6 @@ class BaselineStatus(Shape):
         description="Whether the last push matches the baseline's current content and clusters."
     )
     pushed_version: int | None = Field(
-        description=("The version of the baseline that is being enforced.")
+        description="The version of the baseline that is being enforced."
     )
     clusters: list[ClusterKeeps]

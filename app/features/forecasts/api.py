@@ -50,7 +50,7 @@ UNTRAINED: Final = "no model was trained yet: the first training starts a minute
 Horizon = Annotated[
     str,
     Query(
-        description=("How far ahead to forecast: 1h to 14d for the cluster, or up to 7d for a job.")
+        description="How far ahead to forecast: 1h to 14d for the cluster, or up to 7d for a job."
     ),
 ]
 
@@ -152,11 +152,11 @@ async def job_risk(request: Request, ref: str) -> Response:
 async def list_risks(
     request: Request,
     outcome: Annotated[
-        str | None, Query(description=("The risk to rank by: fails or slow. Defaults to both."))
+        str | None, Query(description="The risk to rank by: fails or slow. Defaults to both.")
     ] = None,
     enabled: Annotated[
         bool | None,
-        Query(description=("If true, only enabled jobs. If false, only disabled jobs.")),
+        Query(description="If true, only enabled jobs. If false, only disabled jobs."),
     ] = None,
     namespace: Annotated[str | None, Query(description="Only jobs in this namespace.")] = None,
     limit: Limit = 100,

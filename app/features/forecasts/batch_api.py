@@ -49,13 +49,11 @@ async def forecast_batch(
     request: Request,
     tag: Annotated[
         list[str] | None,
-        Query(
-            description=("Only jobs with this tag, as key:value. Repeat to require several tags.")
-        ),
+        Query(description="Only jobs with this tag, as key:value. Repeat to require several tags."),
     ] = None,
     namespace: Annotated[str | None, Query(description="Only jobs in this namespace.")] = None,
     job: Annotated[
-        list[str] | None, Query(description=("Only this job. Repeat to select several jobs."))
+        list[str] | None, Query(description="Only this job. Repeat to select several jobs.")
     ] = None,
     hours: Annotated[
         str | None,
@@ -67,11 +65,11 @@ async def forecast_batch(
     ] = None,
     timezone: Annotated[str, Query(description="IANA time zone of `hours`.")] = "UTC",
     since: Annotated[
-        str | None, Query(description=("Start of the window (RFC 3339). Defaults to now."))
+        str | None, Query(description="Start of the window (RFC 3339). Defaults to now.")
     ] = None,
     until: Annotated[
         str | None,
-        Query(description=("End of the window (RFC 3339). Defaults to 12 hours after `since`.")),
+        Query(description="End of the window (RFC 3339). Defaults to 12 hours after `since`."),
     ] = None,
     by: Annotated[str | None, Query(description="A deadline, RFC 3339.")] = None,
     disabled: Annotated[

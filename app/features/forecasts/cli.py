@@ -12,14 +12,14 @@ from app.cli.session import connected
 from app.cli.times import TIME
 
 models = typer.Typer(
-    help=("Inspect and train the models that produce forecasts and risk predictions."),
+    help="Inspect and train the models that produce forecasts and risk predictions.",
     no_args_is_help=True,
 )
 
 COLUMNS: Final = ("id", "kind", "namespace", "job_name", "version", "verdict", "why")
 NAMED_MAX: Final = 5
 Job = Annotated[
-    str | None, typer.Argument(help=("The job, by ID or as namespace/name. Defaults to all jobs."))
+    str | None, typer.Argument(help="The job, by ID or as namespace/name. Defaults to all jobs.")
 ]
 
 
@@ -96,7 +96,7 @@ def batch(
     tag: Annotated[
         list[str] | None,
         typer.Option(
-            help=("Only jobs with this tag, given as key:value. If repeated, all tags must match.")
+            help="Only jobs with this tag, given as key:value. If repeated, all tags must match."
         ),
     ] = None,
     namespace: Annotated[str | None, typer.Option("--namespace", "-n")] = None,
@@ -117,7 +117,7 @@ def batch(
     ] = None,
     until: Annotated[
         str | None,
-        typer.Option(help=("End of the period. Defaults to 12 hours after its start."), **TIME),
+        typer.Option(help="End of the period. Defaults to 12 hours after its start.", **TIME),
     ] = None,
     by: Annotated[
         str | None, typer.Option(help="Show the chance of finishing by this deadline.", **TIME)
@@ -188,7 +188,7 @@ def list_models(
     ] = None,
     job: Annotated[
         str | None,
-        typer.Option("--job", help=("Only models of this job, given by ID or as namespace/name.")),
+        typer.Option("--job", help="Only models of this job, given by ID or as namespace/name."),
     ] = None,
     limit: Annotated[int, typer.Option(min=1, max=1000)] = 200,
     output: OutputOption = Output.TABLE,

@@ -38,14 +38,14 @@ READS = [Depends(confirm_read)]
 async def list_models(
     request: Request,
     kind: Annotated[
-        str | None, Query(description=("Only models of these kinds, separated by commas."))
+        str | None, Query(description="Only models of these kinds, separated by commas.")
     ] = None,
     verdict: Annotated[
         str | None,
-        Query(description=("Only models with these backtest verdicts, separated by commas.")),
+        Query(description="Only models with these backtest verdicts, separated by commas."),
     ] = None,
     job: Annotated[
-        str | None, Query(description=("Only models of this job, given by ID or namespace/name."))
+        str | None, Query(description="Only models of this job, given by ID or namespace/name.")
     ] = None,
     limit: Limit = 200,
     cursor: Cursor = None,

@@ -174,10 +174,10 @@ class BatchForecast(Shape):
     deciders: list[dict[str, Any]]
     unknown: list[dict[str, Any]]
     ends: list[BatchJobEnd] = Field(
-        description=("The forecast for each job in the batch, ordered by start time.")
+        description="The forecast for each job in the batch, ordered by start time."
     )
     all_day: list[dict[str, Any]] = Field(
-        description=("Jobs that are excluded from the batch because they run throughout the day.")
+        description="Jobs that are excluded from the batch because they run throughout the day."
     )
     why: str
 
@@ -186,7 +186,7 @@ class Training(Shape):
     """A request to train the forecast models of one job or of all jobs."""
 
     job: str | None = Field(
-        None, description=("The job, by ID or as namespace/name. Omit it to train all models.")
+        None, description="The job, by ID or as namespace/name. Omit it to train all models."
     )
 
 

@@ -51,7 +51,7 @@ def plan(
     ref: Annotated[
         str,
         typer.Option(
-            help=("Plan another branch, or a ref such as refs/pull/7/head, as if it were merged.")
+            help="Plan another branch, or a ref such as refs/pull/7/head, as if it were merged."
         ),
     ] = "",
     output: OutputOption = Output.TABLE,

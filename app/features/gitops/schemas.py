@@ -28,7 +28,7 @@ class Drifted(Shape):
     thing: str = Field(description="The job or resource, as kind/namespace/name.")
     by: str = Field(description="Who last changed the job or resource. Empty if it was deleted.")
     fields: list[DriftedField] = Field(
-        [], description=("The changed fields. Only included in the status of a single repository.")
+        [], description="The changed fields. Only included in the status of a single repository."
     )
 
 
@@ -37,14 +37,14 @@ class RepositoryStatus(Shape):
 
     repository: str
     state: str = Field(
-        description=("One of synced, failing, asking (deletions await confirmation), new or off.")
+        description="One of synced, failing, asking (deletions await confirmation), new or off."
     )
     commit: str = Field(description="The commit that the cluster is synced to.")
     synced_at: str | None
     tried: str = Field(description="The latest commit that the cluster tried to sync.")
     fault: str = Field(description="Why the latest commit could not be synced.")
     things: int = Field(
-        description=("Number of jobs and resources in the cluster that came from this repository.")
+        description="Number of jobs and resources in the cluster that came from this repository."
     )
     removing: list[str] = Field(
         description=(
@@ -53,7 +53,7 @@ class RepositoryStatus(Shape):
     )
     ignored: list[str] = Field([], description="The first 100 skipped files, as `path: reason`.")
     drifted: list[Drifted] = Field(
-        description=("The first jobs and resources that have drifted from the repository.")
+        description="The first jobs and resources that have drifted from the repository."
     )
 
 
@@ -70,7 +70,7 @@ class PlannedChange(Shape):
     thing: str = Field(description="The job or resource, as kind/namespace/name.")
     result: Literal["created", "updated", "removed"]
     path: str = Field(
-        description=("Path of the file in the repository that defines the job or resource.")
+        description="Path of the file in the repository that defines the job or resource."
     )
     fields: list[str] = Field(description="The fields that would change.")
     effect: str = Field(description="How the job's fire times would change in the next day.")
@@ -87,13 +87,11 @@ class RepositoryPlan(Shape):
     updated: int
     removed: int
     fires_before: int = Field(
-        description=("Current number of fire times in the next day, across all affected jobs.")
+        description="Current number of fire times in the next day, across all affected jobs."
     )
     fires_after: int
     asks: bool = Field(description="Whether a user must confirm the deletions.")
-    faults: list[str] = Field(
-        description=("Errors that would prevent the commit from being synced.")
-    )
+    faults: list[str] = Field(description="Errors that would prevent the commit from being synced.")
     warnings: list[str] = Field(description="Warnings from policies.")
     ignored: list[str] = Field([], description="The first 100 skipped files, as `path: reason`.")
     changes: list[PlannedChange] = Field(description="The first 1,000 planned changes.")
@@ -103,7 +101,7 @@ class Promote(Shape):
     """A request to promote another branch into a repository's synced branch."""
 
     branch: str = Field(
-        min_length=1, max_length=1_000, description=("The branch to promote, such as staging.")
+        min_length=1, max_length=1_000, description="The branch to promote, such as staging."
     )
     merge: bool = Field(False, description="Merge immediately instead of opening a pull request.")
 
@@ -114,7 +112,7 @@ class Promotion(Shape):
     plan: RepositoryPlan
     url: str = Field(description="URL of the pull request.")
     commit: str = Field(
-        description=("The latest commit of the repository's branch, if the promotion was merged.")
+        description="The latest commit of the repository's branch, if the promotion was merged."
     )
 
 

@@ -53,7 +53,7 @@ async def ping_heartbeat(
         str,
         Query(
             max_length=RUN_MAX,
-            description=("Run ID that distinguishes the pings of overlapping runs."),
+            description="Run ID that distinguishes the pings of overlapping runs.",
         ),
     ] = "",
     create: Annotated[

@@ -37,10 +37,10 @@ def watch(
     context: typer.Context,
     name: Annotated[str, typer.Argument(help="Name of the heartbeat job, or namespace/name.")],
     schedule: Annotated[
-        str, typer.Option(help=('Schedule on which the external job runs, such as "0 3 * * *".'))
+        str, typer.Option(help='Schedule on which the external job runs, such as "0 3 * * *".')
     ],
     timezone: Annotated[
-        str, typer.Option(help=("Time zone of the machine on which the external job runs."))
+        str, typer.Option(help="Time zone of the machine on which the external job runs.")
     ] = "UTC",
     grace: Annotated[str, typer.Option(help="How late a run's first ping may arrive.")] = "5m",
     longest: Annotated[str, typer.Option(help="Maximum duration of a run.")] = "1h",
@@ -80,11 +80,11 @@ def execute(
         str, typer.Argument(help="The heartbeat job: its ping URL, UUID or namespace/name.")
     ],
     command: Annotated[
-        list[str], typer.Argument(help=("The command to run and its arguments, after --."))
+        list[str], typer.Argument(help="The command to run and its arguments, after --.")
     ],
     tries: Annotated[
         int,
-        typer.Option(min=1, max=12, help=("Number of tries for reporting the command's result.")),
+        typer.Option(min=1, max=12, help="Number of tries for reporting the command's result."),
     ] = TRIES,
     create: Annotated[
         str,

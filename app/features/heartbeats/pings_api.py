@@ -43,7 +43,7 @@ Run = Annotated[
     str,
     Query(
         alias="rid",
-        description=("Run ID, used to distinguish overlapping runs of the external job."),
+        description="Run ID, used to distinguish overlapping runs of the external job.",
     ),
 ]
 

@@ -80,7 +80,7 @@ def run_location(
         ),
     ] = "",
     user: Annotated[
-        str, Query(description=("The user to run commands as, if the source does not specify one."))
+        str, Query(description="The user to run commands as, if the source does not specify one.")
     ] = "",
 ) -> JobPlacement:
     """Read from the query parameters where imported jobs should run."""
@@ -131,7 +131,7 @@ async def import_jobs(
         str, Query(description="Time zone for schedules that do not specify one.")
     ] = "UTC",
     encoding: Annotated[
-        str, Query(description=("Character encoding of the file, if it is not Unicode."))
+        str, Query(description="Character encoding of the file, if it is not Unicode.")
     ] = "",
     name: Annotated[
         str, Query(description="Name of the file, used in messages about it.")

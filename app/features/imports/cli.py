@@ -79,7 +79,7 @@ def crontab(
     user: Annotated[
         str,
         typer.Option(
-            help=("User for lines that specify none. Defaults to the user of the node or worker.")
+            help="User for lines that specify none. Defaults to the user of the node or worker."
         ),
     ] = "",
     url_template: Annotated[
@@ -95,7 +95,7 @@ def crontab(
         bool,
         typer.Option(
             "--direct",
-            help=("Turn lines that are a single curl or wget command into direct HTTP calls."),
+            help="Turn lines that are a single curl or wget command into direct HTTP calls.",
         ),
     ] = False,
     system: Annotated[
@@ -135,9 +135,7 @@ def crontab(
     ] = False,
     dry_run: Annotated[
         bool,
-        typer.Option(
-            "--dry-run", help=("Report what would be imported, without creating anything.")
-        ),
+        typer.Option("--dry-run", help="Report what would be imported, without creating anything."),
     ] = False,
     output: OutputOption = Output.TABLE,
 ) -> None:
@@ -217,7 +215,7 @@ def _register_importer(system: str, importer: Importer) -> None:
         file: Annotated[
             Path,
             typer.Argument(
-                help=("The exported file, or a directory of them. Use - for standard input.")
+                help="The exported file, or a directory of them. Use - for standard input."
             ),
         ],
         here: Annotated[
@@ -225,9 +223,7 @@ def _register_importer(system: str, importer: Importer) -> None:
         ] = False,
         host: Annotated[
             str,
-            typer.Option(
-                help=("Run imported commands on the worker that has the label host=HOST.")
-            ),
+            typer.Option(help="Run imported commands on the worker that has the label host=HOST."),
         ] = "",
         connection: Annotated[
             str,
@@ -249,13 +245,13 @@ def _register_importer(system: str, importer: Importer) -> None:
         overwrite: Annotated[
             bool,
             typer.Option(
-                "--overwrite", help=("Also overwrite fields that users have changed in Chronos.")
+                "--overwrite", help="Also overwrite fields that users have changed in Chronos."
             ),
         ] = False,
         dry_run: Annotated[
             bool,
             typer.Option(
-                "--dry-run", help=("Report what would be imported, without creating anything.")
+                "--dry-run", help="Report what would be imported, without creating anything."
             ),
         ] = False,
         output: OutputOption = Output.TABLE,
@@ -302,9 +298,7 @@ def history(
     context: typer.Context,
     file: Annotated[
         Path,
-        typer.Argument(
-            help=("A CSV, Parquet or JSON file of past runs. Use - for standard input.")
-        ),
+        typer.Argument(help="A CSV, Parquet or JSON file of past runs. Use - for standard input."),
     ],
     form: Annotated[
         str | None,
@@ -321,7 +315,7 @@ def history(
         typer.Option(
             "--map",
             metavar="COLUMN=FIELD",
-            help=("Map a column to a field. Can be repeated. COLUMN=- ignores the column."),
+            help="Map a column to a field. Can be repeated. COLUMN=- ignores the column.",
         ),
     ] = None,
     label: Annotated[
@@ -334,7 +328,7 @@ def history(
         ),
     ] = "",
     job: Annotated[
-        str, typer.Option(help=("The job that all rows belong to, if no column identifies it."))
+        str, typer.Option(help="The job that all rows belong to, if no column identifies it.")
     ] = "",
     namespace: Annotated[
         str, typer.Option("--namespace", "-n", help="Namespace for jobs that specify none.")
@@ -354,14 +348,12 @@ def history(
     status: Annotated[
         list[str] | None,
         typer.Option(
-            metavar="WORD=STATUS", help=("Map a status word in the file to a Chronos run status.")
+            metavar="WORD=STATUS", help="Map a status word in the file to a Chronos run status."
         ),
     ] = None,
     dry_run: Annotated[
         bool,
-        typer.Option(
-            "--dry-run", help=("Report what would be imported, without writing anything.")
-        ),
+        typer.Option("--dry-run", help="Report what would be imported, without writing anything."),
     ] = False,
     output: OutputOption = Output.TABLE,
 ) -> None:

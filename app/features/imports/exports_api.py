@@ -45,7 +45,7 @@ async def export_jobs(
     form: str,
     namespace: str | None = None,
     tag: Annotated[
-        list[str] | None, Query(description=("Only jobs with this tag, as `key:value` or `key`."))
+        list[str] | None, Query(description="Only jobs with this tag, as `key:value` or `key`.")
     ] = None,
 ) -> Response:
     """Export jobs as a `crontab` or as `kubernetes` CronJobs."""

@@ -27,7 +27,7 @@ class FinishedExecution(Shape):
     error: str = ""
     trigger: Literal["schedule", "manual", "replay", "event", "workflow"] = "schedule"
     run_id: str = Field(
-        "", max_length=500, description=("Distinguishes runs of the same job at the same time.")
+        "", max_length=500, description="Distinguishes runs of the same job at the same time."
     )
 
 

@@ -16,7 +16,7 @@ class ImportSystem(Shape):
     title: str
     things: str = Field(description="The type of object that is imported, such as CronJobs.")
     export: list[str] = Field(
-        description=("Commands that produce the export file in the source system.")
+        description="Commands that produce the export file in the source system."
     )
     runs_by: Literal["connection", "command", ""] = Field(
         description=(
@@ -36,9 +36,7 @@ class ImportSystems(Shape):
 class FieldChange(Shape):
     """A field whose value in the import file differs from its value in the existing job."""
 
-    field: str = Field(
-        description=("Path of the field in the job document, such as `webhook.url`.")
-    )
+    field: str = Field(description="Path of the field in the job document, such as `webhook.url`.")
     here: Any
     there: Any
 
@@ -59,7 +57,7 @@ class ImportedThing(Shape):
     job: str | None = Field(description="`namespace/name`")
     differs: list[str] = Field(description="How the job's behavior differs from the original's.")
     changes: list[FieldChange] = Field(
-        description=("The field changes that the import file makes to the existing job.")
+        description="The field changes that the import file makes to the existing job."
     )
     conflicts: list[FieldChange] = Field(
         description=(
@@ -72,7 +70,7 @@ class ImportedThing(Shape):
     hint: str = Field(description="What to do if the item cannot be imported.")
     next: list[str] = Field(description="The next fire times of the imported job.")
     next_there: list[str] = Field(
-        description=("The next fire times of the original item, by the rules of its scheduler.")
+        description="The next fire times of the original item, by the rules of its scheduler."
     )
 
 
@@ -81,11 +79,9 @@ class ImportReport(Shape):
 
     system: str
     created: int = Field(
-        description=("Number of jobs created. All are created atomically, in one Raft log entry.")
+        description="Number of jobs created. All are created atomically, in one Raft log entry."
     )
-    updated: int = Field(
-        description=("Number of existing jobs updated with changes from the file.")
-    )
+    updated: int = Field(description="Number of existing jobs updated with changes from the file.")
     counts: dict[str, int]
     remarks: list[str] = Field(description="Notes that apply to all imported items.")
     items: list[ImportedThing]

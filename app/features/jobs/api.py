@@ -83,7 +83,7 @@ async def list_jobs(
     ] = None,
     q: Annotated[
         str | None,
-        Query(description=("Only jobs with these words in their name, description, URL or tags.")),
+        Query(description="Only jobs with these words in their name, description, URL or tags."),
     ] = None,
     sort: Sort = "name",
     recent: Annotated[
@@ -331,7 +331,7 @@ async def explain_job(
     at: Annotated[
         str,
         Query(
-            description=("The time to explain (RFC 3339). Defaults to the job's latest fire time.")
+            description="The time to explain (RFC 3339). Defaults to the job's latest fire time."
         ),
     ] = "",
 ) -> Response:

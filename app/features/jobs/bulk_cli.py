@@ -20,20 +20,20 @@ JOBS_MAX: Final = 1_000
 
 Refs = Annotated[
     list[str] | None,
-    typer.Argument(metavar="[JOB]...", help=("The jobs, each by ID or as namespace/name.")),
+    typer.Argument(metavar="[JOB]...", help="The jobs, each by ID or as namespace/name."),
 ]
 Namespace = Annotated[
-    str | None, typer.Option("--namespace", "-n", help=("Select all jobs in this namespace."))
+    str | None, typer.Option("--namespace", "-n", help="Select all jobs in this namespace.")
 ]
 Tags = Annotated[
     list[str] | None,
-    typer.Option("--tag", help=("Select all jobs with this tag, given as key:value.")),
+    typer.Option("--tag", help="Select all jobs with this tag, given as key:value."),
 ]
 Words = Annotated[
-    str | None, typer.Option("-q", help=("Select all jobs that match this search text."))
+    str | None, typer.Option("-q", help="Select all jobs that match this search text.")
 ]
 DryRun = Annotated[
-    bool, typer.Option("--dry-run", help=("Show what would change, without changing anything."))
+    bool, typer.Option("--dry-run", help="Show what would change, without changing anything.")
 ]
 Note = Annotated[str, typer.Option(help="Comment to store with each new job version.")]
 

@@ -14,7 +14,7 @@ class BulkRequest(Shape):
 
     do: Literal["change", "run", "enable", "disable", "pause", "delete", "undo"]
     jobs: list[str] = Field(
-        default=[], description=("The jobs, each by ID or as namespace/name. At most 1,000.")
+        default=[], description="The jobs, each by ID or as namespace/name. At most 1,000."
     )
     change: dict[str, Any] | None = Field(
         None,
@@ -23,7 +23,7 @@ class BulkRequest(Shape):
         ),
     )
     pause: dict[str, str] | None = Field(
-        None, description=("Settings for the `pause` action: `for` or `until`, and `note`.")
+        None, description="Settings for the `pause` action: `for` or `until`, and `note`."
     )
     batch: str | None = Field(None, description="The batch that the `undo` action reverts.")
     note: str = Field("", description="Comment stored with each new job version.")

@@ -44,12 +44,10 @@ ANOMALY_COLUMNS: Final = ("scheduled_time", "value", "expected", "low", "high", 
 Ref = Annotated[str, typer.Argument(help="The job, by ID or as namespace/name.")]
 File = Annotated[
     Path,
-    typer.Option(
-        "-f", "--file", help=("YAML or JSON file with the jobs. Use - for standard input.")
-    ),
+    typer.Option("-f", "--file", help="YAML or JSON file with the jobs. Use - for standard input."),
 ]
 DryRun = Annotated[
-    bool, typer.Option("--dry-run", help=("Validate the request without changing anything."))
+    bool, typer.Option("--dry-run", help="Validate the request without changing anything.")
 ]
 
 
@@ -61,7 +59,7 @@ def list_jobs(
     tag: Annotated[
         list[str] | None,
         typer.Option(
-            help=("Only jobs with this tag, given as key:value. If repeated, all tags must match.")
+            help="Only jobs with this tag, given as key:value. If repeated, all tags must match."
         ),
     ] = None,
     q: Annotated[
@@ -225,16 +223,16 @@ def trigger(
     context: typer.Context,
     ref: Ref,
     wait: Annotated[
-        str | None, typer.Option(help=("Wait up to this long for the run to finish, such as 30s."))
+        str | None, typer.Option(help="Wait up to this long for the run to finish, such as 30s.")
     ] = None,
     inputs: Annotated[
         list[str] | None,
         typer.Option(
-            "--input", "-i", metavar="NAME=VALUE", help=("Input value for the job's request.")
+            "--input", "-i", metavar="NAME=VALUE", help="Input value for the job's request."
         ),
     ] = None,
     version: Annotated[
-        int, typer.Option(help=("The job version to run, if the job has a canary in progress."))
+        int, typer.Option(help="The job version to run, if the job has a canary in progress.")
     ] = 0,
     output: OutputOption = Output.TABLE,
 ) -> None:
@@ -275,7 +273,7 @@ def explain(
     context: typer.Context,
     schedule: Annotated[
         str,
-        typer.Argument(help=('The schedule to explain, such as "25 2 * * 1-5" or "@every 90s".')),
+        typer.Argument(help='The schedule to explain, such as "25 2 * * 1-5" or "@every 90s".'),
     ],
     timezone: str = "UTC",
     dialect: Annotated[
@@ -284,7 +282,7 @@ def explain(
     dst: Annotated[
         str,
         typer.Option(
-            help=("How to handle daylight saving time changes: debian, skip, shift or both.")
+            help="How to handle daylight saving time changes: debian, skip, shift or both."
         ),
     ] = "debian",
     starts_at: Annotated[
@@ -297,16 +295,16 @@ def explain(
         str, typer.Option(help="Business calendar that the schedule follows.")
     ] = "",
     on_closed: Annotated[
-        str, typer.Option(help=("Action if the calendar is closed: skip, next or previous."))
+        str, typer.Option(help="Action if the calendar is closed: skip, next or previous.")
     ] = "skip",
     window: Annotated[
-        str, typer.Option(help=("Start window: runs start up to this long after their fire time."))
+        str, typer.Option(help="Start window: runs start up to this long after their fire time.")
     ] = "0s",
     window_start: Annotated[
         str, typer.Option(help="When in the window a run starts: drawn (at random) or fixed.")
     ] = "drawn",
     job: Annotated[
-        str, typer.Option("--for", help=("Show what the schedule would change for this job."))
+        str, typer.Option("--for", help="Show what the schedule would change for this job.")
     ] = "",
     count: int = 5,
     output: OutputOption = Output.TABLE,
@@ -376,7 +374,7 @@ def anomalies(
     ref: Ref,
     detector: Annotated[
         str | None,
-        typer.Option(help=("Anomaly detector to use. Defaults to the best one for this job.")),
+        typer.Option(help="Anomaly detector to use. Defaults to the best one for this job."),
     ] = None,
     runs: Annotated[
         int | None, typer.Option(min=1, max=2000, help="Number of recent runs to check.")
@@ -432,7 +430,7 @@ def export(
     form: Annotated[str, typer.Argument(help="Export format: crontab or kubernetes.")],
     namespace: Annotated[str | None, typer.Option("--namespace", "-n")] = None,
     tag: Annotated[
-        list[str] | None, typer.Option(help=("Only jobs with this tag, given as key:value or key."))
+        list[str] | None, typer.Option(help="Only jobs with this tag, given as key:value or key.")
     ] = None,
 ) -> None:
     """Export jobs in another scheduler's format. Unsupported features become comments."""

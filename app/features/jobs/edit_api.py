@@ -34,7 +34,7 @@ router = ApiRouter(
 )
 
 Comment = Annotated[
-    str, Query(max_length=500, description=("A comment to store with the new job version."))
+    str, Query(max_length=500, description="A comment to store with the new job version.")
 ]
 
 

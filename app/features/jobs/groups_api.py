@@ -28,7 +28,7 @@ async def list_groups(
     request: Request,
     limit: Annotated[
         int,
-        Query(ge=1, le=1000, description=("Maximum number of namespaces, and of tags, to return.")),
+        Query(ge=1, le=1000, description="Maximum number of namespaces, and of tags, to return."),
     ] = 200,
 ) -> Response:
     """List the namespaces and tags in use, starting with those that have the most jobs."""

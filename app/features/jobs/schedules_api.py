@@ -37,7 +37,7 @@ async def preview_schedule(
     window: str = "0s",
     window_start: str = "drawn",
     job: Annotated[
-        str, Query(description=("The job that the schedule is meant for, by ID or name."))
+        str, Query(description="The job that the schedule is meant for, by ID or name.")
     ] = "",
     count: Annotated[int, Query(ge=1, le=1000)] = 10,
 ) -> Response:

@@ -78,7 +78,7 @@ class Webhook(Shape):
         ),
     )
     follow_redirects: bool | None = Field(
-        None, description=("Whether to follow HTTP redirects. Null uses the node's setting.")
+        None, description="Whether to follow HTTP redirects. Null uses the node's setting."
     )
     signing_keys: list[str] = Field(
         [],
@@ -104,14 +104,12 @@ class ReportToWrite(Shape):
     """A report that a job generates, covering the period before its fire time."""
 
     kind: str = Field(
-        description=("Type of report, such as weekly. GET /api/v1/reports lists the types.")
+        description="Type of report, such as weekly. GET /api/v1/reports lists the types."
     )
     span: str = Field("7d", description="Length of the period that the report covers.")
     namespace: str = Field("", description="Report only on jobs in this namespace.")
     job: str = Field("", description="Report only on this job, given as namespace/name.")
-    tags: dict[str, str] = Field(
-        {}, description=("Report only on jobs that have all of these tags.")
-    )
+    tags: dict[str, str] = Field({}, description="Report only on jobs that have all of these tags.")
     slo: float = Field(0.99, description="Target fraction of successful runs.")
 
 
@@ -131,7 +129,7 @@ Dispatch = create_model(
     http=(
         Webhook | None,
         Field(
-            None, description=("The HTTP request to send. Equivalent to the job's `webhook` field.")
+            None, description="The HTTP request to send. Equivalent to the job's `webhook` field."
         ),
     ),
     report=(ReportToWrite | None, Field(None, description="The report that the job generates.")),
@@ -143,11 +141,11 @@ class Dependencies(Shape):
     """The other jobs that a job's runs wait for."""
 
     depends_on: list[str] = Field(
-        description=("The jobs to wait for, each by name or as namespace/name.")
+        description="The jobs to wait for, each by name or as namespace/name."
     )
     condition: Literal["all_success", "all_complete", "any_success", "any_complete"] = "all_success"
     timeout: str = Field(
-        "24h", description=("A run is skipped after waiting this long for its dependencies.")
+        "24h", description="A run is skipped after waiting this long for its dependencies."
     )
 
 
@@ -165,7 +163,7 @@ class RegionConfig(Shape):
         None, description="Strategy for choosing the region in which the job runs."
     )
     regions: list[str] = Field(
-        [], description=("Use only these regions of the job's placement, in this order.")
+        [], description="Use only these regions of the job's placement, in this order."
     )
     latitude: float | None = Field(None, description="Latitude of the job's data or callers.")
     longitude: float | None = None
@@ -187,13 +185,13 @@ class JobDocument(Shape):
     dialect: Literal["debian", "quartz", "robfig", "kubernetes", "aws"] = "debian"
     dst: Literal["debian", "skip", "shift", "both"] = Field(
         "debian",
-        description=("How to handle fire times affected by a daylight saving time change."),
+        description="How to handle fire times affected by a daylight saving time change.",
     )
     starts_at: str | None = Field(
-        None, description=("The job does not fire before this time (RFC 3339).")
+        None, description="The job does not fire before this time (RFC 3339)."
     )
     ends_at: str | None = Field(
-        None, description=("The job does not fire at or after this time (RFC 3339).")
+        None, description="The job does not fire at or after this time (RFC 3339)."
     )
     calendar: str = Field("", description="Name of the business calendar that the job follows.")
     on_closed: Literal["skip", "next", "previous"] = Field(
@@ -247,7 +245,7 @@ class JobDocument(Shape):
         None, description="The regions in which the job may run, if several clusters share jobs."
     )
     window: str = Field(
-        "0s", description=("Start window: the job may start up to this long after its fire time.")
+        "0s", description="Start window: the job may start up to this long after its fire time."
     )
     window_start: Literal["drawn", "fixed"] = Field(
         "drawn",
@@ -282,12 +280,12 @@ class Job(JobDocument):
     canary: Trial | None = None
     ping: str | None = Field(
         None,
-        description=("The ping URL of a heartbeat job. Null unless you may run or edit the job."),
+        description="The ping URL of a heartbeat job. Null unless you may run or edit the job.",
     )
     waited_for_by: list[str] = Field([], description="The jobs that depend on this job.")
     suspended_reason: str = Field(
         "",
-        description=("Why the job is suspended. Set while its owner lacks a required permission."),
+        description="Why the job is suspended. Set while its owner lacks a required permission.",
     )
 
 
@@ -421,7 +419,7 @@ class EditedJob(Job):
     """
 
     words: str | None = Field(
-        None, description=("The job's schedule described in words. Only set for a dry run.")
+        None, description="The job's schedule described in words. Only set for a dry run."
     )
     next: list[Fire] | None = None
     clock_change: ClockChange | None = None

@@ -48,7 +48,7 @@ async def list_incidents(
     ] = None,
     job_id: Annotated[
         str | None,
-        Query(description=("Only incidents that involve this job, given by ID or namespace/name.")),
+        Query(description="Only incidents that involve this job, given by ID or namespace/name."),
     ] = None,
     limit: Limit = 100,
 ) -> Response:

@@ -40,7 +40,7 @@ Note = Annotated[str, typer.Option(help="Comment to store with the incident.")]
 def set_channel(
     context: typer.Context,
     ref: Annotated[
-        str, typer.Argument(metavar="CHANNEL", help=("The channel, by name or as namespace/name."))
+        str, typer.Argument(metavar="CHANNEL", help="The channel, by name or as namespace/name.")
     ],
     address: Annotated[
         str,
@@ -52,7 +52,7 @@ def set_channel(
         ),
     ] = "-",
     description: Annotated[
-        str, typer.Option(help=("Description of the channel, such as who reads it."))
+        str, typer.Option(help="Description of the channel, such as who reads it.")
     ] = "",
 ) -> None:
     """Create a notification channel, or change its address.
@@ -93,9 +93,7 @@ def list_incidents(
     ] = None,
     job: Annotated[
         str | None,
-        typer.Option(
-            "--job", help=("Only incidents of this job, given by ID or as namespace/name.")
-        ),
+        typer.Option("--job", help="Only incidents of this job, given by ID or as namespace/name."),
     ] = None,
     limit: Annotated[int, typer.Option(min=1, max=1000)] = 100,
     output: OutputOption = Output.TABLE,

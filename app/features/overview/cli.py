@@ -18,28 +18,26 @@ def timeline(
     context: typer.Context,
     since: Annotated[
         str | None,
-        typer.Option(
-            help=("Start of the time window. Defaults to one hour before its end."), **TIME
-        ),
+        typer.Option(help="Start of the time window. Defaults to one hour before its end.", **TIME),
     ] = None,
     until: Annotated[
         str | None,
         typer.Option(
-            help=("End of the time window. Defaults to now, and can be in the future."), **TIME
+            help="End of the time window. Defaults to now, and can be in the future.", **TIME
         ),
     ] = None,
     by: Annotated[
-        str, typer.Option(help=("How to group runs into lanes: job, namespace or tag:KEY."))
+        str, typer.Option(help="How to group runs into lanes: job, namespace or tag:KEY.")
     ] = "job",
     namespace: Annotated[str | None, typer.Option("--namespace", "-n")] = None,
     tag: Annotated[
-        list[str] | None, typer.Option(help=("Only jobs with this tag, given as key:value or key."))
+        list[str] | None, typer.Option(help="Only jobs with this tag, given as key:value or key.")
     ] = None,
     text: Annotated[
         str | None, typer.Option("-q", help="Only jobs whose namespace/name contains this text.")
     ] = None,
     status: Annotated[
-        str | None, typer.Option(help=("Only runs with these statuses, separated by commas."))
+        str | None, typer.Option(help="Only runs with these statuses, separated by commas.")
     ] = None,
     output: OutputOption = Output.TABLE,
 ) -> None:
@@ -69,12 +67,12 @@ def timeline(
 def calendar(
     context: typer.Context,
     year: Annotated[
-        int | None, typer.Option(help=("The year to show. Defaults to the current year."))
+        int | None, typer.Option(help="The year to show. Defaults to the current year.")
     ] = None,
     zone: Annotated[str, typer.Option(help="Time zone in which days start and end.")] = "UTC",
     job: Annotated[
         str | None,
-        typer.Option("--job", help=("Only runs of this job, given by ID or as namespace/name.")),
+        typer.Option("--job", help="Only runs of this job, given by ID or as namespace/name."),
     ] = None,
     namespace: Annotated[str | None, typer.Option("--namespace", "-n")] = None,
     output: OutputOption = Output.TABLE,

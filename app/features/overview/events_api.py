@@ -35,7 +35,7 @@ _GAP: Final = "some events before this one were dropped from the buffer before t
 
 After = Annotated[
     str | None,
-    Query(description=("Only events after the event with this ID, like `Last-Event-ID`.")),
+    Query(description="Only events after the event with this ID, like `Last-Event-ID`."),
 ]
 
 
@@ -54,7 +54,7 @@ def event_filter(
     ] = None,
     namespace: str | None = None,
     q: Annotated[
-        str | None, Query(description=("Only events with these words in the job name or the text."))
+        str | None, Query(description="Only events with these words in the job name or the text.")
     ] = None,
 ) -> EventFilter:
     """Build a filter for the events that the caller may see and that match all parameters."""
@@ -104,7 +104,7 @@ async def follow_events(
     after: After = None,
     last_event_id: Annotated[
         str | None,
-        Header(description=("ID of the last event received. The stream resumes after it.")),
+        Header(description="ID of the last event received. The stream resumes after it."),
     ] = None,
 ) -> Response:
     """Stream events as they happen, starting now or after a given event ID."""
@@ -144,7 +144,7 @@ async def recent_events(
     limit: Annotated[
         int,
         Query(
-            ge=1, le=1000, description=("Maximum number of events to return. The newest are kept.")
+            ge=1, le=1000, description="Maximum number of events to return. The newest are kept."
         ),
     ] = 100,
 ) -> Response:

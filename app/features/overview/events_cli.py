@@ -26,12 +26,12 @@ def events(
     kind: Annotated[
         str | None,
         typer.Option(
-            help=("Only events of these kinds, separated by commas, such as ended,retrying.")
+            help="Only events of these kinds, separated by commas, such as ended,retrying."
         ),
     ] = None,
     namespace: Annotated[str | None, typer.Option("--namespace", "-n")] = None,
     text: Annotated[
-        str | None, typer.Option("-q", help=("Only events whose job name or text contains this."))
+        str | None, typer.Option("-q", help="Only events whose job name or text contains this.")
     ] = None,
     after: Annotated[
         str | None, typer.Option(help="Only events after the event with this ID.")

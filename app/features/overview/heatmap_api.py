@@ -31,11 +31,11 @@ async def read_year(
     request: Request,
     year: Annotated[
         int | None,
-        Query(ge=1971, le=2399, description=("The year to show. Defaults to the current year.")),
+        Query(ge=1971, le=2399, description="The year to show. Defaults to the current year."),
     ] = None,
     zone: Annotated[str, Query(description="IANA time zone that defines days and hours.")] = "UTC",
     job_id: Annotated[
-        str | None, Query(description=("Only runs of this job, given by ID or namespace/name."))
+        str | None, Query(description="Only runs of this job, given by ID or namespace/name.")
     ] = None,
     namespace: str | None = None,
 ) -> Response:

@@ -93,7 +93,7 @@ async def timeline(
         ),
     ] = None,
     lanes: Annotated[
-        int, Query(ge=1, le=LANES_MAX, description=("Maximum number of lanes to return."))
+        int, Query(ge=1, le=LANES_MAX, description="Maximum number of lanes to return.")
     ] = LANES_MAX,
 ) -> Response:
     """Return Gantt chart data for the runs and upcoming fire times in a time window.

@@ -23,7 +23,7 @@ def pause(
     length: Annotated[
         str,
         typer.Option(
-            "--for", help=("Duration of the pause, such as 2h. By default, it lasts until resumed.")
+            "--for", help="Duration of the pause, such as 2h. By default, it lasts until resumed."
         ),
     ] = "",
     until: Annotated[str, typer.Option(help="When the pause ends.", **TIME)] = "",
@@ -69,9 +69,7 @@ def why(
     ref: Annotated[str, typer.Argument(metavar="JOB", help="The job, by ID or as namespace/name.")],
     at: Annotated[
         str,
-        typer.Argument(
-            help=("The time to explain. Defaults to the job's latest fire time."), **TIME
-        ),
+        typer.Argument(help="The time to explain. Defaults to the job's latest fire time.", **TIME),
     ] = "",
     output: OutputOption = Output.TABLE,
 ) -> None:

@@ -13,16 +13,14 @@ class PauseRequest(Shape):
     """A request to pause jobs. Without `until` or `for`, the pause lasts indefinitely."""
 
     scope: str = Field(
-        description=("The jobs to pause: job:NAMESPACE/NAME, tag:KEY:VALUE, namespace:NAME or all.")
+        description="The jobs to pause: job:NAMESPACE/NAME, tag:KEY:VALUE, namespace:NAME or all."
     )
     note: str = ""
     from_: str | None = Field(
-        None, alias="from", description=("Start of the pause (RFC 3339). Defaults to now.")
+        None, alias="from", description="Start of the pause (RFC 3339). Defaults to now."
     )
     until: str | None = Field(None, description="End of the pause (RFC 3339).")
-    for_: str | None = Field(
-        None, alias="for", description=('Duration of the pause, such as "2h".')
-    )
+    for_: str | None = Field(None, alias="for", description='Duration of the pause, such as "2h".')
 
 
 class Pause(Shape):

@@ -34,7 +34,7 @@ app = commands_of(
 )
 app.registered_commands = [command for command in app.registered_commands if command.name != "list"]
 File = Annotated[
-    Path, typer.Argument(metavar="FILE", help=("The plugin's WebAssembly module (a .wasm file)."))
+    Path, typer.Argument(metavar="FILE", help="The plugin's WebAssembly module (a .wasm file).")
 ]
 Name = Annotated[str, typer.Argument(metavar="PLUGIN", help="Name of the plugin.")]
 
@@ -122,7 +122,7 @@ def check(
     file: File,
     setting: Annotated[
         list[str] | None,
-        typer.Option(metavar="NAME=TEXT", help=("Setting to pass to the plugin. Can be repeated.")),
+        typer.Option(metavar="NAME=TEXT", help="Setting to pass to the plugin. Can be repeated."),
     ] = None,
     grant: Annotated[
         list[str] | None, typer.Option(help="Capability to grant to the plugin: clock or random.")
@@ -181,7 +181,7 @@ def _report(data: Json) -> Iterator[str]:
 @app.command()
 def new(
     folder: Annotated[
-        Path, typer.Argument(help=("Directory to create for the plugin. It must not exist yet."))
+        Path, typer.Argument(help="Directory to create for the plugin. It must not exist yet.")
     ],
     language: Annotated[str, typer.Option("--language", "-l", help=", ".join(LANGUAGES))] = "rust",
 ) -> None:

@@ -299,7 +299,7 @@ class Plugins:
                     Problem(
                         f"{prefix}{problem.field}",
                         problem.reason,
-                        problem.hint or (f"reported by the plugin {plugin.name}"),
+                        problem.hint or f"reported by the plugin {plugin.name}",
                     )
                     for problem in reply.problems
                 ]

@@ -165,7 +165,7 @@ def with_answer(
         return structs.replace(result, **fields | {"outcome": AttemptOutcome.SUCCESS, "error": ""})
     fields |= {
         "outcome": AttemptOutcome.FAILED,
-        "error": (f"{error} (reported by the plugin {plugin})"),
+        "error": f"{error} (reported by the plugin {plugin})",
     }
     again_us = (result.retry_after_us or 0) if verdict.retry else None
     return TargetRejection(**fields | {"retry_after_us": again_us})

@@ -11,7 +11,7 @@ class PluginModule(Shape):
     """A WebAssembly plugin module that was uploaded."""
 
     module: str = Field(
-        description=("SHA-256 digest of the module, which plugins use to refer to it.")
+        description="SHA-256 digest of the module, which plugins use to refer to it."
     )
     size: int
     hooks: list[str] = Field(

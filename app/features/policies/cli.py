@@ -36,7 +36,7 @@ _ADVICE: Final = {
     "contradicts": "rule {rule} contradicts {other}",
 }
 Policy = Annotated[
-    str, typer.Argument(metavar="FILE|NAME", help=("A file of policies, or the ID of a policy."))
+    str, typer.Argument(metavar="FILE|NAME", help="A file of policies, or the ID of a policy.")
 ]
 
 
@@ -101,9 +101,7 @@ def install(
     context: typer.Context,
     names: Annotated[
         list[str],
-        typer.Argument(
-            metavar="ID...", help=("IDs of the policies, as listed by `policy library`.")
-        ),
+        typer.Argument(metavar="ID...", help="IDs of the policies, as listed by `policy library`."),
     ],
 ) -> None:
     """Install policies from the built-in library.

@@ -101,10 +101,10 @@ def set_semaphore(
     context: typer.Context,
     ref: Annotated[
         str,
-        typer.Argument(metavar="SEMAPHORE", help=("The semaphore, by name or as namespace/name.")),
+        typer.Argument(metavar="SEMAPHORE", help="The semaphore, by name or as namespace/name."),
     ],
     permits: Annotated[
-        int, typer.Option(help=("Number of runs that may hold the semaphore at the same time."))
+        int, typer.Option(help="Number of runs that may hold the semaphore at the same time.")
     ] = 1,
     description: Annotated[
         str, typer.Option(help="What the semaphore protects from overload.")

@@ -29,7 +29,7 @@ class NamespaceUse(Shape):
     )
     waiting: int = Field(description="Number of runs waiting for a quota or a semaphore.")
     begun_this_minute: int = Field(
-        description=("Number of runs started in this minute. Only counted if a quota limits it.")
+        description="Number of runs started in this minute. Only counted if a quota limits it."
     )
     history_bytes: int | None = Field(
         description=(

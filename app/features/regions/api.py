@@ -52,7 +52,7 @@ async def placed_jobs(
         ),
     ] = "",
     owner: Annotated[
-        str, Query(description=("Only jobs owned by this region, wherever they currently run."))
+        str, Query(description="Only jobs owned by this region, wherever they currently run.")
     ] = "",
     limit: Annotated[int, Query(ge=1, le=LIMIT_MAX)] = 100,
     offset: Annotated[int, Query(ge=0)] = 0,

@@ -55,13 +55,13 @@ def jobs(
     job: Annotated[str, typer.Argument(help="Only this job, given as namespace/name.")] = "",
     words: Annotated[
         str,
-        typer.Option("--search", "-q", help=("Only jobs whose namespace/name contains this text.")),
+        typer.Option("--search", "-q", help="Only jobs whose namespace/name contains this text."),
     ] = "",
     region: Annotated[
         str,
         typer.Option(
             "--in",
-            help=("Only jobs that run in this region. Use - for jobs that run in no region."),
+            help="Only jobs that run in this region. Use - for jobs that run in no region.",
         ),
     ] = "",
     owner: Annotated[str, typer.Option("--of", help="Only jobs owned by this region.")] = "",

@@ -41,7 +41,7 @@ router = ApiRouter(
 async def region_edits(
     request: Request,
     after: Annotated[
-        int, Query(ge=-1, description=("Cursor: the `upto` value of the previous response."))
+        int, Query(ge=-1, description="Cursor: the `upto` value of the previous response.")
     ] = -1,
 ) -> Response:
     """List the edits made in this region or received from others, for replication."""

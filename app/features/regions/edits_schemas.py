@@ -37,21 +37,21 @@ class RegionConflict(Shape):
 
     conflict: str
     thing: str = Field(
-        description=("Key of the affected job or resource, such as job/default/backup.")
+        description="Key of the affected job or resource, such as job/default/backup."
     )
     state: str = Field(
-        description=("State of the conflict: open (a user must resolve it), settled or decided.")
+        description="State of the conflict: open (a user must resolve it), settled or decided."
     )
     region: str = Field(description="The region in which the overruled edit was made.")
     edited_at: str | None
     edit: dict[str, Any] | None = Field(
-        description=("The document according to the overruled edit. Null if that edit deleted it.")
+        description="The document according to the overruled edit. Null if that edit deleted it."
     )
     present: dict[str, Any] | None = Field(
-        description=("The document as it currently is in this region.")
+        description="The document as it currently is in this region."
     )
     fields: list[DifferingField] = Field(
-        description=("The fields that differ, if both versions of the document exist.")
+        description="The fields that differ, if both versions of the document exist."
     )
 
 
@@ -103,5 +103,5 @@ class SharedDocuments(Shape):
         )
     )
     unknown: list[str] = Field(
-        description=("Requested keys that this region does not currently share.")
+        description="Requested keys that this region does not currently share."
     )

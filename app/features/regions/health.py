@@ -36,9 +36,7 @@ def region_alarms(view: View, peer: Peer | None) -> Iterator[str]:
     silent = sorted(name for name in active if peer.silence_us(name) > SILENT_US)
     if silent:
         consequence = (
-            "nobody takes over jobs there"
-            if peer.holds
-            else ("no job that regions share runs here")
+            "nobody takes over jobs there" if peer.holds else "no job that regions share runs here"
         )
         yield f"nothing is heard of {' and '.join(silent)}: without a majority, {consequence}"
 

@@ -35,7 +35,7 @@ class RegionStatus(Shape):
     load: int | None = Field(description="Load of the region, in percent.")
     jobs: int = Field(description="Number of enabled shared jobs that the region runs.")
     elsewhere: dict[str, int] = Field(
-        description=("Number of this region's jobs that currently run in other regions, by region.")
+        description="Number of this region's jobs that currently run in other regions, by region."
     )
     heard_at: str | None
     why: str = Field(description="Why this cluster cannot reach the region. Empty if it can.")
@@ -48,12 +48,12 @@ class RegionStates(Shape):
     """
 
     region: str = Field(
-        description=("Name of the responding region. Empty if this cluster is not a region.")
+        description="Name of the responding region. Empty if this cluster is not a region."
     )
     runs_jobs: bool
     shared_jobs: int
     unplaced_jobs: int = Field(
-        description=("Number of shared jobs that no region is allowed to run.")
+        description="Number of shared jobs that no region is allowed to run."
     )
     regions: list[RegionStatus]
 
@@ -65,7 +65,7 @@ class PlacedJob(Shape):
     enabled: bool
     placement: str = Field(description="The placement that determines where the job runs.")
     owner: str = Field(
-        description=("The region that owns the job, even while that region is unreachable.")
+        description="The region that owns the job, even while that region is unreachable."
     )
     regions: list[str] = Field(description="The regions that currently run the job.")
     why: str

@@ -61,21 +61,21 @@ Breakpoints = Annotated[
     list[str] | None,
     Query(
         alias="breakpoint",
-        description=("Breakpoint to include in the exported file. Can be repeated."),
+        description="Breakpoint to include in the exported file. Can be repeated.",
     ),
 ]
 Watches = Annotated[
     list[str] | None,
     Query(
         alias="watch",
-        description=("Watch expression to include in the exported file. Can be repeated."),
+        description="Watch expression to include in the exported file. Can be repeated.",
     ),
 ]
 First = Annotated[int, Query(ge=1, description="Number of the first step to return.")]
 StepLimit = Annotated[
     int | None,
     Query(
-        ge=1, description=("Maximum number of steps to return. By default, all steps are returned.")
+        ge=1, description="Maximum number of steps to return. By default, all steps are returned."
     ),
 ]
 

@@ -43,7 +43,7 @@ Breaks = Annotated[
 ]
 Watches = Annotated[
     list[str] | None,
-    typer.Option("-w", "--watch", help=("Expression to evaluate at each step. Can be repeated.")),
+    typer.Option("-w", "--watch", help="Expression to evaluate at each step. Can be repeated."),
 ]
 
 
@@ -74,7 +74,7 @@ def import_file(
     context: typer.Context,
     file: Annotated[
         Path,
-        typer.Argument(help=("A JSON file written by replay export. Use - for standard input.")),
+        typer.Argument(help="A JSON file written by replay export. Use - for standard input."),
     ],
     breaks: Breaks = None,
     watches: Watches = None,
@@ -111,7 +111,7 @@ def export(
         ReplayFormat,
         typer.Option(
             "--format",
-            help=("Export format: html for viewing in a browser, or json for importing later."),
+            help="Export format: html for viewing in a browser, or json for importing later.",
         ),
     ],
     output: Annotated[

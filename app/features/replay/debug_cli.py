@@ -26,7 +26,7 @@ def debug(
     vscode: Annotated[
         Path | None,
         typer.Option(
-            metavar="FILE.vsix", help=("Write the VS Code extension to this file and exit.")
+            metavar="FILE.vsix", help="Write the VS Code extension to this file and exit."
         ),
     ] = None,
 ) -> None:

@@ -20,7 +20,7 @@ class ReplayStep(Step):
     attempt: int
     elapsed_ms: float
     state: dict[str, Any] = Field(
-        description=("The run's state after this step. `request` and `response` hold step numbers.")
+        description="The run's state after this step. `request` and `response` hold step numbers."
     )
 
 
@@ -41,7 +41,7 @@ class ReplayStepShort(Shape):
     kind: str
     offset_ms: float
     failed: bool = Field(
-        description=("Whether the step records an error or a response with status 400 or higher.")
+        description="Whether the step records an error or a response with status 400 or higher."
     )
 
 
@@ -61,14 +61,14 @@ class ReplayQuestion(Shape):
 
     execution_id: str | None = None
     session: dict[str, Any] | None = Field(
-        None, description=("A replay session that was exported earlier.")
+        None, description="A replay session that was exported earlier."
     )
     recording: str | None = Field(
         None,
-        description=("The recording name that the server returned for a session sent earlier."),
+        description="The recording name that the server returned for a session sent earlier.",
     )
     cursor: int = Field(
-        0, description=("Number of steps taken so far. 0 is the position before the first step.")
+        0, description="Number of steps taken so far. 0 is the position before the first step."
     )
     breakpoints: list[str] = Field(
         [],
@@ -80,7 +80,7 @@ class ReplayQuestion(Shape):
     move: Literal["forward", "back", "goto", "continue", "restart"] | None = None
     to: int | None = Field(
         None,
-        description=("The target step of `goto`, or the furthest step that `continue` may reach."),
+        description="The target step of `goto`, or the furthest step that `continue` may reach.",
     )
     around: int = Field(0, description="Number of steps to list around the cursor, at most 200.")
 

@@ -118,7 +118,7 @@ async def write_report(
     # shadows the built-in because the API uses this name
     format: Annotated[
         str,
-        Query(description=("Output format: one of the `formats` that GET /api/v1/reports lists.")),
+        Query(description="Output format: one of the `formats` that GET /api/v1/reports lists."),
     ] = "json",
     since: Annotated[str | None, Query(alias="from", description=PARAMETERS["from"])] = None,
     until: Annotated[str | None, Query(alias="to", description=PARAMETERS["to"])] = None,
@@ -170,7 +170,7 @@ async def download_written_report(
     execution_id: str,
     format: Annotated[
         str,
-        Query(description=("Output format: one of the `formats` that GET /api/v1/reports lists.")),
+        Query(description="Output format: one of the `formats` that GET /api/v1/reports lists."),
     ] = "json",
     table: Annotated[str | None, Query(description=PARAMETERS["table"])] = None,
 ) -> Response:

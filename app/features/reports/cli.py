@@ -21,42 +21,42 @@ app = typer.Typer(
 def export(
     context: typer.Context,
     report: Annotated[
-        str, typer.Argument(help=("Type of report: weekly, reliability, failures or capacity."))
+        str, typer.Argument(help="Type of report: weekly, reliability, failures or capacity.")
     ],
     form: Annotated[
         str,
-        typer.Option("--format", help=("Output format: json, html, pdf, xlsx, csv or parquet.")),
+        typer.Option("--format", help="Output format: json, html, pdf, xlsx, csv or parquet."),
     ] = "html",
     since: Annotated[
         str | None,
         typer.Option(
             "--from",
-            help=("Start of the report period. Defaults to seven days before --to."),
+            help="Start of the report period. Defaults to seven days before --to.",
             **TIME,
         ),
     ] = None,
     until: Annotated[
         str | None,
-        typer.Option("--to", help=("End of the report period. Defaults to now."), **TIME),
+        typer.Option("--to", help="End of the report period. Defaults to now.", **TIME),
     ] = None,
     output: Annotated[
         Path | None,
-        typer.Option("--output", "-o", help=("File to write. Defaults to standard output.")),
+        typer.Option("--output", "-o", help="File to write. Defaults to standard output."),
     ] = None,
     zone: Annotated[str, typer.Option(help="Time zone in which days start and end.")] = "UTC",
     namespace: Annotated[str | None, typer.Option("--namespace", "-n")] = None,
     tag: Annotated[
-        list[str] | None, typer.Option(help=("Only runs with this tag, given as key:value or key."))
+        list[str] | None, typer.Option(help="Only runs with this tag, given as key:value or key.")
     ] = None,
     job: Annotated[
         str | None,
-        typer.Option("--job", help=("Only runs of this job, given by ID or as namespace/name.")),
+        typer.Option("--job", help="Only runs of this job, given by ID or as namespace/name."),
     ] = None,
     slo: Annotated[
-        float | None, typer.Option(help=("Target fraction of successful runs. Defaults to 0.99."))
+        float | None, typer.Option(help="Target fraction of successful runs. Defaults to 0.99.")
     ] = None,
     table: Annotated[
-        str | None, typer.Option(help=("For csv and parquet, the single table to export."))
+        str | None, typer.Option(help="For csv and parquet, the single table to export.")
     ] = None,
 ) -> None:
     """Generate a report on the run history."""
@@ -91,7 +91,7 @@ def written(
     context: typer.Context,
     job: Annotated[
         str | None,
-        typer.Option("--job", help=("Only reports of this job, given by ID or as namespace/name.")),
+        typer.Option("--job", help="Only reports of this job, given by ID or as namespace/name."),
     ] = None,
     limit: Annotated[int, typer.Option(help="1 to 100.")] = 20,
     output: OutputOption = Output.TABLE,
@@ -107,18 +107,18 @@ def get(
     context: typer.Context,
     execution: Annotated[
         str,
-        typer.Argument(help=("ID of the report's run, as listed by `chronosctl report written`.")),
+        typer.Argument(help="ID of the report's run, as listed by `chronosctl report written`."),
     ],
     form: Annotated[
         str,
-        typer.Option("--format", help=("Output format: json, html, pdf, xlsx, csv or parquet.")),
+        typer.Option("--format", help="Output format: json, html, pdf, xlsx, csv or parquet."),
     ] = "html",
     output: Annotated[
         Path | None,
-        typer.Option("--output", "-o", help=("File to write. Defaults to standard output.")),
+        typer.Option("--output", "-o", help="File to write. Defaults to standard output."),
     ] = None,
     table: Annotated[
-        str | None, typer.Option(help=("For csv and parquet, the single table to export."))
+        str | None, typer.Option(help="For csv and parquet, the single table to export.")
     ] = None,
 ) -> None:
     """Download a report that a job generated, in any format."""

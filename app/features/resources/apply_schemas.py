@@ -15,7 +15,7 @@ class DocumentsToApply(Shape):
     documents: list[dict[str, Any]] = Field(
         min_length=1,
         max_length=1000,
-        description=("The documents to apply. A document without `kind` is a job."),
+        description="The documents to apply. A document without `kind` is a job.",
     )
 
 

@@ -43,15 +43,15 @@ DOCUMENT_MODELS: Final[dict[str, type[BaseModel]]] = {
 """Models of the documents that users write, other than the resource kinds."""
 
 Kind = Annotated[
-    str, typer.Argument(metavar="KIND", help=("Kind of the object, such as job, channel or rota."))
+    str, typer.Argument(metavar="KIND", help="Kind of the object, such as job, channel or rota.")
 ]
 Ref = Annotated[
-    str, typer.Argument(metavar="NAME", help=("The job or resource, by name or as namespace/name."))
+    str, typer.Argument(metavar="NAME", help="The job or resource, by name or as namespace/name.")
 ]
 Files = Annotated[
     list[Path],
     typer.Option(
-        "--file", "-f", help=("A YAML or JSON file, a directory of them, or - for standard input.")
+        "--file", "-f", help="A YAML or JSON file, a directory of them, or - for standard input."
     ),
 ]
 
@@ -60,7 +60,7 @@ def apply(
     context: typer.Context,
     file: Files,
     dry_run: Annotated[
-        bool, typer.Option("--dry-run", help=("Show what would change, without changing anything."))
+        bool, typer.Option("--dry-run", help="Show what would change, without changing anything.")
     ] = False,
     output: OutputOption = Output.TABLE,
 ) -> None:
@@ -128,7 +128,7 @@ def get(
         typer.Option(
             "-o",
             "--output",
-            help=("Output format. Defaults to yaml for one object and table for a list."),
+            help="Output format. Defaults to yaml for one object and table for a list.",
         ),
     ] = None,
 ) -> None:

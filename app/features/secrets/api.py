@@ -34,7 +34,7 @@ class JobsToMove(Shape):
     """The jobs whose inline secrets should be moved to the secret store."""
 
     jobs: list[str] = Field(
-        [], description=("Job IDs or namespace/name references. If empty, all jobs.")
+        [], description="Job IDs or namespace/name references. If empty, all jobs."
     )
 
 

@@ -12,7 +12,7 @@ from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import connected
 
 app = typer.Typer(
-    help=("Manage secrets: values that jobs can refer to and that are never displayed."),
+    help="Manage secrets: values that jobs can refer to and that are never displayed.",
     no_args_is_help=True,
 )
 
@@ -20,7 +20,7 @@ COLUMNS: Final = (
     *("namespace", "name", "description", "hosts", "updated_at", "updated_by", "used_by"),
 )
 Ref = Annotated[
-    str, typer.Argument(metavar="SECRET", help=("The secret, by name or as namespace/name."))
+    str, typer.Argument(metavar="SECRET", help="The secret, by name or as namespace/name.")
 ]
 
 
@@ -49,7 +49,7 @@ def set_secret(
         typer.Option(
             "--file",
             "-f",
-            help=("File that contains the secret's value. Use - for standard input."),
+            help="File that contains the secret's value. Use - for standard input.",
         ),
     ] = None,
     description: Annotated[str, typer.Option(help="What the secret gives access to.")] = "",
@@ -86,12 +86,12 @@ def move(
     jobs: Annotated[
         list[str] | None,
         typer.Argument(
-            metavar="[JOB]...", help=("The jobs whose secrets to move. Defaults to all jobs.")
+            metavar="[JOB]...", help="The jobs whose secrets to move. Defaults to all jobs."
         ),
     ] = None,
     dry_run: Annotated[
         bool,
-        typer.Option("--dry-run", help=("Show what would be moved, without changing anything.")),
+        typer.Option("--dry-run", help="Show what would be moved, without changing anything."),
     ] = False,
     output: OutputOption = Output.TABLE,
 ) -> None:

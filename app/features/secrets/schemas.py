@@ -14,7 +14,7 @@ class VaultAnswer(Shape):
     node: str
     took_ms: float
     fault: str = Field(
-        description=("Why the node cannot use the vault. Empty if the login succeeded.")
+        description="Why the node cannot use the vault. Empty if the login succeeded."
     )
 
 

@@ -36,7 +36,7 @@ def set_vault(
 def ask_vaults(
     context: typer.Context,
     name: Annotated[
-        str, typer.Argument(metavar="[VAULT]", help=("The vault to test. Defaults to all."))
+        str, typer.Argument(metavar="[VAULT]", help="The vault to test. Defaults to all.")
     ] = "",
     output: OutputOption = Output.TABLE,
 ) -> None:

@@ -43,7 +43,7 @@ async def describe_tables(
     request: Request,
     facts: Annotated[
         bool,
-        Query(description=("Also return each table's row count, time range and sample values.")),
+        Query(description="Also return each table's row count, time range and sample values."),
     ] = False,
 ) -> Response:
     """Describe the stable tables and columns that SQL queries can use."""

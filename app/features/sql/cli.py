@@ -46,10 +46,10 @@ File = Annotated[
     typer.Option("--file", "-f", help="Write the rows to this file: .csv, .arrow or .parquet."),
 ]
 Explain = Annotated[
-    bool, typer.Option("--explain", help=("Show the query plan without running the query."))
+    bool, typer.Option("--explain", help="Show the query plan without running the query.")
 ]
 Analyze = Annotated[
-    bool, typer.Option("--analyze", help=("Run the query and show where the time was spent."))
+    bool, typer.Option("--analyze", help="Run the query and show where the time was spent.")
 ]
 
 
@@ -103,7 +103,7 @@ def save(
     context: typer.Context,
     file: Annotated[
         Path,
-        typer.Option("-f", "--file", help=("YAML file with the query. Use - for standard input.")),
+        typer.Option("-f", "--file", help="YAML file with the query. Use - for standard input."),
     ],
 ) -> None:
     """Create or update a saved query.
@@ -158,7 +158,7 @@ def running(context: typer.Context, output: OutputOption = Output.TABLE) -> None
 @app.command()
 def cancel(
     context: typer.Context,
-    identity: Annotated[str, typer.Argument(help=("ID of the running query."))],
+    identity: Annotated[str, typer.Argument(help="ID of the running query.")],
 ) -> None:
     """Cancel a running SQL query."""
     with connected(context) as client:

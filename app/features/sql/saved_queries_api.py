@@ -54,7 +54,7 @@ async def list_queries(
         ),
     ] = "",
     namespace: Annotated[
-        str | None, Query(description=("Only user-defined queries in this namespace."))
+        str | None, Query(description="Only user-defined queries in this namespace.")
     ] = None,
 ) -> Response:
     """List saved queries, with user-defined queries before the built-in ones."""

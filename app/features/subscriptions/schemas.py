@@ -18,7 +18,7 @@ class GivenUp(Shape):
     type: str
     attempts: int
     status_code: int = Field(
-        description=("HTTP status of the last response, or 0 if there was none.")
+        description="HTTP status of the last response, or 0 if there was none."
     )
     error: str
     event: dict[str, Any]
@@ -28,16 +28,14 @@ class SubscriptionState(Shape):
     """The delivery status of an event subscription."""
 
     subscription: str = Field(description="The subscription, as namespace/name.")
-    state: str = Field(
-        description=("State of the subscription: delivered, behind, failing or off.")
-    )
+    state: str = Field(description="State of the subscription: delivered, behind, failing or off.")
     waits_since: str | None = Field(
-        description=("Time of the oldest event that is waiting to be delivered.")
+        description="Time of the oldest event that is waiting to be delivered."
     )
     lag_s: float = Field(description="Age of the oldest waiting event, in seconds.")
     fault: str = Field(description="Why events cannot currently be delivered.")
     again: bool = Field(
-        description=("Whether events whose delivery was abandoned are being redelivered.")
+        description="Whether events whose delivery was abandoned are being redelivered."
     )
 
 

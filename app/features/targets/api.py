@@ -38,7 +38,7 @@ router = ApiRouter(
 async def use_of_targets(
     request: Request,
     target: Annotated[
-        str, Query(description=("Show only this target, with all of the jobs that call it."))
+        str, Query(description="Show only this target, with all of the jobs that call it.")
     ] = "",
 ) -> Response:
     """Show the health and number of waiting runs of each recently called target."""

@@ -11,7 +11,7 @@ from app.cli.session import connected
 from app.cli.times import TIME
 
 app = typer.Typer(
-    help=("Show the health of the targets that jobs call, and control their circuit breakers."),
+    help="Show the health of the targets that jobs call, and control their circuit breakers.",
     no_args_is_help=True,
 )
 COLUMNS: Final = (
@@ -19,18 +19,18 @@ COLUMNS: Final = (
     *("running", "waiting", "jobs_total", "reason"),
 )
 Name = Annotated[
-    str, typer.Argument(metavar="TARGET", help=("Name of the target, as listed by `target list`."))
+    str, typer.Argument(metavar="TARGET", help="Name of the target, as listed by `target list`.")
 ]
 Length = Annotated[
     str,
     typer.Option(
         "--for",
-        help=("How long the circuit breaker stays in this state, such as 2h. Defaults to 1h."),
+        help="How long the circuit breaker stays in this state, such as 2h. Defaults to 1h.",
     ),
 ]
 Until = Annotated[str, typer.Option(help="When the manual override ends.", **TIME)]
 Reason = Annotated[
-    str, typer.Option(help=("Reason for the change, shown to everyone whose runs are waiting."))
+    str, typer.Option(help="Reason for the change, shown to everyone whose runs are waiting.")
 ]
 
 

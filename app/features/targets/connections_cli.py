@@ -20,7 +20,7 @@ app = commands_of(
 
 Ref = Annotated[
     str,
-    typer.Argument(metavar="CONNECTION", help=("The connection, by name or as namespace/name.")),
+    typer.Argument(metavar="CONNECTION", help="The connection, by name or as namespace/name."),
 ]
 
 

@@ -16,10 +16,10 @@ class ProtocolOfJobs(Shape):
     title: str
     about: str
     method: str = Field(
-        description=("The value that the run history shows in place of an HTTP method.")
+        description="The value that the run history shows in place of an HTTP method."
     )
     schemes: list[str] = Field(
-        description=("URL schemes that the protocol accepts in URLs and connections.")
+        description="URL schemes that the protocol accepts in URLs and connections."
     )
     lacks: str = Field(
         description=(
@@ -27,7 +27,7 @@ class ProtocolOfJobs(Shape):
         )
     )
     schema_: dict[str, Any] = Field(
-        alias="schema", description=("JSON Schema of the protocol's options.")
+        alias="schema", description="JSON Schema of the protocol's options."
     )
 
 

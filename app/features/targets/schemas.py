@@ -12,9 +12,7 @@ from app.api.envelope import Shape
 class SwitchRequest(Shape):
     """A request to open or close a target's circuit breaker, by default for one hour."""
 
-    target: str = Field(
-        description=("Name of the target, as listed by GET /api/v1/targets/-/usage.")
-    )
+    target: str = Field(description="Name of the target, as listed by GET /api/v1/targets/-/usage.")
     reason: str = Field(
         "",
         description=(
@@ -22,7 +20,7 @@ class SwitchRequest(Shape):
         ),
     )
     for_: str | None = Field(
-        None, alias="for", description=('How long the change lasts, such as "2h".')
+        None, alias="for", description='How long the change lasts, such as "2h".'
     )
     until: str | None = Field(None, description="When the change ends (RFC 3339).")
 
@@ -31,7 +29,7 @@ class TargetUse(Shape):
     """The status of a target. Calls, errors and durations cover the last 15 minutes."""
 
     target: str = Field(
-        description=("Name of the target: a host and port, a server, or a connection.")
+        description="Name of the target: a host and port, a server, or a connection."
     )
     state: Literal["closed", "open", "half-open"] = Field(
         description=(
@@ -41,7 +39,7 @@ class TargetUse(Shape):
     )
     reason: str
     by: str = Field(
-        description=("Who switched the circuit breaker. Empty if it switched automatically.")
+        description="Who switched the circuit breaker. Empty if it switched automatically."
     )
     since: str | None
     until: str | None
@@ -49,7 +47,7 @@ class TargetUse(Shape):
     failed: int
     error_rate: float | None
     p50_ms: float | None = Field(
-        description=("Median duration in milliseconds, accurate to within 10%.")
+        description="Median duration in milliseconds, accurate to within 10%."
     )
     p99_ms: float | None
     running: int

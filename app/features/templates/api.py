@@ -76,7 +76,7 @@ async def list_templates(
     q: Annotated[
         str,
         Query(
-            description=("Words to search for in the template's name, title, tags or description.")
+            description="Words to search for in the template's name, title, tags or description."
         ),
     ] = "",
     category: str = "",

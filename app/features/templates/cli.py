@@ -27,14 +27,14 @@ INSTANCE_COLUMNS: Final = (
 CHANGE_COLUMNS: Final = ("kind", "field", "mine", "theirs", "result")
 
 Template = Annotated[
-    str, typer.Argument(help=("The template, as category/name. See `template list`."))
+    str, typer.Argument(help="The template, as category/name. See `template list`.")
 ]
 Namespace = Annotated[
     str | None,
-    typer.Option("--namespace", "-n", help=("Namespace of the job or of a custom template.")),
+    typer.Option("--namespace", "-n", help="Namespace of the job or of a custom template."),
 ]
 Version = Annotated[
-    str | None, typer.Option("--version", help=("Version of the template. Defaults to the newest."))
+    str | None, typer.Option("--version", help="Version of the template. Defaults to the newest.")
 ]
 Set = Annotated[list[str] | None, typer.Option("--set", help="variable=value; repeat it.")]
 SetFile = Annotated[
@@ -49,7 +49,7 @@ SetFile = Annotated[
 ]
 Values = Annotated[
     Path | None,
-    typer.Option("--values", help=("YAML or JSON file of variable values. --set overrides them.")),
+    typer.Option("--values", help="YAML or JSON file of variable values. --set overrides them."),
 ]
 Name = Annotated[str | None, typer.Option("--name", help="Name of the job to create.")]
 
@@ -164,7 +164,7 @@ def install(
 def instances(
     context: typer.Context,
     template: Annotated[
-        str | None, typer.Argument(help=("Only jobs from this template, given as category/name."))
+        str | None, typer.Argument(help="Only jobs from this template, given as category/name.")
     ] = None,
     namespace: Namespace = None,
     output: OutputOption = Output.TABLE,
@@ -186,15 +186,15 @@ def upgrade(
     take: Annotated[
         str | None,
         typer.Option(
-            help=("Resolve all conflicts in favor of the job (mine) or the template (theirs).")
+            help="Resolve all conflicts in favor of the job (mine) or the template (theirs)."
         ),
     ] = None,
     resolve: Annotated[
         list[str] | None,
-        typer.Option(help=("Resolve one conflict, as field=mine or field=theirs.")),
+        typer.Option(help="Resolve one conflict, as field=mine or field=theirs."),
     ] = None,
     dry_run: Annotated[
-        bool, typer.Option("--dry-run", help=("Show what would change, without changing anything."))
+        bool, typer.Option("--dry-run", help="Show what would change, without changing anything.")
     ] = False,
     output: OutputOption = Output.TABLE,
 ) -> None:
@@ -236,13 +236,11 @@ def publish(
     context: typer.Context,
     file: Annotated[
         Path,
-        typer.Option(
-            "-f", "--file", help=("YAML file with the template. Use - for standard input.")
-        ),
+        typer.Option("-f", "--file", help="YAML file with the template. Use - for standard input."),
     ],
     namespace: Namespace = None,
     dry_run: Annotated[
-        bool, typer.Option("--dry-run", help=("Validate the template without publishing it."))
+        bool, typer.Option("--dry-run", help="Validate the template without publishing it.")
     ] = False,
 ) -> None:
     """Publish a custom template, or a new version of one, in a namespace."""
@@ -258,7 +256,7 @@ def withdraw(
     template: Template,
     namespace: Namespace = None,
     version: Annotated[
-        str | None, typer.Option("--version", help=("Withdraw only this version of the template."))
+        str | None, typer.Option("--version", help="Withdraw only this version of the template.")
     ] = None,
 ) -> None:
     """Withdraw a custom template. Jobs created from it are not affected."""

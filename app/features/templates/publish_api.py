@@ -120,7 +120,7 @@ async def withdraw_template(
     key: Key,
     namespace: str = "default",
     version: Annotated[
-        str, Query(description=("The version to withdraw. By default, all versions are withdrawn."))
+        str, Query(description="The version to withdraw. By default, all versions are withdrawn.")
     ] = "",
 ) -> Response:
     """Withdraw a custom template, or one version of it.

@@ -51,7 +51,7 @@ class TemplateVariable(Shape):
     description: str = ""
     required: bool = False
     default: Any = Field(
-        None, description=("Default value. Without one, an optional variable is empty, 0 or false.")
+        None, description="Default value. Without one, an optional variable is empty, 0 or false."
     )
     example: Any = None
     pattern: str = Field("", description="A regular expression that the whole value must match.")
@@ -86,10 +86,10 @@ class TemplateDocument(Shape):
     changes: str = Field("", description="Release notes for this version of the template.")
     documentation: str = Field("", description="An https:// URL of the template's documentation.")
     variables: dict[str, TemplateVariable] = Field(
-        {}, description=("The template's variables by name, at most 40.")
+        {}, description="The template's variables by name, at most 40."
     )
     job: dict[str, Any] = Field(
-        description=("A job document whose strings can contain {{variable}} placeholders.")
+        description="A job document whose strings can contain {{variable}} placeholders."
     )
 
 

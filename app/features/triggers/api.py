@@ -79,16 +79,16 @@ async def send_events(
     request: Request,
     key: Key,
     namespace: Annotated[
-        str | None, Query(description=("Deliver the events only to triggers in this namespace."))
+        str | None, Query(description="Deliver the events only to triggers in this namespace.")
     ] = None,
     source: Annotated[
-        str, Query(description=("Default `source` for events that do not specify one."))
+        str, Query(description="Default `source` for events that do not specify one.")
     ] = "",
     type_: Annotated[
         str, Query(alias="type", description="Default `type` for events that do not specify one.")
     ] = "",
     dry_run: Annotated[
-        bool, Query(description=("Show what the events would trigger, without starting anything."))
+        bool, Query(description="Show what the events would trigger, without starting anything.")
     ] = False,
 ) -> Response:
     """Send events, which start the jobs of all matching triggers.

@@ -30,7 +30,7 @@ def send(
     data: Annotated[
         str,
         typer.Argument(
-            help=("Event data as JSON, text or @FILE. A complete CloudEvent is sent unchanged.")
+            help="Event data as JSON, text or @FILE. A complete CloudEvent is sent unchanged."
         ),
     ] = "null",
     kind: Annotated[
@@ -42,20 +42,20 @@ def send(
     identity: Annotated[
         str,
         typer.Option(
-            "--id", help=("ID of the event. Sending the same ID again starts no further runs.")
+            "--id", help="ID of the event. Sending the same ID again starts no further runs."
         ),
     ] = "",
     subject: Annotated[str, typer.Option(help="The object that the event is about.")] = "",
     namespace: Annotated[
         str | None,
         typer.Option(
-            "--namespace", "-n", help=("Deliver the event only to triggers in this namespace.")
+            "--namespace", "-n", help="Deliver the event only to triggers in this namespace."
         ),
     ] = None,
     dry_run: Annotated[
         bool,
         typer.Option(
-            "--dry-run", help=("Show what the event would trigger, without starting anything.")
+            "--dry-run", help="Show what the event would trigger, without starting anything."
         ),
     ] = False,
     output: OutputOption = Output.TABLE,

@@ -30,9 +30,7 @@ class Result(Shape):
     """How one trigger that listens for an event's type handled the event."""
 
     trigger: str = Field(description="The trigger, as namespace/name.")
-    execution_id: str = Field(
-        description=("The run that the event starts. Empty if it starts none.")
-    )
+    execution_id: str = Field(description="The run that the event starts. Empty if it starts none.")
     repeated: bool = Field(description="Whether the trigger had already accepted this event.")
     reason: str = Field(description="Why the event did not start a run.")
 
@@ -63,7 +61,7 @@ class TriggerEvent(Shape):
     type: str
     key: str = Field(description="The correlation key that groups this event with others.")
     execution_id: str = Field(
-        description=("The run that the event started. Empty if the event was ignored.")
+        description="The run that the event started. Empty if the event was ignored."
     )
     state: str = Field(
         description=(
@@ -73,7 +71,7 @@ class TriggerEvent(Shape):
     )
     reason: str = Field(description="Why the trigger ignored the event.")
     event: dict[str, Any] = Field(
-        description=("The event itself. Its data is omitted if it is large.")
+        description="The event itself. Its data is omitted if it is large."
     )
 
 
@@ -95,10 +93,10 @@ class TriggerSource(Shape):
     )
     fault: str = Field(description="Why the trigger's server cannot be read.")
     lag: int | None = Field(
-        description=("Number of messages waiting on the server, if the server reports it.")
+        description="Number of messages waiting on the server, if the server reports it."
     )
     silent: str = Field(
-        description=("The trigger's `silence` duration, if no event has arrived for that long.")
+        description="The trigger's `silence` duration, if no event has arrived for that long."
     )
 
 

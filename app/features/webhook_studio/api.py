@@ -77,7 +77,7 @@ _METHOD: Final = re.compile(r"[A-Za-z]{1,40}")
 _CAPTURE_PATH: Final = "/{ref:jobref}/-/captures/{capture}"
 Revealed = Annotated[
     bool,
-    Query(description=("Show credentials instead of redacting them. Requires capture:reveal.")),
+    Query(description="Show credentials instead of redacting them. Requires capture:reveal."),
 ]
 
 
@@ -96,7 +96,7 @@ async def list_captures(
         ),
     ] = None,
     wait: Annotated[
-        str, Query(description=("How long to wait for a new request to arrive, up to 10m."))
+        str, Query(description="How long to wait for a new request to arrive, up to 10m.")
     ] = "0s",
 ) -> Response:
     """List the requests that a bin captured on any node, newest first or after given IDs."""
@@ -180,11 +180,11 @@ async def turn_capture(
     name: Annotated[
         str,
         Query(
-            description=("Name of the generated job, trigger or test. Defaults to the bin's name.")
+            description="Name of the generated job, trigger or test. Defaults to the bin's name."
         ),
     ] = "",
     url: Annotated[
-        str, Query(description=("URL that the generated request calls. Defaults to the bin's URL."))
+        str, Query(description="URL that the generated request calls. Defaults to the bin's URL.")
     ] = "",
     job: Annotated[str, Query(description="Job that a generated trigger starts.")] = "",
 ) -> Response:

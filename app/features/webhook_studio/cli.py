@@ -40,17 +40,15 @@ TEMPORARY_STATUSES: Final = (429, 502, 503, 504)
 T = TypeVar("T")
 HOP_HEADERS: Final = frozenset({b"host", b"connection", b"content-length", b"transfer-encoding"})
 Bin = Annotated[str, typer.Argument(help="The request bin, by name or as namespace/name.")]
-Capture = Annotated[
-    str, typer.Argument(help=("ID of the captured request. Defaults to the newest."))
-]
+Capture = Annotated[str, typer.Argument(help="ID of the captured request. Defaults to the newest.")]
 Header = Annotated[
     list[str] | None,
     typer.Option(
-        "--header", "-H", help=("Header to set, as 'Name: value'. Use 'Name:' to remove a header.")
+        "--header", "-H", help="Header to set, as 'Name: value'. Use 'Name:' to remove a header."
     ),
 ]
 Secret = Annotated[
-    str | None, typer.Option(help=("Signing secret. Defaults to the request bin's secret."))
+    str | None, typer.Option(help="Signing secret. Defaults to the request bin's secret.")
 ]
 
 
@@ -60,7 +58,7 @@ def new(
     name: Annotated[str, typer.Argument(help="Name of the new request bin, or namespace/name.")],
     status: Annotated[
         int,
-        typer.Option(min=200, max=599, help=("HTTP status with which the request bin responds.")),
+        typer.Option(min=200, max=599, help="HTTP status with which the request bin responds."),
     ] = 200,
     body: Annotated[str, typer.Option(help="Body with which the request bin responds.")] = "",
 ) -> None:
@@ -93,10 +91,10 @@ def capture(
     name: Bin,
     identity: Capture = LATEST,
     revealed: Annotated[
-        bool, typer.Option("--reveal", help=("Show credentials instead of redacting them."))
+        bool, typer.Option("--reveal", help="Show credentials instead of redacting them.")
     ] = False,
     raw: Annotated[
-        bool, typer.Option("--raw", help=("Write the raw bytes exactly as they were received."))
+        bool, typer.Option("--raw", help="Write the raw bytes exactly as they were received.")
     ] = False,
     output: OutputOption = Output.TABLE,
 ) -> None:
@@ -123,7 +121,7 @@ def compare(
     name: Bin,
     left: Annotated[str, typer.Argument(help="ID of the first captured request.")],
     right: Annotated[
-        str, typer.Argument(help=("ID of the second captured request. Defaults to the newest."))
+        str, typer.Argument(help="ID of the second captured request. Defaults to the newest.")
     ] = LATEST,
     output: OutputOption = Output.TABLE,
 ) -> None:
@@ -150,11 +148,11 @@ def diagnose(
     ] = None,
     secret: Secret = None,
     trigger: Annotated[
-        str | None, typer.Option(help=("Check the signature with the settings of this trigger."))
+        str | None, typer.Option(help="Check the signature with the settings of this trigger.")
     ] = None,
     computed: Annotated[
         str | None,
-        typer.Option(help=("The signature that your own program computed, for comparison.")),
+        typer.Option(help="The signature that your own program computed, for comparison."),
     ] = None,
     output: OutputOption = Output.TABLE,
 ) -> None:
@@ -182,7 +180,7 @@ def send(
         ),
     ],
     identity: Annotated[
-        str, typer.Option("--capture", help=("ID of the captured request. Defaults to the newest."))
+        str, typer.Option("--capture", help="ID of the captured request. Defaults to the newest.")
     ] = LATEST,
     method: Annotated[str | None, typer.Option("--method", "-X")] = None,
     header: Header = None,
@@ -191,7 +189,7 @@ def send(
     ] = None,
     sign: Annotated[
         str | None,
-        typer.Option(help=("Sign the request again with a scheme such as github or stripe.")),
+        typer.Option(help="Sign the request again with a scheme such as github or stripe."),
     ] = None,
     secret: Secret = None,
     output: OutputOption = Output.TABLE,
@@ -224,7 +222,7 @@ def try_request(
         typer.Option(
             "--namespace",
             "-n",
-            help=("The request may only call URLs that jobs in this namespace may call."),
+            help="The request may only call URLs that jobs in this namespace may call.",
         ),
     ] = "default",
     output: OutputOption = Output.TABLE,
@@ -256,7 +254,7 @@ def _response_lines(response: Json) -> list[str]:
     line = (
         f"{response['status_code']} in {took}"
         if response["status_code"]
-        else (f"no response after {took}")
+        else f"no response after {took}"
     )
     return [line, *map(_printable, filter(None, (response["error"], response["body"])))]
 
@@ -266,17 +264,17 @@ def turn(
     context: typer.Context,
     name: Bin,
     form: Annotated[
-        str, typer.Argument(help=("What to convert the request to: job, trigger, curl or pytest."))
+        str, typer.Argument(help="What to convert the request to: job, trigger, curl or pytest.")
     ],
     identity: Annotated[
-        str, typer.Option("--capture", help=("ID of the captured request. Defaults to the newest."))
+        str, typer.Option("--capture", help="ID of the captured request. Defaults to the newest.")
     ] = LATEST,
     url: Annotated[
-        str, typer.Option(help=("URL that the result calls. Defaults to the request bin's URL."))
+        str, typer.Option(help="URL that the result calls. Defaults to the request bin's URL.")
     ] = "",
     job: Annotated[str, typer.Option(help="The job that a generated trigger starts.")] = "",
     as_name: Annotated[
-        str, typer.Option("--name", help=("Name for the generated job, trigger or test."))
+        str, typer.Option("--name", help="Name for the generated job, trigger or test.")
     ] = "",
 ) -> None:
     """Convert a captured request into a job, a trigger, a curl command or a pytest test."""
@@ -317,7 +315,7 @@ def listen(
     context: typer.Context,
     name: Bin,
     forward: Annotated[
-        str, typer.Option(help=("Local URL to forward requests to, such as http://127.0.0.1:3000"))
+        str, typer.Option(help="Local URL to forward requests to, such as http://127.0.0.1:3000")
     ],
     everything: Annotated[
         bool, typer.Option("--all", help="Start with the oldest stored request.")

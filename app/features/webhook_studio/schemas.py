@@ -23,7 +23,7 @@ class CaptureSummary(Shape):
     size: int = Field(description="Size of the request body, in bytes.")
     client: str = Field(description="IP address of the client that sent the request.")
     status: int | None = Field(
-        description=("HTTP status that the request bin returned. Null if it sent no response.")
+        description="HTTP status that the request bin returned. Null if it sent no response."
     )
     signed: bool | None = Field(
         description=(
@@ -37,7 +37,7 @@ class Captures(Shape):
 
     captures: list[CaptureSummary]
     missing: list[str] = Field(
-        description=("Nodes that did not respond and may hold more captured requests.")
+        description="Nodes that did not respond and may hold more captured requests."
     )
 
 
@@ -49,12 +49,12 @@ class CaptureDocument(CaptureSummary):
 
     http: str = Field(description="HTTP version of the request.")
     headers: list[tuple[str, str]] = Field(
-        description=("Request headers in their original order, including repeated ones.")
+        description="Request headers in their original order, including repeated ones."
     )
     body: str | None = Field(description="The request body. Null if it is not text.")
     body_base64: str | None = Field(description="The request body in Base64, if it is not text.")
     cut: bool = Field(
-        description=("Whether the body was truncated here. The raw bytes are available under /raw.")
+        description="Whether the body was truncated here. The raw bytes are available under /raw."
     )
 
 
@@ -70,13 +70,13 @@ class SendRequest(Shape):
         ),
     )
     body: str | None = Field(
-        None, description=("Replacement body. By default, the captured bytes are sent.")
+        None, description="Replacement body. By default, the captured bytes are sent."
     )
     sign: SenderName | None = Field(
-        None, description=("Sign the request again, using this webhook sender's signature scheme.")
+        None, description="Sign the request again, using this webhook sender's signature scheme."
     )
     secret: str | None = Field(
-        None, description=("Secret to sign the request with. Defaults to the request bin's secret.")
+        None, description="Secret to sign the request with. Defaults to the request bin's secret."
     )
 
 
@@ -85,7 +85,7 @@ class TestRequest(Shape):
 
     url: str
     namespace: str = Field(
-        "default", description=("The test may only call URLs that jobs in this namespace may call.")
+        "default", description="The test may only call URLs that jobs in this namespace may call."
     )
     method: str = "GET"
     headers: dict[str, str] = Field({})
@@ -99,7 +99,7 @@ class TestResponse(Shape):
 
     id: str
     status_code: int = Field(
-        description=("HTTP status of the response, or 0 if there was no response.")
+        description="HTTP status of the response, or 0 if there was no response."
     )
     headers: dict[str, str]
     body: str = Field(description="The first 4 KiB of the response body.")
@@ -114,7 +114,7 @@ class TestResponse(Shape):
     error: str
     timestamp: str
     request_echo: dict[str, Any] = Field(
-        description=("The request that was sent, with credentials redacted.")
+        description="The request that was sent, with credentials redacted."
     )
 
 
@@ -129,7 +129,7 @@ class DiagnosisRequest(Shape):
         ),
     )
     secret: str | None = Field(
-        None, description=("Signing secret. Defaults to the secret of the request bin or trigger.")
+        None, description="Signing secret. Defaults to the secret of the request bin or trigger."
     )
     trigger: str | None = Field(
         None,
@@ -138,7 +138,7 @@ class DiagnosisRequest(Shape):
         ),
     )
     computed: str | None = Field(
-        None, description=("The signature that your own program computed, for comparison.")
+        None, description="The signature that your own program computed, for comparison."
     )
 
 
@@ -158,10 +158,10 @@ class SignatureDiagnosis(Shape):
     signed: bool
     reasons: list[DiagnosisReason]
     expected: str | None = Field(
-        description=("The correct signature for the request, if you supplied the secret.")
+        description="The correct signature for the request, if you supplied the secret."
     )
     age_s: int | None = Field(
-        description=("Age of the signature when the request arrived, in seconds.")
+        description="Age of the signature when the request arrived, in seconds."
     )
 
 
@@ -191,7 +191,7 @@ class TurnedCapture(Shape):
         )
     )
     left_out: list[str] = Field(
-        description=("Headers that were omitted because they hold credentials. Add them yourself.")
+        description="Headers that were omitted because they hold credentials. Add them yourself."
     )
 
 

@@ -32,47 +32,45 @@ Labels = Annotated[
 ]
 Nodes = Annotated[
     list[str] | None,
-    typer.Option(
-        "--node", help=("URL of a node. Repeat it for each node. Defaults to CHRONOS_URL.")
-    ),
+    typer.Option("--node", help="URL of a node. Repeat it for each node. Defaults to CHRONOS_URL."),
 ]
 Name = Annotated[
-    str | None, typer.Option("--name", help=("Name of this worker. Defaults to the host name."))
+    str | None, typer.Option("--name", help="Name of this worker. Defaults to the host name.")
 ]
 Commands = Annotated[
     str | None,
     typer.Option(
         "--commands",
-        help=("How commands may run (dispatcher.commands.modes): host, sandbox or both."),
+        help="How commands may run (dispatcher.commands.modes): host, sandbox or both.",
     ),
 ]
 Users = Annotated[
     str | None,
     typer.Option(
         "--users",
-        help=("Users as whom commands may run (dispatcher.commands.users). * allows any user."),
+        help="Users as whom commands may run (dispatcher.commands.users). * allows any user.",
     ),
 ]
 Places = Annotated[
-    int, typer.Option("--places", min=1, help=("Maximum number of commands to run concurrently."))
+    int, typer.Option("--places", min=1, help="Maximum number of commands to run concurrently.")
 ]
 DataDir = Annotated[
     Path,
     typer.Option(
         "--data-dir",
-        help=("Directory in which results are stored until the cluster has received them."),
+        help="Directory in which results are stored until the cluster has received them.",
     ),
 ]
 Grace = Annotated[
     str,
     typer.Option(
         "--grace",
-        help=("How long running commands may continue after the worker is asked to stop."),
+        help="How long running commands may continue after the worker is asked to stop.",
     ),
 ]
 ConfigFile = Annotated[
     Path | None,
-    typer.Option("--config", help=("YAML configuration file, in the same format as a node's.")),
+    typer.Option("--config", help="YAML configuration file, in the same format as a node's."),
 ]
 
 

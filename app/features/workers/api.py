@@ -159,7 +159,7 @@ async def dismiss_worker(
     request: Request,
     name: str,
     session: Annotated[
-        str, Query(description=("Session ID of the worker process that is shutting down."))
+        str, Query(description="Session ID of the worker process that is shutting down.")
     ] = "",
 ) -> Response:
     """Deregister a worker. The runs that it still held are retried immediately."""

@@ -38,7 +38,7 @@ class Worker(Shape):
         )
     )
     runs: list[WorkerRun] = Field(
-        description=("The first of the worker's current runs that you are allowed to see.")
+        description="The first of the worker's current runs that you are allowed to see."
     )
     since: str | None
     last_heard: str | None
@@ -73,7 +73,7 @@ class Registered(Shape):
 
     name: str
     silence_s: float = Field(
-        description=("Seconds without contact after which the worker loses its runs.")
+        description="Seconds without contact after which the worker loses its runs."
     )
 
 
@@ -113,7 +113,7 @@ class HandedOver(Shape):
         )
     )
     lease_s: float = Field(
-        description=("Seconds from the request until the lease of the `fenced` attempts expires.")
+        description="Seconds from the request until the lease of the `fenced` attempts expires."
     )
 
 
@@ -142,7 +142,7 @@ class Completion(Shape):
     status: Literal["success", "failed"] = "success"
     error: str = Field("", description="Why the attempt failed.")
     output: str = Field(
-        "", description=("Output of the attempt. The end of it is stored with the run.")
+        "", description="Output of the attempt. The end of it is stored with the run."
     )
 
 

@@ -26,7 +26,7 @@ STEPS: Final = ("step", "status", "started_at", "ended_at", "items", "execution_
 WORKERS: Final = ("step", "worker", "status", "execution_id", "error")
 
 Ref = Annotated[
-    str, typer.Argument(metavar="WORKFLOW", help=("The workflow, by name, namespace/name or ID."))
+    str, typer.Argument(metavar="WORKFLOW", help="The workflow, by name, namespace/name or ID.")
 ]
 Run = Annotated[str, typer.Argument(metavar="RUN", help="ID of the workflow run.")]
 Step = Annotated[str, typer.Argument(metavar="STEP")]
@@ -36,7 +36,7 @@ Inputs = Annotated[
         "--input",
         "-i",
         metavar="NAME=VALUE",
-        help=("Input value for the workflow run. Can be repeated."),
+        help="Input value for the workflow run. Can be repeated.",
     ),
 ]
 Note = Annotated[str, typer.Option(help="Comment to store with the approval or rejection.")]
@@ -61,15 +61,15 @@ def plan(
     ref: Annotated[
         str,
         typer.Argument(
-            metavar="[WORKFLOW]", help=("The workflow to plan. Alternatively, give a file with -f.")
+            metavar="[WORKFLOW]", help="The workflow to plan. Alternatively, give a file with -f."
         ),
     ] = "",
     file: Annotated[
-        Path | None, typer.Option("--file", "-f", help=("File that contains the workflow to plan."))
+        Path | None, typer.Option("--file", "-f", help="File that contains the workflow to plan.")
     ] = None,
     begins: Annotated[
         str,
-        typer.Option(help=("Start of the run. Defaults to the next fire time, or now."), **TIME),
+        typer.Option(help="Start of the run. Defaults to the next fire time, or now.", **TIME),
     ] = "",
     by: Annotated[
         str,
@@ -125,7 +125,7 @@ def status(
     ref: Ref,
     run: Annotated[
         str,
-        typer.Argument(metavar="[RUN]", help=("ID of the workflow run. Defaults to the latest.")),
+        typer.Argument(metavar="[RUN]", help="ID of the workflow run. Defaults to the latest."),
     ] = "",
     output: OutputOption = Output.TABLE,
 ) -> None:
@@ -159,7 +159,7 @@ def restart(
         typer.Option(
             "--from",
             metavar="STEP",
-            help=("Step to resume from. Defaults to the steps that failed."),
+            help="Step to resume from. Defaults to the steps that failed.",
         ),
     ] = None,
     inputs: Inputs = None,

@@ -36,7 +36,7 @@ async def plan_workflow(
     request: Request,
     begins: Annotated[
         str,
-        Query(description=("Start of the run (RFC 3339). Defaults to the next fire time, or now.")),
+        Query(description="Start of the run (RFC 3339). Defaults to the next fire time, or now."),
     ] = "",
     by: Annotated[
         str,

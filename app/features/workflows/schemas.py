@@ -24,14 +24,12 @@ class WorkflowDocument(JobDocument):
         ),
     )
     timeout: str = Field(
-        "24h", description=("Timeout for the whole workflow run, including delays and approvals.")
+        "24h", description="Timeout for the whole workflow run, including delays and approvals."
     )
     inputs: dict[str, Any] = Field(
-        {}, description=("The inputs that a run accepts, with their default values.")
+        {}, description="The inputs that a run accepts, with their default values."
     )
-    variables: dict[str, Any] = Field(
-        {}, description=("Variables that are available to all steps.")
-    )
+    variables: dict[str, Any] = Field({}, description="Variables that are available to all steps.")
     nodes: dict[str, Node]
     edges: list[Edge | str] = Field(
         [],
@@ -42,7 +40,7 @@ class WorkflowDocument(JobDocument):
     )
     cleanup_timeout: str = Field("", description=CLEANUP_TIMEOUT)
     source: str = Field(
-        "", description=("The workflow's source text including comments, as saved by the editor.")
+        "", description="The workflow's source text including comments, as saved by the editor."
     )
 
 
@@ -71,11 +69,9 @@ class Restart(Shape):
     from_: list[str] = Field(
         [],
         alias="from",
-        description=("The steps to resume from. Defaults to the steps that failed."),
+        description="The steps to resume from. Defaults to the steps that failed.",
     )
-    inputs: dict[str, Any] = Field(
-        {}, description=("Inputs that override those of the earlier run.")
-    )
+    inputs: dict[str, Any] = Field({}, description="Inputs that override those of the earlier run.")
     force: bool = Field(
         False,
         description=(
@@ -140,7 +136,7 @@ class NodeState(Shape):
     answered_by: str = ""
     items: ItemCounts | None = None
     workers: list[WorkerResult] = Field(
-        [], description=("Results per worker. Only set for a step with every_worker.")
+        [], description="Results per worker. Only set for a step with every_worker."
     )
 
 
@@ -167,10 +163,10 @@ class WorkflowRun(Shape):
     error: str
     replay_of: str
     resumed_as: list[Resume] = Field(
-        [], description=("The runs that resumed this one, oldest first. Omitted in lists of runs.")
+        [], description="The runs that resumed this one, oldest first. Omitted in lists of runs."
     )
     cleaning_up: str = Field(
-        "", description=("Why an unfinished run is now running only its cleanup steps.")
+        "", description="Why an unfinished run is now running only its cleanup steps."
     )
     inputs: dict[str, Any] = Field({})
     node_states: dict[str, NodeState] = Field({})
@@ -208,7 +204,7 @@ class DoneBy(Shape):
         )
     )
     begin_by: str = Field(
-        description=("Latest start time at which the unchanged workflow meets the deadline.")
+        description="Latest start time at which the unchanged workflow meets the deadline."
     )
     alone: dict[str, float] = Field(
         description=(
@@ -230,10 +226,10 @@ class WorkflowPlan(Shape):
     begins: str
     ends: str
     critical: list[str] = Field(
-        description=("The critical path: the steps that determine the end time, in order.")
+        description="The critical path: the steps that determine the end time, in order."
     )
     unknown: list[str] = Field(
-        description=("Steps that have never run, and are assumed to take no time.")
+        description="Steps that have never run, and are assumed to take no time."
     )
     steps: dict[str, StepPlan]
     by: str | None

@@ -73,7 +73,10 @@ class TextView:
             yield from TextView(decoded, self, lambda: (before, after)).decodings(depth - 1)
 
     def compacted(self) -> TextView:
-        """Return this view without whitespace and `+`, which is a space in form encoding."""
+        """Return the text without whitespace, so that a secret split across lines is still found.
+
+        `+` is removed too, because form encoding uses it for a space.
+        """
 
         def pieces() -> tuple[list[str], list[str]]:
             before = _WHITESPACE.split(text)

@@ -29,9 +29,7 @@ class BackupSpec(Placed):
     ] = "1h"
     keep: Annotated[
         Duration,
-        Field(
-            description=("The minimum period for which backups are retained and can be restored.")
-        ),
+        Field(description="The minimum period for which backups are retained and can be restored."),
     ] = "30d"
     enabled: bool = True
     description: Annotated[str, Field(max_length=2_000)] = ""

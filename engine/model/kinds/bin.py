@@ -49,7 +49,7 @@ class PlayedAnswer(Checked):
     ] = ""
     body_time: Annotated[
         Duration,
-        Field(description=("How long to take to send the response body in pieces, up to 5m.")),
+        Field(description="How long to take to send the response body in pieces, up to 5m."),
     ] = ""
     drop: Annotated[
         Literal["", "before", "within"],
@@ -103,18 +103,18 @@ class BinSpec(Spec):
     ] = ""
     secret: Annotated[
         SecretStr,
-        Field(description=("The secret with which the webhook sender signs its requests.")),
+        Field(description="The secret with which the webhook sender signs its requests."),
     ] = SecretStr("")
     keep: Annotated[
         int,
         Field(
             ge=1,
             le=KEEP_MAX,
-            description=("The number of requests that each node retains for this bin."),
+            description="The number of requests that each node retains for this bin.",
         ),
     ] = 1_000
     keep_for: Annotated[
-        Duration, Field(description=("How long recorded requests are retained, up to 90d."))
+        Duration, Field(description="How long recorded requests are retained, up to 90d.")
     ] = "7d"
     rate: Annotated[
         str,

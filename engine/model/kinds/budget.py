@@ -22,7 +22,7 @@ class BudgetSpec(Spec):
     """A spending limit that alerts before it is exceeded; without filters, it covers all jobs."""
 
     amount: Annotated[
-        float, Field(gt=0, le=1e12, description=("The budget for each period, in dollars."))
+        float, Field(gt=0, le=1e12, description="The budget for each period, in dollars.")
     ]
     period: Literal["day", "week", "month", "quarter", "year"] = "month"
     timezone: TimeZone = "UTC"
@@ -45,7 +45,7 @@ class BudgetSpec(Spec):
     alert_at: Annotated[
         int,
         Field(
-            ge=1, le=100, description=("The percentage of the budget at which an alert is raised.")
+            ge=1, le=100, description="The percentage of the budget at which an alert is raised."
         ),
     ] = 80
     description: Annotated[str, Field(max_length=2_000)] = ""

@@ -29,7 +29,7 @@ class ChannelSpec(Spec):
     """
 
     address: Annotated[
-        SecretStr, Field(description=("The URL to which notifications are sent. Write-only."))
+        SecretStr, Field(description="The URL to which notifications are sent. Write-only.")
     ]
     where: Annotated[
         str,

@@ -36,7 +36,7 @@ class ClusterSpec(Spec):
         ),
     ] = ""
     labels: Annotated[
-        Labels, Field(description=("Labels used to select the cluster, such as region: eu."))
+        Labels, Field(description="Labels used to select the cluster, such as region: eu.")
     ] = Field(default_factory=dict)
     wave: Annotated[
         int,

@@ -107,7 +107,7 @@ class ConnectionSpec(Spec):
         Field(
             max_length=2_000,
             pattern=r"^(https?://\S+)?$",
-            description=("The URL from which oauth2 authentication requests tokens."),
+            description="The URL from which oauth2 authentication requests tokens.",
         ),
     ] = ""
     tenant: Annotated[
@@ -115,7 +115,7 @@ class ConnectionSpec(Spec):
         Field(
             max_length=200,
             pattern=r"^[\w.-]*$",
-            description=("The Azure directory (tenant) to authenticate with."),
+            description="The Azure directory (tenant) to authenticate with.",
         ),
     ] = ""
     scope: Annotated[
@@ -175,7 +175,7 @@ class ConnectionSpec(Spec):
         ),
     ] = ""
     description: Annotated[
-        str, Field(max_length=2_000, description=("A description of the server."))
+        str, Field(max_length=2_000, description="A description of the server.")
     ] = ""
 
     @field_validator("url")

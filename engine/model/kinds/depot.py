@@ -19,7 +19,7 @@ class DepotSpec(Placed):
     """Cold storage that moves the attempts of old runs from the nodes to a bucket or directory."""
 
     after: Annotated[
-        Duration, Field(description=("The age at which attempts are moved to cold storage."))
+        Duration, Field(description="The age at which attempts are moved to cold storage.")
     ] = "30d"
     enabled: bool = True
     description: Annotated[str, Field(max_length=2_000)] = ""

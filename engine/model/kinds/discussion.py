@@ -24,5 +24,5 @@ class DiscussionSpec(Spec):
         ),
     ]
     job: Annotated[
-        str, Field(max_length=120, description=("The ID of the job that the discussion concerns."))
+        str, Field(max_length=120, description="The ID of the job that the discussion concerns.")
     ] = ""

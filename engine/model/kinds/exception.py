@@ -19,7 +19,7 @@ class ExceptionSpec(Spec):
 
     policy: Annotated[
         str,
-        Field(min_length=1, description=("The ID of the policy to which the exception applies.")),
+        Field(min_length=1, description="The ID of the policy to which the exception applies."),
     ]
     rule: Annotated[
         str,
@@ -46,7 +46,7 @@ class ExceptionSpec(Spec):
         Field(
             min_length=1,
             max_length=200,
-            description=("The user responsible for ending the exception."),
+            description="The user responsible for ending the exception.",
         ),
     ]
     until: Annotated[str, Field(description="When the exception expires, as an RFC 3339 time.")]

@@ -59,7 +59,7 @@ class ExperimentSpec(Spec):
     ] = 100
     status: Annotated[
         int,
-        Field(ge=400, le=599, description=("The HTTP status code that a failing target returns.")),
+        Field(ge=400, le=599, description="The HTTP status code that a failing target returns."),
     ] = 503
     delay: Annotated[
         Duration,

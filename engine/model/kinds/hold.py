@@ -15,13 +15,11 @@ class HoldSpec(Spec):
     """A legal hold, which blocks the expiry of runs and the erasure of users while it exists."""
 
     reason: Annotated[
-        str, Field(max_length=2_000, description=("The legal case, or who requested the hold."))
+        str, Field(max_length=2_000, description="The legal case, or who requested the hold.")
     ] = ""
     namespaces: Annotated[
         Names,
-        Field(
-            description=("The namespaces whose runs are held: names, or patterns such as pay-*.")
-        ),
+        Field(description="The namespaces whose runs are held: names, or patterns such as pay-*."),
     ] = ()
     jobs: Annotated[
         Names,

@@ -40,9 +40,7 @@ class KeySpec(Spec):
     expires_at: Annotated[
         str,
         AfterValidator(_is_moment),
-        Field(
-            description=("When the key expires, as an RFC 3339 time. If empty, it never expires.")
-        ),
+        Field(description="When the key expires, as an RFC 3339 time. If empty, it never expires."),
     ] = ""
     certificate: Certificate = ""
     enabled: bool = True

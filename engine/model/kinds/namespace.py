@@ -33,9 +33,7 @@ class NamespaceSpec(Spec):
     labels: Annotated[dict[str, str], Field(max_length=200)] = Field(default_factory=dict)
     quotas: Annotated[
         dict[Quota, int],
-        Field(
-            description=("The namespace's resource limits. A quota that is not set is unlimited.")
-        ),
+        Field(description="The namespace's resource limits. A quota that is not set is unlimited."),
     ] = Field(default_factory=dict)
     weight: Annotated[
         float,

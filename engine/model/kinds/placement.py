@@ -25,12 +25,12 @@ class PlacementSpec(Spec):
         Field(
             min_length=1,
             max_length=PATTERNS_MAX,
-            description=("The namespaces whose jobs the placement covers, such as pay-*."),
+            description="The namespaces whose jobs the placement covers, such as pay-*.",
         ),
     ] = ("*",)
     tags: Annotated[
         dict[str, str],
-        Field(max_length=50, description=("Cover only the jobs that have all of these tags.")),
+        Field(max_length=50, description="Cover only the jobs that have all of these tags."),
     ] = Field(default_factory=dict)
     mode: Annotated[
         Literal["replicate", "failover", "partition"],
@@ -98,7 +98,7 @@ class PlacementSpec(Spec):
     ] = ()
     latitude: Annotated[
         Latitude | None,
-        Field(description=("The latitude of the data or callers, for nearest routing.")),
+        Field(description="The latitude of the data or callers, for nearest routing."),
     ] = None
     longitude: Longitude | None = None
     description: Annotated[str, Field(max_length=2_000)] = ""

@@ -57,7 +57,7 @@ class PluginSpec(Spec):
     memory: Annotated[
         int,
         Field(
-            ge=1, le=MEMORY_MAX, description=("The memory limit for each plugin instance, in MiB.")
+            ge=1, le=MEMORY_MAX, description="The memory limit for each plugin instance, in MiB."
         ),
     ] = 32
     grants: Annotated[

@@ -81,11 +81,11 @@ class Condition(Checked):
         str,
         Field(
             max_length=500,
-            description=("The path of the field to compare, such as webhook.url or tags.team."),
+            description="The path of the field to compare, such as webhook.url or tags.team.",
         ),
     ] = ""
     operator: Annotated[
-        Operator | None, Field(description=("The comparison to apply to the field."))
+        Operator | None, Field(description="The comparison to apply to the field.")
     ] = None
     value: Annotated[Any, Field(description="The value with which the field is compared.")] = None
     all: Annotated[
@@ -150,10 +150,10 @@ class PolicyRule(Checked):
     description: Annotated[str, Field(max_length=2_000)] = ""
     condition: Annotated[
         Condition | None,
-        Field(description=("The condition that must be true. A rule without one always fails.")),
+        Field(description="The condition that must be true. A rule without one always fails."),
     ] = None
     message: Annotated[
-        str, Field(max_length=500, description=("The message shown when the rule is violated."))
+        str, Field(max_length=500, description="The message shown when the rule is violated.")
     ] = ""
 
     @field_validator("condition")
@@ -238,14 +238,14 @@ class PolicySpec(Spec):
         tuple[str, ...],
         Field(
             max_length=1_000,
-            description=("Apply the policy only to jobs with one of these tags, such as tier:1."),
+            description="Apply the policy only to jobs with one of these tags, such as tier:1.",
         ),
     ] = ()
     hours: Annotated[
-        str, Field(description=("Apply the policy only during these hours, such as 08:00-18:00."))
+        str, Field(description="Apply the policy only during these hours, such as 08:00-18:00.")
     ] = ""
     days: Annotated[
-        tuple[Day, ...], Field(description=("Apply the policy only on these days, such as mon."))
+        tuple[Day, ...], Field(description="Apply the policy only on these days, such as mon.")
     ] = ()
     timezone: TimeZone = "UTC"
     stops_runs: Annotated[

@@ -27,7 +27,7 @@ class RateSpec(Spec):
         tuple[str, ...],
         Field(
             max_length=100,
-            description=("Apply the prices only to jobs with these protocols, such as container."),
+            description="Apply the prices only to jobs with these protocols, such as container.",
         ),
     ] = ()
     service: Annotated[
@@ -46,7 +46,7 @@ class RateSpec(Spec):
         Field(
             gt=0,
             le=1_024,
-            description=("The number of CPUs assumed for a run if its job specifies none."),
+            description="The number of CPUs assumed for a run if its job specifies none.",
         ),
     ] = 1.0
     memory: Annotated[
@@ -54,19 +54,19 @@ class RateSpec(Spec):
         Field(
             ge=1,
             le=1 << 24,
-            description=("The memory, in MiB, assumed for a run if its job specifies none."),
+            description="The memory, in MiB, assumed for a run if its job specifies none.",
         ),
     ] = 512
     egress: Annotated[
         float,
         Field(
-            ge=0, le=1e6, description=("The data, in MB, that each attempt sends out of the cloud.")
+            ge=0, le=1e6, description="The data, in MB, that each attempt sends out of the cloud."
         ),
     ] = 0.0
     call: Annotated[Dollars, Field(description="The price per attempt, in dollars.")] = None
     cpu_hour: Annotated[Dollars, Field(description="The price per CPU-hour, in dollars.")] = None
     gib_hour: Annotated[
-        Dollars, Field(description=("The price per GiB-hour of memory, in dollars."))
+        Dollars, Field(description="The price per GiB-hour of memory, in dollars.")
     ] = None
     gb_out: Annotated[
         Dollars, Field(description="The price per GB of outbound data, in dollars.")
@@ -89,14 +89,14 @@ class RateSpec(Spec):
     ] = None
     machines: Annotated[
         int,
-        Field(ge=1, le=100_000, description=("The number of machines paid for at machine_hour.")),
+        Field(ge=1, le=100_000, description="The number of machines paid for at machine_hour."),
     ] = 1
     at_once: Annotated[
         int,
         Field(
             ge=1,
             le=10_000,
-            description=("The number of concurrent runs that fully occupy one machine."),
+            description="The number of concurrent runs that fully occupy one machine.",
         ),
     ] = 1
     discount: Annotated[
@@ -111,7 +111,7 @@ class RateSpec(Spec):
     ] = 0.0
     since: Annotated[
         str,
-        Field(description=("The first day (UTC) on which the prices apply, such as 2027-01-31.")),
+        Field(description="The first day (UTC) on which the prices apply, such as 2027-01-31."),
     ] = ""
     description: Annotated[str, Field(max_length=2_000)] = ""
 

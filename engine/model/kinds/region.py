@@ -40,10 +40,10 @@ class RegionSpec(Spec):
         ),
     ] = ""
     latitude: Annotated[
-        Latitude | None, Field(description=("The region's latitude in degrees, such as 50.1."))
+        Latitude | None, Field(description="The region's latitude in degrees, such as 50.1.")
     ] = None
     longitude: Annotated[
-        Longitude | None, Field(description=("The region's longitude in degrees, such as 8.7."))
+        Longitude | None, Field(description="The region's longitude in degrees, such as 8.7.")
     ] = None
     capacity: Annotated[
         int,
@@ -61,7 +61,7 @@ class RegionSpec(Spec):
         Field(
             ge=0,
             le=1_000,
-            description=("The region's rank for priority routing. Jobs prefer the lowest value."),
+            description="The region's rank for priority routing. Jobs prefer the lowest value.",
         ),
     ] = 0
     description: Annotated[str, Field(max_length=2_000)] = ""

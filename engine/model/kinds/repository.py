@@ -79,11 +79,11 @@ class RepositorySpec(Spec):
     webhook: Annotated[
         Literal[""] | SenderName,
         Field(
-            description=("The service that sends push notifications to /hooks/-/repositories/NAME.")
+            description="The service that sends push notifications to /hooks/-/repositories/NAME."
         ),
     ] = ""
     secret: Annotated[
-        SecretStr, Field(description=("The secret with which the push webhook is signed."))
+        SecretStr, Field(description="The secret with which the push webhook is signed.")
     ] = SecretStr("")
     signers: Annotated[
         str,

@@ -39,19 +39,17 @@ class RoleSpec(Spec):
     description: Annotated[str, Field(max_length=2_000)] = ""
     permissions: Annotated[
         Patterns,
-        Field(description=("The permissions that the role grants, such as job:read, job:* or *.")),
+        Field(description="The permissions that the role grants, such as job:read, job:* or *."),
     ] = ()
     denied: Annotated[
         Patterns,
         Field(
-            description=("The permissions that the role denies, even if another role grants them.")
+            description="The permissions that the role denies, even if another role grants them."
         ),
     ] = ()
     tags: Annotated[
         tuple[str, ...],
-        Field(
-            description=("Apply the role only to jobs with one of these tags, such as team:data.")
-        ),
+        Field(description="Apply the role only to jobs with one of these tags, such as team:data."),
     ] = ()
     not_own: Annotated[
         Patterns,

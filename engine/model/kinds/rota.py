@@ -27,7 +27,7 @@ class RotaSpec(Spec):
         Names,
         Field(
             min_length=1,
-            description=("The notification channels, in the order in which they go on call."),
+            description="The notification channels, in the order in which they go on call.",
             json_schema_extra=reference_schema("channel"),
         ),
     ]

@@ -54,11 +54,11 @@ class RuleSpec(Spec):
     after: Annotated[
         int,
         Field(
-            ge=1, le=1_000, description=("The number of consecutive failures that raises an alert.")
+            ge=1, le=1_000, description="The number of consecutive failures that raises an alert."
         ),
     ] = 1
     done_by: Annotated[
-        str, Field(description=("The time of day by which the jobs must have succeeded each day."))
+        str, Field(description="The time of day by which the jobs must have succeeded each day.")
     ] = ""
     probability: Annotated[
         float,
@@ -73,16 +73,14 @@ class RuleSpec(Spec):
     ] = 50.0
     longer_than: Annotated[
         Duration,
-        Field(
-            description=("How long a run may take before a `long` alert is raised, such as 30m.")
-        ),
+        Field(description="How long a run may take before a `long` alert is raised, such as 30m."),
     ] = ""
     objective: Annotated[
         float,
         Field(
             ge=0,
             lt=100,
-            description=("The percentage of runs that must succeed over 30 days, such as 99.5."),
+            description="The percentage of runs that must succeed over 30 days, such as 99.5.",
         ),
     ] = 0.0
     quiet: Annotated[
@@ -107,7 +105,7 @@ class RuleSpec(Spec):
     ] = ()
     escalate_after: Annotated[
         Duration,
-        Field(description=("Escalate an incident if it is not acknowledged within this time.")),
+        Field(description="Escalate an incident if it is not acknowledged within this time."),
     ] = ""
     escalate_to: Annotated[
         Names,

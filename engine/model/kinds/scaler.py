@@ -41,7 +41,7 @@ class ScalerSpec(ConnectionMixin, Spec):
         tuple[Text, ...],
         Field(
             max_length=NAMES_MAX,
-            description=("Count only jobs with one of these tags, such as pool:etl."),
+            description="Count only jobs with one of these tags, such as pool:etl.",
         ),
     ] = ()
     target: Annotated[
@@ -70,7 +70,7 @@ class ScalerSpec(ConnectionMixin, Spec):
         Field(
             ge=1,
             le=100_000,
-            description=("The number of runs that one worker handles concurrently."),
+            description="The number of runs that one worker handles concurrently.",
         ),
     ] = 1
     min_workers: Annotated[int, Field(ge=0, le=WORKERS_MAX)] = 0

@@ -29,7 +29,7 @@ class Placed(Spec):
     ]
     connection: Annotated[
         ConnectionName,
-        Field(description=("The connection to S3-compatible storage, with auth: aws.")),
+        Field(description="The connection to S3-compatible storage, with auth: aws."),
     ] = ""
 
     @field_validator("place")

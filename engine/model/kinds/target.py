@@ -30,7 +30,7 @@ class TargetSpec(Spec):
     ]
     rate: Annotated[
         str,
-        Field(description=("The maximum rate of attempts to the target, such as 10/s or 600/m.")),
+        Field(description="The maximum rate of attempts to the target, such as 10/s or 600/m."),
     ] = OFF
     concurrency: Annotated[
         int,
@@ -75,7 +75,7 @@ class TargetSpec(Spec):
         Field(
             ge=1,
             le=1_000,
-            description=("The number of runs that probe whether the target has recovered."),
+            description="The number of runs that probe whether the target has recovered.",
         ),
     ] = 3
     retries: Annotated[
@@ -83,12 +83,12 @@ class TargetSpec(Spec):
         Field(
             ge=0,
             le=100,
-            description=("The percentage of attempts to the target that may be retries."),
+            description="The percentage of attempts to the target that may be retries.",
         ),
     ] = 10.0
     wait: Annotated[
         Duration,
-        Field(description=("The longest that a run waits for the target to accept runs again.")),
+        Field(description="The longest that a run waits for the target to accept runs again."),
     ] = "1h"
     description: Annotated[str, Field(max_length=2_000)] = ""
 

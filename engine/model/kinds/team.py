@@ -16,11 +16,11 @@ class TeamSpec(Spec):
     title: Annotated[str, Field(max_length=200)] = ""
     namespaces: Annotated[
         tuple[str, ...],
-        Field(max_length=1_000, description=("The namespaces in which the team works.")),
+        Field(max_length=1_000, description="The namespaces in which the team works."),
     ] = ()
     members: Annotated[
         dict[str, str],
-        Field(max_length=10_000, description=("The team's members: a map of user names to roles.")),
+        Field(max_length=10_000, description="The team's members: a map of user names to roles."),
     ] = Field(default_factory=dict)
     groups: Annotated[
         dict[str, str],

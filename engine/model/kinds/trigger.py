@@ -90,7 +90,7 @@ class TriggerSpec(ConnectionMixin, Spec):
         Field(
             ge=0,
             le=EVENTS_MAX,
-            description=("Start a run as soon as this many events have arrived."),
+            description="Start a run as soon as this many events have arrived.",
         ),
     ] = 0
     within: Annotated[
@@ -154,7 +154,7 @@ class TriggerSpec(ConnectionMixin, Spec):
     ] = ""
     secret: Annotated[
         SecretStr,
-        Field(description=("The secret that signs the webhook, as configured at the sender.")),
+        Field(description="The secret that signs the webhook, as configured at the sender."),
     ] = SecretStr("")
     files: Annotated[
         str,
@@ -197,7 +197,7 @@ class TriggerSpec(ConnectionMixin, Spec):
     ] = ""
     silence: Annotated[
         Duration,
-        Field(description=("Raise an alarm if the trigger receives no event for this long.")),
+        Field(description="Raise an alarm if the trigger receives no event for this long."),
     ] = ""
     enabled: bool = True
     description: Annotated[str, Field(max_length=2_000)] = ""
@@ -232,7 +232,9 @@ class TriggerSpec(ConnectionMixin, Spec):
     @model_validator(mode="after")
     def _is_sequence(self) -> Self:
         if self.without and not self.sequence:
-            raise ValueError("the field without cancels a sequence, but there is none")
+            raise ValueError(
+                "'without' lists events that cancel a sequence, so it needs 'sequence'"
+            )
         if self.sequence and not self.within:
             raise ValueError(
                 "a sequence needs within, the time in which all of its events must arrive"

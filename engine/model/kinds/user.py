@@ -15,14 +15,14 @@ Roles = Annotated[
     tuple[str, ...],
     Field(
         max_length=100,
-        description=("The roles granted, such as viewer, developer or a custom role."),
+        description="The roles granted, such as viewer, developer or a custom role.",
     ),
 ]
 Namespaces = Annotated[
     tuple[str, ...],
     Field(
         max_length=1_000,
-        description=("The namespaces in which the roles apply. If empty, they apply everywhere."),
+        description="The namespaces in which the roles apply. If empty, they apply everywhere.",
     ),
 ]
 

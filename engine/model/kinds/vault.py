@@ -120,7 +120,7 @@ class VaultSpec(Spec):
         Field(
             max_length=60,
             pattern=r"^[a-z0-9-]*$",
-            description=("The AWS region of the secret store, such as eu-west-1."),
+            description="The AWS region of the secret store, such as eu-west-1.",
         ),
     ] = ""
     project: Annotated[
@@ -128,7 +128,7 @@ class VaultSpec(Spec):
         Field(
             max_length=100,
             pattern=r"^[\w.:-]*$",
-            description=("The Google Cloud project that contains the secrets."),
+            description="The Google Cloud project that contains the secrets.",
         ),
     ] = ""
     ca: Annotated[Pem, Field(description="Additional trusted certificate authorities, as PEM.")] = (
@@ -156,9 +156,7 @@ class VaultSpec(Spec):
     ] = ()
     refresh: Annotated[
         Duration,
-        Field(
-            description=("How long a value is cached before it is fetched from the vault again.")
-        ),
+        Field(description="How long a value is cached before it is fetched from the vault again."),
     ] = "5m"
     keep: Annotated[
         Duration,

@@ -42,7 +42,7 @@ class Lambda(Message):
     body: Annotated[
         JsonBody,
         Field(
-            description=("The event to pass to the function, as JSON. Defaults to an empty event.")
+            description="The event to pass to the function, as JSON. Defaults to an empty event."
         ),
     ] = ""
     headers: Annotated[

@@ -65,20 +65,18 @@ class Command(Line):
     ] = ()
     cpus: Annotated[
         float,
-        Field(gt=0, le=1024, description=("The number of CPUs that a sandboxed command may use.")),
+        Field(gt=0, le=1024, description="The number of CPUs that a sandboxed command may use."),
     ] = 1.0
     memory: Annotated[
         int,
-        Field(
-            ge=8, le=1 << 24, description=("The memory that a sandboxed command may use, in MiB.")
-        ),
+        Field(ge=8, le=1 << 24, description="The memory that a sandboxed command may use, in MiB."),
     ] = 512
     processes: Annotated[
         int,
         Field(
             ge=1,
             le=100_000,
-            description=("The maximum number of processes and threads in a sandboxed command."),
+            description="The maximum number of processes and threads in a sandboxed command.",
         ),
     ] = 64
 

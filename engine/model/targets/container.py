@@ -64,7 +64,7 @@ class Container(Server):
         str,
         Field(
             max_length=500,
-            description=("The container image, such as ghcr.io/acme/report:3 or alpine."),
+            description="The container image, such as ghcr.io/acme/report:3 or alpine.",
         ),
     ]
     command: Annotated[
@@ -105,7 +105,7 @@ class Container(Server):
         str,
         Field(
             max_length=4_000,
-            description=("The container's working directory. Defaults to the image's setting."),
+            description="The container's working directory. Defaults to the image's setting.",
         ),
     ] = ""
     user: Annotated[
@@ -169,14 +169,14 @@ class Container(Server):
         str,
         Field(
             max_length=500,
-            description=("The user name for pulling the image, if the registry requires a login."),
+            description="The user name for pulling the image, if the registry requires a login.",
         ),
     ] = ""
     registry_password: Annotated[
         str,
         Field(
             max_length=500,
-            description=("The registry password or token, written as ${secret:NAME}."),
+            description="The registry password or token, written as ${secret:NAME}.",
         ),
     ] = ""
     success_codes: SuccessCodes = (0,)

@@ -38,7 +38,7 @@ class Grpc(Message):
         dict[str, str],
         Field(
             max_length=HEADERS_MAX,
-            description=("The gRPC metadata to send, in addition to the run's identifiers."),
+            description="The gRPC metadata to send, in addition to the run's identifiers.",
         ),
     ] = Field(default_factory=dict)
     descriptors: Annotated[

@@ -32,7 +32,7 @@ class Heartbeat(Options):
     shortest: Annotated[
         Duration,
         Field(
-            description=("The minimum duration of a run. A run that ends sooner counts as failed.")
+            description="The minimum duration of a run. A run that ends sooner counts as failed."
         ),
     ] = ""
     longest: Annotated[

@@ -52,7 +52,7 @@ class Kafka(Message):
         str,
         Field(
             max_length=1_000,
-            description=("The message key. Messages with the same key go to the same partition."),
+            description="The message key. Messages with the same key go to the same partition.",
         ),
     ] = ""
     partition: Annotated[

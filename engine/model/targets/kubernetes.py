@@ -62,14 +62,12 @@ class Kubernetes(Server):
     command: Annotated[
         tuple[Text, ...],
         Field(
-            max_length=NAMES_MAX, description=("The command that replaces the image's entry point.")
+            max_length=NAMES_MAX, description="The command that replaces the image's entry point."
         ),
     ] = ()
     args: Annotated[
         tuple[Text, ...],
-        Field(
-            max_length=NAMES_MAX, description=("The arguments passed to the container's command.")
-        ),
+        Field(max_length=NAMES_MAX, description="The arguments passed to the container's command."),
     ] = ()
     env: Annotated[
         dict[str, str],
@@ -92,9 +90,7 @@ class Kubernetes(Server):
     ] = Field(default_factory=dict)
     service_account: Annotated[
         str,
-        Field(
-            pattern=f"^({_NAME})?$", description=("The pod's service account, in its namespace.")
-        ),
+        Field(pattern=f"^({_NAME})?$", description="The pod's service account, in its namespace."),
     ] = ""
     cronjob: Annotated[
         str,

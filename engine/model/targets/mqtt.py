@@ -33,7 +33,7 @@ class Mqtt(Message):
 
     topic: Annotated[
         str,
-        Field(min_length=1, description=("The MQTT topic to publish to, such as plant/7/pump.")),
+        Field(min_length=1, description="The MQTT topic to publish to, such as plant/7/pump."),
         AfterValidator(_is_topic),
     ]
     qos: Annotated[

@@ -25,7 +25,7 @@ class Nats(Message):
         Field(
             pattern=r"^[^\s*>.]+(\.[^\s*>.]+)*$",
             max_length=500,
-            description=("The NATS subject to publish to, such as a.b."),
+            description="The NATS subject to publish to, such as a.b.",
         ),
     ]
     delivery: Annotated[

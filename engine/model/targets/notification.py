@@ -29,7 +29,7 @@ class Notification(Options):
     urgent: Annotated[
         bool,
         Field(
-            description=("Whether the notification may wake people, if the channel supports that.")
+            description="Whether the notification may wake people, if the channel supports that."
         ),
     ] = False
 

@@ -44,19 +44,19 @@ class RabbitMq(Message):
     routing_key: Annotated[
         str,
         AfterValidator(_is_short),
-        Field(description=("The routing key by which the exchange selects queues.")),
+        Field(description="The routing key by which the exchange selects queues."),
     ] = ""
     mandatory: Annotated[
         bool, Field(description="Whether a message that reaches no queue is a failure.")
     ] = True
     persistent: Annotated[
         bool,
-        Field(description=("Whether the message survives a server restart in a durable queue.")),
+        Field(description="Whether the message survives a server restart in a durable queue."),
     ] = True
     priority: Annotated[
         int | None,
         Field(
-            ge=0, le=255, description=("The message's priority, in queues that support priorities.")
+            ge=0, le=255, description="The message's priority, in queues that support priorities."
         ),
     ] = None
     expiration: Annotated[

@@ -47,7 +47,7 @@ class Redis(Message):
         Field(
             min_length=1,
             max_length=500,
-            description=("The name of the Redis stream, list or channel."),
+            description="The name of the Redis stream, list or channel.",
         ),
     ]
     delivery: Annotated[

@@ -155,7 +155,7 @@ class Message(Server):
         dict[str, str],
         Field(
             max_length=HEADERS_MAX,
-            description=("The headers to send, in addition to those that identify the run."),
+            description="The headers to send, in addition to those that identify the run.",
         ),
     ] = Field(default_factory=dict)
     cloudevent: CloudEvent = Field(default_factory=dict)

@@ -58,7 +58,7 @@ class Line(Options):
         str,
         Field(
             max_length=4_000,
-            description=("The command's working directory. Defaults to the user's home directory."),
+            description="The command's working directory. Defaults to the user's home directory.",
         ),
     ] = ""
     env: Annotated[
@@ -76,7 +76,7 @@ class Line(Options):
         Field(
             pattern=r"^/[^\x00-\x20]+$",
             max_length=500,
-            description=("The shell that runs the command, invoked with -c."),
+            description="The shell that runs the command, invoked with -c.",
         ),
     ] = "/bin/sh"
     success_codes: SuccessCodes = (0,)

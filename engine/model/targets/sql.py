@@ -115,12 +115,10 @@ class Sql(Server):
     ] = Field(default_factory=dict)
     search_path: Annotated[
         str,
-        Field(
-            max_length=500, description=("The PostgreSQL schemas to search, separated by commas.")
-        ),
+        Field(max_length=500, description="The PostgreSQL schemas to search, separated by commas."),
     ] = ""
     read_only: Annotated[
-        bool, Field(description=("Whether the database server must reject any change to data."))
+        bool, Field(description="Whether the database server must reject any change to data.")
     ] = False
 
     @classmethod

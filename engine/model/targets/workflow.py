@@ -65,7 +65,7 @@ class Node(Checked):
     name: Annotated[str, Field(max_length=200, description="The step's title.")] = ""
     description: Annotated[str, Field(max_length=2_000)] = ""
     config: Annotated[
-        dict[str, Any], Field(description=("The step's settings, which depend on its type."))
+        dict[str, Any], Field(description="The step's settings, which depend on its type.")
     ] = Field(default_factory=dict)
     condition: Annotated[
         Join,
@@ -94,7 +94,7 @@ class Node(Checked):
         Field(
             ge=1,
             le=PARALLEL_MAX,
-            description=("How many of the step's entries or workers run at the same time."),
+            description="How many of the step's entries or workers run at the same time.",
         ),
     ] = 50
     compensates: Annotated[
@@ -119,7 +119,7 @@ class Node(Checked):
     ] = ""
     semaphores: tuple[str, ...] = ()
     on_full: Annotated[
-        str, Field(description=("What the step does if a semaphore is full: wait or skip."))
+        str, Field(description="What the step does if a semaphore is full: wait or skip.")
     ] = ""
 
     @model_serializer(mode="wrap")
@@ -162,7 +162,7 @@ class Delay(Checked):
     until: Annotated[
         str,
         Field(
-            description=("The RFC 3339 time to wait until. It may be an expression, as ${{ ... }}.")
+            description="The RFC 3339 time to wait until. It may be an expression, as ${{ ... }}."
         ),
     ] = ""
 
@@ -179,7 +179,7 @@ class Approval(Checked):
     """A step that waits for a person's approval."""
 
     message: Annotated[
-        str, Field(max_length=2_000, description=("The question shown to the approvers."))
+        str, Field(max_length=2_000, description="The question shown to the approvers.")
     ] = ""
     approvers: Annotated[
         tuple[str, ...],
@@ -192,7 +192,7 @@ class Approval(Checked):
         ),
     ] = ()
     timeout: Annotated[
-        Duration, Field(description=("How long to wait for a decision before the step fails."))
+        Duration, Field(description="How long to wait for a decision before the step fails.")
     ] = ""
 
 
@@ -209,7 +209,7 @@ class OtherJob(Checked):
     ] = ""
     workflow: Annotated[str, Field(max_length=257, json_schema_extra=reference_schema("job"))] = ""
     inputs: Annotated[
-        Inputs, Field(description=("The values that the job or workflow receives as `inputs`."))
+        Inputs, Field(description="The values that the job or workflow receives as `inputs`.")
     ] = Field(default_factory=dict)
 
     @property
@@ -254,13 +254,13 @@ class WorkflowSteps(Options):
         Inputs,
         Field(
             max_length=200,
-            description=("The inputs that a workflow run accepts, with their default values."),
+            description="The inputs that a workflow run accepts, with their default values.",
         ),
     ] = Field(default_factory=dict)
     variables: Annotated[
         Inputs,
         Field(
-            max_length=200, description=("Values that are available to all steps of the workflow.")
+            max_length=200, description="Values that are available to all steps of the workflow."
         ),
     ] = Field(default_factory=dict)
     nodes: Annotated[
@@ -274,7 +274,7 @@ class WorkflowSteps(Options):
         str,
         Field(
             max_length=SOURCE_MAX,
-            description=("The workflow's source text with comments, as saved by an editor."),
+            description="The workflow's source text with comments, as saved by an editor.",
         ),
     ] = ""
 

@@ -43,7 +43,7 @@ JobNames = Annotated[
     ),
 ]
 JobTags = Annotated[
-    Names, Field(description=("Selects jobs that have one of these tags, such as team:data."))
+    Names, Field(description="Selects jobs that have one of these tags, such as team:data.")
 ]
 """Field type for job tags. With `JobNames`, it selects a resource's jobs; see `selecting`."""
 

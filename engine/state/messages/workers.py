@@ -168,6 +168,6 @@ class AttemptLeased(Event, frozen=True, kw_only=True):
         text = (
             "its command is being stopped"
             if self.execution.stop_reason
-            else ("its target is still working")
+            else "its target is still working"
         )
         return summary("reported", text) | reading.execution(self.execution)

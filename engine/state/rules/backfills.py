@@ -52,7 +52,7 @@ def start(state: State, command: StartBackfill, context: Context) -> Decision:
             code="CONFLICT",
             message=message,
             field="from",
-            hint=("wait for a backfill to finish, or cancel one"),
+            hint="wait for a backfill to finish, or cancel one",
         )
     yield BackfillStarted(backfill=replace(backfill, started_us=context.at))
     return Accepted(value=backfill.id)

@@ -68,7 +68,7 @@ def record(state: State, command: RecordIdentity, context: Context) -> Decision:
     if state.identities.get(command.name) != command.previous:
         return Rejected(
             code="CONFLICT",
-            message=("the identity has changed"),
+            message="the identity has changed",
             field="previous",
         )
     yield IdentityRecorded(name=command.name, identity=command.identity)

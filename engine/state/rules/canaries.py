@@ -46,7 +46,7 @@ def _find_canary(state: State, command: EndCanary | RaiseCanary) -> tuple[Job, C
             code="CONFLICT",
             message=message,
             field="version",
-            hint=("check the canary's current state"),
+            hint="check the canary's current state",
         )
     return job, canary
 

@@ -84,7 +84,7 @@ def reject_if_referenced(
     more = f" and {len(users) - 1:,} more" if len(users) > 1 else ""
     message = f"the job {full_name(first.namespace, first.name)}{more} waits for {job.name}"
     return Rejected(
-        code="CONFLICT", message=message, field="name", hint=("remove that dependency first")
+        code="CONFLICT", message=message, field="name", hint="remove that dependency first"
     )
 
 

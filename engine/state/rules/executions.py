@@ -461,7 +461,7 @@ def cancel(state: State, command: CancelExecution, context: Context) -> Decision
     if execution is None:
         message = f"execution {command.id} is not open"
         return Rejected(
-            code="CONFLICT", message=message, field="id", hint=("the run has already ended")
+            code="CONFLICT", message=message, field="id", hint="the run has already ended"
         )
     yield from cancel_run(state, execution, command.reason, context)
     return Accepted(value=command.id)

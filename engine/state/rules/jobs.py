@@ -82,7 +82,7 @@ def reject_stale_generation(job: Job, generation: int) -> Rejected | None:
         return None
     message = f"the schedule of {job.name} was edited meanwhile"
     return Rejected(
-        code="CONFLICT", message=message, field="moved", hint=("reload the job and try again")
+        code="CONFLICT", message=message, field="moved", hint="reload the job and try again"
     )
 
 
@@ -94,7 +94,7 @@ def _reject_stale_calendar(state: State, calendar: str, planned_version: int) ->
     if stored is None:
         message = f"there is no calendar {calendar}"
         return Rejected(
-            code="CONFLICT", message=message, field="calendar", hint=("create the calendar first")
+            code="CONFLICT", message=message, field="calendar", hint="create the calendar first"
         )
     if stored.version != planned_version:
         message = f"calendar {calendar} was edited meanwhile"
@@ -182,7 +182,7 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
             code="CONFLICT",
             message=message,
             field="version",
-            hint=("reload the job and repeat the edit"),
+            hint="reload the job and repeat the edit",
         )
     if _id_with_name(state, command.spec) not in (None, job.id):
         return _name_taken(full_name(command.spec.namespace, command.spec.name), "name")
@@ -260,7 +260,7 @@ def _reject_canary_conflict(state: State, job: Job, command: UpdateJob) -> Rejec
             code="CONFLICT",
             message=message,
             field=field,
-            hint=("change that field in a separate edit, without a canary"),
+            hint="change that field in a separate edit, without a canary",
         )
     if job.spec == command.spec:
         hint = "change what the job does"

@@ -64,7 +64,7 @@ def request(state: State, command: TrainModels, context: Context) -> Decision:
             code="CONFLICT",
             message=message,
             field="job",
-            hint=("wait for some of the trainings to finish"),
+            hint="wait for some of the trainings to finish",
         )
     yield TrainingRequested(job_id=command.job_id, at=context.at)
     return Accepted(value=context.at)

@@ -45,7 +45,7 @@ def start(state: State, command: StartRedrive, context: Context) -> Decision:
             code="CONFLICT",
             message=message,
             field="runs",
-            hint=("wait for a redrive to finish, or cancel one"),
+            hint="wait for a redrive to finish, or cancel one",
         )
     at = context.at
     yield RedriveStarted(redrive=replace(command.redrive, started_us=at, next_us=at))

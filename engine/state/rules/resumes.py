@@ -34,7 +34,7 @@ def reject_repeated_resume(state: State, command: TriggerJob) -> Rejected | None
         return None
     message = f"run {command.replay_of} was already resumed as {first}"
     return Rejected(
-        code="CONFLICT", message=message, field="force", hint=("set force to resume it again")
+        code="CONFLICT", message=message, field="force", hint="set force to resume it again"
     )
 
 

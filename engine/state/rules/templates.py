@@ -35,12 +35,12 @@ def publish(state: State, command: PublishTemplate, context: Context) -> Decisio
             code="CONFLICT",
             message=message,
             field="name",
-            hint=("withdraw a template that is no longer used"),
+            hint="withdraw a template that is no longer used",
         )
     if versions is not None and order <= (version_order(versions[0].version) or ()):
         message = f"{command.version} is not later than the published {versions[0].version}"
         return Rejected(
-            code="CONFLICT", message=message, field="version", hint=("use a higher version number")
+            code="CONFLICT", message=message, field="version", hint="use a higher version number"
         )
     namespace, category, name = parts
     yield TemplatePublished(

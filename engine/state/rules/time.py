@@ -53,7 +53,7 @@ def set_back(state: State, command: SetTimeBack, context: Context) -> Decision:
     if command.to_us >= context.at:
         return Rejected(
             code="CONFLICT",
-            message=("the log's time is not ahead"),
+            message="the log's time is not ahead",
             field="to_us",
         )
     yield TimeSetBack(index=context.index, from_us=context.at, to_us=command.to_us)

@@ -75,9 +75,7 @@ def register(state: State, command: RegisterWorker, context: Context) -> Decisio
         return Rejected(code="CONFLICT", message=message, field="name", hint="end some")
     if existing is not None and existing.by != context.actor and not existing.is_silent(context.at):
         message = f"another key's worker is called {command.worker}"
-        return Rejected(
-            code="CONFLICT", message=message, field="name", hint=("choose another name")
-        )
+        return Rejected(code="CONFLICT", message=message, field="name", hint="choose another name")
     if existing is not None and existing.session != command.session:
         error = f"the worker {command.worker} began anew"
         yield from _lose(state, _runs_of(state, command.worker), error, context)

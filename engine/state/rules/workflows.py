@@ -221,7 +221,7 @@ def answer(state: State, command: AnswerStep, context: Context) -> Decision:
     if step.status is not StepStatus.WAITING or node.type != "approval":
         message = f"{command.node} waits for nobody's approval"
         return Rejected(
-            code="CONFLICT", message=message, field="node", hint=("check the run's current state")
+            code="CONFLICT", message=message, field="node", hint="check the run's current state"
         )
     note_suffix = f": {command.note}" if command.note else ""
     settled = Settled(

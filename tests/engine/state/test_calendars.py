@@ -68,7 +68,7 @@ def test_job_with_an_unknown_calendar_is_rejected(log: Log) -> None:
 
 
 def test_calendar_in_use_cannot_be_deleted(log: Log) -> None:
-    assert "the calendar is used by backup" in log.refused(DeleteCalendar(name=OFFICE)).message
+    assert "backup observes it" in log.refused(DeleteCalendar(name=OFFICE)).message
     log.ok(DeleteJob(id="job_backup"))
     log.ok(DeleteCalendar(name=OFFICE))
     assert log.refused(DeleteCalendar(name=OFFICE)).code == "NOT_FOUND"
@@ -110,15 +110,15 @@ def test_an_exact_edit_leaves_no_fire_time_undecided_and_decides_none_twice(log:
     due = log.state.next_us["job_backup"]
     log.now = due + 5 * SECOND
     without_skip = superseding(log, next_us=due + 60 * SECOND, skip=None)
-    assert "came due during the edit" in log.refused(without_skip).message
+    assert "came due meanwhile" in log.refused(without_skip).message
     skip = Skip("job_backup", 1, due, due, 1, due + SECOND, "superseded: by an edit")
     assert (
-        "came due during the edit"
+        "came due meanwhile"
         in log.refused(superseding(log, next_us=due + 60 * SECOND, skip=skip)).message
     ), "the skip leads to a time that is due as well"
     full_skip = Skip("job_backup", 1, due, due, 1, due + 60 * SECOND, "superseded: by an edit")
     assert (
-        "came due during the edit"
+        "came due meanwhile"
         in log.refused(superseding(log, next_us=due + 2 * SECOND, skip=full_skip)).message
     ), "the new schedule begins at a time that was decided"
     log.ok(superseding(log, next_us=due + 60 * SECOND, skip=full_skip))

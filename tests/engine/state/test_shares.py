@@ -148,7 +148,7 @@ def test_job_quota_error_reports_the_remaining_quota() -> None:
     log = log_with(namespace(max_jobs=4))
     refused = log.refused(CreateJobs(jobs=(new_job("a"), new_job("b"))))
     assert (refused.code, refused.field) == ("QUOTA_EXCEEDED", "namespace")
-    assert "has a quota of 4 jobs and already has 3: 1 left" in refused.message
+    assert "may have 4 jobs and has 3: 1 left" in refused.message
     log.with_jobs(new_job("a"), new_job("b", namespace="other"))
     move = UpdateJob(id="job_b", spec=spec("b"), enabled=False, next_us=None)
     assert log.refused(move).code == "QUOTA_EXCEEDED"

@@ -96,7 +96,7 @@ async def test_a_namespace_restricts_the_hosts_its_jobs_may_call(client: httpx.A
     assert "webhook.connection" in await field_errors(client, "jobs", JOB)
     url = {"webhook": {"url": "https://other.test/"}}
     reason = (await field_errors(client, "jobs", JOB | url))["webhook.url"]
-    assert reason == ("other.test:443 is not among the hosts that the namespace default may call")
+    assert reason == "other.test:443 is not among the hosts that the namespace default may call"
     dispatch = {"type": "nats", "nats": {"url": "nats://10.1.2.3", "subject": "a"}}
     elsewhere = {"webhook": None, "dispatch": dispatch}
     assert "dispatch.nats.url" in await field_errors(client, "jobs", JOB | elsewhere)

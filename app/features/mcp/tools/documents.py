@@ -91,7 +91,7 @@ class Planned(Part):
     kind: str
     name: str
     result: str = Field(
-        description=("What would happen to the object: created, updated or unchanged.")
+        description="What would happen to the object: created, updated or unchanged."
     )
     difference: str = ""
     timing: Timing | None = Field(None, description="When the job would fire.")

@@ -22,7 +22,7 @@ class Hit(Part):
     title: str
     detail: str = ""
     params: dict[str, str] = Field(
-        {}, description=("Parameters of the result, including its `id` if it has one.")
+        {}, description="Parameters of the result, including its `id` if it has one."
     )
 
 
@@ -77,7 +77,7 @@ class JobPage(Part):
 def list_jobs(
     client: Client,
     text: Annotated[
-        str, Field(description=("Text to find in the job's name, description, URL or tags."))
+        str, Field(description="Text to find in the job's name, description, URL or tags.")
     ] = "",
     namespace: str = "",
     tag: Annotated[
@@ -113,7 +113,7 @@ class Fire(Part):
     utc: str
     local: str = Field(description="The fire time in the job's time zone.")
     held: str = Field(
-        "", description=("What will prevent the job from running at this time, if anything.")
+        "", description="What will prevent the job from running at this time, if anything."
     )
 
 
@@ -124,7 +124,7 @@ class Timing(Part):
     timezone: str
     next: list[Fire]
     clock_change: Json | None = Field(
-        None, description=("The effect of the next daylight saving time change.")
+        None, description="The effect of the next daylight saving time change."
     )
     enabled: bool = True
 
@@ -145,10 +145,10 @@ def next_runs(client: Client, job: Ref, count: Count = 5) -> Timing:
 def preview_schedule(
     client: Client,
     schedule: Annotated[
-        str, Field(description=("The schedule, such as `0 3 * * 1-5`, `@daily` or `@every 90s`."))
+        str, Field(description="The schedule, such as `0 3 * * 1-5`, `@daily` or `@every 90s`.")
     ],
     timezone: Annotated[
-        str, Field(description=("Time zone of the schedule, such as Europe/Berlin."))
+        str, Field(description="Time zone of the schedule, such as Europe/Berlin.")
     ] = "UTC",
     count: Count = 5,
 ) -> Timing:

@@ -26,7 +26,7 @@ def run_job(
     job: Ref,
     inputs: Annotated[
         Json | None,
-        Field(description=("Input values, which the job refers to as `${{ inputs.NAME }}`.")),
+        Field(description="Input values, which the job refers to as `${{ inputs.NAME }}`."),
     ] = None,
 ) -> Change:
     """Run a job now, in addition to its schedule. Use get_run to see the result."""
@@ -48,9 +48,7 @@ def pause_jobs(
     scope: Scope,
     length: Annotated[
         str,
-        Field(
-            description=("Duration of the pause, such as 2h. By default, it lasts until resumed.")
-        ),
+        Field(description="Duration of the pause, such as 2h. By default, it lasts until resumed."),
     ] = "",
     until: Moment = "",
     note: Annotated[str, Field(description="Reason for the pause, visible to other users.")] = "",

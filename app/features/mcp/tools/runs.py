@@ -20,7 +20,7 @@ Moment = Annotated[
     Field(description="A time with a UTC offset, such as 2026-12-24T03:00:00+01:00."),
 ]
 AnyJob = Annotated[
-    str, Field(description=("Only results for this job, given by ID or as namespace/name."))
+    str, Field(description="Only results for this job, given by ID or as namespace/name.")
 ]
 
 
@@ -65,7 +65,7 @@ def list_runs(
     since: Moment = "",
     until: Moment = "",
     text: Annotated[
-        str, Field(description=("Text to find in the job's name, or in the run's reason or error."))
+        str, Field(description="Text to find in the job's name, or in the run's reason or error.")
     ] = "",
     limit: Limit = 20,
     cursor: Cursor = "",
@@ -98,7 +98,7 @@ class RunDetail(Run):
 @tool("execution:read")
 def get_run(
     client: Client,
-    run: Annotated[str, Field(description=("ID of the run, which starts with exe_."))],
+    run: Annotated[str, Field(description="ID of the run, which starts with exe_.")],
 ) -> RunDetail:
     """Show one run with its attempts, their recorded steps, and its response or output."""
     return RunDetail.model_validate(client.execution(run))
@@ -217,7 +217,7 @@ class Tables(Part):
 def describe_tables(
     client: Client,
     table: Annotated[
-        str, Field(description=("Return only this table, with a description of each column."))
+        str, Field(description="Return only this table, with a description of each column.")
     ] = "",
 ) -> Tables:
     """List the tables and columns that query_history can read."""
