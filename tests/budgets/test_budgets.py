@@ -13,10 +13,10 @@ from tests.budgets.counts import DETAILS, measure, per_fire
 
 BUDGETS = {
     "calls per fire": 196,
-    "empty node: own modules": 1173,
-    "empty node: libraries": 52,
-    "empty node: library modules": 955,
-    "chronosctl job list: own modules": 158,
+    "empty node: own modules": 901,
+    "empty node: libraries": 50,
+    "empty node: library modules": 795,
+    "chronosctl job list: own modules": 168,
     "chronosctl job list: libraries": 23,
     "chronosctl job list: library modules": 289,
 }

@@ -14,7 +14,7 @@ import pytest
 from engine.core.extras import LIBRARIES
 
 ROOT = Path(__file__).parents[2]
-OURS = ("analytics", "app", "engine", "pages")
+OURS = ("analytics", "app", "chronos_cron", "engine", "pages")
 IMPORTED_AS = {
     "argon2-cffi": "argon2",
     "grpcio": "grpc",

@@ -6,7 +6,7 @@ from collections.abc import Collection
 
 from engine.core.version import LEVEL, RELEASED_LEVEL
 from engine.state.messages.cluster import NodeRegistered
-from engine.state.view.base import BaseView
+from engine.state.view.position import BaseView
 
 
 class ClusterView(BaseView):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from engine.core.ids import ExecutionId
 from engine.model.events.event_batch import EventBatch
 from engine.state.subscriptions import DeliveryPosition
-from engine.state.view.base import BaseView
+from engine.state.view.position import BaseView
 
 
 class EventView(BaseView):

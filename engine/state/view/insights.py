@@ -7,7 +7,7 @@ from engine.model.finding import Finding
 from engine.model.incident import Incident
 from engine.model.model_card import ModelCard
 from engine.model.saved_query import SavedQuery
-from engine.state.view.base import BaseView
+from engine.state.view.position import BaseView
 
 
 class InsightView(BaseView):

@@ -12,7 +12,7 @@ from engine.model.jobs.job import AfterLastRun, Job
 from engine.model.workflows.workflow import step_job
 from engine.state.referrers import is_referenced
 from engine.state.spent import is_spent
-from engine.state.view.base import BaseView
+from engine.state.view.position import BaseView
 from engine.timing.parse import is_reboot
 
 

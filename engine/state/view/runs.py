@@ -20,7 +20,7 @@ from engine.state.slots import (
 )
 from engine.state.state import LastRun
 from engine.state.step_overlap import blockers
-from engine.state.view.base import BaseView
+from engine.state.view.position import BaseView
 
 
 class RunView(BaseView):

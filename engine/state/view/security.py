@@ -6,7 +6,7 @@ from engine.core.ids import Instant
 from engine.model.kinds.user import Identity
 from engine.proof.head import AuditHead
 from engine.state.messages.audit import AuditCheck
-from engine.state.view.base import BaseView
+from engine.state.view.position import BaseView
 
 
 class SecurityView(BaseView):

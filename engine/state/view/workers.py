@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from engine.core.ids import Instant
 from engine.guard.namespace_set import EVERYWHERE, NamespaceSet
-from engine.state.view.base import BaseView
+from engine.state.view.position import BaseView
 from engine.state.worker_registry import Worker
 from engine.state.workers import (
     UnservedRuns,
