@@ -177,9 +177,13 @@ def features(*, first: str = "") -> Iterator[Feature]:
         first: start with the features whose names begin with this text. A caller that stops early
             then avoids reading the other declarations.
     """
+    yield from _builtin(first)
+    yield from _installed()
+
+
+def _builtin(first: str = "") -> Iterator[Feature]:
     for name in sorted(_builtin_names(), key=lambda name: not name.startswith(first)):
         yield _declaration(f"app.features.{name}")
-    yield from _installed()
 
 
 def failed_parts() -> list[tuple[str, str]]:
@@ -211,16 +215,31 @@ def _installed() -> list[Feature]:
         if name in installed or name in _builtin_names():
             raise UnusableExtension(f"declares the feature {name}, which already exists")
         feature = _declaration(package.__name__)
-        for field, item_type in _ITEM_TYPES.items():
-            items = getattr(feature, field)
-            if type(items) not in (tuple, list) or not all(isinstance(i, item_type) for i in items):
-                raise UnusableExtension(f"must declare {field} as a tuple of {item_type.__name__}")
-        if not all(isinstance(command.heading, Heading) for command in feature.commands):
-            raise UnusableExtension("must declare each command with a Heading")
+        _validate(feature, [*_builtin(), *installed.values()])
         installed[name] = _isolate_conditions(feature)
 
     load(ENTRY_POINT_GROUP, installed, add)
     return list(installed.values())
+
+
+def _validate(feature: Feature, others: list[Feature]) -> None:
+    """Raise `UnusableExtension` if a third-party declaration is malformed or conflicts."""
+    from engine.core.extensions import UnusableExtension
+
+    def check_tuple(field: str, items: Any, item_type: type) -> None:
+        if type(items) not in (tuple, list) or not all(isinstance(i, item_type) for i in items):
+            raise UnusableExtension(f"must declare {field} as a tuple of {item_type.__name__}")
+
+    for field, item_type in _ITEM_TYPES.items():
+        check_tuple(field, getattr(feature, field), item_type)
+    for routes in feature.routes:
+        check_tuple("under", routes.under, str)
+    taken = {command.name for other in others for command in other.commands}
+    for command in feature.commands:
+        if not isinstance(command.heading, Heading):
+            raise UnusableExtension("must declare each command with a Heading")
+        if command.name in taken:
+            raise UnusableExtension(f"declares the command {command.name}, which already exists")
 
 
 def _isolate_conditions(feature: Feature) -> Feature:

@@ -22,11 +22,15 @@ API: Final = "/api/"
 
 
 class PendingRoutes(NamedTuple):
-    """Declared routes that have not been imported yet, and the paths that they may serve."""
+    """Declared routes that have not been imported yet, and the paths that they may serve.
+
+    Each has a lock of its own, so that a slow import delays only the requests that need it.
+    """
 
     paths: re.Pattern[str]
     feature: Feature
     ref: str
+    lock: asyncio.Lock
 
 
 class FeatureRouter:
@@ -41,10 +45,10 @@ class FeatureRouter:
         self._router = router
         self._pending: list[PendingRoutes] = []
         self._failed: list[PendingRoutes] = []
-        self._lock = asyncio.Lock()
         for feature, routes in declared:
             if routes.under:
-                self._pending.append(PendingRoutes(path_pattern(routes.under), feature, routes.ref))
+                paths = path_pattern(routes.under)
+                self._pending.append(PendingRoutes(paths, feature, routes.ref, asyncio.Lock()))
             else:
                 router.routes.extend(_import_routes(feature, routes.ref) or ())
         self._index()
@@ -67,11 +71,12 @@ class FeatureRouter:
 
     async def _load(self, path: str) -> None:
         """Import the routes that may serve a path, in a thread so that other requests go on."""
-        async with self._lock:
-            for pending in [pending for pending in self._pending if pending.paths.match(path)]:
-                routes = await asyncio.to_thread(_import_routes, pending.feature, pending.ref)
-                self._add(pending, routes)
-                self._index()
+        for pending in [pending for pending in self._pending if pending.paths.match(path)]:
+            async with pending.lock:
+                if pending in self._pending:
+                    routes = await asyncio.to_thread(_import_routes, pending.feature, pending.ref)
+                    self._add(pending, routes)
+                    self._index()
 
     def _add(self, pending: PendingRoutes, routes: list[BaseRoute] | None) -> None:
         if routes is None:

@@ -3,6 +3,7 @@
 import asyncio
 import re
 import sys
+import threading
 from collections import Counter
 from graphlib import TopologicalSorter
 from types import SimpleNamespace
@@ -10,8 +11,9 @@ from types import SimpleNamespace
 import pytest
 
 from app.api.router import flatten, path_pattern
-from app.feature import Feature, Service, features
+from app.feature import Command, Feature, Heading, Routes, Service, _validate, features
 from app.node import features as host
+from engine.core.extensions import UnusableExtension
 from tests.kit.cluster import PATIENCE_S, ROOT
 
 FEATURES = {feature.package.rpartition(".")[2]: feature for feature in features()}
@@ -96,6 +98,37 @@ async def test_routes_are_loaded_by_the_first_request_for_them(door, client):
     responses = await asyncio.gather(*(client.get("/api/v1/backups/-/status") for _ in range(3)))
     assert [response.status_code for response in responses] == [200] * 3
     assert [route.path for route in door.app.routes].count("/api/v1/backups/-/status") == 1
+
+
+async def test_a_slow_import_delays_only_the_requests_that_need_it(client, monkeypatch):
+    resolve, importing, may_finish = Feature.resolve, threading.Event(), threading.Event()
+
+    def resolve_slowly(feature, ref):
+        if feature is FEATURES["backups"]:
+            importing.set()
+            may_finish.wait(PATIENCE_S)
+        return resolve(feature, ref)
+
+    monkeypatch.setattr(Feature, "resolve", resolve_slowly)
+    slow = asyncio.create_task(client.get("/api/v1/backups/-/status"))
+    await asyncio.to_thread(importing.wait, PATIENCE_S)
+    assert (await client.get("/api/v1/pauses")).status_code == 200
+    assert not slow.done()
+    may_finish.set()
+    assert (await slow).status_code == 200
+
+
+@pytest.mark.parametrize(
+    ("fields", "problem"),
+    [
+        ({"routes": (Routes("api:router", under="/api/v1/x"),)}, "under as a tuple of str"),
+        ({"routes": Routes("api:router")}, "routes as a tuple of Routes"),
+        ({"commands": (Command("sql", "cli:sql", Heading.BUILD),)}, "command sql, which already"),
+    ],
+)
+def test_a_mistake_in_a_third_party_declaration_is_reported(fields, problem):
+    with pytest.raises(UnusableExtension, match=problem):
+        _validate(Feature(**fields), list(FEATURES.values()))
 
 
 async def test_a_wrong_method_is_reported_for_routes_that_were_not_loaded(client):

@@ -104,8 +104,8 @@ def test_a_hanging_plugin_blocks_no_other_job_and_is_suspended(
         lambda: (current := state(node, "endless"))["state"] == "resting" and current,
         what="it rests",
     )
-    assert "does not end within 200 ms" in status["fault"]
-    assert "left alone" in run_job(node, "stuck-0")["error"]
+    assert "did not finish within 200 ms" in status["fault"]
+    assert "temporarily paused" in run_job(node, "stuck-0")["error"]
     node.request("PATCH", "/api/v1/plugins/endless", json={"on_error": "ignore"})
     assert run_job(node, "stuck-0")["status"] == "success"
     assert sink.arrivals[-1].path == "/stuck"
