@@ -161,7 +161,7 @@ def test_broken_packages_are_skipped_and_reported(node: Node) -> None:
     assert {entry["name"]: entry["problem"] for entry in installed if not entry["nodes"]} == {
         "ends": "cannot be loaded: 3",
         "lacks": "needs a_library_that_nobody_has, which is not installed here",
-        "kafka": "cannot be loaded: the protocol kafka is already registered",
+        "kafka": "cannot be loaded: the protocol kafka already exists",
         "other": "cannot be loaded: it is not a valid detector because it has no signal",
         "plain": "cannot be loaded: it has no Options under @protocol('plain')",
         "lost": "is in an entry-point group that this process does not load",
@@ -172,7 +172,7 @@ def test_broken_packages_are_skipped_and_reported(node: Node) -> None:
     works = [entry for entry in installed if entry["nodes"] == ["n1"]]
     assert {entry["package"] for entry in works} == {"chronos-example"}
     assert len(works) == 6
-    assert "is for chronos-cron <0.1" in node.log()
+    assert "requires chronos-cron <0.1" in node.log()
 
 
 def test_a_node_without_the_package_keeps_its_data(node: Node) -> None:

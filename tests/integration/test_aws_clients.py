@@ -165,7 +165,7 @@ def test_client_tokens_conflicts_and_missing_schedules_behave_like_aws(scheduler
         ({"ScheduleExpressionTimezone": "Europe/Bonn"}, "ScheduleExpressionTimezone"),
         ({"FlexibleTimeWindow": {"Mode": "FLEXIBLE"}}, "MaximumWindowInMinutes"),
         ({"KmsKeyArn": f"arn:aws:kms:{REGION}:{ACCOUNT}:key/a"}, "KmsKeyArn is not known"),
-        ({"Target": {"Arn": "orders", "RoleArn": ROLE}}, "Target.Arn is no ARN"),
+        ({"Target": {"Arn": "orders", "RoleArn": ROLE}}, "Target.Arn is not an ARN"),
         (
             {"Target": {"Arn": f"arn:aws:ecs:{REGION}:{ACCOUNT}:cluster/a", "RoleArn": ROLE}},
             "Target.Arn belongs to ecs; the supported services are sqs",

@@ -382,11 +382,11 @@ def pages(node: Node) -> Iterator[tuple[str, bytes]]:
     refused = {run["job_id"]: run["id"] for run in node.executions() if "-bad" in run["job_name"]}
     to_open = [("jobs.job", identity) for identity in refused]
     to_open += [
-        (f"operate.{name}", run_id)
+        (name, run_id)
         for run_id in refused.values()
-        for name in ("execution", "replay")
+        for name in ("executions.execution", "replay.replay")
     ]
-    to_open += [(f"operate.{name}", "") for name in ("executions", "dead_letters", "notifications")]
+    to_open += [(f"{name}.{name}", "") for name in ("executions", "dead_letters", "notifications")]
     with closing(Client(node.url)) as client:
         for name, identity in to_open:
             page = Pages(client).open(name, id=identity)  # type: ignore[arg-type]

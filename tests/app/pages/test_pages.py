@@ -23,14 +23,7 @@ ROOT = Path(__file__).parents[3]
 CONTRACT = ROOT / "docs" / "reference" / "openapi.json"
 HANDOVER = "Hand over leadership"
 CLEAR = "Clear the demo"
-SECTION = {
-    "executions": "operate",
-    "jobs": "operate",
-    "sql": "build",
-    "anomalies": "understand",
-    "forecasts": "understand",
-    "schedules": "understand",
-}
+FEATURE_OF_PAGE = {"schedules": "advice"}
 DRAFT = "Unsaved draft from before"
 
 
@@ -273,7 +266,7 @@ def test_overview_number_links_to_its_details(
 ) -> None:
     press(pages.open("overview.overview"), label)
     assert pages.went == [(page, params)]
-    assert not pages.open(f"{SECTION[page]}.{page}", **params).exception
+    assert not pages.open(f"{FEATURE_OF_PAGE.get(page, page)}.{page}", **params).exception
 
 
 def test_failed_executions_link_filters_by_status(pages: Any, recorder: Any) -> None:
@@ -437,7 +430,7 @@ def test_bulk_action_needs_confirmation(pages: Any, recorder: Any) -> None:
 
 
 def test_bulk_change_is_previewed_applied_and_undone(pages: Any, recorder: Any) -> None:
-    app = pages.open_part("jobs.jobs", "ask", ACTIONS[1], [JOB])
+    app = pages.open_part("jobs.jobs", "confirm_bulk_action", ACTIONS[1], [JOB])
     app.text_input(key="bulk_timezone").set_value("Asia/Tokyo").run(timeout=30)
     assert app.dataframe[0].value["then"].tolist() == ["Asia/Tokyo"]
     request = {"do": "change", "jobs": ["job_a"], "change": {"timezone": "Asia/Tokyo"}}

@@ -194,7 +194,7 @@ def test_an_invalid_row_is_reported_by_line_and_the_rest_imported(
     ("name", "data", "word"),
     [
         ("a.csv", "", "is empty"),
-        ("a.csv", "job,job,end,status\n", "twice"),
+        ("a.csv", "job,job,end,status\n", "more than once"),
         ("a.csv", "job,status\nx,ok\n", "end time"),
         ("a.csv", "colour\nred\n", "contains the job name"),
         ("a.parquet", b"PAR1 not really", "not Parquet"),
@@ -264,4 +264,4 @@ def test_a_corrupt_parquet_file_is_reported_as_damaged(
     report = import_report(run, write("a.parquet", bytes(data)))
     assert report["imported"] == 0
     assert report["refused"] == 1
-    assert "damaged" in report["refusals"][0]["reason"]
+    assert "corrupt" in report["refusals"][0]["reason"]
