@@ -27,7 +27,7 @@ JOB = {"name": "t", "job": "a"}
         ({"key": "event.source"}, "no events are batched"),
         ({"debounce": "2d"}, "24h at most"),
         ({"sequence": ["true"]}, "needs within"),
-        ({"without": "true"}, "there is none"),
+        ({"without": "true"}, "so it needs 'sequence'"),
         (
             {"sequence": ["true"], "within": "1m", "batch": 2},
             "cannot be combined with debounce, batch or throttle",
