@@ -87,9 +87,12 @@ def test_a_name_that_points_to_another_member_does_not_disturb_that_member(
     leader(members)
     until(lambda: [peer.connected for peer in last.status().peers] == [True, False])
 
-    lookups, dropped = dials["b.test"], caplog.text.count("another node answers")
-    until(lambda: dials["b.test"] > lookups + 3)
-    assert caplog.text.count("another node answers") == dropped
+    def stays_quiet() -> bool:
+        lookups, dropped = dials["b.test"], caplog.text.count("another node answers")
+        until(lambda: dials["b.test"] > lookups + 5)
+        return caplog.text.count("another node answers") == dropped
+
+    until(stays_quiet)  # a call that began before a.test resolved may still be answered
 
     hosts["b.test"] = "127.0.0.4"
     members.append(Member(tmp_path / b, b, (a, c), secret=SECRET))
