@@ -6,9 +6,10 @@ import json
 from collections.abc import Sequence
 from dataclasses import replace
 from email.message import Message
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 import orjson
+from pydantic import BaseModel, ValidationError
 from starlette.requests import Request
 
 from app.api.problems import Refusal, invalid
@@ -17,7 +18,10 @@ from app.formats.document import reject_duplicate_keys
 from app.formats.text import NotUnicode, decode
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.job import Document
+from engine.model.validation.checked import problem_of
 from engine.model.validation.reader import one_of
+
+M = TypeVar("M", bound=BaseModel)
 
 BODY_BYTES_MAX: Final = 64 * 1024 * 1024
 YAML_TYPES: Final = frozenset(
@@ -164,6 +168,19 @@ async def read_fields(request: Request, allowed: Sequence[str]) -> Document:
         if name not in allowed:
             raise invalid(name[:60], "is not a known field", one_of(name, [*allowed]))
     return body
+
+
+async def read_model(request: Request, model: type[M]) -> M:
+    """Parse a request body into its model. An empty body counts as `{}`.
+
+    Raises:
+        InvalidDocument: a field is unknown, missing or of the wrong type.
+    """
+    body = await read_object(request) if await body_of(request) else {}
+    try:
+        return model.model_validate(body, strict=True, extra="forbid")
+    except ValidationError as error:
+        raise InvalidDocument(problem_of(detail, model) for detail in error.errors()) from None
 
 
 async def refuse_body(request: Request) -> None:

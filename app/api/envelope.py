@@ -1,30 +1,42 @@
-"""The envelope around every API response, and helpers that document routes in OpenAPI.
+"""The envelope around every API response, and the base classes of the API's models.
 
-The models in this package only generate `/openapi.json`; they do not validate requests. Jobs are
-validated by the engine's job parser, and everything else by each route.
+A handler that returns `Reply[Model]` is checked against the model by mypy, and is documented with
+it in `/openapi.json`. Response models are typed dictionaries, so they cost nothing at run time.
 """
 
 from __future__ import annotations
 
-from typing import Any, Final, Generic, Literal, TypeVar
+from typing import Annotated, Any, Final, Generic, Literal, NotRequired, TypeVar
 
-from pydantic import BaseModel, ConfigDict
+from pydantic import BaseModel, ConfigDict, Field, with_config
+from starlette.responses import Response
+from typing_extensions import TypedDict
 
 D = TypeVar("D")
+D_co = TypeVar("D_co", covariant=True)
 
-REQUEST_MODELS: Final[dict[str, type[BaseModel]]] = {}
+REQUEST_MODELS: Final[dict[str, type]] = {}
 """Request body models registered by `json_body`, which the OpenAPI generator must include."""
 PATCH: Final = "Patch"
 """Suffix of the OpenAPI schema name for a merge patch of a document."""
 
 
-class Shape(BaseModel):
-    """Base class of public API models. Later versions of Chronos may add fields."""
+class ApiModel(BaseModel):
+    """Base class of request bodies, and of the models that are generated from resource kinds."""
 
     model_config = ConfigDict(extra="allow", defer_build=True)
 
 
-class Detail(Shape):
+@with_config(ConfigDict(extra="allow"))
+class ResponseModel(TypedDict):
+    """Base class of the data in responses. Later versions of Chronos may add fields."""
+
+
+class Reply(Response, Generic[D_co]):
+    """A response with the success envelope around data of the given model."""
+
+
+class Detail(ResponseModel):
     """One validation error: the field, what is wrong with it, and how to fix it."""
 
     field: str
@@ -32,7 +44,7 @@ class Detail(Shape):
     hint: str
 
 
-class Violation(Shape):
+class Violation(ResponseModel):
     """A policy rule that a job or resource violates."""
 
     policy_id: str
@@ -44,7 +56,7 @@ class Violation(Shape):
     actual_value: Any
 
 
-class Error(Shape):
+class Error(ResponseModel):
     """The reason why a request was refused.
 
     `violations` is only set if the code is POLICY_VIOLATION.
@@ -53,10 +65,10 @@ class Error(Shape):
     code: str
     message: str
     details: list[Detail]
-    violations: list[Violation] = []
+    violations: NotRequired[Annotated[list[Violation], Field(default=[])]]
 
 
-class Envelope(Shape, Generic[D]):
+class Envelope(ApiModel, Generic[D]):
     """The envelope around every successful API response."""
 
     success: Literal[True]
@@ -64,7 +76,7 @@ class Envelope(Shape, Generic[D]):
     error: None
 
 
-class Failure(Shape):
+class Failure(ResponseModel):
     """The envelope around every API error response."""
 
     success: Literal[False]
@@ -86,13 +98,22 @@ _STATUS_DESCRIPTIONS = {
 }
 
 
+def errors(*statuses: int) -> dict[int | str, dict[str, Any]]:
+    """Return the OpenAPI `responses` for a route's specific errors.
+
+    Errors that any route can return are added when the OpenAPI document is generated.
+    """
+    return {
+        code: {"model": Failure, "description": _STATUS_DESCRIPTIONS[code]} for code in statuses
+    }
+
+
 def documents(
     status: int, model: Any, *failures: int, dry_run: Any = None
 ) -> dict[int | str, dict[str, Any]]:
-    """Build a route's OpenAPI `responses` from its success model and specific error codes.
+    """Return the OpenAPI `responses` of a route that its return annotation does not describe.
 
-    Errors that any route can return are added when the OpenAPI document is generated. `dry_run` is
-    the model of the 200 response to a dry run.
+    `dry_run` is the model of the 200 response to a dry run.
     """
     responses: dict[int | str, dict[str, Any]] = {status: {"model": model, "description": "Done."}}
     if dry_run is not None:
@@ -100,26 +121,24 @@ def documents(
             "model": dry_run,
             "description": "Dry run: the changes that the request would make.",
         }
-    for code in failures:
-        responses[code] = {"model": Failure, "description": _STATUS_DESCRIPTIONS[code]}
-    return responses
+    return responses | errors(*failures)
 
 
-def patch_body(model: type[BaseModel]) -> dict[str, Any]:
+def patch_body(model: type) -> dict[str, Any]:
     """Return the `openapi_extra` of a route whose body is a merge patch of a model."""
     schema = {"$ref": f"#/components/schemas/{model.__name__}{PATCH}"}
     content = {"application/merge-patch+json": {"schema": schema}}
     return {"requestBody": {"required": True, "content": content}}
 
 
-def optional_body(model: type[BaseModel]) -> dict[str, Any]:
+def optional_body(model: type) -> dict[str, Any]:
     """Return the `openapi_extra` of a route whose JSON body is optional."""
     extra = json_body(model)
     extra["requestBody"]["required"] = False
     return extra
 
 
-def json_body(model: type[BaseModel]) -> dict[str, Any]:
+def json_body(model: type) -> dict[str, Any]:
     """Return the `openapi_extra` of a route that parses its own JSON body."""
     REQUEST_MODELS[model.__name__] = model
     schema = {"$ref": f"#/components/schemas/{model.__name__}"}

@@ -9,11 +9,11 @@ from typing import Any, Final
 
 from fastapi import FastAPI
 from fastapi.openapi.utils import get_openapi
-from pydantic.json_schema import models_json_schema
+from pydantic import TypeAdapter
 
-from app.api.envelope import PATCH, REQUEST_MODELS, documents
+from app.api.envelope import PATCH, REQUEST_MODELS, errors
 from app.api.middleware.authenticate import is_open
-from app.api.routing import GuardedRoute
+from app.api.routing import TypedRoute
 from engine.core.program import ROOT, program
 from engine.model.jobs.job import Document
 
@@ -57,7 +57,7 @@ def openapi_document(app: FastAPI) -> Document:
             version=app.version,
             description=app.description,
             routes=[
-                route.described() if isinstance(route, GuardedRoute) else route
+                route.described() if isinstance(route, TypedRoute) else route
                 for route in app.routes
             ],
         )
@@ -83,8 +83,8 @@ def _operations(document: Document) -> Iterator[tuple[str, str, Document]]:
 
 def _add_bodies(schemas: Document) -> None:
     """Add schemas for the bodies that routes parse themselves, disallowing unknown fields."""
-    _, definitions = models_json_schema(
-        [(model, "validation") for model in REQUEST_MODELS.values()],
+    _, definitions = TypeAdapter.json_schemas(
+        [(name, "validation", TypeAdapter(model)) for name, model in REQUEST_MODELS.items()],
         ref_template=SCHEMAS + "{model}",
     )
     models = definitions["$defs"]
@@ -151,6 +151,6 @@ def _add_common_errors(path: str, operation: Document) -> None:
 
 def refusal(status: int) -> Document:
     """Return the OpenAPI response object for an error status."""
-    meaning: Any = documents(200, None, status)[status]["description"]
+    meaning: Any = errors(status)[status]["description"]
     schema = {"$ref": f"{SCHEMAS}Failure"}
     return {"description": meaning, "content": {"application/json": {"schema": schema}}}

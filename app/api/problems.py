@@ -9,7 +9,7 @@ import hashlib
 import json
 import logging
 from collections.abc import Iterable, Mapping
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 import orjson
 from fastapi import FastAPI
@@ -19,6 +19,7 @@ from starlette.requests import ClientDisconnect, Request
 from starlette.responses import Response
 from starlette.routing import Match, Route
 
+from app.api.envelope import Reply
 from app.api.middleware.paths import original_path
 from app.api.middleware.refusals import REFUSAL_AUDITED
 from app.auth.throttle import LoginThrottled
@@ -27,6 +28,8 @@ from app.writes.refused import Refused
 from engine.core.errors import ChronosError, InvalidDocument, NotReady, OutcomeUnknown, Problem
 from engine.core.extras import explain
 from engine.guard.policy.rules import Violation
+
+D = TypeVar("D")
 
 STATUS: Final[Mapping[str, int]] = {
     "INVALID_JSON": 400,
@@ -88,13 +91,13 @@ def encode(value: Any) -> bytes:
         return json.dumps(value, default=str).encode()
 
 
-def answer(data: Any, status: int = 200, headers: Mapping[str, str] | None = None) -> Response:
+def answer(data: D, status: int = 200, headers: Mapping[str, str] | None = None) -> Reply[D]:
     """Return a response with `data` in the success envelope."""
     body = encode({"success": True, "data": data, "error": None})
-    return Response(body, status, dict(headers or {}), media_type=_JSON)
+    return Reply(body, status, dict(headers or {}), media_type=_JSON)
 
 
-def fetched(request: Request, data: Any, *, version: int | None = None) -> Response:
+def fetched(request: Request, data: D, *, version: int | None = None) -> Reply[D]:
     """Return a GET response with an ETag, or 304 if the client already has that version.
 
     Args:
@@ -108,8 +111,8 @@ def fetched(request: Request, data: Any, *, version: int | None = None) -> Respo
     tag = f'"{digest}"' if version is None else f'"{version}-{digest}"'
     client_tags = [tag.strip().removeprefix("W/") for tag in _list(request, "if-none-match")]
     if tag in client_tags or "*" in client_tags:
-        return Response(status_code=304, headers={"ETag": tag})
-    return Response(body, headers={"ETag": tag, "Cache-Control": "no-cache"}, media_type=_JSON)
+        return Reply(status_code=304, headers={"ETag": tag})
+    return Reply(body, headers={"ETag": tag, "Cache-Control": "no-cache"}, media_type=_JSON)
 
 
 def failure(

@@ -6,11 +6,11 @@ The models of each resource kind are generated from its declaration.
 from __future__ import annotations
 
 from functools import cache
-from typing import Any, Final, NamedTuple, cast
+from typing import Annotated, Any, Final, NamedTuple, cast
 
 from pydantic import Field, create_model
 
-from app.api.envelope import Envelope, Shape
+from app.api.envelope import ApiModel, Envelope, ResponseModel
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.kinds import Kind
 
@@ -18,36 +18,42 @@ from engine.model.kinds import Kind
 class Shapes(NamedTuple):
     """The API models of one resource kind: request, document, and single and list responses."""
 
-    request: type[Shape]
-    document: type[Shape]
+    request: type[ApiModel]
+    document: type[ApiModel]
     one: Any
     all: Any
 
 
-class SsoBinding(Shape):
+class SsoBinding(ResponseModel):
     """The account at the identity provider that a user is bound to."""
 
     issuer: str
     subject: str
-    groups: list[str] = Field(
-        description="The groups from the user's last login that grant a role."
-    )
+    groups: Annotated[
+        list[str], Field(description="The groups from the user's last login that grant a role.")
+    ]
 
 
-class HoldProtection(Shape):
+class HoldProtection(ResponseModel):
     """What a legal hold protects, according to the responding node."""
 
-    state: str = Field(description="State of the legal hold: active, matches_nothing or unknown.")
-    runs: int | None = Field(
-        description=(
-            "Number of finished runs that the hold protects, including workflow steps. Null if "
-            "unknown."
-        )
-    )
-    unmatched: list[str] = Field(
-        description="Entries of the hold that match nothing, such as `job shop/x`."
-    )
-    error: str = Field(description="Why the state of the hold is unknown.")
+    state: Annotated[
+        str, Field(description="State of the legal hold: active, matches_nothing or unknown.")
+    ]
+    runs: Annotated[
+        int | None,
+        Field(
+            description=(
+                "Number of finished runs that the hold protects, including workflow steps. Null if "
+                "unknown."
+            )
+        ),
+    ]
+    unmatched: Annotated[
+        list[str],
+        Field(description="Entries of the hold that match nothing, such as `job shop/x`."),
+    ]
+    error: Annotated[str, Field(description="Why the state of the hold is unknown.")]
 
 
 COMPUTED_FIELDS: Final[dict[str, dict[str, Any]]] = {
@@ -96,7 +102,7 @@ COMPUTED_FIELDS: Final[dict[str, dict[str, Any]]] = {
 """Computed fields that the routes add to the responses of some resource kinds."""
 
 
-class _Kept(Shape):
+class _Kept(ApiModel):
     """Metadata that responses include with every resource, in addition to its own fields."""
 
     kind: str
@@ -119,22 +125,27 @@ class _Kept(Shape):
     )
 
 
-class ResourceVersion(Shape):
+class ResourceVersion(ResponseModel):
     """One version of a resource."""
 
     version: int
-    config: dict[str, Any] = Field(
-        description=(
-            "The resource's fields in this version, without defaults and with secrets redacted."
-        )
-    )
-    fields: list[str] = Field(description="The fields that differ from the previous version.")
+    config: Annotated[
+        dict[str, Any],
+        Field(
+            description=(
+                "The resource's fields in this version, without defaults and with secrets redacted."
+            )
+        ),
+    ]
+    fields: Annotated[
+        list[str], Field(description="The fields that differ from the previous version.")
+    ]
     created_at: str
     created_by: str
     comment: str
 
 
-class Deletion(Shape):
+class Deletion(ResponseModel):
     """Who deleted a resource, and when."""
 
     at: str
@@ -142,55 +153,60 @@ class Deletion(Shape):
     comment: str
 
 
-class ResourceVersions(Shape):
+class ResourceVersions(ResponseModel):
     """All versions of a resource since it was last created, newest first."""
 
     versions: list[ResourceVersion]
     total: int
-    deleted: Deletion | None = Field(
-        description="Details of the deletion, if the resource has been deleted."
-    )
+    deleted: Annotated[
+        Deletion | None,
+        Field(description="Details of the deletion, if the resource has been deleted."),
+    ]
 
 
-class RolledBackResource(Shape):
+class RolledBackResource(ResponseModel):
     """A resource after a rollback. The rollback creates a new version."""
 
     resource: dict[str, Any]
-    rolled_back_from: int = Field(
-        description="The version before the rollback, or 0 if the resource was deleted."
-    )
+    rolled_back_from: Annotated[
+        int, Field(description="The version before the rollback, or 0 if the resource was deleted.")
+    ]
     new_version: int
-    kept: list[str] = Field(
-        description=(
-            "Secret fields that had other values in the restored version, but keep their current "
-            "values."
-        )
-    )
+    kept: Annotated[
+        list[str],
+        Field(
+            description=(
+                "Secret fields that had other values in the restored version, but keep their "
+                "current values."
+            )
+        ),
+    ]
 
 
-class KindOfThing(Shape):
+class KindOfThing(ResponseModel):
     """A resource kind, with the number of resources of that kind."""
 
     name: str
-    plural: str = Field(description="Plural name of the kind, as used in /api/v1/<plural>.")
+    plural: Annotated[
+        str, Field(description="Plural name of the kind, as used in /api/v1/<plural>.")
+    ]
     about: str
-    is_global: bool = Field(
-        description="Whether resources of this kind are cluster-wide instead of namespaced."
-    )
+    is_global: Annotated[
+        bool,
+        Field(description="Whether resources of this kind are cluster-wide instead of namespaced."),
+    ]
     total: int
-    schema_: dict[str, Any] = Field(
-        alias="schema", description="JSON Schema of the kind's own fields."
-    )
+    schema: Annotated[dict[str, Any], Field(description="JSON Schema of the kind's own fields.")]
 
 
-class UnknownKind(Shape):
+class UnknownKind(ResponseModel):
     """A resource kind that only nodes with a newer release understand."""
 
     name: str
     total: int
 
 
-class Kinds(Shape):
+class Kinds(ResponseModel):
     """The kinds of resources that users can define in addition to jobs."""
 
     kinds: list[KindOfThing]
@@ -213,10 +229,10 @@ def shapes_of(kind: Kind) -> Shapes:
         | hidden
         | COMPUTED_FIELDS.get(kind.name, {})
     )
-    request = create_model(f"{title}Request", __base__=Shape, **identity_fields, **written)
+    request = create_model(f"{title}Request", __base__=ApiModel, **identity_fields, **written)
     document = create_model(title, __base__=_Kept, **response_fields)
     # the model is created at run time
     rows: dict[str, Any] = {kind.plural: (list[document], ...), "total": (int, ...)}  # type: ignore[valid-type]
-    several = create_model(f"{title}List", __base__=Shape, **rows)
+    several = create_model(f"{title}List", __base__=ApiModel, **rows)
     envelope = cast(Any, Envelope)
     return Shapes(request, document, envelope[document], envelope[several])

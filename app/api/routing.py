@@ -8,7 +8,7 @@ from __future__ import annotations
 import difflib
 from collections.abc import Callable, Collection, Coroutine, Iterator
 from functools import partial
-from typing import Any, Final, NamedTuple, TypeVar, get_args, get_origin
+from typing import Any, Final, NamedTuple, TypeVar, cast, get_args, get_origin, get_type_hints
 
 from fastapi import APIRouter
 from fastapi.dependencies.models import Dependant
@@ -19,6 +19,7 @@ from starlette.responses import Response
 
 from app.api.body import refuse_body
 from app.api.deps import actor_of, node_services, services_of
+from app.api.envelope import Envelope, Reply, documents
 from app.api.middleware.paths import JOB_NAME_SEPARATOR, redacted_path
 from app.api.problems import Refusal
 from app.auth.audit_events import AccessEvent
@@ -85,12 +86,8 @@ def needs(permission: str, *, everywhere: bool = False) -> Callable[[F], F]:
     return declare
 
 
-class GuardedRoute(APIRoute):
-    """A route that requires a permission.
-
-    Access to the specific job or resource is checked later: reads return only what the caller may
-    see, and each write command declares the permissions that it needs.
-    """
+class TypedRoute(APIRoute):
+    """A route that is documented with the model in its handler's `Reply[...]` annotation."""
 
     def __init__(
         self,
@@ -102,9 +99,31 @@ class GuardedRoute(APIRoute):
     ):
         # Response models are only needed for the OpenAPI document, and a node starts faster without
         # them.
+        options["response_model"] = None
         super().__init__(path, endpoint, **options)
-        self.described = partial(APIRoute, path, endpoint, responses=responses, **options)
-        """Factory for a copy of this route that includes its response models."""
+        self._declared_responses = responses or {}
+        self._copy = partial(APIRoute, path, endpoint, **options)
+
+    def all_responses(self) -> dict[int | str, dict[str, Any]]:
+        """Return the declared responses, with the success that the handler's annotation names."""
+        returned = get_type_hints(self.endpoint).get("return")
+        status = self.status_code or 200
+        if get_origin(returned) is not Reply or status in self._declared_responses:
+            return self._declared_responses
+        envelope = cast(Any, Envelope)[get_args(returned)]
+        return documents(status, envelope) | self._declared_responses
+
+    def described(self) -> APIRoute:
+        """Return a copy of this route that includes its response models."""
+        return self._copy(responses=self.all_responses())
+
+
+class GuardedRoute(TypedRoute):
+    """A route that requires a permission.
+
+    Access to the specific job or resource is checked later: reads return only what the caller may
+    see, and each write command declares the permissions that it needs.
+    """
 
     @property
     def needs(self) -> str:

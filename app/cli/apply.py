@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from app.cli.documents import reference
@@ -22,7 +22,7 @@ _PAGE: Final = 1_000
 _UNSUPPORTED_STATUSES: Final = (404, 405)
 
 
-def reject_duplicate_jobs(documents: Sequence[Json]) -> None:
+def reject_duplicate_jobs(documents: Sequence[Mapping[str, Any]]) -> None:
     """Reject a file that defines the same job twice.
 
     Raises:
@@ -37,7 +37,9 @@ def reject_duplicate_jobs(documents: Sequence[Json]) -> None:
         seen.add(name)
 
 
-def plan(client: Client, documents: Sequence[Json], *, detail: bool = False) -> Iterator[Json]:
+def plan(
+    client: Client, documents: Sequence[Mapping[str, Any]], *, detail: bool = False
+) -> Iterator[Json]:
     """Yield what applying each job document would do, in order.
 
     The node does the comparison, because only it knows the secrets that both sides show as `***`.
@@ -49,7 +51,9 @@ def plan(client: Client, documents: Sequence[Json], *, detail: bool = False) -> 
         yield from _apply(client, batch, dry_run=True, detail=detail)
 
 
-def write_changes(client: Client, documents: Sequence[Json], plans: Sequence[Json]) -> None:
+def write_changes(
+    client: Client, documents: Sequence[Mapping[str, Any]], plans: Sequence[Mapping[str, Any]]
+) -> None:
     """Apply only the job documents that would change something."""
     from engine.model.jobs.job_references import creation_order  # slow to import
 
@@ -63,7 +67,7 @@ def write_changes(client: Client, documents: Sequence[Json], plans: Sequence[Jso
         _apply(client, batch, idempotency_key=new_request_id())
 
 
-def _apply(client: Client, batch: list[Json], **options: Any) -> list[Json]:
+def _apply(client: Client, batch: Sequence[Mapping[str, Any]], **options: Any) -> list[Json]:
     """Apply a batch in one request, or job by job if the node runs an older release."""
     try:
         results: list[Json] = client.apply_jobs(batch, **options)["jobs"]
@@ -75,7 +79,7 @@ def _apply(client: Client, batch: list[Json], **options: Any) -> list[Json]:
     return results
 
 
-def _apply_one(client: Client, document: Json, *, dry_run: bool) -> Json:
+def _apply_one(client: Client, document: Mapping[str, Any], *, dry_run: bool) -> Json:
     """Create or update one job, and return a result in the format of `apply_jobs`."""
     live = None
     if isinstance(document.get("name"), str):
@@ -94,7 +98,7 @@ def _apply_one(client: Client, document: Json, *, dry_run: bool) -> Json:
     return {"job": reference(document), "result": result, **details}
 
 
-def check_new(client: Client, documents: Sequence[Json]) -> list[Json]:
+def check_new(client: Client, documents: Sequence[Mapping[str, Any]]) -> list[Json]:
     """Return the jobs that the documents would create, without creating them.
 
     Raises:
@@ -126,7 +130,7 @@ def jobs_of(client: Client, ids: Sequence[str]) -> list[Json]:
     return [jobs_by_id[identity] for identity in ids if identity in jobs_by_id]
 
 
-def _batches(documents: Sequence[Json], done: str) -> Iterator[list[Json]]:
+def _batches(documents: Sequence[Mapping[str, Any]], done: str) -> Iterator[list[Json]]:
     """Split documents into batches of bounded size, printing progress between batches."""
     batch: list[Json] = []
     size = count = 0
@@ -143,7 +147,7 @@ def _batches(documents: Sequence[Json], done: str) -> Iterator[list[Json]]:
         yield batch
 
 
-def _with_job_names(error: ApiError, batch: Sequence[Json]) -> ApiError:
+def _with_job_names(error: ApiError, batch: Sequence[Mapping[str, Any]]) -> ApiError:
     """Rewrite an error so that a field like `jobs[3].schedule` refers to the job by name."""
 
     def named(text: str) -> str:

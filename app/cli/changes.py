@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Annotated, Any
 
 import typer
@@ -91,7 +91,7 @@ def _headers(lines: list[str]) -> dict[str, str]:
     return {name.strip(): value.strip() for name, _, value in pairs}
 
 
-def difference_lines(differences: list[Mapping[str, Any]]) -> Iterator[str]:
+def difference_lines(differences: Sequence[Mapping[str, Any]]) -> Iterator[str]:
     """Yield diff lines for each request field that differs from the original run."""
     for difference in differences:
         yield f"{difference['field']}:"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
@@ -65,7 +66,7 @@ def _jobs(document: Any) -> list[Any]:
     return [document]
 
 
-def reference(document: dict[str, Any]) -> str:
+def reference(document: Mapping[str, Any]) -> str:
     """Return the `namespace/name` of a document."""
     return f"{document.get('namespace') or 'default'}/{document.get('name')}"
 

@@ -38,7 +38,7 @@ def with_fields_of(kind: str) -> Callable[[F], F]:
     return declare
 
 
-def fields_from_options(kind: str, options: Json) -> dict[str, Any]:
+def fields_from_options(kind: str, options: Mapping[str, Any]) -> dict[str, Any]:
     """Return the resource fields set by options, reading files and prompting for secrets.
 
     Raises:
@@ -56,7 +56,7 @@ def _fields(kind: str) -> Iterator[tuple[str, Json]]:
     yield from KINDS[kind].spec.model_json_schema()["properties"].items()
 
 
-def _option(name: str, field: Json) -> inspect.Parameter:
+def _option(name: str, field: Mapping[str, Any]) -> inspect.Parameter:
     """Build the command-line option for one field.
 
     Values, even those of an `enum`, are validated by the node, which may be newer than this
@@ -82,15 +82,15 @@ def _option(name: str, field: Json) -> inspect.Parameter:
     return inspect.Parameter(name, inspect.Parameter.KEYWORD_ONLY, **attributes)
 
 
-def _is_file(field: Json) -> bool:
+def _is_file(field: Mapping[str, Any]) -> bool:
     return is_multiline_field(field) and not field.get("x-typed")
 
 
-def _is_secret(field: Json) -> bool:
+def _is_secret(field: Mapping[str, Any]) -> bool:
     return field.get("format") == "password"
 
 
-def _value(name: str, field: Json, value: Any) -> Any:
+def _value(name: str, field: Mapping[str, Any], value: Any) -> Any:
     if _is_file(field):
         if not value or "contentEncoding" not in field:
             return value and read_text(Path(value), is_secret=_is_secret(field))

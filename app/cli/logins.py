@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Final
 
@@ -19,7 +20,7 @@ def token_of(url: str) -> str | None:
     return token if isinstance(token, str) else None
 
 
-def save_session(url: str, session: dict[str, Any]) -> Path:
+def save_session(url: str, session: Mapping[str, Any]) -> Path:
     """Save a session returned by the API, to use for all later calls to a node."""
     return _write(_read() | {_normalize_url(url): session})
 
@@ -46,7 +47,7 @@ def _read() -> dict[str, dict[str, Any]]:
     return {url: session for url, session in sessions.items() if isinstance(session, dict)}
 
 
-def _write(sessions: dict[str, dict[str, Any]]) -> Path:
+def _write(sessions: dict[str, Mapping[str, Any]]) -> Path:
     folder = user_config_dir()
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     file, partial = folder / NAME, folder / f"{NAME}.{os.getpid()}"

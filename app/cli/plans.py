@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 import typer
@@ -18,7 +18,7 @@ Json = dict[str, Any]
 _VERBS: Final = {"create": ("Create it?", "is created"), "update": ("Change it?", "is changed")}
 
 
-def confirm_and_apply(client: Client, plan: Json, *, yes: bool) -> None:
+def confirm_and_apply(client: Client, plan: Mapping[str, Any], *, yes: bool) -> None:
     """Show a plan and apply exactly that plan once the user confirms. Exit if it is refused."""
     for line in plan_lines(plan):
         write(line)
@@ -40,7 +40,7 @@ def confirm_and_apply(client: Client, plan: Json, *, yes: bool) -> None:
     write(f"{job['namespace']}/{job['name']} {done}")
 
 
-def plan_lines(plan: Json) -> Iterator[str]:
+def plan_lines(plan: Mapping[str, Any]) -> Iterator[str]:
     """Yield a plan's document or differences, its fire times, and any policy warnings."""
     if plan["action"] == "create":
         yield yaml.safe_dump(plan["document"], sort_keys=False, allow_unicode=True).rstrip()

@@ -10,7 +10,7 @@ import gc
 import json
 import os
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Annotated, Any, Final
 
@@ -324,7 +324,7 @@ def _flags(
     return flags
 
 
-def _load(path: Path | None, flags: dict[str, Any]) -> Config:
+def _load(path: Path | None, flags: Mapping[str, Any]) -> Config:
     try:
         return load_config(path, flags)
     except InvalidDocument as error:

@@ -10,6 +10,7 @@ from typing import Any, Final
 
 import httpx
 
+from app.client.api import Api
 from app.client.hearing import HEADER, hear
 from app.client.reaching import reaching
 from app.sdk.chronos_client.course import Nodes, Patience, data_of, refused
@@ -44,6 +45,7 @@ class Transport:
     ):
         self._nodes = Nodes([url])
         self.url = self._nodes.current
+        self.api = Api(url, api_key, timeout_s=timeout_s, is_confirmed=confirmed)
         headers = {"Authorization": f"Bearer {api_key}"} if api_key else {}
         self._http = httpx.Client(
             base_url=self.url,
@@ -56,6 +58,7 @@ class Transport:
     def close(self) -> None:
         """Close the client's HTTP connections."""
         self._http.close()
+        self.api.close()
 
     def _get(self, path: str, params: Json | None = None) -> Json:
         query = {key: value for key, value in (params or {}).items() if value is not None}

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import Any, Protocol
 
 import streamlit as st
@@ -49,7 +49,9 @@ def save_form(
     return saved, warnings
 
 
-def save_resource(console: Console, plural: str, document: Json, success: str = "Saved") -> None:
+def save_resource(
+    console: Console, plural: str, document: Mapping[str, Any], success: str = "Saved"
+) -> None:
     """Create or replace a resource and rerun the page, or show the error if that fails."""
     saved = console.carry_out(
         f"{plural}_{sorted(document.items())}",
@@ -60,6 +62,6 @@ def save_resource(console: Console, plural: str, document: Json, success: str = 
         st.rerun()
 
 
-def _reason(detail: Json) -> str:
+def _reason(detail: Mapping[str, Any]) -> str:
     hint = detail.get("hint")
     return f"{detail['reason']} ({hint})" if hint else str(detail["reason"])

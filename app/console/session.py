@@ -44,7 +44,7 @@ class Console:
         pages: the st.Page of every page, by URL path.
     """
 
-    def __init__(self, client: Client, pages: dict[str, Any]):
+    def __init__(self, client: Client, pages: Mapping[str, Any]):
         self.client = client
         self.zone = viewer_zone()
         self.by_job = False

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 import streamlit as st
+from pydantic import TypeAdapter
 
 from app.console.session import Console
 from app.console.widgets.format import plain
@@ -100,7 +101,7 @@ def _schema_for_type(console: Console, kind: str) -> tuple[Json | None, Sequence
     if kind in CONFIGS:
         return CONFIGS[kind].model_json_schema(), ()
     if kind == "http":
-        return Webhook.model_json_schema(), ("http", "https")
+        return TypeAdapter(Webhook).json_schema(), ("http", "https")
     protocol_name = "command" if kind == SCRIPT else kind
     for protocol in console.client.protocols()["protocols"]:
         if protocol["name"] == protocol_name:

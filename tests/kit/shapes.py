@@ -11,6 +11,7 @@ from pydantic import TypeAdapter, ValidationError
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from app.api.envelope import Failure
+from app.api.routing import TypedRoute
 from tests.kit.forks import ROOT
 
 JSON = "application/json"
@@ -25,6 +26,9 @@ def declared() -> dict[str, Any]:
     """
     paths: dict[str, Any] = json.loads(DOCUMENT.read_bytes())["paths"]
     return paths
+
+
+_adapter = cache(TypeAdapter)
 
 
 class ResponseValidator:
@@ -69,11 +73,12 @@ def check(route: APIRoute, method: str, status: int, kind: str, body: bytes) -> 
     )
     if kind != JSON:
         return
-    model = Failure if status >= 400 else route.responses.get(status, {}).get("model")
+    responses = route.all_responses() if isinstance(route, TypedRoute) else route.responses
+    model = Failure if status >= 400 else responses.get(status, {}).get("model")
     if model is None:
         return
     try:
-        TypeAdapter(model).validate_json(body, strict=True, extra="forbid")
+        _adapter(model).validate_json(body, strict=True, extra="forbid")
     except ValidationError as error:
         errors = [
             f"{'.'.join(map(str, detail['loc']))}: {detail['msg']}" for detail in error.errors()[:8]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Any, Final
 
 import streamlit as st
@@ -36,7 +37,7 @@ def comments(console: Console, about: str, namespace: str) -> None:
         redraw_on_changes("comment_changes", pace_s=PACE_S, filters={"kind": "resource"})
 
 
-def _comment(console: Console, about: str, comment: dict[str, Any]) -> None:
+def _comment(console: Console, about: str, comment: Mapping[str, Any]) -> None:
     with st.container(horizontal=True, vertical_alignment="top", key=f"said_{comment['id']}"):
         with st.container(gap=None, width="stretch"):
             st.caption(f"**{plain(comment['by'])}** · {clock(comment['at'], console.zone)}")

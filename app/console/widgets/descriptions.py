@@ -18,7 +18,7 @@ from app.console.widgets.format import counted, percent
 Json = Mapping[str, Any]
 
 
-def board(board: Json, span: str) -> str:
+def board(board: Mapping[str, Any], span: str) -> str:
     """Describe the Gantt chart of the runs in a time window."""
     lanes = board["lanes"]
     runs, failed = (sum(lane[name] for lane in lanes) for name in ("runs", "failed"))
@@ -28,7 +28,7 @@ def board(board: Json, span: str) -> str:
     )
 
 
-def throughput(series: Sequence[Json], window: str) -> str:
+def throughput(series: Sequence[Mapping[str, Any]], window: str) -> str:
     """Describe the chart of finished runs by outcome."""
     totals = {
         name: sum(bucket[name] for bucket in series) for name in ("success", "failed", "other")
@@ -38,7 +38,7 @@ def throughput(series: Sequence[Json], window: str) -> str:
     return f"Runs that ended in the last {window}: {counts}; at most {most:,} in one bar"
 
 
-def durations(series: Sequence[Json], zone: str) -> str:
+def durations(series: Sequence[Mapping[str, Any]], zone: str) -> str:
     """Describe the chart of a job's run durations."""
     took = [run["duration_ms"] for run in series]
     between = f"{milliseconds(min(took))} to {milliseconds(max(took))}"
@@ -51,7 +51,7 @@ def durations(series: Sequence[Json], zone: str) -> str:
     return f"Durations of {runs}: from {between}, {latest}"
 
 
-def failure_rates(points: Sequence[Json], zone: str) -> str:
+def failure_rates(points: Sequence[Mapping[str, Any]], zone: str) -> str:
     """Describe the chart of a job's failure rate over a rolling window of twenty runs."""
     last, worst = points[-1], max(points, key=itemgetter("failure_rate"))
     return (
@@ -61,7 +61,7 @@ def failure_rates(points: Sequence[Json], zone: str) -> str:
     )
 
 
-def anomaly_chart(data: Json, title: str, zone: str) -> str:
+def anomaly_chart(data: Mapping[str, Any], title: str, zone: str) -> str:
     """Describe the chart of a job's runs against an anomaly detector's expected range."""
     unusual = [run for run in data["runs"] if run["flagged"]]
     text = f"{data['job_name']}, {title}: {data['verdict']['words']}"
@@ -74,7 +74,7 @@ def anomaly_chart(data: Json, title: str, zone: str) -> str:
     return text
 
 
-def _describe_measurement(run: Json, unit: str) -> str:
+def _describe_measurement(run: Mapping[str, Any], unit: str) -> str:
     parts = [_format_in_unit(unit, run["value"])]
     if run["low"] is not None and run["high"] is not None:
         parts.append(
@@ -89,7 +89,7 @@ def _format_in_unit(unit: str, value: float | None) -> str:
     return "–" if value is None else f"{value:.4g} {unit}"
 
 
-def load(measure: Json, zone: str) -> str:
+def load(measure: Mapping[str, Any], zone: str) -> str:
     """Describe the chart of past and forecast load by hour."""
     parts = []
     sides = (("history", "value", "past hour"), ("points", "mean", "coming hour"))
@@ -101,13 +101,13 @@ def load(measure: Json, zone: str) -> str:
     return f"Load in {measure['unit']}: {'; '.join(parts)}"
 
 
-def workers(points: Sequence[Json], zone: str) -> str:
+def workers(points: Sequence[Mapping[str, Any]], zone: str) -> str:
     """Describe the chart of the planned number of workers over time."""
     most = max(points, key=itemgetter("workers"))
     return f"Workers needed over the next day: at most {most['workers']:,}, at {_at(most, zone)}"
 
 
-def upcoming_runs(runs: Sequence[Json], zone: str) -> str:
+def upcoming_runs(runs: Sequence[Mapping[str, Any]], zone: str) -> str:
     """Describe the chart of the forecast durations of upcoming runs."""
     means = [run["mean"] for run in runs]
     between = f"{milliseconds(min(means))} to {milliseconds(max(means))}"
@@ -116,7 +116,7 @@ def upcoming_runs(runs: Sequence[Json], zone: str) -> str:
     return f"{counted(len(runs), 'coming run')}, expected to take {between}; {first}"
 
 
-def batch_chart(ends: Sequence[Json], zone: str) -> str:
+def batch_chart(ends: Sequence[Mapping[str, Any]], zone: str) -> str:
     """Describe the chart of a batch forecast, which has one bar per job."""
     last = max(ends, key=itemgetter("p50"))
     until = (
@@ -141,7 +141,7 @@ def reliability(numbers: Mapping[str, Sequence[float]]) -> str:
     return f"{on} in {groups}: the largest gap is {apart}"
 
 
-def report_chart(chart: Json) -> str:
+def report_chart(chart: Mapping[str, Any]) -> str:
     """Describe a chart in a report, giving the highest and last value of each series."""
     labels = chart["labels"]
     parts = []
@@ -172,7 +172,7 @@ def query_chart(rows: Sequence[tuple[Any, float]], across: str, up: str, kind: s
     return f"{up} by {across}, as {kind}, {counted(len(rows), 'row')}: {value_range}"
 
 
-def slots(analysis: Json) -> str:
+def slots(analysis: Mapping[str, Any]) -> str:
     """Describe the chart of a job's score by hour of day.
 
     `optimal_time_slots` lists the best hour first.
@@ -186,7 +186,7 @@ def slots(analysis: Json) -> str:
     )
 
 
-def what_if(comparison: Json) -> str:
+def what_if(comparison: Mapping[str, Any]) -> str:
     """Describe the chart of runs per hour of day, with the current and suggested schedules."""
     today, after = comparison["today"], comparison["suggested"]
     moved = [
@@ -198,7 +198,7 @@ def what_if(comparison: Json) -> str:
     return f"Fires by hour, {today['fires']} today and {after['fires']} as suggested{changes}"
 
 
-def herd(plan: Json) -> str:
+def herd(plan: Mapping[str, Any]) -> str:
     """Describe the chart of job starts per minute of the day, before and after rebalancing."""
     (peak_minute, most), (then, fewer) = (
         max(enumerate(plan[side]["per_minute"]), key=itemgetter(1)) for side in ("before", "after")
@@ -214,15 +214,15 @@ def _format_minute_of_day(minute: int) -> str:
     return f"{minute // 60:02}:{minute % 60:02}"
 
 
-def _fire_time(run: Json) -> str:
+def _fire_time(run: Mapping[str, Any]) -> str:
     return str(run["scheduled_time"])
 
 
-def _at(point: Json, zone: str) -> str:
+def _at(point: Mapping[str, Any], zone: str) -> str:
     return format_in_zone(point["at"], zone)
 
 
-def _by_status(rows: Iterable[Json]) -> str:
+def _by_status(rows: Iterable[Mapping[str, Any]]) -> str:
     """Summarize the number of rows in each status, most frequent first."""
     counts = Counter(row["status"] for row in rows)
     return ", ".join(f"{count:,} {status}" for status, count in counts.most_common())

@@ -6,7 +6,7 @@ rather than drawn pale.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping, Sequence
 from datetime import date
 from typing import Any, Final
 
@@ -43,7 +43,7 @@ _LINE: Final = "#7C879430"
 _OPACITIES: Final = (0.12, 0.22, 0.4, 0.66, 1.0)
 
 
-def year_map(year: Json, measure: str) -> Spec:
+def year_map(year: Mapping[str, Any], measure: str) -> Spec:
     """Return a heat map of a year's days, a column per week. `name` is a cell's tooltip."""
     cells = [
         {"name": _describe_day(day), "value": [day["date"], day[measure]]}
@@ -67,17 +67,19 @@ def year_map(year: Json, measure: str) -> Spec:
     }
 
 
-def week_map(year: Json, measure: str) -> Spec:
+def week_map(year: Mapping[str, Any], measure: str) -> Spec:
     """Return a heat map of the hours of the week, aggregated over the whole year."""
     return _hours(year["hours"], measure, _describe_cell)
 
 
-def profile_map(week: list[Json], measure: str) -> Spec:
+def profile_map(week: Sequence[Mapping[str, Any]], measure: str) -> Spec:
     """Return a job's heat map by hour of the week, from `GET /api/v1/jobs/{ref}/statistics`."""
     return _hours(week, measure, _describe_profile_hour)
 
 
-def _hours(hours: list[Json], measure: str, describe: Callable[[Json], str]) -> Spec:
+def _hours(
+    hours: Sequence[Mapping[str, Any]], measure: str, describe: Callable[[Json], str]
+) -> Spec:
     cells = [
         {
             "name": f"{WEEKDAYS[hour['weekday']]} {hour['hour']:02}:00: {describe(hour)}",
@@ -103,12 +105,12 @@ def _hours(hours: list[Json], measure: str, describe: Callable[[Json], str]) -> 
     }
 
 
-def days_with(year: Json, measure: str) -> list[Json]:
+def days_with(year: Mapping[str, Any], measure: str) -> list[Json]:
     """Return the days that the heat map draws, in order: those with a non-zero measure."""
     return [day for day in year["days"] if day[measure]]
 
 
-def picked_day(year: Json, measure: str, selection: Any) -> str | None:
+def picked_day(year: Mapping[str, Any], measure: str, selection: Any) -> str | None:
     """Return the date of the heat map cell that the user clicked, or None."""
     days = days_with(year, measure)
     for group in selection.get("selected") or []:
@@ -118,7 +120,7 @@ def picked_day(year: Json, measure: str, selection: Any) -> str | None:
     return None
 
 
-def _series(cells: list[Json]) -> Json:
+def _series(cells: Sequence[Mapping[str, Any]]) -> Json:
     return {
         "type": "heatmap",
         "data": cells,
@@ -128,7 +130,7 @@ def _series(cells: list[Json]) -> Json:
     }
 
 
-def _base_options(cells: list[Json], measure: str) -> Spec:
+def _base_options(cells: Sequence[Mapping[str, Any]], measure: str) -> Spec:
     strongest = max((cell["value"][-1] for cell in cells), default=0)
     red, green, blue = _HUES[measure]
     return {
@@ -145,17 +147,17 @@ def _base_options(cells: list[Json], measure: str) -> Spec:
     }
 
 
-def format_peak_value(cells: list[Json], measure: str) -> str:
+def format_peak_value(cells: Sequence[Mapping[str, Any]], measure: str) -> str:
     """Format the value that a heat map's strongest colour represents."""
     value = max((cell[measure] or 0 for cell in cells), default=0)
     return milliseconds(value) if measure.endswith("_ms") else f"{value:,}"
 
 
-def _describe_day(day: Json) -> str:
+def _describe_day(day: Mapping[str, Any]) -> str:
     return f"{date.fromisoformat(day['date']):%a %-d %b}: {_describe_cell(day)}"
 
 
-def _describe_cell(numbers: Json) -> str:
+def _describe_cell(numbers: Mapping[str, Any]) -> str:
     parts = [f"{numbers['runs']:,} runs", f"{numbers['failed']:,} failed"]
     if numbers["skipped"]:
         parts.append(f"{numbers['skipped']:,} skipped")
@@ -165,7 +167,7 @@ def _describe_cell(numbers: Json) -> str:
     return ", ".join(parts)
 
 
-def _describe_profile_hour(hour: Json) -> str:
+def _describe_profile_hour(hour: Mapping[str, Any]) -> str:
     parts = [f"{hour['runs']:,} runs, {hour['failed']:,} failed"]
     for field, label in (("duration_mean_ms", "mean"), ("lateness_mean_ms", "late")):
         if hour[field] is not None:

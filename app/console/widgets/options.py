@@ -51,7 +51,7 @@ class OptionsDraft:
 
 def options_form(
     console: Console,
-    protocol: Json,
+    protocol: Mapping[str, Any],
     typed: OptionsDraft,
     namespace: str,
     without: Iterable[str] = (),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Any, Final
 
 import streamlit as st
@@ -13,7 +14,7 @@ PAUSE_DURATIONS: Final = ("30m", "1h", "4h", "1d", "7d")
 OPEN_END: Final = "until resumed"
 
 
-def pause_banner(console: Console, job: dict[str, Any]) -> None:
+def pause_banner(console: Console, job: Mapping[str, Any]) -> None:
     """Show who paused a job, until when and why, with a Resume button."""
     pause = job.get("paused")
     if not pause:
@@ -31,7 +32,7 @@ def pause_banner(console: Console, job: dict[str, Any]) -> None:
             end_pause(console, pause)
 
 
-def describe_pause_scope(pause: dict[str, Any]) -> str:
+def describe_pause_scope(pause: Mapping[str, Any]) -> str:
     """Describe which jobs a pause applies to, writing a tag in the usual `key:value` form.
 
     >>> describe_pause_scope({"scope": "tag:team=data", "job_name": ""})
@@ -43,7 +44,7 @@ def describe_pause_scope(pause: dict[str, Any]) -> str:
     return pause["job_name"] or (f"{kind} {value}" if value else "all jobs")
 
 
-def end_pause(console: Console, pause: dict[str, Any]) -> None:
+def end_pause(console: Console, pause: Mapping[str, Any]) -> None:
     """End an active pause or cancel a planned one. Show the error if that fails."""
     done = console.carry_out(
         f"resume_{pause['id']}",
@@ -75,7 +76,7 @@ def length_and_note(name: str) -> dict[str, str]:
     return document | ({"for": length} if length in PAUSE_DURATIONS else {})
 
 
-def pause_button(console: Console, job: dict[str, Any]) -> None:
+def pause_button(console: Console, job: Mapping[str, Any]) -> None:
     """Show the button that pauses a job for a chosen duration."""
     with st.popover("Pause", icon=":material/pause:", key="job_pause"):
         document = length_and_note("job_pause")

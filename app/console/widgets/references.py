@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Mapping
 from functools import cache
 from typing import Any, Final
 from zoneinfo import available_timezones
@@ -55,7 +55,7 @@ def has_scheme(schemes: Collection[str]) -> Callable[[dict[str, Any]], bool]:
     return lambda connection: str(connection.get("url", "")).partition("://")[0].lower() in schemes
 
 
-def _relative_name(resource: dict[str, Any], namespace: str) -> str:
+def _relative_name(resource: Mapping[str, Any], namespace: str) -> str:
     """Return a resource's name, prefixed with its namespace if that is a different one."""
     own_namespace = resource.get("namespace")
     name = name_of(resource)

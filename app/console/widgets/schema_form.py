@@ -60,7 +60,11 @@ class EditableDocument(Protocol):
 
 
 def schema_form(
-    writing: EditableDocument, schema: Json, choices: Choices, *, without: Iterable[str] = ()
+    writing: EditableDocument,
+    schema: Mapping[str, Any],
+    choices: Choices,
+    *,
+    without: Iterable[str] = (),
 ) -> None:
     """Show a form field for each property of a schema, with its errors below it.
 
@@ -92,7 +96,9 @@ def schema_form(
                     show_field_errors(writing, name)
 
 
-def _rows(fields: Mapping[str, Json], needed: Iterable[str]) -> Iterator[Sequence[str]]:
+def _rows(
+    fields: Mapping[str, Mapping[str, Any]], needed: Iterable[str]
+) -> Iterator[Sequence[str]]:
     """Yield the field names by form row: two per row, or one for a multi-line field.
 
     Multi-line fields come last, unless they are required.
@@ -116,7 +122,7 @@ def show_field_errors(writing: EditableDocument, name: str) -> None:
             st.caption(f":red[:material/error: {plain(text)}]")
 
 
-def _resolved(part: Json, definitions: Json) -> dict[str, Any]:
+def _resolved(part: Mapping[str, Any], definitions: Mapping[str, Any]) -> dict[str, Any]:
     """Resolve a schema's references, and reduce a nullable type to its non-null part."""
     schema = dict(part)
     if "$ref" in schema:
@@ -131,7 +137,9 @@ def _resolved(part: Json, definitions: Json) -> dict[str, Any]:
 class _Field:
     """One form field: shows a value from the document and writes changes back to it."""
 
-    def __init__(self, writing: EditableDocument, name: str, schema: Json, is_needed: bool):
+    def __init__(
+        self, writing: EditableDocument, name: str, schema: Mapping[str, Any], is_needed: bool
+    ):
         self._writing = writing
         self._name = name
         self._schema = schema
@@ -185,7 +193,7 @@ class _Field:
         value = read(st.session_state[self._key])
         self._writing.put(self._name, None if value == self._default else value)
 
-    def _secret(self, value: Any, arguments: dict[str, Any]) -> None:
+    def _secret(self, value: Any, arguments: Mapping[str, Any]) -> None:
         is_stored = self._writing.version > 0
         if st.session_state.get(self._key) != (typed := self._writing.secrets.get(self._name, "")):
             st.session_state[self._key] = typed
@@ -205,7 +213,7 @@ class _Field:
             return
         st.text_input(self._label, type="password", autocomplete="new-password", **arguments)
 
-    def _number(self, value: Any, arguments: dict[str, Any]) -> None:
+    def _number(self, value: Any, arguments: Mapping[str, Any]) -> None:
         schema, number = self._schema, NUMBERS[self._schema["type"]]
         least = schema.get("minimum", schema.get("exclusiveMinimum"))
         most = schema.get("maximum", schema.get("exclusiveMaximum"))
@@ -220,7 +228,7 @@ class _Field:
             **arguments,
         )
 
-    def _list(self, value: Any, choices: Choices, arguments: dict[str, Any]) -> None:
+    def _list(self, value: Any, choices: Choices, arguments: Mapping[str, Any]) -> None:
         items = self._schema["items"]
         options = items.get("enum") or choices(self._schema.get("x-names", ()))
         chosen = [str(item) for item in value] if isinstance(value, list) else []
@@ -238,7 +246,7 @@ class _Field:
             **arguments,
         )
 
-    def _map(self, value: Any, arguments: dict[str, Any]) -> None:
+    def _map(self, value: Any, arguments: Mapping[str, Any]) -> None:
         pairs = value if isinstance(value, dict) else {}
         st.text_area(
             self._label,
@@ -248,13 +256,13 @@ class _Field:
             **arguments,
         )
 
-    def _yaml(self, value: Any, arguments: dict[str, Any]) -> None:
+    def _yaml(self, value: Any, arguments: Mapping[str, Any]) -> None:
         """Show a structured value as YAML. Invalid YAML is sent as text, for the node to reject."""
         text = value if isinstance(value, str) else write_yaml(value) if value else ""
         binding = self._kept(text, read_yaml)
         st.text_area(self._label, height=120, placeholder="as YAML", **binding, **arguments)
 
-    def _text(self, value: Any, choices: Choices, arguments: dict[str, Any]) -> None:
+    def _text(self, value: Any, choices: Choices, arguments: Mapping[str, Any]) -> None:
         text = "" if value is None else str(value)
         if names := self._schema.get("x-names"):
             options = list(dict.fromkeys(["", *choices(names), text]))
@@ -268,13 +276,13 @@ class _Field:
             st.text_input(self._label, autocomplete="off", **self._kept(text), **arguments)
 
 
-def _has_string_values(schema: Json) -> bool:
+def _has_string_values(schema: Mapping[str, Any]) -> bool:
     """Return whether a schema describes an object whose values are all strings."""
     values = schema.get("additionalProperties")
     return isinstance(values, Mapping) and values.get("type") == "string"
 
 
-def pairs_text(pairs: Json) -> str:
+def pairs_text(pairs: Mapping[str, Any]) -> str:
     """Format a mapping as `name: value` lines."""
     return "\n".join(f"{name}: {value}" for name, value in pairs.items())
 

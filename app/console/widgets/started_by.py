@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Any
 
 import streamlit as st
@@ -11,7 +12,7 @@ from app.console.session import Console
 from app.console.widgets.format import plain
 
 
-def started_by(console: Console, job: dict[str, Any]) -> None:
+def started_by(console: Console, job: Mapping[str, Any]) -> None:
     """Show links to a job's triggers and to a new one, as the user's permissions allow."""
     ref = f"{job['namespace']}/{job['name']}"
     try:
@@ -36,7 +37,7 @@ def started_by(console: Console, job: dict[str, Any]) -> None:
             console.link("Start it by files or events", "resources", new="trigger", **prefilled)
 
 
-def unwatched_folder_warning(trigger: dict[str, Any]) -> None:
+def unwatched_folder_warning(trigger: Mapping[str, Any]) -> None:
     """Warn that a file trigger receives no events, because the node may not watch its folder."""
     folder = trigger["files"].rpartition("/")[0]
     text = (
@@ -47,7 +48,7 @@ def unwatched_folder_warning(trigger: dict[str, Any]) -> None:
     st.warning(f"{text} `scheduler: {{watched_folders: [...]}}`", icon=":material/folder_off:")
 
 
-def _job_of_trigger(trigger: dict[str, Any]) -> str:
+def _job_of_trigger(trigger: Mapping[str, Any]) -> str:
     """Return the job that a trigger starts, as `namespace/name`."""
     name = str(trigger["job"])
     return name if "/" in name else f"{trigger['namespace']}/{name}"

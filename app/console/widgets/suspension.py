@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Any
 
 import streamlit as st
@@ -9,7 +10,7 @@ import streamlit as st
 from app.console.widgets.format import plain
 
 
-def suspension_notice(document: dict[str, Any]) -> None:
+def suspension_notice(document: Mapping[str, Any]) -> None:
     """Show why a job or resource is suspended, if it is."""
     if reason := document.get("suspended_reason"):
         st.warning(

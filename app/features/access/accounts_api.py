@@ -9,7 +9,7 @@ from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, node_services, services_of
-from app.api.envelope import Envelope, documents, json_body
+from app.api.envelope import Reply, errors, json_body
 from app.api.middleware.authenticate import presented_credential
 from app.api.problems import Refusal, answer, invalid, not_found
 from app.api.routing import ApiRouter
@@ -31,10 +31,10 @@ TEXT_MAX: Final = 1_000
 
 @router.post(
     "/auth/login",
-    responses=documents(200, Envelope[LoggedIn], 400, 401, 409, 429, 503),
+    responses=errors(400, 401, 409, 429, 503),
     openapi_extra=json_body(Credentials),
 )
-async def log_in(request: Request) -> Response:
+async def log_in(request: Request) -> Reply[LoggedIn]:
     """Log in with a local account. Send the returned `token` in the same way as an API key."""
     services = node_services(request)
     body = _required_strings(await read_object(request), "user", "password")
@@ -49,8 +49,8 @@ async def log_in(request: Request) -> Response:
     return session_response(services, user, token)
 
 
-@router.post("/auth/logout", responses=documents(200, Envelope[LoggedOut], 409, 503))
-async def log_out(request: Request, key: Key, everywhere: bool = False) -> Response:
+@router.post("/auth/logout", responses=errors(409, 503))
+async def log_out(request: Request, key: Key, everywhere: bool = False) -> Reply[LoggedOut]:
     """End the current session, or all of the user's sessions if `everywhere` is set."""
     services = node_services(request)
     session = services.callers.sessions.read(presented_credential(request.headers))
@@ -73,10 +73,10 @@ async def log_out(request: Request, key: Key, everywhere: bool = False) -> Respo
 
 @router.put(
     "/users/{name}/-/password",
-    responses=documents(200, Envelope[LoggedIn], 400, 404, 409, 429, 503),
+    responses=errors(400, 404, 409, 429, 503),
     openapi_extra=json_body(NewPassword),
 )
-async def set_password(request: Request, name: str, key: Key) -> Response:
+async def set_password(request: Request, name: str, key: Key) -> Reply[LoggedIn]:
     """Set a user's password, which ends all of that user's sessions.
 
     Users who change their own password must send the old one, and receive a new session.

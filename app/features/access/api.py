@@ -6,10 +6,9 @@ from typing import Annotated
 
 from fastapi import Query
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.deps import actor_of, services_of
-from app.api.envelope import Envelope, documents
+from app.api.envelope import Reply, errors
 from app.api.problems import fetched, invalid
 from app.api.routing import ApiRouter, needs
 from app.features.access.schemas import CanI, WhoAmI, WhoCan
@@ -32,8 +31,8 @@ Namespace = Annotated[
 ]
 
 
-@router.get("/whoami", responses=documents(200, Envelope[WhoAmI]))
-async def whoami(request: Request) -> Response:
+@router.get("/whoami")
+async def whoami(request: Request) -> Reply[WhoAmI]:
     """Show the caller's name and the namespaces in which they have each permission."""
     caller = actor_of(request)
     access = access_of(caller)
@@ -49,8 +48,8 @@ async def whoami(request: Request) -> Response:
     )
 
 
-@router.get("/can-i", responses=documents(200, Envelope[CanI], 400))
-async def can_i(request: Request, permission: Permission, namespace: Namespace = "") -> Response:
+@router.get("/can-i", responses=errors(400))
+async def can_i(request: Request, permission: Permission, namespace: Namespace = "") -> Reply[CanI]:
     """Check whether the caller has a permission and, if not, list who can grant it."""
     caller, need = actor_of(request), _parse_permission(permission, namespace)
     is_allowed = access_of(caller).permits(need, caller)
@@ -58,9 +57,11 @@ async def can_i(request: Request, permission: Permission, namespace: Namespace =
     return fetched(request, {"allowed": is_allowed, "ask": granters})
 
 
-@router.get("/who-can", responses=documents(200, Envelope[WhoCan], 400, 403))
+@router.get("/who-can", responses=errors(400, 403))
 @needs("admin:users")
-async def who_can(request: Request, permission: Permission, namespace: Namespace = "") -> Response:
+async def who_can(
+    request: Request, permission: Permission, namespace: Namespace = ""
+) -> Reply[WhoCan]:
     """List the users and API keys that have a permission."""
     directory, need = (
         services_of(request).callers.directory,

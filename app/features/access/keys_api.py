@@ -11,7 +11,7 @@ from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, services_of
-from app.api.envelope import Envelope, documents, json_body
+from app.api.envelope import Reply, errors, json_body
 from app.api.problems import answer, invalid
 from app.api.resource_schemas import shapes_of
 from app.api.resources import find_resource, resource_response
@@ -46,10 +46,10 @@ Overlap = Annotated[
 @router.post(
     "",
     status_code=201,
-    responses=documents(201, Envelope[KeySecret], 400, 409, 503),
+    responses=errors(400, 409, 503),
     openapi_extra=json_body(shapes_of(KIND).request),
 )
-async def create_key(request: Request, key: Key) -> Response:
+async def create_key(request: Request, key: Key) -> Reply[KeySecret]:
     """Create an API key. Its `secret` is returned only once.
 
     Users without `admin:users` can only create keys for themselves, which never have more
@@ -75,9 +75,11 @@ async def create_key(request: Request, key: Key) -> Response:
 
 @router.post(
     "/{name}/-/rotate",
-    responses=documents(200, Envelope[KeySecret], 400, 404, 409, 503),
+    responses=errors(400, 404, 409, 503),
 )
-async def rotate_key(request: Request, name: str, key: Key, overlap: Overlap = "24h") -> Response:
+async def rotate_key(
+    request: Request, name: str, key: Key, overlap: Overlap = "24h"
+) -> Reply[KeySecret]:
     """Rotate an API key's secret and return the new one once.
 
     The old secret remains valid for the `overlap` period.

@@ -7,11 +7,10 @@ from typing import Annotated, Final
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import read_fields
 from app.api.deps import Key, actor_of, confirm_read, node_services, services_of
-from app.api.envelope import Envelope, documents, json_body
+from app.api.envelope import Reply, errors, json_body
 from app.api.problems import answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.access.owner_writes import OwnershipWrites
@@ -30,14 +29,14 @@ router = ApiRouter(
 _LIST_HINT: Final = "use a resource listed by chronosctl owner list"
 
 
-@router.get("", responses=documents(200, Envelope[OwnedResources]))
+@router.get("")
 async def list_owned_resources(
     request: Request,
     owner: Annotated[str, Query(description="Only jobs and resources of this owner.")] = "",
     suspended: Annotated[
         bool, Query(description="Only jobs and resources that are suspended.")
     ] = False,
-) -> Response:
+) -> Reply[OwnedResources]:
     """List the jobs and resources that act with their owner's permissions."""
     matching = [
         entry
@@ -49,11 +48,11 @@ async def list_owned_resources(
 
 @router.post(
     "/-/transfer",
-    responses=documents(200, Envelope[OwnedResources], 400, 404, 409, 503),
+    responses=errors(400, 404, 409, 503),
     openapi_extra=json_body(TransferRequest),
 )
 @needs("admin:users", everywhere=True)
-async def transfer_ownership(request: Request, key: Key) -> Response:
+async def transfer_ownership(request: Request, key: Key) -> Reply[OwnedResources]:
     """Transfer jobs and resources to a new owner, and resume any that are suspended.
 
     The new owner must have the permissions that they use.

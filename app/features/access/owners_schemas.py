@@ -2,43 +2,55 @@
 
 from __future__ import annotations
 
+from typing import Annotated
+
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ApiModel, ResponseModel
 
 
-class OwnedResource(Shape):
+class OwnedResource(ResponseModel):
     """A job or resource that acts with its owner's permissions."""
 
-    resource: str = Field(
-        description=(
-            "The job or resource, as KIND/NAMESPACE/NAME, or KIND/NAME if it has no namespace."
-        )
-    )
-    owner: str = Field(
-        description=(
-            "The owner. Empty if an earlier release stored the resource and no owner has been "
-            "assigned yet."
-        )
-    )
-    permissions: list[str] = Field(
-        description="The permissions that the owner needs, and in which namespaces."
-    )
-    suspended_reason: str = Field(
-        description=(
-            "Why the resource is suspended. Empty unless the owner lacks a required permission."
-        )
-    )
+    resource: Annotated[
+        str,
+        Field(
+            description=(
+                "The job or resource, as KIND/NAMESPACE/NAME, or KIND/NAME if it has no namespace."
+            )
+        ),
+    ]
+    owner: Annotated[
+        str,
+        Field(
+            description=(
+                "The owner. Empty if an earlier release stored the resource and no owner has been "
+                "assigned yet."
+            )
+        ),
+    ]
+    permissions: Annotated[
+        list[str],
+        Field(description="The permissions that the owner needs, and in which namespaces."),
+    ]
+    suspended_reason: Annotated[
+        str,
+        Field(
+            description=(
+                "Why the resource is suspended. Empty unless the owner lacks a required permission."
+            )
+        ),
+    ]
 
 
-class OwnedResources(Shape):
+class OwnedResources(ResponseModel):
     """Jobs and resources that have an owner, or need one."""
 
     resources: list[OwnedResource]
     total: int
 
 
-class TransferRequest(Shape):
+class TransferRequest(ApiModel):
     """A request to give jobs and resources a new owner. Set either `resources` or `from`."""
 
     to: str = Field(description="The new owner: a user, key:NAME or client:NAME.")

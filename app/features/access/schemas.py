@@ -2,48 +2,52 @@
 
 from __future__ import annotations
 
+from typing import Annotated, NotRequired
+
 from pydantic import Field
+from typing_extensions import TypedDict
 
-from app.api.envelope import Shape
+from app.api.envelope import ApiModel, ResponseModel
+
+_WhereExcept = TypedDict("_WhereExcept", {"except": NotRequired[list[str] | None]})
 
 
-class Where(Shape):
+class Where(ResponseModel, _WhereExcept):
     """The scope of a permission: the listed `namespaces`, or `everywhere` with exceptions."""
 
-    namespaces: list[str] | None = None
-    everywhere: bool | None = None
-    except_: list[str] | None = Field(default=None, alias="except")
+    namespaces: NotRequired[list[str] | None]
+    everywhere: NotRequired[bool | None]
 
 
-class WhoAmI(Shape):
+class WhoAmI(ResponseModel):
     """The authenticated caller and their permissions."""
 
     name: str
     permissions: dict[str, Where]
 
 
-class CanI(Shape):
+class CanI(ResponseModel):
     """Whether the caller is allowed to perform an action."""
 
     allowed: bool
-    ask: list[str] = Field(description="Some of the users who can grant the permission.")
+    ask: Annotated[list[str], Field(description="Some of the users who can grant the permission.")]
 
 
-class WhoCan(Shape):
+class WhoCan(ResponseModel):
     """The users and API keys that have a permission."""
 
     users: list[str]
     keys: list[str]
 
 
-class Credentials(Shape):
+class Credentials(ApiModel):
     """The user name and password of a local account."""
 
     user: str
     password: str
 
 
-class NewPassword(Shape):
+class NewPassword(ApiModel):
     """A request to set a password, which must have at least 12 characters.
 
     `old_password` is required when users change their own password.
@@ -53,17 +57,18 @@ class NewPassword(Shape):
     old_password: str = ""
 
 
-class LoggedIn(Shape):
+class LoggedIn(ResponseModel):
     """A login session. There is no token if the request set another user's password."""
 
     user: str
-    token: str | None = Field(
-        description="Session token. Send it in the header Authorization: Bearer <token>."
-    )
+    token: Annotated[
+        str | None,
+        Field(description="Session token. Send it in the header Authorization: Bearer <token>."),
+    ]
     expires_at: str | None
 
 
-class LoggedOut(Shape):
+class LoggedOut(ResponseModel):
     """The user who was logged out, and whether all of their sessions ended."""
 
     user: str

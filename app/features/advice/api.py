@@ -13,7 +13,6 @@ import numpy as np
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from analytics.advice.advisor import RUNS_MAX, Advice, advise
 from analytics.advice.preview import DAY_US, DAYS, Outlook, what_if
@@ -29,7 +28,7 @@ from app.api.deps import (
     job_response,
     services_of,
 )
-from app.api.envelope import Envelope, documents
+from app.api.envelope import Reply, errors
 from app.api.problems import Refusal, answer, fetched
 from app.api.routing import ApiRouter, needs
 from app.features.advice.schemas import AppliedAdvice, Recommendations, WhatIf
@@ -52,10 +51,8 @@ NEXT_FIRE_COUNT: Final = 5
 HOUR_US: Final = 3_600_000_000
 
 
-@router.get(
-    "/{ref:jobref}/recommendations", responses=documents(200, Envelope[Recommendations], 404)
-)
-async def job_recommendations(request: Request, ref: str) -> Response:
+@router.get("/{ref:jobref}/recommendations", responses=errors(404))
+async def job_recommendations(request: Request, ref: str) -> Reply[Recommendations]:
     """Recommend a schedule and retry policy for a job, based on its run history.
 
     If the job has too few runs for a recommendation, the response says so.
@@ -66,10 +63,8 @@ async def job_recommendations(request: Request, ref: str) -> Response:
     return fetched(request, _document(services, job, advice))
 
 
-@router.get(
-    "/{ref:jobref}/recommendations/preview", responses=documents(200, Envelope[WhatIf], 404)
-)
-async def preview_recommendations(request: Request, ref: str) -> Response:
+@router.get("/{ref:jobref}/recommendations/preview", responses=errors(404))
+async def preview_recommendations(request: Request, ref: str) -> Reply[WhatIf]:
     """Simulate a job's last 30 days with the recommended schedule.
 
     The response shows which fire times would move, and the expected load and risk of failure.
@@ -97,7 +92,7 @@ async def preview_recommendations(request: Request, ref: str) -> Response:
 
 @router.post(
     "/{ref:jobref}/recommendations/apply",
-    responses=documents(200, Envelope[AppliedAdvice], 400, 404, 409, 503),
+    responses=errors(400, 404, 409, 503),
 )
 @needs("job:update")
 async def apply_recommendations(
@@ -115,7 +110,7 @@ async def apply_recommendations(
             max_length=500, description="Reason for the change, stored with the new job version."
         ),
     ] = "",
-) -> Response:
+) -> Reply[AppliedAdvice]:
     """Apply the recommendations as a new version of the job.
 
     Roll back to the previous version to undo the change.

@@ -9,12 +9,11 @@ import numpy as np
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from analytics.advice.balance import HERD_MIN_STARTS, Balance, BalancedJob, Counts, Move, balance
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, services_of
-from app.api.envelope import Envelope, documents, json_body
+from app.api.envelope import Reply, errors, json_body
 from app.api.problems import answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.advice.schemas import BalanceDone, BalancePlan, BalanceRequest, BalanceUndo
@@ -51,11 +50,11 @@ SwitchedOff = Annotated[bool, Query(description="Include disabled jobs.")]
 Namespace = Annotated[str | None, Query(description="Only move jobs in this namespace.")]
 
 
-@router.get("", responses=documents(200, Envelope[BalancePlan]))
+@router.get("")
 @needs("job:read")
 async def read_balance(
     request: Request, switched_off: SwitchedOff = False, namespace: Namespace = None
-) -> Response:
+) -> Reply[BalancePlan]:
     """Show next week's start peaks, and the moves within start windows that would reduce them."""
     services = services_of(request)
     await _catch_up(services)
@@ -91,10 +90,10 @@ async def read_balance(
 
 @router.post(
     "/apply",
-    responses=documents(200, Envelope[BalanceDone], 400, 503),
+    responses=errors(400, 503),
     openapi_extra=json_body(BalanceRequest),
 )
-async def apply_balance(request: Request, key: Key) -> Response:
+async def apply_balance(request: Request, key: Key) -> Reply[BalanceDone]:
     """Apply the planned moves to all jobs or the given ones, skipping jobs that have changed."""
     services = services_of(request)
     document = await read_object(request)
@@ -130,10 +129,10 @@ async def apply_balance(request: Request, key: Key) -> Response:
 
 @router.post(
     "/undo",
-    responses=documents(200, Envelope[BalanceDone], 400, 404, 503),
+    responses=errors(400, 404, 503),
     openapi_extra=json_body(BalanceUndo),
 )
-async def undo_balance(request: Request, key: Key) -> Response:
+async def undo_balance(request: Request, key: Key) -> Reply[BalanceDone]:
     """Undo a batch of moves. Jobs that were edited since then are skipped."""
     services = services_of(request)
     document = await read_object(request)

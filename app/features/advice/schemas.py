@@ -6,11 +6,11 @@ from typing import Any
 
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ApiModel, ResponseModel
 from app.features.jobs.schemas import Job, RetryPolicy
 
 
-class TimeSlot(Shape):
+class TimeSlot(ResponseModel):
     """A job's results for one hour of the day, in the job's time zone.
 
     `score` ranges from 0 to 1. `load` is in run starts per minute.
@@ -27,7 +27,7 @@ class TimeSlot(Shape):
     load: float
 
 
-class AdviceBackTest(Shape):
+class AdviceBackTest(ResponseModel):
     """How a recommendation performed on runs that were not used to derive it.
 
     The savings are fractions.
@@ -41,7 +41,7 @@ class AdviceBackTest(Shape):
     agreement: float
 
 
-class RetrySuggestion(Shape):
+class RetrySuggestion(ResponseModel):
     """A recommended retry policy, or the reason why none is recommended.
 
     `cures` counts, for each attempt number, how often it was tried and how often it succeeded.
@@ -52,7 +52,7 @@ class RetrySuggestion(Shape):
     cures: list[dict[str, int]]
 
 
-class Recommendations(Shape):
+class Recommendations(ResponseModel):
     """All recommendations derived from a job's run history.
 
     `confidence` is the fraction of resamples of the history that agree with the recommendation.
@@ -75,7 +75,7 @@ class Recommendations(Shape):
     next_suggested: list[dict[str, str]]
 
 
-class Outlook(Shape):
+class Outlook(ResponseModel):
     """The estimated results of a schedule over a past period.
 
     Estimates are null if there is no data for the hours in which the schedule fires.
@@ -88,7 +88,7 @@ class Outlook(Shape):
     by_hour: list[int]
 
 
-class WhatIf(Shape):
+class WhatIf(ResponseModel):
     """A simulation of a job's last 30 days with the recommended schedule.
 
     `gone` and `added` list the fire times that would be removed and added.
@@ -104,7 +104,7 @@ class WhatIf(Shape):
     added: list[str]
 
 
-class AppliedAdvice(Shape):
+class AppliedAdvice(ResponseModel):
     """A job after recommendations were applied to it.
 
     `rolled_back_by` is the request that undoes the change.
@@ -116,7 +116,7 @@ class AppliedAdvice(Shape):
     rolled_back_by: str
 
 
-class BalancePeak(Shape):
+class BalancePeak(ResponseModel):
     """The peak load of one week, measured by its busiest minutes."""
 
     starts: int
@@ -125,7 +125,7 @@ class BalancePeak(Shape):
     per_minute: list[int]
 
 
-class BalanceMove(Shape):
+class BalanceMove(ResponseModel):
     """A proposal to start a job later within its start window, keeping the window's end."""
 
     job_id: str
@@ -139,7 +139,7 @@ class BalanceMove(Shape):
     new_window: str
 
 
-class BalanceBatch(Shape):
+class BalanceBatch(ResponseModel):
     """A batch of job start time changes that were applied together to spread load."""
 
     batch: str
@@ -149,7 +149,7 @@ class BalanceBatch(Shape):
     undoable: int
 
 
-class BalancePlan(Shape):
+class BalancePlan(ResponseModel):
     """A plan to spread out jobs that start in the same minute, with peaks before and after.
 
     `per_minute` covers the day that has the busiest minute under the current schedules, starting at
@@ -168,7 +168,7 @@ class BalancePlan(Shape):
     batches: list[BalanceBatch]
 
 
-class BalanceRequest(Shape):
+class BalanceRequest(ApiModel):
     """A request to apply a balancing plan, for all jobs or for the listed job versions."""
 
     jobs: list[dict[str, Any]] | None = Field(
@@ -182,13 +182,13 @@ class BalanceRequest(Shape):
     namespace: str | None = None
 
 
-class BalanceUndo(Shape):
+class BalanceUndo(ApiModel):
     """A request to undo a batch of start time changes made by load balancing."""
 
     batch: str
 
 
-class BalanceDone(Shape):
+class BalanceDone(ResponseModel):
     """The jobs that a balancing request changed, and those that it skipped with reasons."""
 
     batch: str

@@ -10,7 +10,6 @@ from fastapi import Depends, Query
 from numpy.typing import NDArray
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from analytics.anomaly_detection import RUNS_MAX, describe_detector, runs_needed, seed_of
 from analytics.models.detector import detectors, lookback_runs
@@ -18,7 +17,7 @@ from analytics.models.detector import judge as judge_runs
 from analytics.models.runs import Runs
 from analytics.models.selection import SUSTAINED_DETECTORS, back_test, detectors_for
 from app.api.deps import Cursor, Key, Limit, Offset, actor_of, confirm_read, find_job, services_of
-from app.api.envelope import Envelope, documents
+from app.api.envelope import Reply, errors
 from app.api.paging import page_of
 from app.api.problems import answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
@@ -48,7 +47,7 @@ ACTIONS: Final = {
 }
 
 
-@router.get("/findings", responses=documents(200, Envelope[Findings], 400, 404))
+@router.get("/findings", responses=errors(400, 404))
 async def list_findings(
     request: Request,
     state: Annotated[
@@ -67,7 +66,7 @@ async def list_findings(
     limit: Limit = 100,
     cursor: Cursor = None,
     offset: Offset = 0,
-) -> Response:
+) -> Reply[Findings]:
     """List the retained anomalies, newest first."""
     services = services_of(request)
     states = _parse_states(state)
@@ -137,8 +136,8 @@ def finding_document(finding: Finding, job: Job | None) -> Document:
     }
 
 
-@router.get("/findings/{finding_id}", responses=documents(200, Envelope[FindingShape], 404))
-async def read_finding(request: Request, finding_id: str) -> Response:
+@router.get("/findings/{finding_id}", responses=errors(404))
+async def read_finding(request: Request, finding_id: str) -> Reply[FindingShape]:
     """Show an anomaly."""
     return fetched(request, _finding_by_id(request, finding_id))
 
@@ -152,7 +151,7 @@ def _finding_by_id(request: Request, finding_id: str) -> Document:
 
 @router.post(
     "/findings/{finding_id}/{action}",
-    responses=documents(200, Envelope[FindingShape], 400, 404, 503),
+    responses=errors(400, 404, 503),
 )
 @needs("finding:update")
 async def judge_finding(
@@ -163,7 +162,7 @@ async def judge_finding(
     note: Annotated[
         str, Query(max_length=1000, description="A note on the reason, stored with the anomaly.")
     ] = "",
-) -> Response:
+) -> Reply[FindingShape]:
     """Acknowledge, mute, resolve or reopen an anomaly. A muted one stays hidden until it ends."""
     await (
         services_of(request)
@@ -173,7 +172,7 @@ async def judge_finding(
     return answer(_finding_by_id(request, finding_id))
 
 
-@router.get("/jobs/{ref:jobref}/anomalies", responses=documents(200, Envelope[Anomalies], 400, 404))
+@router.get("/jobs/{ref:jobref}/anomalies", responses=errors(400, 404))
 async def job_anomalies(
     request: Request,
     ref: str,
@@ -182,7 +181,7 @@ async def job_anomalies(
         Query(description="Name of the detector. Defaults to the one that suits the job best."),
     ] = None,
     runs: Annotated[int, Query(ge=1, le=2000)] = RUNS_MAX,
-) -> Response:
+) -> Reply[Anomalies]:
     """Score a job's latest runs with one anomaly detector.
 
     The response has each run's value and expected range, which runs were outside it, and the job's

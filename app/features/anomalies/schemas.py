@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Any, Literal
+from typing import Annotated, Any, Literal, NotRequired
 
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ResponseModel
 
 
-class Finding(Shape):
+class Finding(ResponseModel):
     """An anomaly: an episode of unusual runs of a job, found by one detector."""
 
     id: str
@@ -17,7 +17,14 @@ class Finding(Shape):
     job_name: str
     namespace: str
     imported: bool
-    timezone: str = Field("", description="The job's time zone. Empty if the job no longer exists.")
+    timezone: NotRequired[
+        Annotated[
+            str,
+            Field(
+                default="", description="The job's time zone. Empty if the job no longer exists."
+            ),
+        ]
+    ]
     detector: str
     title: str
     explanation: str
@@ -37,7 +44,7 @@ class Finding(Shape):
     note: str
 
 
-class Findings(Shape):
+class Findings(ResponseModel):
     """A page of anomalies, newest first."""
 
     findings: list[Finding]
@@ -45,17 +52,22 @@ class Findings(Shape):
     next_cursor: str | None
 
 
-class Verdict(Shape):
+class Verdict(ResponseModel):
     """A summary of how many of a job's runs were outside the expected range."""
 
-    unusual: int = Field(description="Number of runs outside the expected range.")
-    latest: int = Field(
-        description="Number of consecutive most recent runs that were outside the expected range."
-    )
+    unusual: Annotated[int, Field(description="Number of runs outside the expected range.")]
+    latest: Annotated[
+        int,
+        Field(
+            description=(
+                "Number of consecutive most recent runs that were outside the expected range."
+            )
+        ),
+    ]
     words: str
 
 
-class Anomalies(Shape):
+class Anomalies(ResponseModel):
     """A job's latest runs, as scored by an anomaly detector.
 
     A `score` of 1 is the edge of the expected range.
@@ -65,7 +77,11 @@ class Anomalies(Shape):
     job_name: str
     namespace: str
     imported: bool
-    timezone: str = Field("", description="The job's time zone. Empty for an imported job.")
+    timezone: NotRequired[
+        Annotated[
+            str, Field(default="", description="The job's time zone. Empty for an imported job.")
+        ]
+    ]
     detector: str
     unit: str
     least: int

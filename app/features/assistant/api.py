@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import find_job, services_of
-from app.api.envelope import Envelope, documents, json_body
+from app.api.envelope import Reply, errors, json_body
 from app.api.problems import answer, invalid
 from app.api.routing import ApiRouter
 from app.features.assistant.drafting import DraftRequest, draft_job_from_sentence
@@ -20,20 +19,18 @@ from engine.model.validation.reader import Reader
 router = ApiRouter(prefix="/api/v1/assistant", needs="", tags=["assistant"])
 
 
-@router.post(
-    "/parse", responses=documents(200, Envelope[Parsed], 400), openapi_extra=json_body(Sentence)
-)
-async def parse_sentence(request: Request) -> Response:
+@router.post("/parse", responses=errors(400), openapi_extra=json_body(Sentence))
+async def parse_sentence(request: Request) -> Reply[Parsed]:
     """Draft and plan the job that a natural-language sentence describes. Nothing is written."""
     return answer(await _draft_from_request(request))
 
 
 @router.post(
     "/parse-simple",
-    responses=documents(200, Envelope[ParseResult], 400),
+    responses=errors(400),
     openapi_extra=json_body(Sentence),
 )
-async def parse_simply(request: Request) -> Response:
+async def parse_simply(request: Request) -> Reply[ParseResult]:
     """Parse a sentence into a schedule and the other job fields, each as plain text.
 
     This is a simplified form of `POST /api/v1/assistant/parse`.
@@ -67,10 +64,8 @@ async def _draft_from_request(request: Request) -> Document:
     return await draft_job_from_sentence(request, query)
 
 
-@router.post(
-    "/plan", responses=documents(200, Envelope[JobPlan], 400, 404), openapi_extra=json_body(ToPlan)
-)
-async def plan_job(request: Request) -> Response:
+@router.post("/plan", responses=errors(400, 404), openapi_extra=json_body(ToPlan))
+async def plan_job(request: Request) -> Reply[JobPlan]:
     """Preview what creating or changing a job would do. Nothing is written.
 
     The response includes policy results, the next ten fire times and the effect of daylight saving

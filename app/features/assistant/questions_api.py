@@ -10,11 +10,10 @@ from zoneinfo import ZoneInfo
 
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import services_of
-from app.api.envelope import Envelope, documents, json_body
+from app.api.envelope import Reply, errors, json_body
 from app.api.problems import answer
 from app.api.routing import ApiRouter
 from app.features.assistant.model import ModelResponseError, ask_model
@@ -44,10 +43,8 @@ STEM_LENGTH: Final = 5
 """Number of leading letters by which words are compared, so "failures" matches "failure"."""
 
 
-@router.post(
-    "/query", responses=documents(200, Envelope[Statement], 400), openapi_extra=json_body(Question)
-)
-async def ask_history(request: Request) -> Response:
+@router.post("/query", responses=errors(400), openapi_extra=json_body(Question))
+async def ask_history(request: Request) -> Reply[Statement]:
     """Translate a question about run history into SQL. Run it with `POST /api/v1/sql`."""
     services, problems = services_of(request), list[Problem]()
     reader = Reader(await read_object(request), "", problems)

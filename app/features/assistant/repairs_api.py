@@ -8,7 +8,6 @@ from urllib.parse import urlsplit
 
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from analytics.advice.advisor import RUNS_MAX
 from analytics.advice.causes import cause_of
@@ -16,7 +15,7 @@ from analytics.advice.repairs import FailingJob, Repair, repairs
 from analytics.models.runs import Runs
 from app.api.body import read_object
 from app.api.deps import find_job, services_of
-from app.api.envelope import Envelope, documents, json_body
+from app.api.envelope import Reply, errors, json_body
 from app.api.problems import answer
 from app.api.routing import ApiRouter
 from app.features.assistant.schemas import Problem as ProblemShape
@@ -47,10 +46,10 @@ class ReportedFailure(NamedTuple):
 
 @router.post(
     "/troubleshoot",
-    responses=documents(200, Envelope[Repairs], 400, 404),
+    responses=errors(400, 404),
     openapi_extra=json_body(Trouble),
 )
-async def troubleshoot(request: Request) -> Response:
+async def troubleshoot(request: Request) -> Reply[Repairs]:
     """Suggest fixes for a failing job, each with the number of failures that support it.
 
     Without a job, the suggestions are based on the error alone. `change` is a merge patch: preview
@@ -71,10 +70,10 @@ async def troubleshoot(request: Request) -> Response:
 
 @router.post(
     "/suggest-fix",
-    responses=documents(200, Envelope[Repairs], 400),
+    responses=errors(400),
     openapi_extra=json_body(ProblemShape),
 )
-async def suggest_fix(request: Request) -> Response:
+async def suggest_fix(request: Request) -> Reply[Repairs]:
     """Suggest fixes for a problem described in free text.
 
     The job name, status code and error are extracted from the text.

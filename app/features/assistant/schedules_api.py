@@ -6,11 +6,10 @@ from typing import NamedTuple
 
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import services_of
-from app.api.envelope import Envelope, documents, json_body
+from app.api.envelope import Reply, errors, json_body
 from app.api.fire_times import timing_document
 from app.api.problems import answer
 from app.api.routing import ApiRouter
@@ -43,10 +42,10 @@ class TextWithTimezone(NamedTuple):
 
 @router.post(
     "/explain-schedule",
-    responses=documents(200, Envelope[ExplainedSchedule], 400),
+    responses=errors(400),
     openapi_extra=json_body(Schedule),
 )
-async def explain_schedule(request: Request) -> Response:
+async def explain_schedule(request: Request) -> Reply[ExplainedSchedule]:
     """Describe a schedule in words, with its next ten fire times and daylight saving effects."""
     query = await _read_text_and_timezone(request, "schedule", "25 2 * * MON-FRI")
     return answer(_explain(services_of(request), query))
@@ -54,10 +53,10 @@ async def explain_schedule(request: Request) -> Response:
 
 @router.post(
     "/validate-schedule",
-    responses=documents(200, Envelope[CheckedSchedule], 400),
+    responses=errors(400),
     openapi_extra=json_body(Schedule),
 )
-async def validate_schedule(request: Request) -> Response:
+async def validate_schedule(request: Request) -> Reply[CheckedSchedule]:
     """Validate a schedule, and explain what it means or what is wrong with it."""
     query = await _read_text_and_timezone(request, "schedule", "25 2 * * MON-FRI")
     try:
@@ -74,10 +73,10 @@ async def validate_schedule(request: Request) -> Response:
 
 @router.post(
     "/suggest-schedule",
-    responses=documents(200, Envelope[Suggested], 400),
+    responses=errors(400),
     openapi_extra=json_body(WorkToSchedule),
 )
-async def suggest_schedule(request: Request) -> Response:
+async def suggest_schedule(request: Request) -> Reply[Suggested]:
     """Suggest schedules for a described task, at minutes when few other jobs start."""
     query = await _read_text_and_timezone(
         request, "description", "nightly backup of the orders database"

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Any, Literal
+from typing import Annotated, Any, Literal
 
 from pydantic import BaseModel, Field
 
-from app.api.envelope import Detail, Shape, Violation
+from app.api.envelope import Detail, ResponseModel, Violation
 from app.features.jobs.apply_schemas import PlannedCost
 from app.features.jobs.schemas import EditEffect, Preview
 
@@ -23,7 +23,7 @@ class Sentence(BaseModel):
     )
 
 
-class JobFieldChange(Shape):
+class JobFieldChange(ResponseModel):
     """A job field that a plan would change. Secrets are redacted."""
 
     field: str
@@ -31,7 +31,7 @@ class JobFieldChange(Shape):
     after: Any
 
 
-class JobPlan(Shape):
+class JobPlan(ResponseModel):
     """A preview of what creating or updating a job would do.
 
     To accept the plan, send `document` to `POST /api/v1/jobs`. For an update, send it to
@@ -39,26 +39,33 @@ class JobPlan(Shape):
     """
 
     action: Literal["create", "update", "none"]
-    job: str = Field(description="The job, as namespace/name.")
+    job: Annotated[str, Field(description="The job, as namespace/name.")]
     job_id: str | None
-    version: int | None = Field(description="Current version of the job that would be updated.")
+    version: Annotated[
+        int | None, Field(description="Current version of the job that would be updated.")
+    ]
     document: dict[str, Any]
     allowed: bool
-    against: list[Detail] = Field(description="Reasons why the change would be refused.")
-    violations: list[Violation] = Field(description="Policy rules that forbid the change.")
-    warnings: list[Violation] = Field(
-        description="Policy rules that warn about the change but allow it."
-    )
+    against: Annotated[list[Detail], Field(description="Reasons why the change would be refused.")]
+    violations: Annotated[
+        list[Violation], Field(description="Policy rules that forbid the change.")
+    ]
+    warnings: Annotated[
+        list[Violation], Field(description="Policy rules that warn about the change but allow it.")
+    ]
     differences: list[JobFieldChange]
-    preview: Preview | None = Field(
-        description="When the job would run. Null if the change would be refused."
-    )
-    effect: EditEffect | None = Field(
-        description="How an update would change the job's fire times in the next day."
-    )
-    cost: PlannedCost | None = Field(
-        description="How an update would change the cost of the job's runs."
-    )
+    preview: Annotated[
+        Preview | None,
+        Field(description="When the job would run. Null if the change would be refused."),
+    ]
+    effect: Annotated[
+        EditEffect | None,
+        Field(description="How an update would change the job's fire times in the next day."),
+    ]
+    cost: Annotated[
+        PlannedCost | None,
+        Field(description="How an update would change the cost of the job's runs."),
+    ]
 
 
 class ToPlan(BaseModel):
@@ -68,45 +75,57 @@ class ToPlan(BaseModel):
     job: str = Field("", description="The existing job to update, by ID or as namespace/name.")
 
 
-class Parsed(Shape):
+class Parsed(ResponseModel):
     """The job that a natural-language sentence describes.
 
     Nothing is saved. The caller can apply `plan` to make the change.
     """
 
-    about: Literal["job", "past", "failure"] = Field(
-        description=(
-            "What the sentence is about. Send questions about the past to /assistant/query, "
-            "and questions about why a job fails to /assistant/suggest-fix."
-        )
-    )
-    provider: str = Field(
-        description="What parsed the sentence: `grammar`, or the name of a language model."
-    )
-    confidence: float = Field(
-        description="1 if every word of the sentence was understood, otherwise 0."
-    )
+    about: Annotated[
+        Literal["job", "past", "failure"],
+        Field(
+            description=(
+                "What the sentence is about. Send questions about the past to /assistant/query, "
+                "and questions about why a job fails to /assistant/suggest-fix."
+            )
+        ),
+    ]
+    provider: Annotated[
+        str,
+        Field(description="What parsed the sentence: `grammar`, or the name of a language model."),
+    ]
+    confidence: Annotated[
+        float, Field(description="1 if every word of the sentence was understood, otherwise 0.")
+    ]
     schedule: str | None
     timezone: str
-    draft: dict[str, Any] = Field(
-        description="A job document with the fields that the sentence specifies."
-    )
-    missing: list[str] = Field(
-        description=(
-            "Required parts of the job that the sentence leaves out: name, schedule or target."
-        )
-    )
-    message: str = Field(description="What is unclear in the sentence. Empty if nothing is.")
-    choices: list[str] = Field(
-        description="Phrases that resolve the ambiguity when appended to the input."
-    )
-    preview: Preview | None = Field(description="When the described job would run.")
-    plan: JobPlan | None = Field(
-        description="The plan for saving the job, if the sentence describes it completely."
-    )
+    draft: Annotated[
+        dict[str, Any],
+        Field(description="A job document with the fields that the sentence specifies."),
+    ]
+    missing: Annotated[
+        list[str],
+        Field(
+            description=(
+                "Required parts of the job that the sentence leaves out: name, schedule or target."
+            )
+        ),
+    ]
+    message: Annotated[
+        str, Field(description="What is unclear in the sentence. Empty if nothing is.")
+    ]
+    choices: Annotated[
+        list[str],
+        Field(description="Phrases that resolve the ambiguity when appended to the input."),
+    ]
+    preview: Annotated[Preview | None, Field(description="When the described job would run.")]
+    plan: Annotated[
+        JobPlan | None,
+        Field(description="The plan for saving the job, if the sentence describes it completely."),
+    ]
 
 
-class ParseResult(Shape):
+class ParseResult(ResponseModel):
     """A short summary of a parsed natural-language job description."""
 
     schedule: str
@@ -137,7 +156,7 @@ class Problem(BaseModel):
     )
 
 
-class Repair(Shape):
+class Repair(ResponseModel):
     """A suggested fix for a failing job, which would help in `seen` out of `of` failures."""
 
     title: str
@@ -146,13 +165,14 @@ class Repair(Shape):
     category: str
     seen: int
     of: int
-    change: dict[str, Any] | None = Field(
-        description="A JSON merge patch that applies the fix to the job."
-    )
-    rollback_to: int | None = Field(description="The job version to roll back to.")
+    change: Annotated[
+        dict[str, Any] | None,
+        Field(description="A JSON merge patch that applies the fix to the job."),
+    ]
+    rollback_to: Annotated[int | None, Field(description="The job version to roll back to.")]
 
 
-class LatestFailure(Shape):
+class LatestFailure(ResponseModel):
     """A job's most recent failed run."""
 
     execution_id: str
@@ -161,7 +181,7 @@ class LatestFailure(Shape):
     ended_at: str
 
 
-class Repairs(Shape):
+class Repairs(ResponseModel):
     """Suggested fixes for a failing job, most helpful first.
 
     They are based on the job's failures in the last `days` days.
@@ -182,7 +202,7 @@ class Schedule(BaseModel):
     timezone: str = "UTC"
 
 
-class ExplainedSchedule(Shape):
+class ExplainedSchedule(ResponseModel):
     """A schedule with a plain-language explanation."""
 
     schedule: str
@@ -190,7 +210,7 @@ class ExplainedSchedule(Shape):
     preview: Preview
 
 
-class CheckedSchedule(Shape):
+class CheckedSchedule(ResponseModel):
     """The result of validating a schedule.
 
     `explanation` describes the schedule if it is valid, and the error if it is not.
@@ -211,7 +231,7 @@ class WorkToSchedule(BaseModel):
     timezone: str = "UTC"
 
 
-class Suggestion(Shape):
+class Suggestion(ResponseModel):
     """A suggested schedule.
 
     `starts` counts the runs of other jobs that started in the same minutes in the last `days` days.
@@ -223,15 +243,15 @@ class Suggestion(Shape):
     starts: int
 
 
-class Suggested(Shape):
+class Suggested(ResponseModel):
     """Suggested schedules for a type of task, with the most common one first."""
 
     kind: str
     timezone: str
     days: int
-    fullest_minute: int = Field(
-        description="Number of run starts in the busiest minute of the day."
-    )
+    fullest_minute: Annotated[
+        int, Field(description="Number of run starts in the busiest minute of the day.")
+    ]
     suggestions: list[Suggestion]
 
 
@@ -244,20 +264,31 @@ class Question(BaseModel):
     )
 
 
-class Statement(Shape):
+class Statement(ResponseModel):
     """SQL generated for a natural-language question.
 
     The SQL has not been run, so the user can review and edit it first.
     """
 
-    provider: str = Field(
-        description="Source of the SQL: `grammar`, `saved`, or the name of a language model."
-    )
+    provider: Annotated[
+        str,
+        Field(
+            description="Source of the SQL: `grammar`, `saved`, or the name of a language model."
+        ),
+    ]
     sql: str
-    query: str = Field(
-        description="Name of the saved query that the SQL comes from. Empty if there is none."
-    )
-    message: str = Field(description="What is unclear in the question. Empty if nothing is.")
-    choices: list[str] = Field(
-        description="Phrases that resolve the ambiguity when substituted for the unclear words."
-    )
+    query: Annotated[
+        str,
+        Field(
+            description="Name of the saved query that the SQL comes from. Empty if there is none."
+        ),
+    ]
+    message: Annotated[
+        str, Field(description="What is unclear in the question. Empty if nothing is.")
+    ]
+    choices: Annotated[
+        list[str],
+        Field(
+            description="Phrases that resolve the ambiguity when substituted for the unclear words."
+        ),
+    ]

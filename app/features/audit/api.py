@@ -22,7 +22,7 @@ from app.api.deps import (
     node_services,
     services_of,
 )
-from app.api.envelope import Envelope, documents, json_body
+from app.api.envelope import Reply, documents, errors, json_body
 from app.api.problems import Refusal, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.auth.audit_events import AccessEvent
@@ -122,10 +122,10 @@ def audit_filter(
 AuditFilterParameter = Annotated[AuditFilter, Depends(audit_filter)]
 
 
-@router.get("", responses=documents(200, Envelope[AuditRecords], 400, 403))
+@router.get("", responses=errors(400, 403))
 async def list_audit(
     request: Request, wanted: AuditFilterParameter, limit: Limit = 100, cursor: Cursor = None
-) -> Response:
+) -> Reply[AuditRecords]:
     """List audit records of changes, refusals and reads, newest first."""
     services = services_of(request)
     await run_in_threadpool(_catch_up, services)
@@ -187,8 +187,8 @@ async def export_audit(
     return _download_response(_export_chunks(services, wanted, form), form.media, form.suffix)
 
 
-@router.get("/head", responses=documents(200, Envelope[AuditState]))
-async def show_audit_head(request: Request) -> Response:
+@router.get("/head")
+async def show_audit_head(request: Request) -> Reply[AuditState]:
     """Show the size and root hash of this node's audit log, and the latest signed head."""
     services = node_services(request)
     grown = await run_in_threadpool(services.audit_tree.now)
@@ -198,7 +198,7 @@ async def show_audit_head(request: Request) -> Response:
     return fetched(request, {"size": grown.size, "root": root, "head": head_document})
 
 
-@router.get("/status", responses=documents(200, Envelope[AuditVerdict]))
+@router.get("/status")
 async def show_audit_status(
     request: Request,
     thorough: Annotated[
@@ -210,7 +210,7 @@ async def show_audit_status(
             )
         ),
     ] = False,
-) -> Response:
+) -> Reply[AuditVerdict]:
     """Show whether the audit log passes verification on all nodes, and the reason."""
     return fetched(
         request, await run_in_threadpool(_verification_status, node_services(request), thorough)
@@ -219,10 +219,10 @@ async def show_audit_status(
 
 @router.post(
     "/resolve",
-    responses=documents(200, Envelope[AuditVerdict], 400, 403, 409, 503),
+    responses=errors(400, 403, 409, 503),
     openapi_extra=json_body(ResolveAuditAlarm),
 )
-async def resolve_audit_alarm(request: Request, key: Key) -> Response:
+async def resolve_audit_alarm(request: Request, key: Key) -> Reply[AuditVerdict]:
     """Close the alarms about an altered audit log. It only verifies again once it is repaired."""
     body = await read_object(request)
     reason = body.get("reason")
@@ -265,7 +265,7 @@ def _verification_status(services: Services, is_thorough: bool) -> Document:
     return {"verified": verified, "reason": reason, "alarms": [*services.audit_keeper.alarms()]}
 
 
-@router.get("/inclusion", responses=documents(200, Envelope[InclusionProof], 400, 404))
+@router.get("/inclusion", responses=errors(400, 404))
 async def prove_inclusion(
     request: Request,
     record: Annotated[str, Query(description="ID of the audit record to prove.")],
@@ -276,7 +276,7 @@ async def prove_inclusion(
             description="Size of the tree to prove against. Defaults to the latest signed size.",
         ),
     ] = None,
-) -> Response:
+) -> Reply[InclusionProof]:
     """Return a Merkle proof that a record is included in the audit log."""
     from engine.history.audit.export import record_number  # rarely used
 
@@ -309,14 +309,14 @@ async def prove_inclusion(
     )
 
 
-@router.get("/consistency", responses=documents(200, Envelope[ConsistencyProof], 400))
+@router.get("/consistency", responses=errors(400))
 async def prove_consistency(
     request: Request,
     before: Annotated[int, Query(ge=1, description="Size of the earlier tree.")],
     size: Annotated[
         int | None, Query(ge=1, description="Size of the later tree. Defaults to all records.")
     ] = None,
-) -> Response:
+) -> Reply[ConsistencyProof]:
     """Return a Merkle proof that an earlier state of the audit log has not been altered."""
     grown = await run_in_threadpool(node_services(request).audit_tree.now)
     size = grown.size if size is None else size
@@ -337,11 +337,11 @@ async def prove_consistency(
 
 @router.post(
     "/erase",
-    responses=documents(200, Envelope[PersonErased], 400, 403, 409, 503),
+    responses=errors(400, 403, 409, 503),
     openapi_extra=json_body(ErasePerson),
 )
 @needs("admin:users")
-async def erase_person(request: Request, key: Key) -> Response:
+async def erase_person(request: Request, key: Key) -> Reply[PersonErased]:
     """Erase a former user's name and addresses, and those of their API keys, from the audit."""
     from engine.history.audit.erasure import count_mentions, keys_of  # rarely used
     from engine.model.erasure import NOT_ERASED  # rarely used

@@ -2,50 +2,63 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Annotated, Any
 
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ApiModel, ResponseModel
 
 
-class AuditChange(Shape):
+class AuditChange(ResponseModel):
     """A field that an audited command changed. Secrets are redacted."""
 
-    of: str = Field(
-        description="The job or resource that the field belongs to, such as default/backup."
-    )
+    of: Annotated[
+        str,
+        Field(description="The job or resource that the field belongs to, such as default/backup."),
+    ]
     field: str
     before: Any
     after: Any
 
 
-class AuditRecord(Shape):
+class AuditRecord(ResponseModel):
     """An audit log record of a change, a refused request or a read."""
 
-    id: str = Field(description="Position of the record in the log.")
+    id: Annotated[str, Field(description="Position of the record in the log.")]
     timestamp: str
-    user_id: str = Field(
-        description="The user who acted, or their pseudonym if their personal data was erased."
-    )
-    person: str = Field(description="The pseudonym that represents the user in audit proofs.")
+    user_id: Annotated[
+        str,
+        Field(
+            description="The user who acted, or their pseudonym if their personal data was erased."
+        ),
+    ]
+    person: Annotated[
+        str, Field(description="The pseudonym that represents the user in audit proofs.")
+    ]
     ip_address: str
     action: str
     resource: str
-    resource_name: str = Field(
-        description="Name of the affected resource. For a job, this is its latest name."
-    )
-    namespace: str = Field(
-        description="Namespace of the action. Empty if it did not concern exactly one namespace."
-    )
+    resource_name: Annotated[
+        str, Field(description="Name of the affected resource. For a job, this is its latest name.")
+    ]
+    namespace: Annotated[
+        str,
+        Field(
+            description=(
+                "Namespace of the action. Empty if it did not concern exactly one namespace."
+            )
+        ),
+    ]
     success: bool
-    error: str = Field(description="Why the request was refused.")
-    times: int = Field(description="Number of identical events that this record represents.")
+    error: Annotated[str, Field(description="Why the request was refused.")]
+    times: Annotated[
+        int, Field(description="Number of identical events that this record represents.")
+    ]
     changes: list[AuditChange]
     details: dict[str, Any]
 
 
-class AuditRecords(Shape):
+class AuditRecords(ResponseModel):
     """A page of audit records, newest first."""
 
     records: list[AuditRecord]
@@ -53,7 +66,7 @@ class AuditRecords(Shape):
     next_cursor: str | None
 
 
-class SignedHead(Shape):
+class SignedHead(ResponseModel):
     """The Merkle tree root of the first `size` audit records, signed by the cluster.
 
     Hashes, keys and signatures are hexadecimal.
@@ -62,14 +75,15 @@ class SignedHead(Shape):
     size: int
     root: str
     signed_at: str
-    key: str = Field(description="The Ed25519 public key that verifies the signature.")
+    key: Annotated[str, Field(description="The Ed25519 public key that verifies the signature.")]
     fingerprint: str
-    signature: str = Field(
-        description="Signature over a TreeHeadSignature structure, as defined in RFC 6962."
-    )
+    signature: Annotated[
+        str,
+        Field(description="Signature over a TreeHeadSignature structure, as defined in RFC 6962."),
+    ]
 
 
-class AuditState(Shape):
+class AuditState(ResponseModel):
     """The number of audit records on this node, and the latest signed tree head."""
 
     size: int
@@ -77,21 +91,21 @@ class AuditState(Shape):
     head: SignedHead | None
 
 
-class InclusionProof(Shape):
+class InclusionProof(ResponseModel):
     """Proof that an audit record is in the Merkle tree of the first `size` records.
 
     Hashes are hexadecimal.
     """
 
     id: str
-    number: int = Field(description="Zero-based index of the record in the tree.")
+    number: Annotated[int, Field(description="Zero-based index of the record in the tree.")]
     size: int
     leaf: str
     path: list[str]
     root: str
 
 
-class ConsistencyProof(Shape):
+class ConsistencyProof(ResponseModel):
     """Proof that the audit tree of `size` records extends the tree of `before` records."""
 
     before: int
@@ -101,39 +115,45 @@ class ConsistencyProof(Shape):
     root: str
 
 
-class ErasePerson(Shape):
+class ErasePerson(ApiModel):
     """A request to erase a person's identity from the audit log."""
 
     person: str = Field(description="The person's name, as it appears in the audit log.")
 
 
-class PersonErased(Shape):
+class PersonErased(ResponseModel):
     """The result of erasing a person's identity from the audit log."""
 
-    person: str = Field(description="The pseudonym that replaces the person's name.")
-    matched_records: int = Field(
-        description=(
-            "Number of audit records that contained the name of the person or of one of their "
-            "API keys."
-        )
-    )
-    matched_keys: list[str] = Field(
-        description="The person's deleted API keys, whose names were also erased."
-    )
-    remains: list[str] = Field(description="Locations where the person's name may still appear.")
+    person: Annotated[str, Field(description="The pseudonym that replaces the person's name.")]
+    matched_records: Annotated[
+        int,
+        Field(
+            description=(
+                "Number of audit records that contained the name of the person or of one of their "
+                "API keys."
+            )
+        ),
+    ]
+    matched_keys: Annotated[
+        list[str], Field(description="The person's deleted API keys, whose names were also erased.")
+    ]
+    remains: Annotated[
+        list[str], Field(description="Locations where the person's name may still appear.")
+    ]
 
 
-class AuditVerdict(Shape):
+class AuditVerdict(ResponseModel):
     """The result of verifying the audit log across the whole cluster."""
 
-    verified: bool | None = Field(
-        description="Whether the audit log passed verification. Null if unknown."
-    )
+    verified: Annotated[
+        bool | None,
+        Field(description="Whether the audit log passed verification. Null if unknown."),
+    ]
     reason: str
-    alarms: list[str] = Field(description="Audit alarms that have not been resolved yet.")
+    alarms: Annotated[list[str], Field(description="Audit alarms that have not been resolved yet.")]
 
 
-class ResolveAuditAlarm(Shape):
+class ResolveAuditAlarm(ApiModel):
     """A request to resolve the open audit alarms, with the reason."""
 
     reason: str = Field(

@@ -10,11 +10,10 @@ from typing import Annotated, Any, Final
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from analytics.advice.capacity.planning import Strategy
 from app.api.deps import confirm_read, services_of
-from app.api.envelope import Envelope, documents
+from app.api.envelope import Reply, errors
 from app.api.problems import fetched
 from app.api.resources import find_resource
 from app.api.routing import ApiRouter
@@ -107,8 +106,10 @@ class CapacityQuery:
         return AutoscalerScope(ScalerSpec.model_validate(written.body), "default")
 
 
-@router.get("/plan", responses=documents(200, Envelope[CapacityPlan], 400, 404))
-async def capacity_plan(request: Request, asked: Annotated[CapacityQuery, Depends()]) -> Response:
+@router.get("/plan", responses=errors(400, 404))
+async def capacity_plan(
+    request: Request, asked: Annotated[CapacityQuery, Depends()]
+) -> Reply[CapacityPlan]:
     """Forecast how many workers are needed in the next 24 hours, and for which jobs."""
     services = services_of(request)
     scope, now_us = asked.scope(services), services.clock.now_us()
@@ -172,14 +173,14 @@ def _hour_document(services: Services, forecast: CapacityForecast, at_us: int) -
     }
 
 
-@router.get("/backtest", responses=documents(200, Envelope[CapacityBacktest], 400, 404))
+@router.get("/backtest", responses=errors(400, 404))
 async def capacity_backtest(
     request: Request,
     asked: Annotated[CapacityQuery, Depends()],
     days: Annotated[
         int, Query(ge=1, le=14, description="Maximum number of full days to simulate.")
     ] = 7,
-) -> Response:
+) -> Reply[CapacityBacktest]:
     """Simulate recent days to compare planned autoscaling with reactive autoscaling."""
     services = services_of(request)
     scope = asked.scope(services)

@@ -8,10 +8,9 @@ from typing import Any
 from fastapi import Depends
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.deps import confirm_read, node_of, node_services, services_of
-from app.api.envelope import Envelope, documents
+from app.api.envelope import Reply, errors
 from app.api.problems import fetched
 from app.api.resources import find_resource
 from app.api.routing import ApiRouter
@@ -33,8 +32,8 @@ router = ApiRouter(
 )
 
 
-@router.get("/-/status", responses=documents(200, Envelope[ScalerStates]))
-async def list_scaler_states(request: Request) -> Response:
+@router.get("/-/status")
+async def list_scaler_states(request: Request) -> Reply[ScalerStates]:
     """List all autoscalers with the number of workers that each one requests."""
     applied = await _applied_counts(request)
     scalers = services_of(request).view.resources(SCALER)
@@ -44,8 +43,8 @@ async def list_scaler_states(request: Request) -> Response:
     return fetched(request, {"scalers": statuses, "total": len(statuses)})
 
 
-@router.get("/{ref:jobref}/-/status", responses=documents(200, Envelope[ScalerStatus], 404, 409))
-async def scaler_status(request: Request, ref: str) -> Response:
+@router.get("/{ref:jobref}/-/status", responses=errors(404, 409))
+async def scaler_status(request: Request, ref: str) -> Reply[ScalerStatus]:
     """Show the number of workers that an autoscaler requests."""
     scaler = find_resource(services_of(request), KINDS[SCALER], ref)
     if reason := services_of(request).view.suspension(scaler.key):

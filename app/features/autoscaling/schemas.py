@@ -2,37 +2,48 @@
 
 from __future__ import annotations
 
+from typing import Annotated
+
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ResponseModel
 
 
-class CapacityPoint(Shape):
+class CapacityPoint(ResponseModel):
     """The predicted need for workers in one interval, taken from its busiest minute."""
 
     at: str
-    workers: int = Field(description="Number of workers to request, within the configured limits.")
-    mean: float = Field(description="Average number of workers needed, ignoring the limits.")
-    low: float = Field(
-        description=(
-            "Lower bound of the need for workers, which is between `low` and `high` 90% of the "
-            "time."
-        )
-    )
+    workers: Annotated[
+        int, Field(description="Number of workers to request, within the configured limits.")
+    ]
+    mean: Annotated[
+        float, Field(description="Average number of workers needed, ignoring the limits.")
+    ]
+    low: Annotated[
+        float,
+        Field(
+            description=(
+                "Lower bound of the need for workers, which is between `low` and `high` 90% of the "
+                "time."
+            )
+        ),
+    ]
     high: float
 
 
-class CapacityJob(Shape):
+class CapacityJob(ResponseModel):
     """The runs of one job that are due in one hour of a capacity plan."""
 
     job_id: str
     job_name: str
     namespace: str
     runs: int
-    busy_minutes: float = Field(description="Expected total duration of these runs, in minutes.")
+    busy_minutes: Annotated[
+        float, Field(description="Expected total duration of these runs, in minutes.")
+    ]
 
 
-class CapacityHour(Shape):
+class CapacityHour(ResponseModel):
     """The runs that start in one hour of a capacity plan, with the heaviest jobs first."""
 
     at: str
@@ -41,7 +52,7 @@ class CapacityHour(Shape):
     jobs: list[CapacityJob]
 
 
-class CapacityPlan(Shape):
+class CapacityPlan(ResponseModel):
     """A plan of how many workers are needed over the next day."""
 
     scaler: str | None
@@ -50,34 +61,38 @@ class CapacityPlan(Shape):
     step_minutes: int
     jobs: int
     runs: int
-    unlearned: int = Field(
-        description=(
-            "Number of jobs that have never run. They are assumed to behave like the other jobs "
-            "overall."
-        )
-    )
+    unlearned: Annotated[
+        int,
+        Field(
+            description=(
+                "Number of jobs that have never run. They are assumed to behave like the other "
+                "jobs overall."
+            )
+        ),
+    ]
     most: int
     worker_hours: float
-    cost: float | None = Field(
-        description="Cost of the plan at the autoscaler's `price`. Null if it has no price."
-    )
+    cost: Annotated[
+        float | None,
+        Field(description="Cost of the plan at the autoscaler's `price`. Null if it has no price."),
+    ]
     points: list[CapacityPoint]
     hours: list[CapacityHour]
 
 
-class CapacityResult(Shape):
+class CapacityResult(ResponseModel):
     """How a scaling strategy would have performed on past runs."""
 
     worker_hours: float
     wait_mean_s: float
-    wait_p95_s: float = Field(
-        description="Mean of the daily 95th percentiles of waiting time, in seconds."
-    )
-    late: float = Field(description="Fraction of runs that waited longer than allowed.")
-    changes: int = Field(description="Number of times that the worker count changed.")
+    wait_p95_s: Annotated[
+        float, Field(description="Mean of the daily 95th percentiles of waiting time, in seconds.")
+    ]
+    late: Annotated[float, Field(description="Fraction of runs that waited longer than allowed.")]
+    changes: Annotated[int, Field(description="Number of times that the worker count changed.")]
 
 
-class CapacityDay(Shape):
+class CapacityDay(ResponseModel):
     """One past day, simulated with both reactive and planned scaling."""
 
     day: str
@@ -86,7 +101,7 @@ class CapacityDay(Shape):
     planned: CapacityResult
 
 
-class CapacityBacktest(Shape):
+class CapacityBacktest(ResponseModel):
     """A simulation of the cluster's past runs with planned and with reactive scaling.
 
     Reactive scaling follows only the runs that are currently running or waiting.
@@ -101,32 +116,46 @@ class CapacityBacktest(Shape):
     why: str
 
 
-class ScalerStatus(Shape):
+class ScalerStatus(ResponseModel):
     """The status of an autoscaler, including the number of workers that it requests."""
 
     scaler: str
-    state: str = Field(
-        description=(
-            "One of asked (the count is only published here), told (Chronos applies the count), "
-            "failing or off."
-        )
-    )
+    state: Annotated[
+        str,
+        Field(
+            description=(
+                "One of asked (the count is only published here), told (Chronos applies the "
+                "count), failing or off."
+            )
+        ),
+    ]
     strategy: str
-    workers: int = Field(description="Number of workers that the autoscaler currently requests.")
+    workers: Annotated[
+        int, Field(description="Number of workers that the autoscaler currently requests.")
+    ]
     planned: int
-    needed: int = Field(
-        description="Number of workers needed for the runs that are currently running or waiting."
-    )
-    told: int | None = Field(
-        description=(
-            "The last worker count that was applied to the scaled system. Null if none was sent."
-        )
-    )
+    needed: Annotated[
+        int,
+        Field(
+            description=(
+                "Number of workers needed for the runs that are currently running or waiting."
+            )
+        ),
+    ]
+    told: Annotated[
+        int | None,
+        Field(
+            description=(
+                "The last worker count that was applied to the scaled system. Null if none was "
+                "sent."
+            )
+        ),
+    ]
     told_at: str | None
     fault: str
 
 
-class ScalerStates(Shape):
+class ScalerStates(ResponseModel):
     """The status of all autoscalers."""
 
     scalers: list[ScalerStatus]

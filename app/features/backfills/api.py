@@ -18,7 +18,7 @@ from app.api.deps import (
     instant,
     services_of,
 )
-from app.api.envelope import Envelope, documents, json_body
+from app.api.envelope import Envelope, Reply, documents, errors, json_body
 from app.api.problems import Refusal, answer, fetched, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.backfills.planning import BackfillPlan, plan_backfill
@@ -86,13 +86,13 @@ async def start_backfill(request: Request, ref: str, key: Key, dry_run: bool = F
     return answer(_backfill_response(services, _find(services, plan.backfill.id)), 202)
 
 
-@router.get("/backfills", responses=documents(200, Envelope[Backfills], 404))
+@router.get("/backfills", responses=errors(404))
 async def list_backfills(
     request: Request,
     job: Annotated[
         str, Query(description="Only backfills of this job, given by ID or namespace/name.")
     ] = "",
-) -> Response:
+) -> Reply[Backfills]:
     """List backfills, newest first."""
     services = services_of(request)
     job_id = find_job(services, job).id if job else None
@@ -104,16 +104,16 @@ async def list_backfills(
     return fetched(request, {"backfills": backfills, "total": len(backfills)})
 
 
-@router.get("/backfills/{identity}", responses=documents(200, Envelope[BackfillShape], 404))
-async def read_backfill(request: Request, identity: str) -> Response:
+@router.get("/backfills/{identity}", responses=errors(404))
+async def read_backfill(request: Request, identity: str) -> Reply[BackfillShape]:
     """Show a backfill's progress."""
     services = services_of(request)
     return fetched(request, _backfill_response(services, _find(services, identity)))
 
 
-@router.delete("/backfills/{identity}", responses=documents(200, Envelope[BackfillShape], 404, 503))
+@router.delete("/backfills/{identity}", responses=errors(404, 503))
 @needs("backfill:delete")
-async def cancel_backfill(request: Request, identity: str, key: Key) -> Response:
+async def cancel_backfill(request: Request, identity: str, key: Key) -> Reply[BackfillShape]:
     """Cancel a backfill. No more runs are started, and runs in progress continue."""
     services = services_of(request)
     await services.gate.writer(BackfillWrites).cancel(
@@ -122,7 +122,7 @@ async def cancel_backfill(request: Request, identity: str, key: Key) -> Response
     return answer(_backfill_response(services, _find(services, identity)))
 
 
-@router.get("/missed", responses=documents(200, Envelope[Missed], 400, 404))
+@router.get("/missed", responses=errors(400, 404))
 @needs("execution:read")
 async def list_missed(
     request: Request,
@@ -138,7 +138,7 @@ async def list_missed(
         str,
         Query(description="Only missed fire times of this job, given by ID or namespace/name."),
     ] = "",
-) -> Response:
+) -> Reply[Missed]:
     """List the fire times that the scheduler missed and did not catch up on."""
     services = services_of(request)
     now = services.clock.now_us()

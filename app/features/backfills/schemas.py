@@ -5,11 +5,12 @@ from __future__ import annotations
 from typing import Literal
 
 from pydantic import Field
+from typing_extensions import TypedDict
 
-from app.api.envelope import Shape
+from app.api.envelope import ApiModel, ResponseModel
 
 
-class BackfillRequest(Shape):
+class BackfillRequest(ApiModel):
     """A request to run a job for past fire times, computed from its current schedule."""
 
     from_: str = Field(alias="from", description="RFC 3339; included.")
@@ -26,7 +27,10 @@ class BackfillRequest(Shape):
     note: str = ""
 
 
-class Backfill(Shape):
+_BackfillFrom = TypedDict("_BackfillFrom", {"from": str})
+
+
+class Backfill(ResponseModel, _BackfillFrom):
     """A backfill, which runs a job for past fire times.
 
     `next` is the first fire time that has not been started.
@@ -35,7 +39,6 @@ class Backfill(Shape):
     id: str
     job_id: str
     job_name: str
-    from_: str = Field(alias="from")
     until: str
     stretches: int
     total: int
@@ -60,14 +63,14 @@ class BackfillPreview(Backfill):
     lasts: str | None
 
 
-class Backfills(Shape):
+class Backfills(ResponseModel):
     """A list of backfills, newest first."""
 
     backfills: list[Backfill]
     total: int
 
 
-class MissedStretch(Shape):
+class MissedStretch(ResponseModel):
     """A range of fire times that the cluster missed and did not catch up on."""
 
     execution_id: str
@@ -81,7 +84,7 @@ class MissedStretch(Shape):
     recorded_at: str
 
 
-class Missed(Shape):
+class Missed(ResponseModel):
     """Ranges of missed fire times, newest first.
 
     `fires` is the total number of fire times in them.

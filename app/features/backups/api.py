@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from fastapi import Depends
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.deps import Key, actor_of, confirm_read, node_services, services_of
-from app.api.envelope import Envelope, documents
+from app.api.envelope import Reply, errors
 from app.api.problems import answer, fetched
 from app.api.resources import find_resource
 from app.api.routing import ApiRouter
@@ -27,16 +26,16 @@ router = ApiRouter(
 )
 
 
-@router.get("/-/status", responses=documents(200, Envelope[BackupStates]))
-async def list_backup_states(request: Request) -> Response:
+@router.get("/-/status")
+async def list_backup_states(request: Request) -> Reply[BackupStates]:
     """Show the status of every backup."""
     services = services_of(request)
     statuses = [_status_document(services, backup) for backup in services.view.resources(BACKUP)]
     return fetched(request, {"backups": statuses, "total": len(statuses)})
 
 
-@router.get("/{ref:jobref}/-/status", responses=documents(200, Envelope[BackupStatus], 404))
-async def backup_status(request: Request, ref: str) -> Response:
+@router.get("/{ref:jobref}/-/status", responses=errors(404))
+async def backup_status(request: Request, ref: str) -> Reply[BackupStatus]:
     """Show a backup's status and the period that it covers."""
     services = services_of(request)
     return fetched(request, _status_document(services, find_resource(services, KINDS[BACKUP], ref)))
@@ -45,9 +44,9 @@ async def backup_status(request: Request, ref: str) -> Response:
 @router.post(
     "/{ref:jobref}/-/run",
     status_code=202,
-    responses=documents(202, Envelope[BackupStatus], 400, 404),
+    responses=errors(400, 404),
 )
-async def run_backup(request: Request, ref: str, key: Key) -> Response:
+async def run_backup(request: Request, ref: str, key: Key) -> Reply[BackupStatus]:
     """Back up the cluster state now, and verify the copy."""
     services = services_of(request)
     backup = find_resource(services, KINDS[BACKUP], ref)

@@ -2,30 +2,37 @@
 
 from __future__ import annotations
 
+from typing import Annotated
+
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ResponseModel
 
 
-class BackupStatus(Shape):
+class BackupStatus(ResponseModel):
     """The status of a backup, including the period that can be restored from it."""
 
     backup: str
-    state: str = Field(description="State of the backup: kept (up to date), failing, new or off.")
-    since: str | None = Field(description="Earliest point in time that can be restored.")
-    through: str | None = Field(description="Latest point in time that can be restored.")
-    checked_at: str | None = Field(
-        description=(
-            "When a snapshot was last test-restored and found to match the cluster's state."
-        )
-    )
+    state: Annotated[
+        str, Field(description="State of the backup: kept (up to date), failing, new or off.")
+    ]
+    since: Annotated[str | None, Field(description="Earliest point in time that can be restored.")]
+    through: Annotated[str | None, Field(description="Latest point in time that can be restored.")]
+    checked_at: Annotated[
+        str | None,
+        Field(
+            description=(
+                "When a snapshot was last test-restored and found to match the cluster's state."
+            )
+        ),
+    ]
     size_bytes: int
-    fault: str = Field(
-        description="The error that has stopped the backup from progressing, if any."
-    )
+    fault: Annotated[
+        str, Field(description="The error that has stopped the backup from progressing, if any.")
+    ]
 
 
-class BackupStates(Shape):
+class BackupStates(ResponseModel):
     """The status of all backups."""
 
     backups: list[BackupStatus]

@@ -12,7 +12,14 @@ from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import IfVersion, Key, actor_of, confirm_read, services_of
-from app.api.envelope import Envelope, documents, json_body, patch_body
+from app.api.envelope import (
+    Envelope,
+    Reply,
+    documents,
+    errors,
+    json_body,
+    patch_body,
+)
 from app.api.merge import merged, retry_on_version_conflict
 from app.api.problems import Refusal, answer, fetched, not_found
 from app.api.routing import ApiRouter, needs
@@ -41,8 +48,8 @@ router = ApiRouter(
 )
 
 
-@router.get("", responses=documents(200, Envelope[BusinessCalendars]))
-async def list_calendars(request: Request) -> Response:
+@router.get("")
+async def list_calendars(request: Request) -> Reply[BusinessCalendars]:
     """List business calendars by name, without their closed periods."""
     services = services_of(request)
     calendars = [
@@ -52,8 +59,8 @@ async def list_calendars(request: Request) -> Response:
     return fetched(request, {"calendars": calendars, "total": len(calendars)})
 
 
-@router.get("/countries", responses=documents(200, Envelope[Countries]))
-async def list_countries(request: Request) -> Response:
+@router.get("/countries")
+async def list_countries(request: Request) -> Reply[Countries]:
     """List the countries whose public holidays are available, with their subdivision codes."""
     # Import the holidays package on first use, not at node startup.
     from app.features.calendars.closures import countries
@@ -84,8 +91,8 @@ async def create_calendar(request: Request, key: Key, dry_run: bool = False) -> 
     return answer(saved, 201, {"Location": f"/api/v1/calendars/{calendar.name}"})
 
 
-@router.get("/{name}", responses=documents(200, Envelope[BusinessCalendar], 404))
-async def read_calendar(request: Request, name: str) -> Response:
+@router.get("/{name}", responses=errors(404))
+async def read_calendar(request: Request, name: str) -> Reply[BusinessCalendar]:
     """Show a business calendar, its closed periods and the jobs that use it."""
     services = services_of(request)
     calendar = _find(services, name)
@@ -94,11 +101,13 @@ async def read_calendar(request: Request, name: str) -> Response:
 
 @router.put(
     "/{name}",
-    responses=documents(200, Envelope[BusinessCalendar], 400, 404, 409, 503),
+    responses=errors(400, 404, 409, 503),
     openapi_extra=json_body(CalendarRequest),
 )
 @needs("calendar:update")
-async def update_calendar(request: Request, name: str, key: Key, if_version: IfVersion) -> Response:
+async def update_calendar(
+    request: Request, name: str, key: Key, if_version: IfVersion
+) -> Reply[BusinessCalendar]:
     """Replace a business calendar. The jobs that use it follow the new version from now on."""
     _find(services_of(request), name)
     return await _replace(request, name, await read_object(request), if_version, key)
@@ -106,11 +115,13 @@ async def update_calendar(request: Request, name: str, key: Key, if_version: IfV
 
 @router.patch(
     "/{name}",
-    responses=documents(200, Envelope[BusinessCalendar], 400, 404, 409, 503),
+    responses=errors(400, 404, 409, 503),
     openapi_extra=patch_body(CalendarRequest),
 )
 @needs("calendar:update")
-async def patch_calendar(request: Request, name: str, key: Key, if_version: IfVersion) -> Response:
+async def patch_calendar(
+    request: Request, name: str, key: Key, if_version: IfVersion
+) -> Reply[BusinessCalendar]:
     """Update some fields of a business calendar with a merge patch (RFC 7396)."""
     patch = await read_object(request)
 
@@ -133,9 +144,9 @@ async def _replace(
     return answer(await _save(request, calendar, version, key))
 
 
-@router.delete("/{name}", responses=documents(200, Envelope[BusinessCalendar], 404, 409, 503))
+@router.delete("/{name}", responses=errors(404, 409, 503))
 @needs("calendar:delete")
-async def delete_calendar(request: Request, name: str, key: Key) -> Response:
+async def delete_calendar(request: Request, name: str, key: Key) -> Reply[BusinessCalendar]:
     """Delete a business calendar that no job uses."""
     services = services_of(request)
     deleted = _calendar_response(services, _find(services, name))

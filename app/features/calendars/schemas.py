@@ -2,54 +2,89 @@
 
 from __future__ import annotations
 
+from typing import Annotated, NotRequired
+
 from pydantic import Field
+from typing_extensions import TypedDict
 
-from app.api.envelope import Shape
+from app.api.envelope import ResponseModel
 
 
-class CalendarRequest(Shape):
+class CalendarRequest(ResponseModel):
     """The user-editable fields of a business calendar."""
 
     name: str
-    description: str = ""
-    weekend: list[str] = Field(
-        [], description="Days of the week that are always closed, such as SAT."
-    )
-    country: str = Field(
-        "",
-        description="Country whose public holidays are closed days, as an ISO 3166 alpha-2 code.",
-    )
-    subdivision: str = Field(
-        "",
-        description=(
-            "State or province of the country whose public holidays are also closed days."
-        ),
-    )
-    dates: list[str] = Field([], description="Additional closed days, as ISO dates.")
-    open_dates: list[str] = Field(
-        [], description="Days that are open even if a weekend or holiday would close them."
-    )
-    ics: str = Field(
-        "",
-        description=(
-            "Closures in iCalendar format. All-day events close whole days, and timed events "
-            "close time ranges."
-        ),
-    )
+    description: NotRequired[Annotated[str, Field(default="")]]
+    weekend: NotRequired[
+        Annotated[
+            list[str],
+            Field(default=[], description="Days of the week that are always closed, such as SAT."),
+        ]
+    ]
+    country: NotRequired[
+        Annotated[
+            str,
+            Field(
+                default="",
+                description=(
+                    "Country whose public holidays are closed days, as an ISO 3166 alpha-2 code."
+                ),
+            ),
+        ]
+    ]
+    subdivision: NotRequired[
+        Annotated[
+            str,
+            Field(
+                default="",
+                description=(
+                    "State or province of the country whose public holidays are also closed days."
+                ),
+            ),
+        ]
+    ]
+    dates: NotRequired[
+        Annotated[list[str], Field(default=[], description="Additional closed days, as ISO dates.")]
+    ]
+    open_dates: NotRequired[
+        Annotated[
+            list[str],
+            Field(
+                default=[],
+                description="Days that are open even if a weekend or holiday would close them.",
+            ),
+        ]
+    ]
+    ics: NotRequired[
+        Annotated[
+            str,
+            Field(
+                default="",
+                description=(
+                    "Closures in iCalendar format. All-day events close whole days, and timed "
+                    "events close time ranges."
+                ),
+            ),
+        ]
+    ]
 
 
-class ClosedDay(Shape):
+_ClosedDayFrom = TypedDict("_ClosedDayFrom", {"from": str})
+
+
+class ClosedDay(ResponseModel, _ClosedDayFrom):
     """A labeled range of closed days in a calendar, including the first and last day."""
 
-    from_: str = Field(alias="from")
     to: str
     label: str
 
 
-class ClosedSpan(Shape):
+_ClosedSpanFrom = TypedDict("_ClosedSpanFrom", {"from": str})
+
+
+class ClosedSpan(ResponseModel, _ClosedSpanFrom):
     """A closed time range in a calendar. The start is inclusive and the end is exclusive."""
 
-    from_: str = Field(alias="from")
     until: str
     label: str
 
@@ -57,8 +92,8 @@ class ClosedSpan(Shape):
 class BusinessCalendar(CalendarRequest):
     """A business calendar, with its closures for a year and the jobs that use it."""
 
-    closed: list[ClosedDay] = Field([])
-    spans: list[ClosedSpan] = Field([])
+    closed: NotRequired[Annotated[list[ClosedDay], Field(default=[])]]
+    spans: NotRequired[Annotated[list[ClosedSpan], Field(default=[])]]
     through: int | None
     version: int
     updated_at: str | None
@@ -66,14 +101,14 @@ class BusinessCalendar(CalendarRequest):
     jobs: list[str]
 
 
-class BusinessCalendars(Shape):
+class BusinessCalendars(ResponseModel):
     """A list of business calendars sorted by name, without their closures."""
 
     calendars: list[BusinessCalendar]
     total: int
 
 
-class Country(Shape):
+class Country(ResponseModel):
     """A country whose public holidays are available for business calendars."""
 
     code: str
@@ -81,7 +116,7 @@ class Country(Shape):
     subdivisions: list[str]
 
 
-class Countries(Shape):
+class Countries(ResponseModel):
     """The countries available for business calendars, sorted by name."""
 
     countries: list[Country]

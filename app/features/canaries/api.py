@@ -10,7 +10,12 @@ from starlette.responses import Response
 from analytics.stats.canary import Interval, VersionStatistics, compare
 from app.api.body import body_of, read_object
 from app.api.deps import Key, actor_of, confirm_read, find_job, job_response, services_of
-from app.api.envelope import Envelope, documents, json_body, optional_body
+from app.api.envelope import (
+    Reply,
+    errors,
+    json_body,
+    optional_body,
+)
 from app.api.merge import merged
 from app.api.problems import Refusal, answer, fetched
 from app.api.routing import ApiRouter, needs
@@ -38,11 +43,11 @@ router = ApiRouter(
 @router.post(
     "",
     status_code=201,
-    responses=documents(201, Envelope[Job], 400, 404, 409, 503),
+    responses=errors(400, 404, 409, 503),
     openapi_extra=json_body(CanaryRequest),
 )
 @needs("job:update")
-async def start_canary(request: Request, ref: str, key: Key) -> Response:
+async def start_canary(request: Request, ref: str, key: Key) -> Reply[Job]:
     """Start a canary: run a new version of a job for a share of its fire times.
 
     The current version handles the rest.
@@ -62,9 +67,9 @@ async def start_canary(request: Request, ref: str, key: Key) -> Response:
     return answer(job_response(services, changed), 201)
 
 
-@router.get("", responses=documents(200, Envelope[Canary], 404, 409))
+@router.get("", responses=errors(404, 409))
 @needs("execution:read")
-async def read_canary(request: Request, ref: str) -> Response:
+async def read_canary(request: Request, ref: str) -> Reply[Canary]:
     """Compare a job's canary with its previous version, using the runs since it started."""
     services = services_of(request)
     job = find_job(services, ref)
@@ -99,11 +104,11 @@ async def read_canary(request: Request, ref: str) -> Response:
 
 @router.post(
     "/next",
-    responses=documents(200, Envelope[Job], 400, 404, 409, 503),
+    responses=errors(400, 404, 409, 503),
     openapi_extra=optional_body(CanaryMove),
 )
 @needs("job:update")
-async def raise_canary(request: Request, ref: str, key: Key) -> Response:
+async def raise_canary(request: Request, ref: str, key: Key) -> Reply[Job]:
     """Advance a canary to its next share of runs now, without waiting for its rule."""
     services = services_of(request)
     reason, job = await _read_reason(request), find_job(services, ref)
@@ -115,22 +120,22 @@ async def raise_canary(request: Request, ref: str, key: Key) -> Response:
 
 @router.post(
     "/promote",
-    responses=documents(200, Envelope[Job], 400, 404, 409, 503),
+    responses=errors(400, 404, 409, 503),
     openapi_extra=optional_body(CanaryMove),
 )
 @needs("job:update")
-async def promote_canary(request: Request, ref: str, key: Key) -> Response:
+async def promote_canary(request: Request, ref: str, key: Key) -> Reply[Job]:
     """Promote a canary, so that the new version of the job handles all runs."""
     return await _end_canary(request, ref, key, is_promoted=True)
 
 
 @router.post(
     "/rollback",
-    responses=documents(200, Envelope[Job], 400, 404, 409, 503),
+    responses=errors(400, 404, 409, 503),
     openapi_extra=optional_body(CanaryMove),
 )
 @needs("job:update")
-async def roll_back_canary(request: Request, ref: str, key: Key) -> Response:
+async def roll_back_canary(request: Request, ref: str, key: Key) -> Reply[Job]:
     """Roll back a canary. The previous version becomes the newest and handles all runs."""
     return await _end_canary(request, ref, key, is_promoted=False)
 

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Annotated, Any
 
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ApiModel, ResponseModel
 from engine.model.jobs.canary_document import RUNS_MAX
 
 
-class CanaryRequest(Shape):
+class CanaryRequest(ApiModel):
     """A request to start a canary: the changes to a job and how to roll them out."""
 
     changes: dict[str, Any] = Field(
@@ -56,13 +56,13 @@ class CanaryRequest(Shape):
     comment: str = Field("", description="Comment stored with the new job version.")
 
 
-class CanaryMove(Shape):
+class CanaryMove(ApiModel):
     """The user's reason for advancing or ending a canary."""
 
     reason: str = Field("", max_length=500)
 
 
-class Interval(Shape):
+class Interval(ResponseModel):
     """An observed value with its 95% confidence interval."""
 
     value: float
@@ -70,25 +70,26 @@ class Interval(Shape):
     high: float
 
 
-class CanarySide(Shape):
+class CanarySide(ResponseModel):
     """Run statistics for one of the two job versions since the canary started."""
 
     version: int
     runs: int
     failed: int
     success_rate: Interval | None
-    median_ms: Interval | None = Field(
-        description="Median duration of successful runs. Null if there are fewer than 6."
-    )
+    median_ms: Annotated[
+        Interval | None,
+        Field(description="Median duration of successful runs. Null if there are fewer than 6."),
+    ]
 
 
-class Canary(Shape):
+class Canary(ResponseModel):
     """A canary in progress, comparing the old and new versions of a job."""
 
     job_id: str
     percent: int
     steps: list[int]
-    step: int = Field(description="The current step of the rollout, counted from 1.")
+    step: Annotated[int, Field(description="The current step of the rollout, counted from 1.")]
     started_at: str
     after_runs: int
     after: str
@@ -97,4 +98,4 @@ class Canary(Shape):
     before: CanarySide
     new: CanarySide
     is_worse: bool
-    words: str = Field(description="A plain-language summary of the comparison so far.")
+    words: Annotated[str, Field(description="A plain-language summary of the comparison so far.")]

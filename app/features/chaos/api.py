@@ -7,10 +7,9 @@ from typing import Final
 from fastapi import Depends
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.deps import Key, actor_of, confirm_read, node_services, services_of
-from app.api.envelope import Envelope, documents
+from app.api.envelope import Reply, errors
 from app.api.problems import answer, fetched
 from app.api.resources import find_resource
 from app.api.routing import ApiRouter, needs
@@ -41,33 +40,31 @@ router = ApiRouter(
 )
 
 
-@router.get("/-/status", responses=documents(200, Envelope[ExperimentStates]))
-async def list_experiment_states(request: Request) -> Response:
+@router.get("/-/status")
+async def list_experiment_states(request: Request) -> Reply[ExperimentStates]:
     """Show the result of the latest run of every chaos experiment."""
     return fetched(request, await run_in_threadpool(_all_statuses, services_of(request)))
 
 
-@router.post(
-    "/-/stop-all", status_code=202, responses=documents(202, Envelope[ExperimentStates], 400)
-)
+@router.post("/-/stop-all", status_code=202, responses=errors(400))
 @needs("experiment:run", everywhere=True)
-async def stop_all_experiments(request: Request, key: Key) -> Response:
+async def stop_all_experiments(request: Request, key: Key) -> Reply[ExperimentStates]:
     """Stop all chaos experiments immediately."""
     write_service = node_services(request).gate
     await write_service.writer(ExperimentWrites).end("", actor=actor_of(request), request_id=key)
     return answer(await run_in_threadpool(_all_statuses, services_of(request)), 202)
 
 
-@router.get("/{ref:jobref}/-/status", responses=documents(200, Envelope[ExperimentStatus], 404))
-async def experiment_status(request: Request, ref: str) -> Response:
+@router.get("/{ref:jobref}/-/status", responses=errors(404))
+async def experiment_status(request: Request, ref: str) -> Reply[ExperimentStatus]:
     """Show the result of a chaos experiment's latest run."""
     services = services_of(request)
     experiment = find_resource(services, KINDS[EXPERIMENT], ref)
     return fetched(request, await run_in_threadpool(_status_document, services, experiment))
 
 
-@router.get("/{ref:jobref}/-/timeline", responses=documents(200, Envelope[ExperimentTimeline], 404))
-async def experiment_timeline(request: Request, ref: str) -> Response:
+@router.get("/{ref:jobref}/-/timeline", responses=errors(404))
+async def experiment_timeline(request: Request, ref: str) -> Reply[ExperimentTimeline]:
     """Show run delays and failures over a chaos experiment, and when its fault was active."""
     services = services_of(request)
     experiment = find_resource(services, KINDS[EXPERIMENT], ref)
@@ -77,10 +74,10 @@ async def experiment_timeline(request: Request, ref: str) -> Response:
 @router.post(
     "/{ref:jobref}/-/run",
     status_code=202,
-    responses=documents(202, Envelope[ExperimentStatus], 400, 404),
+    responses=errors(400, 404),
 )
 @needs("experiment:run")
-async def run_experiment(request: Request, ref: str, key: Key) -> Response:
+async def run_experiment(request: Request, ref: str, key: Key) -> Reply[ExperimentStatus]:
     """Start a chaos experiment."""
     services = services_of(request)
     experiment = find_resource(services, KINDS[EXPERIMENT], ref)
@@ -94,10 +91,10 @@ async def run_experiment(request: Request, ref: str, key: Key) -> Response:
 @router.post(
     "/{ref:jobref}/-/stop",
     status_code=202,
-    responses=documents(202, Envelope[ExperimentStatus], 400, 404),
+    responses=errors(400, 404),
 )
 @needs("experiment:run")
-async def stop_experiment(request: Request, ref: str, key: Key) -> Response:
+async def stop_experiment(request: Request, ref: str, key: Key) -> Reply[ExperimentStatus]:
     """Stop a chaos experiment immediately."""
     services = services_of(request)
     experiment = find_resource(services, KINDS[EXPERIMENT], ref)

@@ -2,71 +2,88 @@
 
 from __future__ import annotations
 
+from typing import Annotated
+
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ResponseModel
 
 
-class TrialRuns(Shape):
+class TrialRuns(ResponseModel):
     """Outcomes of the runs that were due in one period of a chaos experiment."""
 
-    runs: int = Field(description="Number of runs that succeeded or failed.")
-    failed: int = Field(description="Number of runs that failed permanently.")
-    missed: int = Field(
-        description="Number of fire times that the cluster did not process in time."
-    )
-    skipped: int = Field(
-        description="Number of runs that were skipped or cancelled. They count as failed."
-    )
-    unrecorded: int = Field(description="Number of fire times of which there is no record.")
-    open: int = Field(description="Number of runs that have not started or not finished.")
-    excluded: int = Field(
-        description=(
-            "Number of fire times that a pause, policy or region placement prevented from running."
-        )
-    )
-    retried: int = Field(description="Number of runs that needed more than one attempt.")
-    late_ms: float = Field(
-        description="99th percentile of how late the runs started, in milliseconds."
-    )
+    runs: Annotated[int, Field(description="Number of runs that succeeded or failed.")]
+    failed: Annotated[int, Field(description="Number of runs that failed permanently.")]
+    missed: Annotated[
+        int, Field(description="Number of fire times that the cluster did not process in time.")
+    ]
+    skipped: Annotated[
+        int,
+        Field(description="Number of runs that were skipped or cancelled. They count as failed."),
+    ]
+    unrecorded: Annotated[
+        int, Field(description="Number of fire times of which there is no record.")
+    ]
+    open: Annotated[int, Field(description="Number of runs that have not started or not finished.")]
+    excluded: Annotated[
+        int,
+        Field(
+            description=(
+                "Number of fire times that a pause, policy or region placement prevented from "
+                "running."
+            )
+        ),
+    ]
+    retried: Annotated[int, Field(description="Number of runs that needed more than one attempt.")]
+    late_ms: Annotated[
+        float, Field(description="99th percentile of how late the runs started, in milliseconds.")
+    ]
 
 
-class TrialNote(Shape):
+class TrialNote(ResponseModel):
     """An event that occurred during a chaos experiment."""
 
     at: str | None
     text: str
 
 
-class ExperimentStatus(Shape):
+class ExperimentStatus(ResponseModel):
     """The status of a chaos experiment's latest run."""
 
     experiment: str
-    state: str = Field(
-        description=(
-            "State of the experiment: new, begins, running, held, broken, unknown, stopped or off."
-        )
-    )
+    state: Annotated[
+        str,
+        Field(
+            description=(
+                "State of the experiment: new, begins, running, held, broken, unknown, stopped "
+                "or off."
+            )
+        ),
+    ]
     begun_at: str | None
-    ends_at: str | None = Field(
-        description="When the injected faults ended, or the latest time at which they will end."
-    )
+    ends_at: Annotated[
+        str | None,
+        Field(
+            description="When the injected faults ended, or the latest time at which they will end."
+        ),
+    ]
     ended_at: str | None
-    before: TrialRuns = Field(
-        description="Outcomes of runs in an equally long period before the experiment."
-    )
+    before: Annotated[
+        TrialRuns,
+        Field(description="Outcomes of runs in an equally long period before the experiment."),
+    ]
     during: TrialRuns
     notes: list[TrialNote]
 
 
-class ExperimentStates(Shape):
+class ExperimentStates(ResponseModel):
     """The status of all chaos experiments."""
 
     experiments: list[ExperimentStatus]
     total: int
 
 
-class TrialPoint(Shape):
+class TrialPoint(ResponseModel):
     """Outcomes of the runs that were due in one interval of a chaos experiment's timeline."""
 
     time: str
@@ -74,20 +91,23 @@ class TrialPoint(Shape):
     failed: int
     missed: int
     skipped: int
-    late_ms: float = Field(description="The longest start delay among these runs, in milliseconds.")
+    late_ms: Annotated[
+        float, Field(description="The longest start delay among these runs, in milliseconds.")
+    ]
 
 
-class TrialFault(Shape):
+class TrialFault(ResponseModel):
     """A fault that a chaos experiment injected, with its start and end times."""
 
     since: str | None
-    until: str | None = Field(
-        description="When the fault ended, or the latest time at which it will end."
-    )
+    until: Annotated[
+        str | None,
+        Field(description="When the fault ended, or the latest time at which it will end."),
+    ]
     text: str
 
 
-class ExperimentTimeline(Shape):
+class ExperimentTimeline(ResponseModel):
     """A timeline of a chaos experiment's latest run and an equally long period before it."""
 
     since: str | None

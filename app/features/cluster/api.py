@@ -6,12 +6,11 @@ from typing import Any, Final
 
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.current_runs import count_open, upcoming_runs
 from app.api.deps import Key, actor_of, node_services, services_of
-from app.api.envelope import Envelope, documents, json_body
+from app.api.envelope import Reply, errors, json_body
 from app.api.problems import answer, fetched, invalid
 from app.api.routing import ApiRouter, needs
 from app.features.cluster.schemas import (
@@ -33,9 +32,9 @@ router = ApiRouter(prefix="/api/v1/cluster", needs="admin:cluster", tags=["clust
 NEXT_RUNS_MAX: Final = 10
 
 
-@router.get("/status", responses=documents(200, Envelope[ClusterStatus]))
+@router.get("/status")
 @needs("")
-async def cluster_status(request: Request) -> Response:
+async def cluster_status(request: Request) -> Reply[ClusterStatus]:
     """Show the status of this node, its peers and the Raft log, and the next runs."""
     services = services_of(request)
     view = services.view
@@ -57,8 +56,8 @@ async def cluster_status(request: Request) -> Response:
     return fetched(request, status)
 
 
-@router.post("/set-time-back", responses=documents(200, Envelope[SetBack], 409, 503))
-async def set_time_back(request: Request, key: Key) -> Response:
+@router.post("/set-time-back", responses=errors(409, 503))
+async def set_time_back(request: Request, key: Key) -> Reply[SetBack]:
     """Reset schedules to the cluster's current time after a wrong clock moved them ahead."""
     services = services_of(request)
     if services.node.status().get("held"):  # a standby would not reschedule its jobs
@@ -69,10 +68,10 @@ async def set_time_back(request: Request, key: Key) -> Response:
 
 @router.post(
     "/transfer",
-    responses=documents(200, Envelope[Transferred], 400, 409, 503),
+    responses=errors(400, 409, 503),
     openapi_extra=json_body(Transfer),
 )
-async def transfer_leadership(request: Request) -> Response:
+async def transfer_leadership(request: Request) -> Reply[Transferred]:
     """Transfer leadership to the named node, or to the most up-to-date one.
 
     This is best effort: nothing happens while the successor lacks the newest log entry. Check
@@ -95,10 +94,10 @@ async def transfer_leadership(request: Request) -> Response:
 
 @router.post(
     "/release",
-    responses=documents(200, Envelope[Released], 400, 409, 503),
+    responses=errors(400, 409, 503),
     openapi_extra=json_body(Release),
 )
-async def release_node(request: Request, key: Key) -> Response:
+async def release_node(request: Request, key: Key) -> Reply[Released]:
     """Release a standby node, started with `--held`, so that it begins to run jobs.
 
     By default it catches up on missed runs. With `from_now`, it skips them and cancels open runs.

@@ -4,23 +4,24 @@ from __future__ import annotations
 
 from fastapi import APIRouter
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.deps import node_services
-from app.api.envelope import Envelope, documents
+from app.api.envelope import Reply, errors
 from app.api.problems import answer, failure
-from app.api.routing import operation_name
+from app.api.routing import TypedRoute, operation_name
 from app.features.cluster.schemas import Alive, Health
 from app.node.health import time_alarm
 from app.node.task_monitor import task_alarms
 from engine.core.clock import rfc3339
 from engine.core.errors import Problem
 
-router = APIRouter(tags=["health"], generate_unique_id_function=operation_name)
+router = APIRouter(
+    route_class=TypedRoute, tags=["health"], generate_unique_id_function=operation_name
+)
 
 
-@router.get("/health", responses=documents(200, Envelope[Health], 503))
-async def health(request: Request) -> Response:
+@router.get("/health", responses=errors(503))
+async def health(request: Request) -> Reply[Health]:
     """Report whether this node can serve requests: it knows the leader and follows the log.
 
     A failing background task sets `degraded`. It changes neither the HTTP status nor `status`,
@@ -53,14 +54,14 @@ async def health(request: Request) -> Response:
     )
 
 
-@router.get("/ready", responses=documents(200, Envelope[Health], 503))
-async def ready(request: Request) -> Response:
+@router.get("/ready", responses=errors(503))
+async def ready(request: Request) -> Reply[Health]:
     """Report whether traffic should be sent to this node. Equivalent to `/health`."""
     return await health(request)
 
 
-@router.get("/live", responses=documents(200, Envelope[Alive]))
-async def live(request: Request) -> Response:
+@router.get("/live")
+async def live(request: Request) -> Reply[Alive]:
     """Report that this process is alive, even if the cluster has no quorum.
 
     A node with a hung thread exits by itself, so a node that responds here never needs a restart.

@@ -2,38 +2,47 @@
 
 from __future__ import annotations
 
-from typing import Any, Literal
+from typing import Annotated, Any, Literal, NotRequired
 
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ApiModel, ResponseModel
 
 
-class DispatchStatus(Shape):
+class DispatchStatus(ResponseModel):
     """Counts of the attempts that this node is currently dispatching."""
 
-    in_flight: int = Field(
-        description="Number of attempts that their targets are currently processing."
-    )
-    in_flight_max: int = Field(
-        description=(
-            "Maximum number of attempts in flight. Further attempts queue, earliest fire time "
-            "first."
-        )
-    )
-    queued: int = Field(
-        description=(
-            "Number of attempts waiting for a concurrency slot of the node, their job or their "
-            "target."
-        )
-    )
-    longest_wait_s: float = Field(description="Longest wait among the queued attempts, in seconds.")
-    unrecorded: int = Field(
-        description="Number of finished attempts whose results are not yet in the Raft log."
-    )
+    in_flight: Annotated[
+        int, Field(description="Number of attempts that their targets are currently processing.")
+    ]
+    in_flight_max: Annotated[
+        int,
+        Field(
+            description=(
+                "Maximum number of attempts in flight. Further attempts queue, earliest fire time "
+                "first."
+            )
+        ),
+    ]
+    queued: Annotated[
+        int,
+        Field(
+            description=(
+                "Number of attempts waiting for a concurrency slot of the node, their job or their "
+                "target."
+            )
+        ),
+    ]
+    longest_wait_s: Annotated[
+        float, Field(description="Longest wait among the queued attempts, in seconds.")
+    ]
+    unrecorded: Annotated[
+        int,
+        Field(description="Number of finished attempts whose results are not yet in the Raft log."),
+    ]
 
 
-class HistoryStatus(Shape):
+class HistoryStatus(ResponseModel):
     """The status of a node's run history database.
 
     `watermark` is the last Raft log entry written to it, and `lag_entries` is how far it is behind.
@@ -42,16 +51,23 @@ class HistoryStatus(Shape):
     watermark: int
     lag_entries: int
     rows: int
-    bytes: int = Field(0, description="Size of the history files on disk, in bytes.")
-    oldest: str | None = Field(None, description="When the oldest run in the history was recorded.")
-    retention: list[str] = Field(
-        [], description="The retention rules for runs, described in words."
-    )
+    bytes: NotRequired[
+        Annotated[int, Field(default=0, description="Size of the history files on disk, in bytes.")]
+    ]
+    oldest: NotRequired[
+        Annotated[str | None, Field(description="When the oldest run in the history was recorded.")]
+    ]
+    retention: NotRequired[
+        Annotated[
+            list[str],
+            Field(default=[], description="The retention rules for runs, described in words."),
+        ]
+    ]
     backfilling: bool
     fault: str | None
 
 
-class TracesStatus(Shape):
+class TracesStatus(ResponseModel):
     """The trace export destination, and the attempts sent or dropped since node start."""
 
     to: str
@@ -59,89 +75,162 @@ class TracesStatus(Shape):
     dropped: int
 
 
-class ClusterStatus(Shape):
+class ClusterStatus(ResponseModel):
     """The status of this node, its peers and the Raft log."""
 
     is_leader: bool
     jobs_total: int
     running: int
-    pending: int = Field(0, description="Number of runs that are waiting for their next attempt.")
+    pending: NotRequired[
+        Annotated[
+            int,
+            Field(default=0, description="Number of runs that are waiting for their next attempt."),
+        ]
+    ]
     next_runs: list[dict[str, Any]]
     node_id: str
     leader: str | None
     term: int
-    nodes: list[dict[str, Any]] = Field(
-        description=(
-            "The cluster's nodes, this node first. `clock_offset_us` is how far a node's "
-            "clock is ahead of the cluster's time, if this node knows. `clock_agrees` is "
-            "whether that offset is small enough for the node to lead. `version` is the "
-            "version that the node reported when it last started, or null if it has never "
-            "joined. `failing_tasks` lists its failing background tasks, each with `name`, "
-            "`state`, `restarts`, `error` and `failing_items`, and is null if the node is "
-            "unreachable or runs an older release."
-        )
-    )
-    history: HistoryStatus = Field(
-        description="How up to date this node's run history is with the Raft log."
-    )
-    uptime_s: float = 0.0
-    version: str = ""
-    epoch: int = Field(0, description="Raft log index at which the current leader took over.")
-    leader_silence_s: float = Field(
-        0.0,
-        description="Seconds since this node last heard from the leader. 0 on the leader itself.",
-    )
-    commit_index: int = 0
-    applied_index: int = 0
-    log_entries: int = 0
-    lease_valid: bool = Field(
-        False, description="Whether this node currently holds a valid leader lease."
-    )
-    level: int = Field(0, description="Highest log format level that this node understands.")
-    cluster_level: int = Field(0, description="Lowest log format level among the cluster's nodes.")
-    dispatch: DispatchStatus | None = Field(
-        None, description="The attempts that this node is dispatching as leader."
-    )
-    healthy: bool = Field(
-        True, description="Whether this node can serve requests, as reported by /health."
-    )
-    held: bool = Field(
-        False,
-        description="Whether this node is on standby, and so runs no jobs until it is released.",
-    )
-    alarms: list[str] = Field(
-        [],
-        description="Problems on this node that need an operator's attention, one sentence each.",
-    )
-    traces: TracesStatus | None = Field(
-        None,
-        description=(
-            "Statistics of the run traces that this node exported. Null if trace export is off."
+    nodes: Annotated[
+        list[dict[str, Any]],
+        Field(
+            description=(
+                "The cluster's nodes, this node first. `clock_offset_us` is how far a node's "
+                "clock is ahead of the cluster's time, if this node knows. `clock_agrees` is "
+                "whether that offset is small enough for the node to lead. `version` is the "
+                "version that the node reported when it last started, or null if it has never "
+                "joined. `failing_tasks` lists its failing background tasks, each with `name`, "
+                "`state`, `restarts`, `error` and `failing_items`, and is null if the node is "
+                "unreachable or runs an older release."
+            )
         ),
-    )
-    planning_faults: list[dict[str, str]] = Field(
-        [],
-        description=(
-            "Jobs that the leader cannot schedule because of a bug in Chronos. Other jobs "
-            "are unaffected."
-        ),
-    )
-    clock_steps: list[dict[str, Any]] = Field(
-        [],
-        description=(
-            "Clock jumps that occurred while this node was leader, with their time and size "
-            "in seconds."
-        ),
-    )
+    ]
+    history: Annotated[
+        HistoryStatus,
+        Field(description="How up to date this node's run history is with the Raft log."),
+    ]
+    uptime_s: NotRequired[Annotated[float, Field(default=0.0)]]
+    version: NotRequired[Annotated[str, Field(default="")]]
+    epoch: NotRequired[
+        Annotated[
+            int,
+            Field(default=0, description="Raft log index at which the current leader took over."),
+        ]
+    ]
+    leader_silence_s: NotRequired[
+        Annotated[
+            float,
+            Field(
+                default=0.0,
+                description=(
+                    "Seconds since this node last heard from the leader. 0 on the leader itself."
+                ),
+            ),
+        ]
+    ]
+    commit_index: NotRequired[Annotated[int, Field(default=0)]]
+    applied_index: NotRequired[Annotated[int, Field(default=0)]]
+    log_entries: NotRequired[Annotated[int, Field(default=0)]]
+    lease_valid: NotRequired[
+        Annotated[
+            bool,
+            Field(
+                default=False, description="Whether this node currently holds a valid leader lease."
+            ),
+        ]
+    ]
+    level: NotRequired[
+        Annotated[
+            int,
+            Field(default=0, description="Highest log format level that this node understands."),
+        ]
+    ]
+    cluster_level: NotRequired[
+        Annotated[
+            int, Field(default=0, description="Lowest log format level among the cluster's nodes.")
+        ]
+    ]
+    dispatch: NotRequired[
+        Annotated[
+            DispatchStatus | None,
+            Field(description="The attempts that this node is dispatching as leader."),
+        ]
+    ]
+    healthy: NotRequired[
+        Annotated[
+            bool,
+            Field(
+                default=True,
+                description="Whether this node can serve requests, as reported by /health.",
+            ),
+        ]
+    ]
+    held: NotRequired[
+        Annotated[
+            bool,
+            Field(
+                default=False,
+                description=(
+                    "Whether this node is on standby, and so runs no jobs until it is released."
+                ),
+            ),
+        ]
+    ]
+    alarms: NotRequired[
+        Annotated[
+            list[str],
+            Field(
+                default=[],
+                description=(
+                    "Problems on this node that need an operator's attention, one sentence each."
+                ),
+            ),
+        ]
+    ]
+    traces: NotRequired[
+        Annotated[
+            TracesStatus | None,
+            Field(
+                description=(
+                    "Statistics of the run traces that this node exported. Null if trace export "
+                    "is off."
+                )
+            ),
+        ]
+    ]
+    planning_faults: NotRequired[
+        Annotated[
+            list[dict[str, str]],
+            Field(
+                default=[],
+                description=(
+                    "Jobs that the leader cannot schedule because of a bug in Chronos. Other jobs "
+                    "are unaffected."
+                ),
+            ),
+        ]
+    ]
+    clock_steps: NotRequired[
+        Annotated[
+            list[dict[str, Any]],
+            Field(
+                default=[],
+                description=(
+                    "Clock jumps that occurred while this node was leader, with their time and "
+                    "size in seconds."
+                ),
+            ),
+        ]
+    ]
 
 
-class Transfer(Shape):
+class Transfer(ApiModel):
     """A request to transfer leadership to a node. If `to` is null, the cluster chooses."""
 
     to: str | None = None
 
 
-class Release(Shape):
+class Release(ApiModel):
     """Options for releasing a standby node so that it starts running jobs."""
 
     from_now: bool = Field(
@@ -154,46 +243,57 @@ class Release(Shape):
     )
 
 
-class Released(Shape):
+class Released(ResponseModel):
     """The result of releasing a node from standby."""
 
     held: bool
-    cancelled: int = Field(
-        description="Number of unfinished runs that were cancelled and will not be run again."
-    )
+    cancelled: Annotated[
+        int,
+        Field(
+            description="Number of unfinished runs that were cancelled and will not be run again."
+        ),
+    ]
 
 
-class Transferred(Shape):
+class Transferred(ResponseModel):
     """An accepted leadership transfer. The cluster status shows when it has completed."""
 
     requested: str | None
     leader: str | None
 
 
-class SetBack(Shape):
+class SetBack(ResponseModel):
     """The result of setting the cluster's time back."""
 
-    seconds: float = Field(description="Seconds by which the Raft log's time was ahead.")
+    seconds: Annotated[float, Field(description="Seconds by which the Raft log's time was ahead.")]
 
 
-class Health(Shape):
+class Health(ResponseModel):
     """The health of a node that can serve requests.
 
     `alarms` lists problems that need attention even though the node is healthy.
     """
 
     status: Literal["healthy"]
-    degraded: bool = Field(False, description="Whether a background task of this node is failing.")
-    failing_tasks: list[str] = Field(
-        [], description="Names of the background tasks that are failing."
-    )
+    degraded: NotRequired[
+        Annotated[
+            bool,
+            Field(default=False, description="Whether a background task of this node is failing."),
+        ]
+    ]
+    failing_tasks: NotRequired[
+        Annotated[
+            list[str],
+            Field(default=[], description="Names of the background tasks that are failing."),
+        ]
+    ]
     timestamp: str
     leader: str | None
     node_id: str
     alarms: list[str]
 
 
-class Alive(Shape):
+class Alive(ResponseModel):
     """The response to a liveness check, which shows that the process is running."""
 
     status: Literal["alive"]

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from fastapi import Depends
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.deps import confirm_read, services_of
-from app.api.envelope import Envelope, documents
+from app.api.envelope import Reply, errors
 from app.api.problems import fetched
 from app.api.resources import find_resource
 from app.api.routing import ApiRouter
@@ -26,16 +25,16 @@ router = ApiRouter(
 )
 
 
-@router.get("/-/status", responses=documents(200, Envelope[DepotStates]))
-async def list_depot_states(request: Request) -> Response:
+@router.get("/-/status")
+async def list_depot_states(request: Request) -> Reply[DepotStates]:
     """Show the status of every cold storage location and how much history it holds."""
     services = services_of(request)
     statuses = [_status_document(services, depot) for depot in services.view.resources(DEPOT)]
     return fetched(request, {"depots": statuses, "total": len(statuses)})
 
 
-@router.get("/{ref:jobref}/-/status", responses=documents(200, Envelope[DepotStatus], 404))
-async def depot_status(request: Request, ref: str) -> Response:
+@router.get("/{ref:jobref}/-/status", responses=errors(404))
+async def depot_status(request: Request, ref: str) -> Reply[DepotStatus]:
     """Show the status of a cold storage location and how much history it holds."""
     services = services_of(request)
     return fetched(request, _status_document(services, find_resource(services, KINDS[DEPOT], ref)))

@@ -2,31 +2,35 @@
 
 from __future__ import annotations
 
+from typing import Annotated
+
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ResponseModel
 
 
-class DepotStatus(Shape):
+class DepotStatus(ResponseModel):
     """The contents of a cold storage location (`depot`), as known to the responding node."""
 
     depot: str
-    state: str = Field(
-        description="State of the cold storage: kept (working), empty, failing or off."
-    )
-    first_day: str | None = Field(
-        description="The oldest day (UTC) whose attempts are in cold storage."
-    )
-    last_day: str | None = Field(
-        description="The latest day (UTC) whose attempts are in cold storage."
-    )
+    state: Annotated[
+        str, Field(description="State of the cold storage: kept (working), empty, failing or off.")
+    ]
+    first_day: Annotated[
+        str | None, Field(description="The oldest day (UTC) whose attempts are in cold storage.")
+    ]
+    last_day: Annotated[
+        str | None, Field(description="The latest day (UTC) whose attempts are in cold storage.")
+    ]
     days: int
     attempts: int
     size_bytes: int
-    fault: str = Field(description="The error that prevents attempts from being archived, if any.")
+    fault: Annotated[
+        str, Field(description="The error that prevents attempts from being archived, if any.")
+    ]
 
 
-class DepotStates(Shape):
+class DepotStates(ResponseModel):
     """The status of all cold storage locations."""
 
     depots: list[DepotStatus]

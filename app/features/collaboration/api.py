@@ -7,11 +7,10 @@ from typing import Annotated, Any
 
 from fastapi import Depends, Query
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, node_services, services_of
-from app.api.envelope import Envelope, documents, json_body
+from app.api.envelope import Reply, errors, json_body
 from app.api.merge import retry_on_version_conflict
 from app.api.problems import answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
@@ -32,8 +31,8 @@ router = ApiRouter(
 AboutParameter = Annotated[str, Query(description="job/ID, run/ID or finding/ID.")]
 
 
-@router.get("", responses=documents(200, Envelope[Comments], 400, 404))
-async def list_comments(request: Request, about: AboutParameter) -> Response:
+@router.get("", responses=errors(400, 404))
+async def list_comments(request: Request, about: AboutParameter) -> Reply[Comments]:
     """List the comments on a job, run or anomaly, oldest first."""
     services = services_of(request)
     return fetched(request, _comments_document(services, await _resolve_subject(services, about)))
@@ -42,11 +41,11 @@ async def list_comments(request: Request, about: AboutParameter) -> Response:
 @router.post(
     "",
     status_code=201,
-    responses=documents(201, Envelope[Said], 400, 404, 409, 429, 503),
+    responses=errors(400, 404, 409, 429, 503),
     openapi_extra=json_body(NewComment),
 )
 @needs("discussion:create")
-async def add_comment(request: Request, key: Key) -> Response:
+async def add_comment(request: Request, key: Key) -> Reply[Said]:
     """Add a comment, and notify the users who are mentioned as @NAME."""
     services, body = services_of(request), await read_object(request)
     text = _required_string(body, "text")
@@ -62,11 +61,11 @@ async def add_comment(request: Request, key: Key) -> Response:
     return answer(_comments_document(node_services(request), about) | nobody, 201)
 
 
-@router.delete("/{comment_id}", responses=documents(200, Envelope[Comments], 403, 404, 409, 503))
+@router.delete("/{comment_id}", responses=errors(403, 404, 409, 503))
 @needs("discussion:create")
 async def remove_comment(
     request: Request, comment_id: str, about: AboutParameter, key: Key
-) -> Response:
+) -> Reply[Comments]:
     """Delete one of your own comments, or any comment if you have `discussion:delete`."""
     services = services_of(request)
     subject = await _resolve_subject(services, about)

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from typing import Annotated
+
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ApiModel, ResponseModel
 
 
-class NewComment(Shape):
+class NewComment(ApiModel):
     """A comment to add to a job, run or anomaly."""
 
     about: str = Field(description="job/ID, run/ID or finding/ID.")
@@ -19,7 +21,7 @@ class NewComment(Shape):
     )
 
 
-class Comment(Shape):
+class Comment(ResponseModel):
     """A comment on a job, run or anomaly."""
 
     id: str
@@ -28,7 +30,7 @@ class Comment(Shape):
     text: str
 
 
-class Comments(Shape):
+class Comments(ResponseModel):
     """The comments on one job, run or anomaly, oldest first."""
 
     about: str
@@ -39,8 +41,11 @@ class Comments(Shape):
 class Said(Comments):
     """The comments on a job, run or anomaly after a new one was added."""
 
-    not_reached: list[str] = Field(
-        description=(
-            "Mentioned names that were not notified because they have no notification channel."
-        )
-    )
+    not_reached: Annotated[
+        list[str],
+        Field(
+            description=(
+                "Mentioned names that were not notified because they have no notification channel."
+            )
+        ),
+    ]

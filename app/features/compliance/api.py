@@ -10,7 +10,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from app.api.deps import confirm_read, node_services
-from app.api.envelope import Envelope, documents
+from app.api.envelope import Reply, errors
 from app.api.problems import fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.compliance.schemas import FrameworkReport, Frameworks
@@ -25,14 +25,14 @@ router = ApiRouter(
 )
 
 
-@router.get("", responses=documents(200, Envelope[Frameworks]))
+@router.get("")
 @needs("admin:audit", everywhere=True)
-async def list_frameworks(request: Request) -> Response:
+async def list_frameworks(request: Request) -> Reply[Frameworks]:
     """List the compliance frameworks, with the number of controls in each status."""
     return fetched(request, {"frameworks": await run_in_threadpool(_summaries, request)})
 
 
-@router.get("/{framework}", responses=documents(200, Envelope[FrameworkReport], 400, 404))
+@router.get("/{framework}", responses=errors(400, 404))
 @needs("admin:audit", everywhere=True)
 async def read_framework(
     request: Request,
@@ -40,7 +40,7 @@ async def read_framework(
     format: Annotated[
         str, Query(description="Output format: json, html, pdf, xlsx or csv.")
     ] = "json",
-) -> Response:
+) -> Reply[FrameworkReport]:
     """Evaluate the controls of a compliance framework, and return them with their evidence."""
     return await run_in_threadpool(_report, request, framework, format)
 

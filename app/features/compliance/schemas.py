@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Annotated, Literal, NotRequired
 
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ResponseModel
 
 
-class FrameworkSummary(Shape):
+class FrameworkSummary(ResponseModel):
     """A compliance framework, with the number of its controls in each status."""
 
     framework: str
@@ -18,29 +18,40 @@ class FrameworkSummary(Shape):
     passed: int
     failed: int
     unknown: int
-    manual: int = Field(0, description="How many of the unknown controls need manual evidence.")
+    manual: NotRequired[
+        Annotated[
+            int,
+            Field(default=0, description="How many of the unknown controls need manual evidence."),
+        ]
+    ]
 
 
-class Frameworks(Shape):
+class Frameworks(ResponseModel):
     """A summary of all compliance frameworks."""
 
     frameworks: list[FrameworkSummary]
 
 
-class ControlResult(Shape):
+class ControlResult(ResponseModel):
     """The current status of one control of a compliance framework."""
 
     control_id: str
     control_name: str
     status: Literal["passed", "failed", "unknown"]
-    needs_manual_evidence: bool = Field(
-        False,
-        description=(
-            "Whether the status is unknown only because Chronos cannot collect the evidence itself."
-        ),
-    )
+    needs_manual_evidence: NotRequired[
+        Annotated[
+            bool,
+            Field(
+                default=False,
+                description=(
+                    "Whether the status is unknown only because Chronos cannot collect the "
+                    "evidence itself."
+                ),
+            ),
+        ]
+    ]
     evidence: str
-    remediation: str = Field(description="How to fix a failed control.")
+    remediation: Annotated[str, Field(description="How to fix a failed control.")]
     checks: list[str]
     evaluated_at: str
 

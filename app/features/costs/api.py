@@ -10,7 +10,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from app.api.deps import confirm_read, find_job, instant, node_services, services_of
-from app.api.envelope import Envelope, documents
+from app.api.envelope import Reply, documents, errors
 from app.api.problems import fetched, not_found
 from app.api.resources import find_resource
 from app.api.routing import ApiRouter, needs
@@ -75,15 +75,15 @@ async def _compare_periods(request: Request, period: str, zone: str) -> CostComp
     )
 
 
-@router.get("/summary", responses=documents(200, Envelope[CostSummary], 400))
+@router.get("/summary", responses=errors(400))
 async def cost_summary(
     request: Request, period: PeriodText = "month", zone: Zone = "UTC"
-) -> Response:
+) -> Reply[CostSummary]:
     """Show the total cost of a period and its breakdown."""
     return fetched(request, summary(await _compare_periods(request, period, zone)))
 
 
-@router.get("/reasons", responses=documents(200, Envelope[CostReasons], 400))
+@router.get("/reasons", responses=errors(400))
 async def cost_reasons(
     request: Request,
     period: PeriodText = "month",
@@ -91,14 +91,14 @@ async def cost_reasons(
     limit: Annotated[
         int, Query(ge=1, le=REASONS_MAX, description="Maximum number of reasons to return.")
     ] = 10,
-) -> Response:
+) -> Reply[CostReasons]:
     """Explain why a period cost more or less than the same part of the previous period."""
     return fetched(
         request, explain_cost_change(await _compare_periods(request, period, zone), limit)
     )
 
 
-@router.get("/chargeback", responses=documents(200, Envelope[ChargebackReport], 400))
+@router.get("/chargeback", responses=errors(400))
 async def cost_chargeback(
     request: Request,
     group_by: Annotated[
@@ -107,15 +107,15 @@ async def cost_chargeback(
     ] = "team",
     period: PeriodText = "month",
     zone: Zone = "UTC",
-) -> Response:
+) -> Reply[ChargebackReport]:
     """Show a period's cost by group. The groups add up to the total."""
     now = services_of(request).clock.now_us()
     period_costs = await run_in_threadpool(so_far, seen_by(request), period, zone, now)
     return fetched(request, chargeback(services_of(request).view, *period_costs, group_by))
 
 
-@router.get("/prices", responses=documents(200, Envelope[PriceBooks]))
-async def list_prices(request: Request) -> Response:
+@router.get("/prices")
+async def list_prices(request: Request) -> Reply[PriceBooks]:
     """List the cloud services in the price books, with the source and date of each price."""
     services = [
         {
@@ -132,9 +132,9 @@ async def list_prices(request: Request) -> Response:
     return fetched(request, {"services": services, "total": len(services)})
 
 
-@router.get("/budgets", responses=documents(200, Envelope[BudgetStates]))
+@router.get("/budgets")
 @needs("budget:read", everywhere=True)
-async def list_budget_states(request: Request) -> Response:
+async def list_budget_states(request: Request) -> Reply[BudgetStates]:
     """Show each budget's spending, and the day on which it is forecast to be exceeded."""
     services = node_services(request)
     cost_data, now = node_cost_source(services.view, services.history), services.clock.now_us()
@@ -144,7 +144,7 @@ async def list_budget_states(request: Request) -> Response:
     return fetched(request, {"budgets": budgets, "total": len(budgets)})
 
 
-@router.get("/calibration", responses=documents(200, Envelope[Calibration], 400, 404))
+@router.get("/calibration", responses=errors(400, 404))
 @needs("rate:read", everywhere=True)
 async def calibrate_rate(
     request: Request,
@@ -154,7 +154,7 @@ async def calibrate_rate(
     billed: Annotated[float, Query(gt=0, le=1e12, description="Billed amount, in dollars.")],
     since: Annotated[str, Query(description="Start of the billed period (RFC 3339).")],
     until: Annotated[str, Query(description="End of the billed period (RFC 3339).")],
-) -> Response:
+) -> Reply[Calibration]:
     """Compare a real bill with the computed cost of a rate's runs. Nothing is changed."""
     services, now = node_services(request), services_of(request).clock.now_us()
     find_resource(services, KINDS["rate"], rate)
@@ -165,8 +165,8 @@ async def calibrate_rate(
     )
 
 
-@router.get("/savings", responses=documents(200, Envelope[Savings]))
-async def list_savings(request: Request) -> Response:
+@router.get("/savings")
+async def list_savings(request: Request) -> Reply[Savings]:
     """List suggested cost savings. Each was backtested on later runs."""
     now = services_of(request).clock.now_us()
     suggestions = await run_in_threadpool(recommend_savings, seen_by(request), now)
@@ -193,8 +193,8 @@ async def export_costs(
     return Response(data, media_type="text/csv", headers=headers)
 
 
-@router.get("/executions/{execution_id}", responses=documents(200, Envelope[ExecutionCost], 404))
-async def execution_cost(request: Request, execution_id: str) -> Response:
+@router.get("/executions/{execution_id}", responses=errors(404))
+async def execution_cost(request: Request, execution_id: str) -> Reply[ExecutionCost]:
     """Show the cost of a finished run and its breakdown."""
     services = services_of(request)
     execution = await run_in_threadpool(services.queries.execution, execution_id)
@@ -203,10 +203,10 @@ async def execution_cost(request: Request, execution_id: str) -> Response:
     return fetched(request, await run_in_threadpool(run_cost_report, seen_by(request), execution))
 
 
-@router.get("/jobs/{ref:jobref}/report", responses=documents(200, Envelope[JobCost], 400, 404))
+@router.get("/jobs/{ref:jobref}/report", responses=errors(400, 404))
 async def job_cost(
     request: Request, ref: str, period: PeriodText = "month", zone: Zone = "UTC"
-) -> Response:
+) -> Reply[JobCost]:
     """Show a job's cost in a period and its breakdown."""
     services = services_of(request)
     job, now = find_job(services, ref), services.clock.now_us()
@@ -214,14 +214,14 @@ async def job_cost(
     return fetched(request, report)
 
 
-@router.get("/alerts", responses=documents(200, Envelope[CostAlerts]))
+@router.get("/alerts")
 @needs("budget:read", everywhere=True)
 async def list_cost_alerts(
     request: Request,
     unacknowledged: Annotated[
         bool, Query(description="Only alerts that have not been acknowledged.")
     ] = False,
-) -> Response:
+) -> Reply[CostAlerts]:
     """List budget alerts. They are incidents, and are acknowledged like any other incident."""
     services = node_services(request)
     cost_data, now = node_cost_source(services.view, services.history), services.clock.now_us()

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from typing import Annotated, NotRequired
+
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ResponseModel
 
 
-class CostSpan(Shape):
+class CostSpan(ResponseModel):
     """The period that a cost report covers. A current period covers only its elapsed part."""
 
     period: str
@@ -17,29 +19,47 @@ class CostSpan(Shape):
     currency: str
 
 
-class CostBreakdown(Shape):
+class CostBreakdown(ResponseModel):
     """The components of a cost, which add up to its total."""
 
-    compute: float = Field(0, description="Compute cost of each run's final attempt.")
-    invocations: float = 0
-    egress: float = 0
-    retries: float = Field(
-        0, description="Total cost of the attempts before each run's final attempt."
-    )
-    waiting: float = Field(
-        0, description="Cost of the time that runs spent queued or waiting for a retry."
-    )
-    idle: float = Field(0, description="Cost of machines that were paid for but had no work.")
+    compute: NotRequired[
+        Annotated[float, Field(default=0, description="Compute cost of each run's final attempt.")]
+    ]
+    invocations: NotRequired[Annotated[float, Field(default=0)]]
+    egress: NotRequired[Annotated[float, Field(default=0)]]
+    retries: NotRequired[
+        Annotated[
+            float,
+            Field(
+                default=0, description="Total cost of the attempts before each run's final attempt."
+            ),
+        ]
+    ]
+    waiting: NotRequired[
+        Annotated[
+            float,
+            Field(
+                default=0,
+                description="Cost of the time that runs spent queued or waiting for a retry.",
+            ),
+        ]
+    ]
+    idle: NotRequired[
+        Annotated[
+            float,
+            Field(default=0, description="Cost of machines that were paid for but had no work."),
+        ]
+    ]
 
 
-class CostOfDay(Shape):
+class CostOfDay(ResponseModel):
     """The total cost of one day."""
 
     date: str
     cost: float
 
 
-class CostTrend(Shape):
+class CostTrend(ResponseModel):
     """A period's cost compared with an equally long part of the previous period."""
 
     previous_period: str
@@ -63,15 +83,15 @@ class CostSummary(CostSpan):
     avg_cost_per_execution: float
     breakdown: CostBreakdown
     trend: CostTrend
-    unpriced_jobs: int = Field(
-        description="Number of jobs that ran but have no price (`rate`) defined."
-    )
-    unpriced_executions: int = Field(
-        description="Number of runs of jobs that have no price (`rate`) defined."
-    )
+    unpriced_jobs: Annotated[
+        int, Field(description="Number of jobs that ran but have no price (`rate`) defined.")
+    ]
+    unpriced_executions: Annotated[
+        int, Field(description="Number of runs of jobs that have no price (`rate`) defined.")
+    ]
 
 
-class ExecutionCost(Shape):
+class ExecutionCost(ResponseModel):
     """The cost of one run.
 
     Its share of machine costs is calculated as if it were the only run on that day.
@@ -81,9 +101,10 @@ class ExecutionCost(Shape):
     job_id: str
     job_name: str
     currency: str
-    total_cost: float | None = Field(
-        description="Total cost of the run. Null if no price (`rate`) applies to its job."
-    )
+    total_cost: Annotated[
+        float | None,
+        Field(description="Total cost of the run. Null if no price (`rate`) applies to its job."),
+    ]
     rate: str
     breakdown: CostBreakdown
 
@@ -100,17 +121,20 @@ class JobCost(CostSpan):
     breakdown: CostBreakdown
 
 
-class CostCause(Shape):
+class CostCause(ResponseModel):
     """One cause of a change in a job's cost."""
 
-    kind: str = Field(
-        description="Type of cause: runs, duration, retries, waiting, price, new, gone or idle."
-    )
+    kind: Annotated[
+        str,
+        Field(
+            description="Type of cause: runs, duration, retries, waiting, price, new, gone or idle."
+        ),
+    ]
     change: float
     words: str
 
 
-class CostReason(Shape):
+class CostReason(ResponseModel):
     """One job's contribution to a change in total cost, broken down into causes."""
 
     job_id: str
@@ -123,7 +147,7 @@ class CostReason(Shape):
     causes: list[CostCause]
 
 
-class OtherReasons(Shape):
+class OtherReasons(ResponseModel):
     """The number and combined cost change of the jobs that are not listed individually."""
 
     count: int
@@ -141,7 +165,7 @@ class CostReasons(CostSpan):
     others: OtherReasons
 
 
-class ChargebackEntry(Shape):
+class ChargebackEntry(ResponseModel):
     """The cost of one group of jobs in a chargeback report."""
 
     name: str
@@ -159,36 +183,39 @@ class ChargebackReport(CostSpan):
     entries: list[ChargebackEntry]
 
 
-class PublishedPrice(Shape):
+class PublishedPrice(ResponseModel):
     """A cloud provider's published price for one unit, in US dollars."""
 
     usd: float
     source: str
-    read: str = Field(description="The date on which the price was read from its source.")
+    read: Annotated[str, Field(description="The date on which the price was read from its source.")]
 
 
-class PricedService(Shape):
+class PricedService(ResponseModel):
     """A cloud service in the built-in price list, which `rate` resources can refer to."""
 
     name: str
     title: str
     since: str
-    prices: dict[str, PublishedPrice] = Field(
-        description=(
-            "Prices for call, cpu_second, gib_second and gb_out, where the service charges "
-            "for them."
-        )
-    )
+    prices: Annotated[
+        dict[str, PublishedPrice],
+        Field(
+            description=(
+                "Prices for call, cpu_second, gib_second and gb_out, where the service charges "
+                "for them."
+            )
+        ),
+    ]
 
 
-class PriceBooks(Shape):
+class PriceBooks(ResponseModel):
     """All cloud services in the built-in price list."""
 
     services: list[PricedService]
     total: int
 
 
-class AttributionFilters(Shape):
+class AttributionFilters(ResponseModel):
     """Filters that select the jobs of a budget. Without filters, all jobs count."""
 
     job_ids: list[str]
@@ -197,7 +224,7 @@ class AttributionFilters(Shape):
     labels: list[str]
 
 
-class BudgetState(Shape):
+class BudgetState(ResponseModel):
     """The state of a budget in its current period."""
 
     id: str
@@ -209,43 +236,55 @@ class BudgetState(Shape):
     end_date: str
     current_spend: float
     percent_used: float
-    forecast_spend: float = Field(description="Predicted spending at the end of the period.")
-    exceeded_on: str | None = Field(
-        description="The day on which the budget was, or is predicted to be, exceeded."
-    )
-    state: str = Field(
-        description="One of kept (within budget), nearly spent, will be exceeded or exceeded."
-    )
+    forecast_spend: Annotated[
+        float, Field(description="Predicted spending at the end of the period.")
+    ]
+    exceeded_on: Annotated[
+        str | None,
+        Field(description="The day on which the budget was, or is predicted to be, exceeded."),
+    ]
+    state: Annotated[
+        str,
+        Field(
+            description="One of kept (within budget), nearly spent, will be exceeded or exceeded."
+        ),
+    ]
     words: str
     filters: AttributionFilters
 
 
-class BudgetStates(Shape):
+class BudgetStates(ResponseModel):
     """The state of all budgets."""
 
     budgets: list[BudgetState]
     total: int
 
 
-class Saving(Shape):
+class Saving(ResponseModel):
     """A recommendation for reducing a job's cost."""
 
-    kind: str = Field(description="Type of saving: retries, slot, size or needless.")
+    kind: Annotated[str, Field(description="Type of saving: retries, slot, size or needless.")]
     job_id: str
     job_name: str
     namespace: str
-    saves: float = Field(
-        description="The amount that the recommendation would have saved in the analyzed days."
-    )
+    saves: Annotated[
+        float,
+        Field(
+            description="The amount that the recommendation would have saved in the analyzed days."
+        ),
+    ]
     words: str
-    tested: str = Field(
-        description=(
-            "How the recommendation performed on past runs that were not used to derive it."
-        )
-    )
+    tested: Annotated[
+        str,
+        Field(
+            description=(
+                "How the recommendation performed on past runs that were not used to derive it."
+            )
+        ),
+    ]
 
 
-class Savings(Shape):
+class Savings(ResponseModel):
     """Cost-saving recommendations, sorted by the amount saved."""
 
     currency: str
@@ -254,7 +293,7 @@ class Savings(Shape):
     total: int
 
 
-class AttributionAlert(Shape):
+class AttributionAlert(ResponseModel):
     """An alert about a budget. `id` is the ID of the corresponding incident."""
 
     id: str
@@ -269,14 +308,14 @@ class AttributionAlert(Shape):
     acknowledged: bool
 
 
-class CostAlerts(Shape):
+class CostAlerts(ResponseModel):
     """The active budget alerts, newest first."""
 
     alerts: list[AttributionAlert]
     total: int
 
 
-class Calibration(Shape):
+class Calibration(ResponseModel):
     """A comparison of an actual bill with the cost that Chronos computed from a price."""
 
     rate: str
@@ -284,17 +323,20 @@ class Calibration(Shape):
     end_date: str
     currency: str
     billed_cost: float
-    computed_cost: float = Field(
-        description="The cost that Chronos computed, excluding the cost of waiting."
-    )
+    computed_cost: Annotated[
+        float, Field(description="The cost that Chronos computed, excluding the cost of waiting.")
+    ]
     execution_count: int
-    discount: float = Field(
-        description="The discount currently set on the price (`rate`), in percent."
-    )
-    suggested_discount: float | None = Field(
-        description=(
-            "The discount that would make the computed cost match the bill. Null if they "
-            "already match or no discount would be enough."
-        )
-    )
+    discount: Annotated[
+        float, Field(description="The discount currently set on the price (`rate`), in percent.")
+    ]
+    suggested_discount: Annotated[
+        float | None,
+        Field(
+            description=(
+                "The discount that would make the computed cost match the bill. Null if they "
+                "already match or no discount would be enough."
+            )
+        ),
+    ]
     words: str

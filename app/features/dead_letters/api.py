@@ -12,7 +12,7 @@ from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import Key, Limit, actor_of, confirm_read, instant, services_of
-from app.api.envelope import Envelope, documents, json_body
+from app.api.envelope import Envelope, Reply, documents, errors, json_body
 from app.api.problems import Refusal, answer, fetched, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.dead_letters.schemas import DeadLetters, RedriveRequest, Redrives
@@ -47,7 +47,7 @@ router = ApiRouter(
 )
 
 
-@router.get("/dead-letters", responses=documents(200, Envelope[DeadLetters], 400))
+@router.get("/dead-letters", responses=errors(400))
 async def list_dead_letters(
     request: Request,
     target: Annotated[
@@ -73,7 +73,7 @@ async def list_dead_letters(
         ),
     ] = None,
     limit: Limit = 100,
-) -> Response:
+) -> Reply[DeadLetters]:
     """List permanently failed runs that were not rerun, newest first, with totals by target."""
     services = services_of(request)
     selection = DeadLetterSelection(
@@ -147,8 +147,8 @@ async def start_redrive(request: Request, key: Key, dry_run: bool = False) -> Re
     return answer(redrive_document(_find_redrive(services, identity)), 202)
 
 
-@router.get("/redrives", responses=documents(200, Envelope[Redrives]))
-async def list_redrives(request: Request) -> Response:
+@router.get("/redrives")
+async def list_redrives(request: Request) -> Reply[Redrives]:
     """List redrives, newest first."""
     redrives = [
         redrive_document(redrive) for redrive in reversed(services_of(request).view.redrives())
@@ -156,9 +156,9 @@ async def list_redrives(request: Request) -> Response:
     return fetched(request, {"redrives": redrives, "total": len(redrives)})
 
 
-@router.delete("/redrives/{identity}", responses=documents(200, Envelope[RedriveShape], 404, 503))
+@router.delete("/redrives/{identity}", responses=errors(404, 503))
 @needs("execution:replay")
-async def cancel_redrive(request: Request, identity: str, key: Key) -> Response:
+async def cancel_redrive(request: Request, identity: str, key: Key) -> Reply[RedriveShape]:
     """Cancel a redrive. No more runs are started, and runs in progress continue."""
     services = services_of(request)
     _find_redrive(services, identity)

@@ -6,10 +6,10 @@ from typing import Literal
 
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ApiModel, ResponseModel
 
 
-class DeadLetter(Shape):
+class DeadLetter(ResponseModel):
     """A run that failed permanently and has not been run again.
 
     `recovered` is true if its job has been succeeding since then.
@@ -30,7 +30,7 @@ class DeadLetter(Shape):
     recovered: bool
 
 
-class DeadTarget(Shape):
+class DeadTarget(ResponseModel):
     """A summary of one target's dead letters. `error` comes from the most recent one."""
 
     target: str
@@ -41,7 +41,7 @@ class DeadTarget(Shape):
     error: str
 
 
-class DeadLetters(Shape):
+class DeadLetters(ResponseModel):
     """Dead letters since a given time, listed individually and grouped by target.
 
     Targets with the most dead letters come first. `more` is true if there are further dead letters
@@ -55,7 +55,7 @@ class DeadLetters(Shape):
     since: str | None
 
 
-class RedriveRequest(Shape):
+class RedriveRequest(ApiModel):
     """The dead letters to run again: those in `executions`, or all that match the filters."""
 
     executions: list[str] | None = None
@@ -80,7 +80,7 @@ class RedriveRequest(Shape):
     note: str = ""
 
 
-class Redrive(Shape):
+class Redrive(ResponseModel):
     """A redrive, which runs dead letters again at a limited rate.
 
     `left` counts the runs that are still to be sent, and `lasts` is how long that will take.
@@ -100,7 +100,7 @@ class Redrive(Shape):
     ended_at: str | None
 
 
-class Redrives(Shape):
+class Redrives(ResponseModel):
     """A list of redrives of dead letters, newest first."""
 
     redrives: list[Redrive]

@@ -8,12 +8,11 @@ from typing import TYPE_CHECKING, Annotated, Final
 from fastapi import Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from analytics.demo import facts
 from analytics.demo.generator import DAY_US, synthetic_history
 from app.api.deps import Key, actor_of, services_of
-from app.api.envelope import Envelope, documents
+from app.api.envelope import Reply, errors
 from app.api.problems import Refusal, answer, invalid
 from app.api.routing import ApiRouter, needs
 from app.config.load import HttpServerSettings, split_address
@@ -37,7 +36,7 @@ LABEL: Final = ("chronos-demo", "true")
 JOBS: Final = Path(__file__).parents[3] / "data" / "demo" / "jobs.yaml"
 
 
-@router.post("", status_code=201, responses=documents(201, Envelope[DemoLoaded], 400, 409, 503))
+@router.post("", status_code=201, responses=errors(400, 409, 503))
 async def load_demo(
     request: Request,
     key: Key,
@@ -45,7 +44,7 @@ async def load_demo(
         str | None,
         Query(description="Also load this much synthetic history, from 1d to 90d."),
     ] = None,
-) -> Response:
+) -> Reply[DemoLoaded]:
     """Create the demo jobs that do not exist yet, in the namespace `demo`."""
     services = services_of(request)
     days = _parse_history_days(history) if history is not None else 0
@@ -65,9 +64,9 @@ async def load_demo(
     return answer(loaded, 201)
 
 
-@router.delete("", responses=documents(200, Envelope[DemoCleared], 503))
+@router.delete("", responses=errors(503))
 @needs("job:delete")
-async def clear_demo(request: Request, key: Key) -> Response:
+async def clear_demo(request: Request, key: Key) -> Reply[DemoCleared]:
     """Delete the jobs that have the demo tag. Other jobs and all history are kept."""
     services = services_of(request)
     label, value = LABEL

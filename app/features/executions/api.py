@@ -24,7 +24,7 @@ from app.api.deps import (
     services_of,
     timeout_us,
 )
-from app.api.envelope import Envelope, documents, optional_body
+from app.api.envelope import Envelope, Reply, documents, errors, optional_body
 from app.api.paging import decode_cursor, encode_cursor
 from app.api.problems import Refusal, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
@@ -69,7 +69,7 @@ _OPEN: Final = "open"
 REPLAYS_MAX: Final = 50
 
 
-@router.get("/executions", responses=documents(200, Envelope[Executions], 400))
+@router.get("/executions", responses=errors(400))
 async def list_executions(
     request: Request,
     status: Annotated[
@@ -100,7 +100,7 @@ async def list_executions(
     limit: Limit = 20,
     cursor: Cursor = None,
     offset: Offset = 0,
-) -> Response:
+) -> Reply[Executions]:
     """List runs, newest first. Open runs come before finished ones."""
     services = services_of(request)
     job = services.view.job(job_id) if job_id else None
@@ -119,9 +119,7 @@ async def list_executions(
     return fetched(request, page)
 
 
-@router.get(
-    "/jobs/{ref:jobref}/executions", responses=documents(200, Envelope[Executions], 400, 404)
-)
+@router.get("/jobs/{ref:jobref}/executions", responses=errors(400, 404))
 async def list_job_executions(
     request: Request,
     ref: str,
@@ -129,7 +127,7 @@ async def list_job_executions(
     limit: Limit = 20,
     cursor: Cursor = None,
     offset: Offset = 0,
-) -> Response:
+) -> Reply[Executions]:
     """List a job's runs, newest first."""
     services = services_of(request)
     job = find_job(services, ref)
@@ -253,17 +251,15 @@ async def _page(
     return {"executions": executions, "total": total_open + total, "next_cursor": following}
 
 
-@router.get("/executions/{execution_id}", responses=documents(200, Envelope[ExecutionDetail], 404))
-async def read_execution(request: Request, execution_id: str) -> Response:
+@router.get("/executions/{execution_id}", responses=errors(404))
+async def read_execution(request: Request, execution_id: str) -> Reply[ExecutionDetail]:
     """Show a run with its attempts and their recorded steps."""
     services = services_of(request)
     execution = await find_execution(services, execution_id)
     return fetched(request, await _with_related_runs(services, execution))
 
 
-@router.get(
-    "/executions/{execution_id}/output", responses=documents(200, Envelope[Output], 400, 404)
-)
+@router.get("/executions/{execution_id}/output", responses=errors(400, 404))
 async def read_output(
     request: Request,
     execution_id: str,
@@ -271,7 +267,7 @@ async def read_output(
     wait: Annotated[
         str, Query(description="How long to wait for more output, at most 10m.")
     ] = "0s",
-) -> Response:
+) -> Reply[Output]:
     """Show a command's live output, while it runs and for a short time afterwards.
 
     Only the node that runs the command has this output. The part that is stored permanently is in
@@ -311,9 +307,11 @@ async def read_output(
 
 @router.get(
     "/jobs/{ref:jobref}/executions/{execution_id}",
-    responses=documents(200, Envelope[ExecutionDetail], 404),
+    responses=errors(404),
 )
-async def read_job_execution(request: Request, ref: str, execution_id: str) -> Response:
+async def read_job_execution(
+    request: Request, ref: str, execution_id: str
+) -> Reply[ExecutionDetail]:
     """Show one of a job's runs with its attempts and their recorded steps."""
     services = services_of(request)
     execution = await find_job_execution(services, ref, execution_id)
@@ -540,10 +538,12 @@ async def wait_for_end(
 
 @router.post(
     "/executions/{execution_id}/cancel",
-    responses=documents(200, Envelope[CancelledExecution], 404, 409, 503),
+    responses=errors(404, 409, 503),
 )
 @needs("execution:cancel")
-async def cancel_execution(request: Request, execution_id: str, key: Key) -> Response:
+async def cancel_execution(
+    request: Request, execution_id: str, key: Key
+) -> Reply[CancelledExecution]:
     """Cancel an open run.
 
     A running command is terminated first. If its node or worker does not confirm that within a few

@@ -9,7 +9,7 @@ from starlette.responses import Response
 
 from app.api.body import body_of, read_object
 from app.api.deps import Key, actor_of, find_job, services_of
-from app.api.envelope import Envelope, documents, optional_body
+from app.api.envelope import Reply, errors, optional_body
 from app.api.problems import answer
 from app.api.routing import ApiRouter
 from app.features.executions.api import find_execution, find_job_execution, request_differences
@@ -28,12 +28,12 @@ _BODY: Final = optional_body(ReplayRequest)
 
 @router.post(
     "/jobs/{ref:jobref}/executions/{execution_id}/replay",
-    responses=documents(200, Envelope[Replayed], 400, 404, 409, 503),
+    responses=errors(400, 404, 409, 503),
     openapi_extra=_BODY,
 )
 async def replay_job_execution(
     request: Request, ref: str, execution_id: str, key: Key, dry_run: bool = False
-) -> Response:
+) -> Reply[Replayed]:
     """Run the job of a finished run again, either unchanged or with a modified request.
 
     With `dry_run`, nothing runs: the response shows the request that would be sent and how it
@@ -46,12 +46,12 @@ async def replay_job_execution(
 
 @router.post(
     "/executions/{execution_id}/replay",
-    responses=documents(200, Envelope[Replayed], 400, 404, 409, 503),
+    responses=errors(400, 404, 409, 503),
     openapi_extra=_BODY,
 )
 async def replay_execution(
     request: Request, execution_id: str, key: Key, dry_run: bool = False
-) -> Response:
+) -> Reply[Replayed]:
     """Run the job of a finished run again, either unchanged or with a modified request.
 
     With `dry_run`, nothing runs: the response shows the request that would be sent and how it

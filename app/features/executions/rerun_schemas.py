@@ -2,51 +2,65 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Annotated, Any, NotRequired
 
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ApiModel, ResponseModel
 
 
-class ChangeDocument(Shape):
+class ChangeDocument(ResponseModel):
     """Changes to a job's request for one replay. Fields that are not set stay unchanged.
 
     `headers` replaces the whole set of headers.
     """
 
-    url: str | None = None
-    method: str | None = None
-    headers: dict[str, str] | None = Field(
-        None, description="All headers to send. The value `***` keeps a stored secret."
-    )
-    body: str | None = None
-    timeout: str | None = Field(None, description="Timeout of the replay, such as 30s.")
-    options: dict[str, Any] | None = Field(
-        None,
-        description="Options of a protocol other than HTTP, such as the subject of a message.",
-    )
+    url: NotRequired[str | None]
+    method: NotRequired[str | None]
+    headers: NotRequired[
+        Annotated[
+            dict[str, str] | None,
+            Field(description="All headers to send. The value `***` keeps a stored secret."),
+        ]
+    ]
+    body: NotRequired[str | None]
+    timeout: NotRequired[
+        Annotated[str | None, Field(description="Timeout of the replay, such as 30s.")]
+    ]
+    options: NotRequired[
+        Annotated[
+            dict[str, Any] | None,
+            Field(
+                description=(
+                    "Options of a protocol other than HTTP, such as the subject of a message."
+                )
+            ),
+        ]
+    ]
 
 
-class ReplayRequest(Shape):
+class ReplayRequest(ApiModel):
     """The optional body of a replay request. Without it, the job runs unchanged."""
 
     change: ChangeDocument | None = None
 
 
-class FieldChanged(Shape):
+class FieldChanged(ResponseModel):
     """A request field that differs between a run and its replay. Secrets are redacted."""
 
-    field: str = Field(
-        description=(
-            "Name of the field: url, method, headers, body, timeout, or a protocol option."
-        )
-    )
+    field: Annotated[
+        str,
+        Field(
+            description=(
+                "Name of the field: url, method, headers, body, timeout, or a protocol option."
+            )
+        ),
+    ]
     before: Any
     after: Any
 
 
-class ReplayLink(Shape):
+class ReplayLink(ResponseModel):
     """A reference to a replay of a run."""
 
     id: str

@@ -2,29 +2,32 @@
 
 from __future__ import annotations
 
-from typing import Any, Literal
+from typing import Annotated, Any, Literal, NotRequired
 
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ApiModel, ResponseModel
 from app.features.executions.rerun_schemas import ChangeDocument, FieldChanged, ReplayLink
 
 Status = Literal["pending", "running", "success", "failed", "skipped", "cancelled", "unknown"]
 
 
-class CalledRequest(Shape):
+class CalledRequest(ResponseModel):
     """The request that a run sent to its target, with secrets redacted."""
 
     url: str
     method: str
-    headers: dict[str, str] = Field({})
-    body: str = ""
-    options: dict[str, Any] | None = Field(
-        None, description="Additional options of the request, for protocols other than HTTP."
-    )
+    headers: NotRequired[Annotated[dict[str, str], Field(default={})]]
+    body: NotRequired[Annotated[str, Field(default="")]]
+    options: NotRequired[
+        Annotated[
+            dict[str, Any] | None,
+            Field(description="Additional options of the request, for protocols other than HTTP."),
+        ]
+    ]
 
 
-class Step(Shape):
+class Step(ResponseModel):
     """One recorded step of an attempt, such as connecting or receiving the response."""
 
     kind: str
@@ -33,19 +36,22 @@ class Step(Shape):
     detail: dict[str, Any]
 
 
-class Injected(Shape):
+class Injected(ResponseModel):
     """The effect of a chaos experiment on a run or attempt. Targets cannot set this."""
 
-    experiment: str = Field(description="The experiment, as namespace/name.")
-    effect: Literal["failure", "delay"] = Field(
-        description=(
-            "`failure` if it failed only because of the experiment. `delay` if the "
-            "experiment changed its duration but not its outcome."
-        )
-    )
+    experiment: Annotated[str, Field(description="The experiment, as namespace/name.")]
+    effect: Annotated[
+        Literal["failure", "delay"],
+        Field(
+            description=(
+                "`failure` if it failed only because of the experiment. `delay` if the "
+                "experiment changed its duration but not its outcome."
+            )
+        ),
+    ]
 
 
-class AttemptDetail(Shape):
+class AttemptDetail(ResponseModel):
     """One attempt of a run, with its outcome and recorded steps."""
 
     attempt: int
@@ -57,10 +63,10 @@ class AttemptDetail(Shape):
     error: str
     response: str
     steps: list[Step]
-    injected: Injected | None = None
+    injected: NotRequired[Injected | None]
 
 
-class RunInputs(Shape):
+class RunInputs(ApiModel):
     """Input values for a run."""
 
     inputs: dict[str, Any] = Field(
@@ -68,26 +74,45 @@ class RunInputs(Shape):
     )
 
 
-class Execution(Shape):
+class Execution(ResponseModel):
     """One run of a job at one fire time; `duration` is in nanoseconds."""
 
     id: str
     job_id: str
     job_name: str
     namespace: str
-    timezone: str = Field(
-        "", description="The job's time zone at the time of the run. Empty for imported runs."
-    )
-    job_version: int = Field(0, description="The job version that was run. 0 for imported runs.")
+    timezone: NotRequired[
+        Annotated[
+            str,
+            Field(
+                default="",
+                description="The job's time zone at the time of the run. Empty for imported runs.",
+            ),
+        ]
+    ]
+    job_version: NotRequired[
+        Annotated[
+            int, Field(default=0, description="The job version that was run. 0 for imported runs.")
+        ]
+    ]
     scheduled_time: str
-    scheduled_until: str | None = Field(
-        None,
-        description=(
-            "Last fire time covered, if this record represents a range of skipped fire times."
-        ),
-    )
-    fires: int = Field(1, description="Number of fire times that this record represents.")
-    lateness_ms: float | None = None
+    scheduled_until: NotRequired[
+        Annotated[
+            str | None,
+            Field(
+                description=(
+                    "Last fire time covered, if this record represents a range of skipped fire "
+                    "times."
+                )
+            ),
+        ]
+    ]
+    fires: NotRequired[
+        Annotated[
+            int, Field(default=1, description="Number of fire times that this record represents.")
+        ]
+    ]
+    lateness_ms: NotRequired[float | None]
     started_at: str | None
     completed_at: str | None
     status: Status
@@ -101,80 +126,127 @@ class Execution(Shape):
     trigger: Literal["schedule", "manual", "replay", "event", "workflow", "backfill"]
     request: CalledRequest | None
     replay_of: str
-    change: ChangeDocument | None = Field(
-        None, description="The changes to the request, if this run is a modified replay."
-    )
+    change: NotRequired[
+        Annotated[
+            ChangeDocument | None,
+            Field(description="The changes to the request, if this run is a modified replay."),
+        ]
+    ]
     replay_count: int
-    injected: Injected | None = None
+    injected: NotRequired[Injected | None]
 
 
 class CancelledExecution(Execution):
     """A cancelled run, with its attempts if they are already in the history."""
 
-    attempts_detail: list[AttemptDetail] = Field([])
+    attempts_detail: NotRequired[Annotated[list[AttemptDetail], Field(default=[])]]
 
 
-class StepOf(Shape):
+class StepOf(ResponseModel):
     """The workflow run and step that a run belongs to."""
 
     run_id: str
     step: str
 
 
-class Progress(Shape):
+class Progress(ResponseModel):
     """The progress of a run, as last reported by its target."""
 
     done: float
     total: float
-    share: float = Field(description="0 to 1")
+    share: Annotated[float, Field(description="0 to 1")]
     note: str
-    ends_at: str | None = Field(
-        description=(
-            "Estimated end time, based on the run's progress so far and the job's typical duration."
-        )
-    )
+    ends_at: Annotated[
+        str | None,
+        Field(
+            description=(
+                "Estimated end time, based on the run's progress so far and the job's typical "
+                "duration."
+            )
+        ),
+    ]
 
 
 class ExecutionDetail(Execution):
     """A run with its attempts and their recorded steps."""
 
     attempts_detail: list[AttemptDetail]
-    attempts_missing: str = Field(
-        "", description="The reason why some of the run's attempts cannot be read, if any."
-    )
-    differences: list[FieldChanged] = Field(
-        [], description="For a modified replay, how its request differs from the original run's."
-    )
-    replays: list[ReplayLink] = Field([], description="Up to 50 replays of this run, oldest first.")
-    trace_url: str = Field(
-        "", description="URL at which the run's trace can be viewed. Empty if it has no trace."
-    )
-    step_of: StepOf | None = Field(
-        None, description="The workflow run that this run is a step of, if any."
-    )
-    progress: Progress | None = Field(
-        None, description="Progress of the run, if it is still running and reports progress."
-    )
+    attempts_missing: NotRequired[
+        Annotated[
+            str,
+            Field(
+                default="",
+                description="The reason why some of the run's attempts cannot be read, if any.",
+            ),
+        ]
+    ]
+    differences: NotRequired[
+        Annotated[
+            list[FieldChanged],
+            Field(
+                default=[],
+                description=(
+                    "For a modified replay, how its request differs from the original run's."
+                ),
+            ),
+        ]
+    ]
+    replays: NotRequired[
+        Annotated[
+            list[ReplayLink],
+            Field(default=[], description="Up to 50 replays of this run, oldest first."),
+        ]
+    ]
+    trace_url: NotRequired[
+        Annotated[
+            str,
+            Field(
+                default="",
+                description="URL at which the run's trace can be viewed. Empty if it has no trace.",
+            ),
+        ]
+    ]
+    step_of: NotRequired[
+        Annotated[
+            StepOf | None, Field(description="The workflow run that this run is a step of, if any.")
+        ]
+    ]
+    progress: NotRequired[
+        Annotated[
+            Progress | None,
+            Field(description="Progress of the run, if it is still running and reports progress."),
+        ]
+    ]
 
 
-class Output(Shape):
+class Output(ResponseModel):
     """Live output of a running command, available on the node that runs it."""
 
-    attempt: int = Field(
-        description=(
-            "The attempt that wrote this output. 0 if this node has no output for the run."
-        )
-    )
+    attempt: Annotated[
+        int,
+        Field(
+            description=(
+                "The attempt that wrote this output. 0 if this node has no output for the run."
+            )
+        ),
+    ]
     text: str
-    next: str = Field(description="Cursor to send as `after` to get the output that follows.")
-    missed: bool = Field(description="Whether some earlier output has already been discarded.")
+    next: Annotated[
+        str, Field(description="Cursor to send as `after` to get the output that follows.")
+    ]
+    missed: Annotated[
+        bool, Field(description="Whether some earlier output has already been discarded.")
+    ]
     status: Status
-    node_id: str = Field(
-        description="The node that runs or ran the command. Request the output from that node."
-    )
+    node_id: Annotated[
+        str,
+        Field(
+            description="The node that runs or ran the command. Request the output from that node."
+        ),
+    ]
 
 
-class Executions(Shape):
+class Executions(ResponseModel):
     """A page of runs, newest first."""
 
     executions: list[Execution]
@@ -182,13 +254,16 @@ class Executions(Shape):
     next_cursor: str | None
 
 
-class Replayed(Shape):
+class Replayed(ResponseModel):
     """The result of replaying a run. A dry run creates no new run."""
 
     replay_execution_id: str
     original_execution_id: str
     message: str
-    differences: list[FieldChanged] = Field([])
-    request: CalledRequest | None = Field(
-        None, description="For a dry run, the request that would be sent."
-    )
+    differences: NotRequired[Annotated[list[FieldChanged], Field(default=[])]]
+    request: NotRequired[
+        Annotated[
+            CalledRequest | None,
+            Field(description="For a dry run, the request that would be sent."),
+        ]
+    ]

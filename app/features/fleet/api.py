@@ -6,10 +6,9 @@ from typing import Annotated
 
 from fastapi import Depends, Query
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.deps import confirm_read, node_of, services_of
-from app.api.envelope import Envelope, documents
+from app.api.envelope import Reply, errors
 from app.api.problems import fetched, invalid
 from app.api.routing import ApiRouter
 from app.features.fleet.health import parse_version
@@ -27,20 +26,20 @@ router = ApiRouter(
 )
 
 
-@router.get("", responses=documents(200, Envelope[Fleet], 503))
-async def show_fleet(request: Request) -> Response:
+@router.get("", responses=errors(503))
+async def show_fleet(request: Request) -> Reply[Fleet]:
     """Show the status of each cluster in the fleet, starting with those that have problems."""
     clusters = await _clusters(request)
     return fetched(request, {"clusters": clusters, "total": len(clusters)})
 
 
-@router.get("/order", responses=documents(200, Envelope[UpgradeOrder], 400, 503))
+@router.get("/order", responses=errors(400, 503))
 async def upgrade_order(
     request: Request,
     version: Annotated[
         str | None, Query(description="The target version. Defaults to this node's version.")
     ] = None,
-) -> Response:
+) -> Reply[UpgradeOrder]:
     """Show which clusters can be upgraded now, and what the others are waiting for."""
     from app.features.fleet.order import DONE, NEXT, plan_upgrade_order  # not needed at startup
 

@@ -7,11 +7,10 @@ from typing import Final
 
 from fastapi import Depends
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, node_of, node_services, services_of
-from app.api.envelope import Envelope, documents, json_body
+from app.api.envelope import Reply, errors, json_body
 from app.api.problems import Refusal, answer, fetched, invalid
 from app.api.resources import find_resource
 from app.api.routing import ApiRouter, needs
@@ -36,8 +35,8 @@ PLAN_TIMEOUT_S: Final = 20.0
 MAX_CONCURRENT_CLUSTERS: Final = 50
 
 
-@router.get("/plan", responses=documents(200, Envelope[BaselinePlan], 404))
-async def plan_baseline(request: Request, ref: str) -> Response:
+@router.get("/plan", responses=errors(404))
+async def plan_baseline(request: Request, ref: str) -> Reply[BaselinePlan]:
     """Show what pushing a baseline would change on each of the clusters that it selects."""
     services, view = services_of(request), node_services(request).view
     push = next_push(view, find_resource(services, KINDS[BASELINE], ref))
@@ -82,11 +81,11 @@ async def plan_baseline(request: Request, ref: str) -> Response:
 @router.post(
     "/push",
     status_code=202,
-    responses=documents(202, Envelope[BaselineStatus], 400, 404, 409, 503),
+    responses=errors(400, 404, 409, 503),
     openapi_extra=json_body(Push),
 )
 @needs("baseline:update")
-async def push_baseline(request: Request, ref: str, key: Key) -> Response:
+async def push_baseline(request: Request, ref: str, key: Key) -> Reply[BaselineStatus]:
     """Enforce the current version of a baseline on the clusters that it selects now.
 
     A cluster that is unreachable receives it when it responds again.
@@ -115,8 +114,8 @@ async def push_baseline(request: Request, ref: str, key: Key) -> Response:
     return answer(await _status(request, baseline), 202)
 
 
-@router.get("/status", responses=documents(200, Envelope[BaselineStatus], 404, 503))
-async def baseline_status(request: Request, ref: str) -> Response:
+@router.get("/status", responses=errors(404, 503))
+async def baseline_status(request: Request, ref: str) -> Reply[BaselineStatus]:
     """Show whether each cluster matches the last push of a baseline."""
     baseline = find_resource(services_of(request), KINDS[BASELINE], ref)
     return fetched(request, await _status(request, baseline))

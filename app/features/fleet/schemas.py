@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Annotated, Literal
 
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ApiModel, ResponseModel
 
 
-class FleetCluster(Shape):
+class FleetCluster(ResponseModel):
     """The status of a cluster in the fleet.
 
     While the cluster is unreachable, its last reported values are shown.
@@ -17,103 +17,125 @@ class FleetCluster(Shape):
 
     cluster: str
     state: Literal["unreachable", "ailing", "new", "healthy"]
-    why: list[str] = Field(description="The problems that the cluster has.")
-    since: str | None = Field(description="When the cluster entered its current state.")
-    seen_at: str | None = Field(description="When the cluster last responded.")
-    well_since: str | None = Field(
-        description="Since when the cluster has been healthy on its current version."
-    )
+    why: Annotated[list[str], Field(description="The problems that the cluster has.")]
+    since: Annotated[str | None, Field(description="When the cluster entered its current state.")]
+    seen_at: Annotated[str | None, Field(description="When the cluster last responded.")]
+    well_since: Annotated[
+        str | None,
+        Field(description="Since when the cluster has been healthy on its current version."),
+    ]
     labels: dict[str, str]
     wave: int
-    proof: str = Field(
-        description=(
-            "How long the cluster must stay healthy on a new version before the next wave is "
-            "upgraded."
-        )
-    )
-    console: str = Field(
-        description="URL of the cluster's web console. Empty if it is not configured."
-    )
-    version: str | None = Field(
-        description=(
-            "Version of the cluster's oldest node. This and the following fields are null "
-            "until the cluster first responds."
-        )
-    )
+    proof: Annotated[
+        str,
+        Field(
+            description=(
+                "How long the cluster must stay healthy on a new version before the next wave is "
+                "upgraded."
+            )
+        ),
+    ]
+    console: Annotated[
+        str, Field(description="URL of the cluster's web console. Empty if it is not configured.")
+    ]
+    version: Annotated[
+        str | None,
+        Field(
+            description=(
+                "Version of the cluster's oldest node. This and the following fields are null "
+                "until the cluster first responds."
+            )
+        ),
+    ]
     nodes: int | None
     nodes_up: int | None
     jobs: int | None
     running: int | None
-    failed: int | None = Field(description="Number of runs that failed in the last 24 hours.")
-    success_rate: float | None = Field(
-        description="Success rate of the cluster's runs in the last 24 hours."
-    )
-    failing: list[str] = Field(description="Jobs that are failing on the cluster, worst first.")
+    failed: Annotated[
+        int | None, Field(description="Number of runs that failed in the last 24 hours.")
+    ]
+    success_rate: Annotated[
+        float | None, Field(description="Success rate of the cluster's runs in the last 24 hours.")
+    ]
+    failing: Annotated[
+        list[str], Field(description="Jobs that are failing on the cluster, worst first.")
+    ]
 
 
-class Fleet(Shape):
+class Fleet(ResponseModel):
     """All clusters in the fleet, with the unhealthy ones first."""
 
     clusters: list[FleetCluster]
     total: int
 
 
-class ClusterPart(Shape):
+class ClusterPart(ResponseModel):
     """The state of one cluster in a fleet upgrade."""
 
     cluster: str
     wave: int
     version: str | None
-    state: Literal["done", "proving", "next", "waits"] = Field(
-        description=(
-            "`next` means that the cluster can be upgraded now. `proving` means that it has "
-            "the new version and must stay healthy for a while."
-        )
-    )
+    state: Annotated[
+        Literal["done", "proving", "next", "waits"],
+        Field(
+            description=(
+                "`next` means that the cluster can be upgraded now. `proving` means that it has "
+                "the new version and must stay healthy for a while."
+            )
+        ),
+    ]
     why: str
 
 
-class UpgradeOrder(Shape):
+class UpgradeOrder(ResponseModel):
     """Which clusters of the fleet can be upgraded now, and what the others are waiting for."""
 
     version: str
     next: list[str]
-    done: bool = Field(
-        description=(
-            "Whether all clusters have the new version and have stayed healthy for long enough."
-        )
-    )
+    done: Annotated[
+        bool,
+        Field(
+            description=(
+                "Whether all clusters have the new version and have stayed healthy for long enough."
+            )
+        ),
+    ]
     clusters: list[ClusterPart]
 
 
-class Change(Shape):
+class Change(ResponseModel):
     """The change that a baseline would make to one job or resource."""
 
-    thing: str = Field(description="The job or resource, as kind/namespace/name.")
+    thing: Annotated[str, Field(description="The job or resource, as kind/namespace/name.")]
     result: Literal["created", "updated", "deleted"]
 
 
-class ClusterPlan(Shape):
+class ClusterPlan(ResponseModel):
     """The changes that pushing a baseline would make in one cluster."""
 
     cluster: str
     changes: list[Change]
-    fault: str = Field(description="Why the changes are unknown or would be refused.")
-    refused: bool = Field(description="Whether the push would fail on this cluster.")
+    fault: Annotated[str, Field(description="Why the changes are unknown or would be refused.")]
+    refused: Annotated[bool, Field(description="Whether the push would fail on this cluster.")]
 
 
-class BaselinePlan(Shape):
+class BaselinePlan(ResponseModel):
     """The changes that pushing a baseline would make, for each cluster."""
 
     baseline: str
-    version: int = Field(description="Version of the baseline. Send it with the push request.")
-    plan_id: str = Field(
-        description="An ID that identifies the baseline's content and its selected clusters."
-    )
+    version: Annotated[
+        int, Field(description="Version of the baseline. Send it with the push request.")
+    ]
+    plan_id: Annotated[
+        str,
+        Field(
+            description="An ID that identifies the baseline's content and its selected clusters."
+        ),
+    ]
     clusters: list[ClusterPlan]
 
 
-class Push(Shape):
+class Push(ApiModel):
     """Preconditions for pushing a baseline to the clusters of the fleet."""
 
     version: int | None = Field(
@@ -129,33 +151,40 @@ class Push(Shape):
     )
 
 
-class ClusterKeeps(Shape):
+class ClusterKeeps(ResponseModel):
     """Whether a cluster matches the last push of a baseline."""
 
     cluster: str
-    state: Literal["synced", "drifted", "failing", "waiting", "unpushed", "unknown"] = Field(
-        description=(
-            "`waiting` means that the cluster has not received the push yet, `unpushed` that "
-            "a push is needed, and `unknown` that the cluster could not be checked."
-        )
-    )
+    state: Annotated[
+        Literal["synced", "drifted", "failing", "waiting", "unpushed", "unknown"],
+        Field(
+            description=(
+                "`waiting` means that the cluster has not received the push yet, `unpushed` that "
+                "a push is needed, and `unknown` that the cluster could not be checked."
+            )
+        ),
+    ]
     why: str
-    drifted: list[str] = Field(
-        description="The documents that differ from the baseline on the cluster."
-    )
-    checked_at: str | None = Field(
-        description="When the leader last compared the cluster with the baseline."
-    )
+    drifted: Annotated[
+        list[str], Field(description="The documents that differ from the baseline on the cluster.")
+    ]
+    checked_at: Annotated[
+        str | None,
+        Field(description="When the leader last compared the cluster with the baseline."),
+    ]
 
 
-class BaselineStatus(Shape):
+class BaselineStatus(ResponseModel):
     """The status of a baseline on each cluster that it was last pushed to or now selects."""
 
     baseline: str
-    is_pushed: bool = Field(
-        description="Whether the last push matches the baseline's current content and clusters."
-    )
-    pushed_version: int | None = Field(
-        description="The version of the baseline that is being enforced."
-    )
+    is_pushed: Annotated[
+        bool,
+        Field(
+            description="Whether the last push matches the baseline's current content and clusters."
+        ),
+    ]
+    pushed_version: Annotated[
+        int | None, Field(description="The version of the baseline that is being enforced.")
+    ]
     clusters: list[ClusterKeeps]

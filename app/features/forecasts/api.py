@@ -9,14 +9,13 @@ import pyarrow.compute as pc
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from analytics.models.forecast.load import HOUR_US, HOURS_MAX
 from analytics.models.predictions import PointForecast, Risk, duration_at, risk_of_next
 from analytics.models.predictions import forecast_load as load_ahead
 from analytics.models.runs import Runs
 from app.api.deps import Cursor, Limit, Offset, confirm_read, find_job, services_of
-from app.api.envelope import Envelope, documents
+from app.api.envelope import Reply, errors
 from app.api.paging import page_of
 from app.api.problems import fetched, invalid
 from app.api.routing import ApiRouter
@@ -55,8 +54,8 @@ Horizon = Annotated[
 ]
 
 
-@router.get("/forecasts/load", responses=documents(200, Envelope[LoadForecast], 400))
-async def forecast_load(request: Request, horizon: Horizon = "48h") -> Response:
+@router.get("/forecasts/load", responses=errors(400))
+async def forecast_load(request: Request, horizon: Horizon = "48h") -> Reply[LoadForecast]:
     """Forecast the cluster's hourly load, and show the last seven days for comparison."""
     services = services_of(request)
     ahead_us = _horizon_us(horizon, "14d")
@@ -108,10 +107,8 @@ def _point_document(point: PointForecast) -> Document:
     return {"at": rfc3339(point.at_us), "mean": point.mean, "low": point.low, "high": point.high}
 
 
-@job_router.get(
-    "/jobs/{ref:jobref}/forecast", responses=documents(200, Envelope[JobForecast], 400, 404)
-)
-async def job_forecast(request: Request, ref: str, horizon: Horizon = "48h") -> Response:
+@job_router.get("/jobs/{ref:jobref}/forecast", responses=errors(400, 404))
+async def job_forecast(request: Request, ref: str, horizon: Horizon = "48h") -> Reply[JobForecast]:
     """Forecast a job's hourly load and the duration of its upcoming runs, in milliseconds."""
     services = services_of(request)
     job = find_job(services, ref)
@@ -139,8 +136,8 @@ def _job_forecast(services: Services, job: Job, ahead_us: int) -> Document:
     }
 
 
-@job_router.get("/jobs/{ref:jobref}/risk", responses=documents(200, Envelope[JobRisks], 404))
-async def job_risk(request: Request, ref: str) -> Response:
+@job_router.get("/jobs/{ref:jobref}/risk", responses=errors(404))
+async def job_risk(request: Request, ref: str) -> Reply[JobRisks]:
     """Show the probability that a job's next run fails or is slow or late, with the reasons."""
     services = services_of(request)
     job = find_job(services, ref)
@@ -148,7 +145,7 @@ async def job_risk(request: Request, ref: str) -> Response:
     return fetched(request, {"job_id": job.id, "risks": risks})
 
 
-@router.get("/risks", responses=documents(200, Envelope[Risks], 400))
+@router.get("/risks", responses=errors(400))
 async def list_risks(
     request: Request,
     outcome: Annotated[
@@ -162,7 +159,7 @@ async def list_risks(
     limit: Limit = 100,
     cursor: Cursor = None,
     offset: Offset = 0,
-) -> Response:
+) -> Reply[Risks]:
     """Rank the next runs of all jobs by risk. Disabled jobs are treated as if enabled."""
     services = services_of(request)
     kinds = [kind for kind in RISKS if outcome in (None, kind.value)]

@@ -12,12 +12,11 @@ from zoneinfo import ZoneInfo
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from analytics.models.batch_finish import JOBS_MAX, BatchFinish, BatchJob, JobEnd, batch_finish
 from analytics.models.batch_fires import HOUR_US, batch_fire_times, runs_all_day
 from app.api.deps import confirm_read, find_job, instant, services_of
-from app.api.envelope import Envelope, documents
+from app.api.envelope import Reply, errors
 from app.api.problems import fetched, invalid
 from app.api.routing import ApiRouter
 from app.features.forecasts.api import latest_runs_by_job
@@ -44,7 +43,7 @@ SPAN_US: Final = 12 * HOUR_US
 _HOURS: Final = re.compile(r"([01]?\d|2[0-3]):([0-5]\d)-([01]?\d|2[0-3]):([0-5]\d)\Z")
 
 
-@router.get("/forecasts/batch", responses=documents(200, Envelope[BatchForecast], 400, 404))
+@router.get("/forecasts/batch", responses=errors(400, 404))
 async def forecast_batch(
     request: Request,
     tag: Annotated[
@@ -83,7 +82,7 @@ async def forecast_batch(
             )
         ),
     ] = False,
-) -> Response:
+) -> Reply[BatchForecast]:
     """Forecast when the jobs that fire in a time window finish, and which finishes last."""
     services = services_of(request)
     if hours and (since or until):

@@ -6,7 +6,6 @@ from typing import Annotated
 
 from fastapi import Depends, Query
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import (
@@ -19,7 +18,7 @@ from app.api.deps import (
     find_job,
     services_of,
 )
-from app.api.envelope import Envelope, documents, json_body
+from app.api.envelope import Reply, errors, json_body
 from app.api.paging import page_of
 from app.api.problems import answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
@@ -34,7 +33,7 @@ router = ApiRouter(prefix="/api/v1/models", needs="execution:read", tags=["model
 READS = [Depends(confirm_read)]
 
 
-@router.get("", responses=documents(200, Envelope[Models], 400, 404), dependencies=READS)
+@router.get("", responses=errors(400, 404), dependencies=READS)
 async def list_models(
     request: Request,
     kind: Annotated[
@@ -50,7 +49,7 @@ async def list_models(
     limit: Limit = 200,
     cursor: Cursor = None,
     offset: Offset = 0,
-) -> Response:
+) -> Reply[Models]:
     """List the latest model card for each kind and job, most recently trained first."""
     services = services_of(request)
     kinds = _parse_choices("kind", kind, [member.value for member in ModelKind])
@@ -90,8 +89,8 @@ def _parse_choices(field: str, text: str | None, valid: list[str]) -> set[str]:
     return names
 
 
-@router.get("/{model_id}", responses=documents(200, Envelope[ModelDetail], 404), dependencies=READS)
-async def read_model(request: Request, model_id: str) -> Response:
+@router.get("/{model_id}", responses=errors(404), dependencies=READS)
+async def read_model(request: Request, model_id: str) -> Reply[ModelDetail]:
     """Show a model card with its parameters and the other versions of the model."""
     view = services_of(request).view
     for versions in view.models():
@@ -111,11 +110,11 @@ async def read_model(request: Request, model_id: str) -> Response:
 @router.post(
     "/train",
     status_code=202,
-    responses=documents(202, Envelope[TrainingAsked], 400, 404, 409, 503),
+    responses=errors(400, 404, 409, 503),
     openapi_extra=json_body(Training),
 )
 @needs("model:create")
-async def train_models(request: Request, key: Key) -> Response:
+async def train_models(request: Request, key: Key) -> Reply[TrainingAsked]:
     """Request immediate training of one job's models, or of all models.
 
     The leader trains them in the background, and the results appear in the model cards.

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Any, Literal
+from typing import Annotated, Any, Literal
 
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ApiModel, ResponseModel
 
 
-class ModelCard(Shape):
+class ModelCard(ResponseModel):
     """A model card: one training of a forecast model, its test results and its verdict.
 
     The verdict determines whether the model's forecasts are shown.
@@ -38,7 +38,7 @@ class ModelDetail(ModelCard):
     versions: list[ModelCard]
 
 
-class Models(Shape):
+class Models(ResponseModel):
     """The latest model cards, and the training requests that are waiting."""
 
     models: list[ModelCard]
@@ -47,7 +47,7 @@ class Models(Shape):
     training: list[dict[str, Any]]
 
 
-class ForecastPoint(Shape):
+class ForecastPoint(ResponseModel):
     """A forecast value at one point in time, with its 90% prediction interval."""
 
     at: str
@@ -56,7 +56,7 @@ class ForecastPoint(Shape):
     high: float
 
 
-class Load(Shape):
+class Load(ResponseModel):
     """Past and forecast hourly load. `card` is null until the model is first trained."""
 
     kind: str
@@ -66,7 +66,7 @@ class Load(Shape):
     points: list[ForecastPoint]
 
 
-class LoadForecast(Shape):
+class LoadForecast(ResponseModel):
     """A load forecast for the jobs that have at least two weeks of history.
 
     `young` counts the jobs that have less.
@@ -78,7 +78,7 @@ class LoadForecast(Shape):
     measures: list[Load]
 
 
-class JobForecast(Shape):
+class JobForecast(ResponseModel):
     """The forecast load and run durations of one job."""
 
     job_id: str
@@ -92,7 +92,7 @@ class JobForecast(Shape):
     runs: list[ForecastPoint]
 
 
-class RiskReason(Shape):
+class RiskReason(ResponseModel):
     """A factor in a risk prediction.
 
     `weight` is in log-odds: positive values raise the risk and negative values lower it.
@@ -102,7 +102,7 @@ class RiskReason(Shape):
     weight: float
 
 
-class JobRisk(Shape):
+class JobRisk(ResponseModel):
     """The probability that a job's next run fails or is slow.
 
     The probability is null if the model makes no prediction.
@@ -122,14 +122,14 @@ class JobRisk(Shape):
     card: ModelCard | None
 
 
-class JobRisks(Shape):
+class JobRisks(ResponseModel):
     """The risks that a job's next run fails and that it is slow."""
 
     job_id: str
     risks: list[JobRisk]
 
 
-class Risks(Shape):
+class Risks(ResponseModel):
     """The risks of upcoming runs, highest first.
 
     `silent` counts the models that make no prediction.
@@ -141,7 +141,7 @@ class Risks(Shape):
     silent: int
 
 
-class BatchJobEnd(Shape):
+class BatchJobEnd(ResponseModel):
     """The forecast end of one job in a batch of jobs.
 
     The job finishes by `p50` on half of all nights, and by `p90` on nine nights out of ten.
@@ -156,7 +156,7 @@ class BatchJobEnd(Shape):
     fires: int
 
 
-class BatchForecast(Shape):
+class BatchForecast(ResponseModel):
     """A forecast of when a batch of jobs will finish.
 
     The times are null if no job in the batch has both upcoming fire times and past runs.
@@ -173,16 +173,20 @@ class BatchForecast(Shape):
     switched_off: int
     deciders: list[dict[str, Any]]
     unknown: list[dict[str, Any]]
-    ends: list[BatchJobEnd] = Field(
-        description="The forecast for each job in the batch, ordered by start time."
-    )
-    all_day: list[dict[str, Any]] = Field(
-        description="Jobs that are excluded from the batch because they run throughout the day."
-    )
+    ends: Annotated[
+        list[BatchJobEnd],
+        Field(description="The forecast for each job in the batch, ordered by start time."),
+    ]
+    all_day: Annotated[
+        list[dict[str, Any]],
+        Field(
+            description="Jobs that are excluded from the batch because they run throughout the day."
+        ),
+    ]
     why: str
 
 
-class Training(Shape):
+class Training(ApiModel):
     """A request to train the forecast models of one job or of all jobs."""
 
     job: str | None = Field(
@@ -190,7 +194,7 @@ class Training(Shape):
     )
 
 
-class TrainingAsked(Shape):
+class TrainingAsked(ResponseModel):
     """A request to train forecast models that is waiting for the leader to process it."""
 
     job_id: str

@@ -12,7 +12,7 @@ from starlette.responses import Response
 
 from app.api.body import body_of, read_object
 from app.api.deps import Key, actor_of, confirm_read, node_of, node_services, services_of
-from app.api.envelope import Envelope, documents, json_body
+from app.api.envelope import Reply, documents, errors, json_body
 from app.api.problems import Refusal, answer, fetched, not_found
 from app.api.resources import find_resource
 from app.api.routing import ApiRouter
@@ -56,8 +56,8 @@ IGNORED_SHOWN: Final = 100
 CHANGES_SHOWN: Final = 1_000
 
 
-@router.get("/-/status", responses=documents(200, Envelope[RepositoryStates]))
-async def list_repository_states(request: Request) -> Response:
+@router.get("/-/status")
+async def list_repository_states(request: Request) -> Reply[RepositoryStates]:
     """Show the sync status of every Git repository."""
     services = services_of(request)
     states = await run_in_threadpool(
@@ -69,8 +69,8 @@ async def list_repository_states(request: Request) -> Response:
     return fetched(request, {"repositories": states, "total": len(states)})
 
 
-@router.get("/{ref:jobref}/-/status", responses=documents(200, Envelope[RepositoryStatus], 404))
-async def repository_status(request: Request, ref: str) -> Response:
+@router.get("/{ref:jobref}/-/status", responses=errors(404))
+async def repository_status(request: Request, ref: str) -> Reply[RepositoryStatus]:
     """Show a Git repository's sync status and how the cluster has drifted from it."""
     services = services_of(request)
     repository = find_resource(services, KINDS[REPOSITORY], ref)
@@ -121,7 +121,7 @@ def _status_document(services: Services, repository: Resource) -> Document:
     }
 
 
-@router.get("/{ref:jobref}/-/plan", responses=documents(200, Envelope[RepositoryPlan], 400, 404))
+@router.get("/{ref:jobref}/-/plan", responses=errors(400, 404))
 async def plan_repository(
     request: Request,
     ref: str,
@@ -133,7 +133,7 @@ async def plan_repository(
             description="Branch to plan as if it were merged, or a ref such as refs/pull/7/head.",
         ),
     ] = "",
-) -> Response:
+) -> Reply[RepositoryPlan]:
     """Show what syncing a repository's latest commit would change, without applying it."""
     repository = find_resource(services_of(request), KINDS[REPOSITORY], ref)
     plan = await node_of(request).get(planner).plan(repository, branch)
@@ -169,10 +169,10 @@ def _plan_document(repository: Resource, plan: Preview) -> Document:
 
 @router.post(
     "/{ref:jobref}/-/promote",
-    responses=documents(200, Envelope[Promotion], 400, 404, 409),
+    responses=errors(400, 404, 409),
     openapi_extra=json_body(Promote),
 )
-async def promote_branch(request: Request, ref: str, key: Key) -> Response:
+async def promote_branch(request: Request, ref: str, key: Key) -> Reply[Promotion]:
     """Promote another branch into the repository's branch, by pull request or direct merge."""
     services, actor = node_services(request), actor_of(request)
     repository = find_resource(services_of(request), KINDS[REPOSITORY], ref)
@@ -202,10 +202,10 @@ def _promotion(body: Document) -> tuple[str, bool]:
 @router.post(
     "/{ref:jobref}/-/sync",
     status_code=202,
-    responses=documents(202, Envelope[RepositoryStatus], 400, 404, 409),
+    responses=errors(400, 404, 409),
     openapi_extra=json_body(Sync),
 )
-async def sync_repository(request: Request, ref: str, key: Key) -> Response:
+async def sync_repository(request: Request, ref: str, key: Key) -> Reply[RepositoryStatus]:
     """Sync a Git repository now, and carry out the deletions that a user has confirmed."""
     services = services_of(request)
     repository = find_resource(services, KINDS[REPOSITORY], ref)

@@ -2,82 +2,119 @@
 
 from __future__ import annotations
 
-from typing import Any, Literal
+from typing import Annotated, Any, Literal, NotRequired
 
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ApiModel, ResponseModel
 
 
-class DriftedField(Shape):
+class DriftedField(ResponseModel):
     """A field that was changed in the cluster after it was synced from Git."""
 
     field: str
-    git: Any = Field(description="The field's value in Git.")
+    git: Annotated[Any, Field(description="The field's value in Git.")]
     here: Any
-    by: str = Field(
-        description=(
-            "Who changed the field. Fields that are not listed still come from the repository."
-        )
-    )
+    by: Annotated[
+        str,
+        Field(
+            description=(
+                "Who changed the field. Fields that are not listed still come from the repository."
+            )
+        ),
+    ]
 
 
-class Drifted(Shape):
+class Drifted(ResponseModel):
     """A job or resource that was changed in the cluster after it was synced from Git."""
 
-    thing: str = Field(description="The job or resource, as kind/namespace/name.")
-    by: str = Field(description="Who last changed the job or resource. Empty if it was deleted.")
-    fields: list[DriftedField] = Field(
-        [], description="The changed fields. Only included in the status of a single repository."
-    )
+    thing: Annotated[str, Field(description="The job or resource, as kind/namespace/name.")]
+    by: Annotated[
+        str, Field(description="Who last changed the job or resource. Empty if it was deleted.")
+    ]
+    fields: NotRequired[
+        Annotated[
+            list[DriftedField],
+            Field(
+                default=[],
+                description=(
+                    "The changed fields. Only included in the status of a single repository."
+                ),
+            ),
+        ]
+    ]
 
 
-class RepositoryStatus(Shape):
+class RepositoryStatus(ResponseModel):
     """The sync status of a Git repository."""
 
     repository: str
-    state: str = Field(
-        description="One of synced, failing, asking (deletions await confirmation), new or off."
-    )
-    commit: str = Field(description="The commit that the cluster is synced to.")
+    state: Annotated[
+        str,
+        Field(
+            description="One of synced, failing, asking (deletions await confirmation), new or off."
+        ),
+    ]
+    commit: Annotated[str, Field(description="The commit that the cluster is synced to.")]
     synced_at: str | None
-    tried: str = Field(description="The latest commit that the cluster tried to sync.")
-    fault: str = Field(description="Why the latest commit could not be synced.")
-    things: int = Field(
-        description="Number of jobs and resources in the cluster that came from this repository."
-    )
-    removing: list[str] = Field(
-        description=(
-            "Jobs and resources that the latest commit deletes, if a user must confirm this."
-        )
-    )
-    ignored: list[str] = Field([], description="The first 100 skipped files, as `path: reason`.")
-    drifted: list[Drifted] = Field(
-        description="The first jobs and resources that have drifted from the repository."
-    )
+    tried: Annotated[str, Field(description="The latest commit that the cluster tried to sync.")]
+    fault: Annotated[str, Field(description="Why the latest commit could not be synced.")]
+    things: Annotated[
+        int,
+        Field(
+            description=(
+                "Number of jobs and resources in the cluster that came from this repository."
+            )
+        ),
+    ]
+    removing: Annotated[
+        list[str],
+        Field(
+            description=(
+                "Jobs and resources that the latest commit deletes, if a user must confirm this."
+            )
+        ),
+    ]
+    ignored: NotRequired[
+        Annotated[
+            list[str],
+            Field(default=[], description="The first 100 skipped files, as `path: reason`."),
+        ]
+    ]
+    drifted: Annotated[
+        list[Drifted],
+        Field(description="The first jobs and resources that have drifted from the repository."),
+    ]
 
 
-class RepositoryStates(Shape):
+class RepositoryStates(ResponseModel):
     """The sync status of all Git repositories."""
 
     repositories: list[RepositoryStatus]
     total: int
 
 
-class PlannedChange(Shape):
+class PlannedChange(ResponseModel):
     """The change that a commit would make to one job or resource."""
 
-    thing: str = Field(description="The job or resource, as kind/namespace/name.")
+    thing: Annotated[str, Field(description="The job or resource, as kind/namespace/name.")]
     result: Literal["created", "updated", "removed"]
-    path: str = Field(
-        description="Path of the file in the repository that defines the job or resource."
-    )
-    fields: list[str] = Field(description="The fields that would change.")
-    effect: str = Field(description="How the job's fire times would change in the next day.")
-    cost: str = Field("", description="The job's estimated cost for 30 days, if known.")
+    path: Annotated[
+        str,
+        Field(description="Path of the file in the repository that defines the job or resource."),
+    ]
+    fields: Annotated[list[str], Field(description="The fields that would change.")]
+    effect: Annotated[
+        str, Field(description="How the job's fire times would change in the next day.")
+    ]
+    cost: NotRequired[
+        Annotated[
+            str, Field(default="", description="The job's estimated cost for 30 days, if known.")
+        ]
+    ]
 
 
-class RepositoryPlan(Shape):
+class RepositoryPlan(ResponseModel):
     """The changes that syncing a Git commit would make."""
 
     repository: str
@@ -86,18 +123,28 @@ class RepositoryPlan(Shape):
     created: int
     updated: int
     removed: int
-    fires_before: int = Field(
-        description="Current number of fire times in the next day, across all affected jobs."
-    )
+    fires_before: Annotated[
+        int,
+        Field(
+            description="Current number of fire times in the next day, across all affected jobs."
+        ),
+    ]
     fires_after: int
-    asks: bool = Field(description="Whether a user must confirm the deletions.")
-    faults: list[str] = Field(description="Errors that would prevent the commit from being synced.")
-    warnings: list[str] = Field(description="Warnings from policies.")
-    ignored: list[str] = Field([], description="The first 100 skipped files, as `path: reason`.")
-    changes: list[PlannedChange] = Field(description="The first 1,000 planned changes.")
+    asks: Annotated[bool, Field(description="Whether a user must confirm the deletions.")]
+    faults: Annotated[
+        list[str], Field(description="Errors that would prevent the commit from being synced.")
+    ]
+    warnings: Annotated[list[str], Field(description="Warnings from policies.")]
+    ignored: NotRequired[
+        Annotated[
+            list[str],
+            Field(default=[], description="The first 100 skipped files, as `path: reason`."),
+        ]
+    ]
+    changes: Annotated[list[PlannedChange], Field(description="The first 1,000 planned changes.")]
 
 
-class Promote(Shape):
+class Promote(ApiModel):
     """A request to promote another branch into a repository's synced branch."""
 
     branch: str = Field(
@@ -106,23 +153,26 @@ class Promote(Shape):
     merge: bool = Field(False, description="Merge immediately instead of opening a pull request.")
 
 
-class Promotion(Shape):
+class Promotion(ResponseModel):
     """The result of promoting a branch: a pull request or a merge commit."""
 
     plan: RepositoryPlan
-    url: str = Field(description="URL of the pull request.")
-    commit: str = Field(
-        description="The latest commit of the repository's branch, if the promotion was merged."
-    )
+    url: Annotated[str, Field(description="URL of the pull request.")]
+    commit: Annotated[
+        str,
+        Field(
+            description="The latest commit of the repository's branch, if the promotion was merged."
+        ),
+    ]
 
 
-class Sync(Shape):
+class Sync(ApiModel):
     """A request to sync a Git repository now."""
 
     agreed: str = Field("", description="The commit whose deletions the user confirms.")
 
 
-class Restore(Shape):
+class Restore(ApiModel):
     """A request to restore a job that a Git sync deleted."""
 
     job: str = Field(description="The job that a Git sync deleted, as namespace/name.")

@@ -9,11 +9,10 @@ from typing import Annotated, Any, Final
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import body_of
 from app.api.deps import Key, actor_of, confirm_read, services_of
-from app.api.envelope import Envelope, documents
+from app.api.envelope import Reply, errors
 from app.api.problems import answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.imports.importers.files import unpack_files
@@ -95,8 +94,8 @@ def run_location(
     return JobPlacement(connection=connection, labels=labels, user=user, is_here=here)
 
 
-@router.get("", responses=documents(200, Envelope[ImportSystems]))
-async def list_import_systems(request: Request) -> Response:
+@router.get("")
+async def list_import_systems(request: Request) -> Reply[ImportSystems]:
     """List the systems that jobs can be imported from, and how to export from each."""
     return fetched(request, {"systems": import_systems()})
 
@@ -117,7 +116,7 @@ def import_systems() -> list[Document]:
 
 @router.post(
     "/{system}",
-    responses=documents(200, Envelope[ImportReport], 400, 404, 409, 503),
+    responses=errors(400, 404, 409, 503),
     openapi_extra=_FILE_BODY_SCHEMA,
 )
 @needs("job:create")
@@ -146,7 +145,7 @@ async def import_jobs(
         ),
     ] = False,
     dry_run: bool = False,
-) -> Response:
+) -> Reply[ImportReport]:
     """Import jobs from another scheduler's export, all in one step.
 
     Jobs that were imported before receive the changes made in the source since the last import.

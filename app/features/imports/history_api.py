@@ -7,11 +7,10 @@ from typing import TYPE_CHECKING, Any
 
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, services_of
-from app.api.envelope import Envelope, documents, json_body
+from app.api.envelope import Reply, errors, json_body
 from app.api.problems import answer
 from app.api.routing import ApiRouter
 from app.features.imports.history_schemas import HistoryImport, HistoryImported
@@ -31,10 +30,10 @@ _FIELDS = ("label", "executions", "dry_run")
 
 @router.post(
     "/import",
-    responses=documents(200, Envelope[HistoryImported], 400, 403, 409, 503),
+    responses=errors(400, 403, 409, 503),
     openapi_extra=json_body(HistoryImport),
 )
-async def import_history(request: Request, key: Key) -> Response:
+async def import_history(request: Request, key: Key) -> Reply[HistoryImported]:
     """Import a batch of past runs into the history, skipping invalid rows and duplicates.
 
     A batch may have up to 5,000 runs and 4 MB. Each run is imported once per label. `completed_at`

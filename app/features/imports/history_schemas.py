@@ -6,10 +6,10 @@ from typing import Literal
 
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ApiModel, ResponseModel
 
 
-class FinishedExecution(Shape):
+class FinishedExecution(ApiModel):
     """A run that finished in another system, to be imported into the history.
 
     Identify its job by `job_id`, or by name and namespace.
@@ -31,7 +31,7 @@ class FinishedExecution(Shape):
     )
 
 
-class HistoryImport(Shape):
+class HistoryImport(ApiModel):
     """A batch of past runs to import. With `dry_run`, the batch is only validated."""
 
     label: str
@@ -39,7 +39,7 @@ class HistoryImport(Shape):
     dry_run: bool = False
 
 
-class RefusedRow(Shape):
+class RefusedRow(ResponseModel):
     """A validation error in one run of an imported batch. `row` counts from 0."""
 
     row: int
@@ -48,7 +48,7 @@ class RefusedRow(Shape):
     hint: str
 
 
-class HistoryImported(Shape):
+class HistoryImported(ResponseModel):
     """The result of importing a batch of past runs. `duplicate_rows` count from 0."""
 
     label: str
@@ -60,7 +60,7 @@ class HistoryImported(Shape):
     dry_run: bool
 
 
-class DemoHistory(Shape):
+class DemoHistory(ResponseModel):
     """The synthetic demo history stored under `label`, and how much this request added."""
 
     label: str
@@ -69,7 +69,7 @@ class DemoHistory(Shape):
     imported: int
 
 
-class DemoLoaded(Shape):
+class DemoLoaded(ResponseModel):
     """The number of demo jobs created, and the demo history if it was requested."""
 
     created: int
@@ -77,7 +77,7 @@ class DemoLoaded(Shape):
     history: DemoHistory | None
 
 
-class DemoCleared(Shape):
+class DemoCleared(ResponseModel):
     """The number of demo jobs deleted. Their run history is retained."""
 
     deleted: int

@@ -2,86 +2,112 @@
 
 from __future__ import annotations
 
-from typing import Any, Literal
+from typing import Annotated, Any, Literal
 
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ResponseModel
 
 
-class ImportSystem(Shape):
+class ImportSystem(ResponseModel):
     """A scheduler from which jobs can be imported."""
 
     system: str
     title: str
-    things: str = Field(description="The type of object that is imported, such as CronJobs.")
-    export: list[str] = Field(
-        description="Commands that produce the export file in the source system."
-    )
-    runs_by: Literal["connection", "command", ""] = Field(
-        description=(
-            "What determines where imported jobs run: `connection` (a connection), `command` "
-            "(a node, host or connection for commands), or empty if each imported item "
-            "specifies it."
-        )
-    )
+    things: Annotated[
+        str, Field(description="The type of object that is imported, such as CronJobs.")
+    ]
+    export: Annotated[
+        list[str], Field(description="Commands that produce the export file in the source system.")
+    ]
+    runs_by: Annotated[
+        Literal["connection", "command", ""],
+        Field(
+            description=(
+                "What determines where imported jobs run: `connection` (a connection), `command` "
+                "(a node, host or connection for commands), or empty if each imported item "
+                "specifies it."
+            )
+        ),
+    ]
 
 
-class ImportSystems(Shape):
+class ImportSystems(ResponseModel):
     """All schedulers from which jobs can be imported."""
 
     systems: list[ImportSystem]
 
 
-class FieldChange(Shape):
+class FieldChange(ResponseModel):
     """A field whose value in the import file differs from its value in the existing job."""
 
-    field: str = Field(description="Path of the field in the job document, such as `webhook.url`.")
+    field: Annotated[
+        str, Field(description="Path of the field in the job document, such as `webhook.url`.")
+    ]
     here: Any
     there: Any
 
 
-class ImportedThing(Shape):
+class ImportedThing(ResponseModel):
     """One item from the source scheduler, and the result of importing it."""
 
     name: str
     schedule: str
-    outcome: Literal["equal", "differs", "refused", "known", "changed", "conflict", "gone"] = Field(
-        description=(
-            "`equal` and `differs` items become new jobs. `known`, `changed`, `conflict` and "
-            "`gone` refer to existing jobs: unchanged, changed in the source since the last "
-            "import, in conflict with local edits, or missing from the file (which does not "
-            "delete the job)."
-        )
-    )
-    job: str | None = Field(description="`namespace/name`")
-    differs: list[str] = Field(description="How the job's behavior differs from the original's.")
-    changes: list[FieldChange] = Field(
-        description="The field changes that the import file makes to the existing job."
-    )
-    conflicts: list[FieldChange] = Field(
-        description=(
-            "Fields that changed both in the file and in Chronos. The job keeps its own "
-            "value unless `overwrite` is set."
-        )
-    )
-    notes: list[str] = Field(description="Additional things to know or do after the import.")
-    reason: str = Field(description="Why the item cannot be imported.")
-    hint: str = Field(description="What to do if the item cannot be imported.")
-    next: list[str] = Field(description="The next fire times of the imported job.")
-    next_there: list[str] = Field(
-        description="The next fire times of the original item, by the rules of its scheduler."
-    )
+    outcome: Annotated[
+        Literal["equal", "differs", "refused", "known", "changed", "conflict", "gone"],
+        Field(
+            description=(
+                "`equal` and `differs` items become new jobs. `known`, `changed`, `conflict` and "
+                "`gone` refer to existing jobs: unchanged, changed in the source since the last "
+                "import, in conflict with local edits, or missing from the file (which does not "
+                "delete the job)."
+            )
+        ),
+    ]
+    job: Annotated[str | None, Field(description="`namespace/name`")]
+    differs: Annotated[
+        list[str], Field(description="How the job's behavior differs from the original's.")
+    ]
+    changes: Annotated[
+        list[FieldChange],
+        Field(description="The field changes that the import file makes to the existing job."),
+    ]
+    conflicts: Annotated[
+        list[FieldChange],
+        Field(
+            description=(
+                "Fields that changed both in the file and in Chronos. The job keeps its own "
+                "value unless `overwrite` is set."
+            )
+        ),
+    ]
+    notes: Annotated[
+        list[str], Field(description="Additional things to know or do after the import.")
+    ]
+    reason: Annotated[str, Field(description="Why the item cannot be imported.")]
+    hint: Annotated[str, Field(description="What to do if the item cannot be imported.")]
+    next: Annotated[list[str], Field(description="The next fire times of the imported job.")]
+    next_there: Annotated[
+        list[str],
+        Field(
+            description="The next fire times of the original item, by the rules of its scheduler."
+        ),
+    ]
 
 
-class ImportReport(Shape):
+class ImportReport(ResponseModel):
     """The result of an import, for each item in the file."""
 
     system: str
-    created: int = Field(
-        description="Number of jobs created. All are created atomically, in one Raft log entry."
-    )
-    updated: int = Field(description="Number of existing jobs updated with changes from the file.")
+    created: Annotated[
+        int,
+        Field(
+            description="Number of jobs created. All are created atomically, in one Raft log entry."
+        ),
+    ]
+    updated: Annotated[
+        int, Field(description="Number of existing jobs updated with changes from the file.")
+    ]
     counts: dict[str, int]
-    remarks: list[str] = Field(description="Notes that apply to all imported items.")
+    remarks: Annotated[list[str], Field(description="Notes that apply to all imported items.")]
     items: list[ImportedThing]

@@ -30,7 +30,7 @@ from app.api.deps import (
     services_of,
     window_us,
 )
-from app.api.envelope import Envelope, documents, json_body
+from app.api.envelope import Envelope, Reply, documents, errors, json_body
 from app.api.fire_times import FIRES_PREVIEWED, past_fires, timing_document, why_document
 from app.api.paging import decode_cursor, encode_cursor
 from app.api.problems import Refusal, answer, fetched, invalid
@@ -68,7 +68,7 @@ KeyedJob = tuple[SortKey, StoredJob]
 _NEVER: Final = 1 << 60
 
 
-@router.get("", responses=documents(200, Envelope[Jobs], 400))
+@router.get("", responses=errors(400))
 async def list_jobs(
     request: Request,
     namespace: str | None = None,
@@ -99,7 +99,7 @@ async def list_jobs(
     limit: Limit = LIMIT_MAX,
     cursor: Cursor = None,
     offset: Offset = 0,
-) -> Response:
+) -> Reply[Jobs]:
     """List jobs with optional filters. The default order is by namespace and name."""
     services = services_of(request)
     predicate = _filter(namespace, enabled, tag or [], q)
@@ -305,7 +305,7 @@ async def create_batch(request: Request, key: Key, dry_run: bool = False) -> Res
     return answer(data, 200 if dry_run else 201)
 
 
-@router.get("/{ref:jobref}/next", responses=documents(200, Envelope[NextFires], 400, 404))
+@router.get("/{ref:jobref}/next", responses=errors(400, 404))
 async def job_next_fires(
     request: Request,
     ref: str,
@@ -313,7 +313,7 @@ async def job_next_fires(
     past: Annotated[
         int, Query(ge=0, le=1000, description="Number of past fire times to include.")
     ] = 0,
-) -> Response:
+) -> Reply[NextFires]:
     """List a job's upcoming fire times, even if the job is disabled."""
     services = services_of(request)
     job = find_job(services, ref)
@@ -324,7 +324,7 @@ async def job_next_fires(
     return fetched(request, {"job_id": job.id, "enabled": job.enabled, **timing})
 
 
-@router.get("/{ref:jobref}/why", responses=documents(200, Envelope[WhyShape], 400, 404))
+@router.get("/{ref:jobref}/why", responses=errors(400, 404))
 async def explain_job(
     request: Request,
     ref: str,
@@ -334,7 +334,7 @@ async def explain_job(
             description="The time to explain (RFC 3339). Defaults to the job's latest fire time."
         ),
     ] = "",
-) -> Response:
+) -> Reply[WhyShape]:
     """Explain from recorded facts why a job did or did not run at a time, or whether it will."""
     services = services_of(request)
     job = find_job(services, ref)
@@ -346,9 +346,9 @@ async def explain_job(
     return fetched(request, {"job_id": job.id, **why_document(explanation)})
 
 
-@router.get("/{ref:jobref}/stats", responses=documents(200, Envelope[JobStats], 400, 404))
+@router.get("/{ref:jobref}/stats", responses=errors(400, 404))
 @needs("execution:read")
-async def job_stats(request: Request, ref: str, window: str = "24h") -> Response:
+async def job_stats(request: Request, ref: str, window: str = "24h") -> Reply[JobStats]:
     """Show a job's run statistics for a time window that ends now."""
     services = services_of(request)
     span = window_us(window)
@@ -358,16 +358,16 @@ async def job_stats(request: Request, ref: str, window: str = "24h") -> Response
     return fetched(request, stats)
 
 
-@router.post("/{ref:jobref}/enable", responses=documents(200, Envelope[Job], 404, 503))
+@router.post("/{ref:jobref}/enable", responses=errors(404, 503))
 @needs("job:enable")
-async def enable_job(request: Request, ref: str, key: Key) -> Response:
+async def enable_job(request: Request, ref: str, key: Key) -> Reply[Job]:
     """Enable a job, so that it runs on its schedule. Has no effect if it is already enabled."""
     return await _set_enabled(request, ref, key, enabled=True)
 
 
-@router.post("/{ref:jobref}/disable", responses=documents(200, Envelope[Job], 404, 503))
+@router.post("/{ref:jobref}/disable", responses=errors(404, 503))
 @needs("job:disable")
-async def disable_job(request: Request, ref: str, key: Key) -> Response:
+async def disable_job(request: Request, ref: str, key: Key) -> Reply[Job]:
     """Disable a job. Running attempts finish, and runs waiting for a retry are cancelled."""
     return await _set_enabled(request, ref, key, enabled=False)
 
@@ -380,17 +380,17 @@ async def _set_enabled(request: Request, ref: str, key: str, *, enabled: bool) -
     return answer(job_response(services, job))
 
 
-@router.get("/{ref:jobref}", responses=documents(200, Envelope[Job], 404))
-async def read_job(request: Request, ref: str) -> Response:
+@router.get("/{ref:jobref}", responses=errors(404))
+async def read_job(request: Request, ref: str) -> Reply[Job]:
     """Show a job, given by ID or `namespace/name`."""
     services = services_of(request)
     job = find_job(services, ref)
     return fetched(request, job_response(services, job), version=job.version)
 
 
-@router.delete("/{ref:jobref}", responses=documents(200, Envelope[Job], 404, 409, 503))
+@router.delete("/{ref:jobref}", responses=errors(404, 409, 503))
 @needs("job:delete")
-async def delete_job(request: Request, ref: str, key: Key, if_version: IfVersion) -> Response:
+async def delete_job(request: Request, ref: str, key: Key, if_version: IfVersion) -> Reply[Job]:
     """Delete a job and cancel its open runs. Its history is kept."""
     services = services_of(request)
     job = find_job(services, ref)

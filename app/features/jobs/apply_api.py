@@ -10,11 +10,10 @@ from typing import Any, Final
 from fastapi import Depends
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, job_response, services_of
-from app.api.envelope import Envelope, documents, json_body
+from app.api.envelope import Reply, errors, json_body
 from app.api.fire_times import effect_document
 from app.api.problems import answer, invalid
 from app.api.routing import ApiRouter
@@ -46,12 +45,12 @@ MAX_CONCURRENT_UPDATES: Final = 50
 
 @router.post(
     "/apply",
-    responses=documents(200, Envelope[Applied], 400, 409, 503),
+    responses=errors(400, 409, 503),
     openapi_extra=json_body(ApplyRequest),
 )
 async def apply_jobs(
     request: Request, key: Key, dry_run: bool = False, detail: bool = False
-) -> Response:
+) -> Reply[Applied]:
     """Create or update up to 1,000 jobs by name. All are validated before any is written.
 
     With `dry_run`, nothing is written. If `detail` is also set, each changed job is shown before

@@ -2,21 +2,21 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Literal, NotRequired
 
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ApiModel, ResponseModel
 from app.features.jobs.schemas import EditEffect, Job, JobDocument
 
 
-class ApplyRequest(Shape):
+class ApplyRequest(ApiModel):
     """The desired state of several jobs, each identified by namespace and name."""
 
     jobs: list[JobDocument] = Field(min_length=1, max_length=1000)
 
 
-class PlannedCost(Shape):
+class PlannedCost(ResponseModel):
     """A job's estimated cost in dollars for the next 30 days, based on its past usage."""
 
     before: float
@@ -24,7 +24,7 @@ class PlannedCost(Shape):
     words: str
 
 
-class AppliedJob(Shape):
+class AppliedJob(ResponseModel):
     """The result of applying one job document.
 
     The optional fields are set only for a job that changes, and only if `detail` was requested.
@@ -33,13 +33,13 @@ class AppliedJob(Shape):
     job: str
     result: Literal["created", "updated", "unchanged"]
     id: str
-    before: Job | None = None
-    after: Job | None = None
-    effect: EditEffect | None = None
-    cost: PlannedCost | None = None
+    before: NotRequired[Job | None]
+    after: NotRequired[Job | None]
+    effect: NotRequired[EditEffect | None]
+    cost: NotRequired[PlannedCost | None]
 
 
-class Applied(Shape):
+class Applied(ResponseModel):
     """The result of applying each job document, in request order."""
 
     jobs: list[AppliedJob]

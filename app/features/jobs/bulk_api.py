@@ -12,11 +12,10 @@ from typing import Any, Final
 from fastapi import Depends
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, services_of
-from app.api.envelope import Envelope, documents, json_body
+from app.api.envelope import Reply, errors, json_body
 from app.api.merge import merged
 from app.api.problems import answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter
@@ -50,8 +49,8 @@ _EXAMPLE: Final = '{"do": "change", "jobs": ["job_..."], "change": {"timezone": 
 BulkAction = Callable[[Job, str], Awaitable[Document]]
 
 
-@router.get("", responses=documents(200, Envelope[BulkBatches]))
-async def list_batches(request: Request) -> Response:
+@router.get("")
+async def list_batches(request: Request) -> Reply[BulkBatches]:
     """List the bulk changes that can be undone, newest first."""
     services = services_of(request)
     await _catch_up(services)
@@ -75,10 +74,10 @@ async def list_batches(request: Request) -> Response:
 
 @router.post(
     "",
-    responses=documents(200, Envelope[BulkDone], 400, 404, 503),
+    responses=errors(400, 404, 503),
     openapi_extra=json_body(BulkRequest),
 )
-async def act_on_many(request: Request, key: Key, dry_run: bool = False) -> Response:
+async def act_on_many(request: Request, key: Key, dry_run: bool = False) -> Reply[BulkDone]:
     """Change, run, enable, disable, pause or delete many jobs. `dry_run` only previews it."""
     services = services_of(request)
     body = await read_object(request)

@@ -6,10 +6,10 @@ from typing import Any, Literal
 
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ApiModel, ResponseModel
 
 
-class BulkRequest(Shape):
+class BulkRequest(ApiModel):
     """A bulk action and the jobs to apply it to."""
 
     do: Literal["change", "run", "enable", "disable", "pause", "delete", "undo"]
@@ -29,7 +29,7 @@ class BulkRequest(Shape):
     note: str = Field("", description="Comment stored with each new job version.")
 
 
-class BulkChanged(Shape):
+class BulkChanged(ResponseModel):
     """A job that a bulk operation changed, or would change in a dry run.
 
     `differences` lists the changed fields.
@@ -41,7 +41,7 @@ class BulkChanged(Shape):
     differences: list[dict[str, Any]]
 
 
-class BulkSkipped(Shape):
+class BulkSkipped(ResponseModel):
     """A job that a bulk operation skipped, with the reason."""
 
     job_id: str
@@ -49,7 +49,7 @@ class BulkSkipped(Shape):
     reason: str
 
 
-class BulkDone(Shape):
+class BulkDone(ResponseModel):
     """The result of a bulk operation.
 
     `undo` is the request that reverts the operation, if it can be reverted.
@@ -60,7 +60,7 @@ class BulkDone(Shape):
     undo: dict[str, Any] | None
 
 
-class BulkBatch(Shape):
+class BulkBatch(ResponseModel):
     """A batch of jobs that were changed in one bulk operation.
 
     `undoable` counts the jobs that have not been edited since.
@@ -74,7 +74,7 @@ class BulkBatch(Shape):
     undoable: int
 
 
-class BulkBatches(Shape):
+class BulkBatches(ResponseModel):
     """Bulk operations that can be undone, newest first."""
 
     batches: list[BulkBatch]

@@ -18,7 +18,12 @@ from app.api.deps import (
     job_response,
     services_of,
 )
-from app.api.envelope import Envelope, documents, json_body, patch_body
+from app.api.envelope import (
+    Reply,
+    errors,
+    json_body,
+    patch_body,
+)
 from app.api.fire_times import FIRES_PREVIEWED, effect_document, timing_document
 from app.api.merge import merged, retry_on_version_conflict
 from app.api.problems import answer
@@ -40,7 +45,7 @@ Comment = Annotated[
 
 @router.put(
     "/{ref:jobref}",
-    responses=documents(200, Envelope[EditedJob], 400, 404, 409, 503),
+    responses=errors(400, 404, 409, 503),
     openapi_extra=json_body(JobDocument),
 )
 async def update_job(
@@ -50,7 +55,7 @@ async def update_job(
     if_version: IfVersion,
     comment: Comment = "",
     dry_run: bool = False,
-) -> Response:
+) -> Reply[EditedJob]:
     """Replace a job. Fields that the document omits are reset to their defaults.
 
     With `dry_run`, the document is only validated. The response then has the current version number
@@ -65,7 +70,7 @@ async def update_job(
 
 @router.patch(
     "/{ref:jobref}",
-    responses=documents(200, Envelope[EditedJob], 400, 404, 409, 503),
+    responses=errors(400, 404, 409, 503),
     openapi_extra=patch_body(JobDocument),
 )
 async def patch_job(
@@ -75,7 +80,7 @@ async def patch_job(
     if_version: IfVersion,
     comment: Comment = "",
     dry_run: bool = False,
-) -> Response:
+) -> Reply[EditedJob]:
     """Update some fields of a job with a merge patch (RFC 7396). Null resets a field.
 
     `dry_run` works as it does for `PUT`.

@@ -8,10 +8,9 @@ from typing import Annotated
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.deps import confirm_read, services_of
-from app.api.envelope import Envelope, documents
+from app.api.envelope import Reply, errors
 from app.api.problems import fetched
 from app.api.routing import ApiRouter
 from app.features.jobs.groups_schemas import Groups
@@ -23,14 +22,14 @@ router = ApiRouter(
 )
 
 
-@router.get("/groups", responses=documents(200, Envelope[Groups], 400))
+@router.get("/groups", responses=errors(400))
 async def list_groups(
     request: Request,
     limit: Annotated[
         int,
         Query(ge=1, le=1000, description="Maximum number of namespaces, and of tags, to return."),
     ] = 200,
-) -> Response:
+) -> Reply[Groups]:
     """List the namespaces and tags in use, starting with those that have the most jobs."""
     groups = await run_in_threadpool(_groups, services_of(request).view, limit)
     return fetched(request, groups)

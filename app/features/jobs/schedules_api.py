@@ -7,10 +7,9 @@ from typing import Annotated
 from fastapi import Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.deps import find_job, services_of
-from app.api.envelope import Envelope, documents
+from app.api.envelope import Reply, errors
 from app.api.fire_times import effect_document, timing_document
 from app.api.problems import fetched, invalid
 from app.api.routing import ApiRouter
@@ -23,7 +22,7 @@ from engine.timing.effect import effect_of
 router = ApiRouter(prefix="/api/v1/schedules", needs="", tags=["schedules"])
 
 
-@router.get("/preview", responses=documents(200, Envelope[Preview], 400, 404))
+@router.get("/preview", responses=errors(400, 404))
 async def preview_schedule(
     request: Request,
     schedule: str,
@@ -40,7 +39,7 @@ async def preview_schedule(
         str, Query(description="The job that the schedule is meant for, by ID or name.")
     ] = "",
     count: Annotated[int, Query(ge=1, le=1000)] = 10,
-) -> Response:
+) -> Reply[Preview]:
     """Describe a schedule in words and list its upcoming fire times.
 
     The response also shows how the next daylight saving time change affects the schedule. With

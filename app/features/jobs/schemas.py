@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Any, Final, Literal, cast
+from typing import Annotated, Any, Final, Literal, NotRequired, cast
 
 from pydantic import Field, create_model
 
-from app.api.envelope import Shape
+from app.api.envelope import ApiModel, ResponseModel
 from app.features.executions.schemas import Status
 from app.features.pauses.schemas import Pause
 from engine.model.jobs.cloudevent import CLOUD_EVENT_DESCRIPTION as CLOUDEVENT
@@ -15,102 +15,154 @@ from engine.model.targets import PROTOCOLS, protocol_summary
 from engine.model.validation.checked import reference_schema
 
 
-class WebhookAuth(Shape):
+class WebhookAuth(ResponseModel):
     """Credentials for a job's HTTP request.
 
     Secrets are returned as "***". Writing "***" keeps the stored value.
     """
 
     type: Literal["basic", "bearer", "api_key"]
-    username: str = ""
-    password: str = ""
-    token: str = ""
-    api_key: str = ""
-    header: str = "X-API-Key"
+    username: NotRequired[Annotated[str, Field(default="")]]
+    password: NotRequired[Annotated[str, Field(default="")]]
+    token: NotRequired[Annotated[str, Field(default="")]]
+    api_key: NotRequired[Annotated[str, Field(default="")]]
+    header: NotRequired[Annotated[str, Field(default="X-API-Key")]]
 
 
-class Acceptance(Shape):
+class Acceptance(ResponseModel):
     """Time limits for a target that responded with 202 and continues in the background.
 
     `timeout` limits the total time. `silence` limits the time between the target's reports, and
     "0s" means no limit.
     """
 
-    timeout: str = "1h"
-    silence: str = "0s"
+    timeout: NotRequired[Annotated[str, Field(default="1h")]]
+    silence: NotRequired[Annotated[str, Field(default="0s")]]
 
 
-class Webhook(Shape):
+class Webhook(ResponseModel):
     """The HTTP request that a job sends."""
 
     url: str
-    method: Literal["GET", "POST", "PUT", "PATCH", "DELETE", "HEAD"] = "GET"
-    headers: dict[str, str] = Field({})
-    body: str = Field("", max_length=BODY_BYTES_MAX)
-    auth: WebhookAuth | None = None
-    success_codes: list[int | str] = Field(
-        [],
-        description=(
-            'Status codes and ranges that count as success, such as "200-204". Defaults to '
-            '"200-299".'
-        ),
-    )
-    status_url: str = Field(
-        "",
-        description=(
-            "URL that reports whether the target has seen {execution_id}. It must return 404 "
-            "if not."
-        ),
-    )
-    cloudevent: dict[str, str] | None = Field(None, description=CLOUDEVENT)
-    connection: str = Field(
-        "",
-        description=(
-            "Connection that provides the server address and credentials. If set, url is a "
-            "path on that server."
-        ),
-        json_schema_extra=reference_schema("connection"),
-    )
-    retry_codes: list[int | str] = Field(
-        [],
-        description=(
-            "Status codes that cause a retry. By default, codes that indicate a temporary error do."
-        ),
-    )
-    follow_redirects: bool | None = Field(
-        None, description="Whether to follow HTTP redirects. Null uses the node's setting."
-    )
-    signing_keys: list[str] = Field(
-        [],
-        description=(
-            "Secrets used to sign each request (Standard Webhooks), each as ${secret:NAME}."
-        ),
-    )
-    accepted: Acceptance | None = Field(
-        None, description="If set, a 202 response means that the target has not finished yet."
-    )
+    method: NotRequired[
+        Annotated[Literal["GET", "POST", "PUT", "PATCH", "DELETE", "HEAD"], Field(default="GET")]
+    ]
+    headers: NotRequired[Annotated[dict[str, str], Field(default={})]]
+    body: NotRequired[Annotated[str, Field(default="", max_length=BODY_BYTES_MAX)]]
+    auth: NotRequired[WebhookAuth | None]
+    success_codes: NotRequired[
+        Annotated[
+            list[int | str],
+            Field(
+                default=[],
+                description=(
+                    'Status codes and ranges that count as success, such as "200-204". Defaults to '
+                    '"200-299".'
+                ),
+            ),
+        ]
+    ]
+    status_url: NotRequired[
+        Annotated[
+            str,
+            Field(
+                default="",
+                description=(
+                    "URL that reports whether the target has seen {execution_id}. It must "
+                    "return 404 if not."
+                ),
+            ),
+        ]
+    ]
+    cloudevent: NotRequired[Annotated[dict[str, str] | None, Field(description=CLOUDEVENT)]]
+    connection: NotRequired[
+        Annotated[
+            str,
+            Field(
+                default="",
+                description=(
+                    "Connection that provides the server address and credentials. If set, url is a "
+                    "path on that server."
+                ),
+                json_schema_extra=reference_schema("connection"),
+            ),
+        ]
+    ]
+    retry_codes: NotRequired[
+        Annotated[
+            list[int | str],
+            Field(
+                default=[],
+                description=(
+                    "Status codes that cause a retry. By default, codes that indicate a "
+                    "temporary error do."
+                ),
+            ),
+        ]
+    ]
+    follow_redirects: NotRequired[
+        Annotated[
+            bool | None,
+            Field(description="Whether to follow HTTP redirects. Null uses the node's setting."),
+        ]
+    ]
+    signing_keys: NotRequired[
+        Annotated[
+            list[str],
+            Field(
+                default=[],
+                description=(
+                    "Secrets used to sign each request (Standard Webhooks), each as ${secret:NAME}."
+                ),
+            ),
+        ]
+    ]
+    accepted: NotRequired[
+        Annotated[
+            Acceptance | None,
+            Field(description="If set, a 202 response means that the target has not finished yet."),
+        ]
+    ]
 
 
-class RetryPolicy(Shape):
+class RetryPolicy(ResponseModel):
     """How a job retries failed attempts. Intervals are durations such as "1s"."""
 
-    max_attempts: int = 3
-    initial_interval: str = "1s"
-    max_interval: str = "1m"
-    multiplier: float = 2.0
+    max_attempts: NotRequired[Annotated[int, Field(default=3)]]
+    initial_interval: NotRequired[Annotated[str, Field(default="1s")]]
+    max_interval: NotRequired[Annotated[str, Field(default="1m")]]
+    multiplier: NotRequired[Annotated[float, Field(default=2.0)]]
 
 
-class ReportToWrite(Shape):
+class ReportToWrite(ResponseModel):
     """A report that a job generates, covering the period before its fire time."""
 
-    kind: str = Field(
-        description="Type of report, such as weekly. GET /api/v1/reports lists the types."
-    )
-    span: str = Field("7d", description="Length of the period that the report covers.")
-    namespace: str = Field("", description="Report only on jobs in this namespace.")
-    job: str = Field("", description="Report only on this job, given as namespace/name.")
-    tags: dict[str, str] = Field({}, description="Report only on jobs that have all of these tags.")
-    slo: float = Field(0.99, description="Target fraction of successful runs.")
+    kind: Annotated[
+        str,
+        Field(description="Type of report, such as weekly. GET /api/v1/reports lists the types."),
+    ]
+    span: NotRequired[
+        Annotated[
+            str, Field(default="7d", description="Length of the period that the report covers.")
+        ]
+    ]
+    namespace: NotRequired[
+        Annotated[str, Field(default="", description="Report only on jobs in this namespace.")]
+    ]
+    job: NotRequired[
+        Annotated[
+            str, Field(default="", description="Report only on this job, given as namespace/name.")
+        ]
+    ]
+    tags: NotRequired[
+        Annotated[
+            dict[str, str],
+            Field(default={}, description="Report only on jobs that have all of these tags."),
+        ]
+    ]
+    slo: NotRequired[
+        Annotated[float, Field(default=0.99, description="Target fraction of successful runs.")]
+    ]
 
 
 _OPTIONS: Final[dict[str, Any]] = {
@@ -120,7 +172,7 @@ _OPTIONS: Final[dict[str, Any]] = {
 
 Dispatch = create_model(
     "Dispatch",
-    __base__=Shape,
+    __base__=ApiModel,
     __doc__=(
         "How a job reaches its target. `type` selects a protocol, and the field with that "
         "name holds its options."
@@ -137,127 +189,246 @@ Dispatch = create_model(
 )
 
 
-class Dependencies(Shape):
+class Dependencies(ResponseModel):
     """The other jobs that a job's runs wait for."""
 
-    depends_on: list[str] = Field(
-        description="The jobs to wait for, each by name or as namespace/name."
-    )
-    condition: Literal["all_success", "all_complete", "any_success", "any_complete"] = "all_success"
-    timeout: str = Field(
-        "24h", description="A run is skipped after waiting this long for its dependencies."
-    )
+    depends_on: Annotated[
+        list[str], Field(description="The jobs to wait for, each by name or as namespace/name.")
+    ]
+    condition: NotRequired[
+        Annotated[
+            Literal["all_success", "all_complete", "any_success", "any_complete"],
+            Field(default="all_success"),
+        ]
+    ]
+    timeout: NotRequired[
+        Annotated[
+            str,
+            Field(
+                default="24h",
+                description="A run is skipped after waiting this long for its dependencies.",
+            ),
+        ]
+    ]
 
 
-class RegionConfig(Shape):
+class RegionConfig(ResponseModel):
     """The regions in which a job may run. Unset fields come from the job's placement."""
 
-    data_residency: list[str] = Field(
-        [],
-        description=(
-            "Run only in these countries, such as DE. The countries of the job's placement "
-            "also apply."
-        ),
-    )
-    routing: Literal["nearest", "priority", "round_robin", "least_loaded", "fixed"] | None = Field(
-        None, description="Strategy for choosing the region in which the job runs."
-    )
-    regions: list[str] = Field(
-        [], description="Use only these regions of the job's placement, in this order."
-    )
-    latitude: float | None = Field(None, description="Latitude of the job's data or callers.")
-    longitude: float | None = None
+    data_residency: NotRequired[
+        Annotated[
+            list[str],
+            Field(
+                default=[],
+                description=(
+                    "Run only in these countries, such as DE. The countries of the job's placement "
+                    "also apply."
+                ),
+            ),
+        ]
+    ]
+    routing: NotRequired[
+        Annotated[
+            Literal["nearest", "priority", "round_robin", "least_loaded", "fixed"] | None,
+            Field(description="Strategy for choosing the region in which the job runs."),
+        ]
+    ]
+    regions: NotRequired[
+        Annotated[
+            list[str],
+            Field(
+                default=[],
+                description="Use only these regions of the job's placement, in this order.",
+            ),
+        ]
+    ]
+    latitude: NotRequired[
+        Annotated[float | None, Field(description="Latitude of the job's data or callers.")]
+    ]
+    longitude: NotRequired[float | None]
 
 
-class JobDocument(Shape):
+class JobDocument(ResponseModel):
     """The user-editable fields of a job. Set either `webhook` or `dispatch`."""
 
     name: str
-    namespace: str = "default"
-    description: str = ""
-    schedule: str = Field(
-        description=(
-            "A cron expression with 5 or 6 fields, a shortcut such as @daily, @every 90s, or "
-            "@at <time>. Separate multiple cron expressions with semicolons."
-        )
-    )
-    timezone: str = "UTC"
-    dialect: Literal["debian", "quartz", "robfig", "kubernetes", "aws"] = "debian"
-    dst: Literal["debian", "skip", "shift", "both"] = Field(
-        "debian",
-        description="How to handle fire times affected by a daylight saving time change.",
-    )
-    starts_at: str | None = Field(
-        None, description="The job does not fire before this time (RFC 3339)."
-    )
-    ends_at: str | None = Field(
-        None, description="The job does not fire at or after this time (RFC 3339)."
-    )
-    calendar: str = Field("", description="Name of the business calendar that the job follows.")
-    on_closed: Literal["skip", "next", "previous"] = Field(
-        "skip", description="How to handle a fire time at which the job's calendar is closed."
-    )
-    webhook: Webhook | None = None
+    namespace: NotRequired[Annotated[str, Field(default="default")]]
+    description: NotRequired[Annotated[str, Field(default="")]]
+    schedule: Annotated[
+        str,
+        Field(
+            description=(
+                "A cron expression with 5 or 6 fields, a shortcut such as @daily, @every 90s, or "
+                "@at <time>. Separate multiple cron expressions with semicolons."
+            )
+        ),
+    ]
+    timezone: NotRequired[Annotated[str, Field(default="UTC")]]
+    dialect: NotRequired[
+        Annotated[
+            Literal["debian", "quartz", "robfig", "kubernetes", "aws"], Field(default="debian")
+        ]
+    ]
+    dst: NotRequired[
+        Annotated[
+            Literal["debian", "skip", "shift", "both"],
+            Field(
+                default="debian",
+                description="How to handle fire times affected by a daylight saving time change.",
+            ),
+        ]
+    ]
+    starts_at: NotRequired[
+        Annotated[
+            str | None, Field(description="The job does not fire before this time (RFC 3339).")
+        ]
+    ]
+    ends_at: NotRequired[
+        Annotated[
+            str | None, Field(description="The job does not fire at or after this time (RFC 3339).")
+        ]
+    ]
+    calendar: NotRequired[
+        Annotated[
+            str,
+            Field(default="", description="Name of the business calendar that the job follows."),
+        ]
+    ]
+    on_closed: NotRequired[
+        Annotated[
+            Literal["skip", "next", "previous"],
+            Field(
+                default="skip",
+                description="How to handle a fire time at which the job's calendar is closed.",
+            ),
+        ]
+    ]
+    webhook: NotRequired[Webhook | None]
     # the model is built at run time from the protocols
-    dispatch: Dispatch | None = None  # type: ignore[valid-type]
-    retry_policy: RetryPolicy = RetryPolicy()
-    timeout: str = "5m"
-    concurrency: Literal["allow", "forbid", "replace", "queue"] = "forbid"
-    guarantee: Literal["at_least_once", "at_most_once", "effect_once"] = Field(
-        "at_least_once",
-        description=(
-            "Delivery guarantee, which decides what happens if it is unknown whether an "
-            "attempt took effect."
-        ),
-    )
-    missed_run_policy: Literal["ignore", "execute_one", "execute_all"] = "execute_one"
-    catch_up_window: str | None = Field(
-        None,
-        description=(
-            "Missed fire times older than this duration are not caught up. Unlimited by default."
-        ),
-    )
-    tags: dict[str, str] = Field({})
-    semaphores: list[str] = Field(
-        [],
-        description=(
-            "Semaphores from which each run takes a permit, each by name or as namespace/name."
-        ),
-    )
-    on_full: Literal["wait", "skip"] = Field(
-        "wait",
-        description="Whether a run waits or is skipped if a semaphore or quota has no free slot.",
-    )
-    after_last_run: Literal["keep", "delete"] = Field(
-        "keep",
-        description=(
-            "Whether to keep or delete the job once it has no future fire times or unfinished runs."
-        ),
-    )
-    dependencies: Dependencies | None = Field(
-        None,
-        description=(
-            "Jobs whose runs for the corresponding fire time must finish first. A plain list "
-            "of names is also accepted."
-        ),
-    )
-    region_config: RegionConfig | None = Field(
-        None, description="The regions in which the job may run, if several clusters share jobs."
-    )
-    window: str = Field(
-        "0s", description="Start window: the job may start up to this long after its fire time."
-    )
-    window_start: Literal["drawn", "fixed"] = Field(
-        "drawn",
-        description=(
-            "When in its window the job starts: at a random moment for each fire time "
-            "(drawn), or at the fire time unless the load balancer moves it (fixed)."
-        ),
-    )
-    enabled: bool = False
+    dispatch: NotRequired[Dispatch | None]  # type: ignore[valid-type]
+    retry_policy: NotRequired[
+        Annotated[
+            RetryPolicy,
+            Field(
+                default={
+                    "max_attempts": 3,
+                    "initial_interval": "1s",
+                    "max_interval": "1m",
+                    "multiplier": 2.0,
+                }
+            ),
+        ]
+    ]
+    timeout: NotRequired[Annotated[str, Field(default="5m")]]
+    concurrency: NotRequired[
+        Annotated[Literal["allow", "forbid", "replace", "queue"], Field(default="forbid")]
+    ]
+    guarantee: NotRequired[
+        Annotated[
+            Literal["at_least_once", "at_most_once", "effect_once"],
+            Field(
+                default="at_least_once",
+                description=(
+                    "Delivery guarantee, which decides what happens if it is unknown whether an "
+                    "attempt took effect."
+                ),
+            ),
+        ]
+    ]
+    missed_run_policy: NotRequired[
+        Annotated[Literal["ignore", "execute_one", "execute_all"], Field(default="execute_one")]
+    ]
+    catch_up_window: NotRequired[
+        Annotated[
+            str | None,
+            Field(
+                description=(
+                    "Missed fire times older than this duration are not caught up. Unlimited by "
+                    "default."
+                )
+            ),
+        ]
+    ]
+    tags: NotRequired[Annotated[dict[str, str], Field(default={})]]
+    semaphores: NotRequired[
+        Annotated[
+            list[str],
+            Field(
+                default=[],
+                description=(
+                    "Semaphores from which each run takes a permit, each by name or as "
+                    "namespace/name."
+                ),
+            ),
+        ]
+    ]
+    on_full: NotRequired[
+        Annotated[
+            Literal["wait", "skip"],
+            Field(
+                default="wait",
+                description=(
+                    "Whether a run waits or is skipped if a semaphore or quota has no free slot."
+                ),
+            ),
+        ]
+    ]
+    after_last_run: NotRequired[
+        Annotated[
+            Literal["keep", "delete"],
+            Field(
+                default="keep",
+                description=(
+                    "Whether to keep or delete the job once it has no future fire times or "
+                    "unfinished runs."
+                ),
+            ),
+        ]
+    ]
+    dependencies: NotRequired[
+        Annotated[
+            Dependencies | None,
+            Field(
+                description=(
+                    "Jobs whose runs for the corresponding fire time must finish first. A plain "
+                    "list of names is also accepted."
+                )
+            ),
+        ]
+    ]
+    region_config: NotRequired[
+        Annotated[
+            RegionConfig | None,
+            Field(
+                description="The regions in which the job may run, if several clusters share jobs."
+            ),
+        ]
+    ]
+    window: NotRequired[
+        Annotated[
+            str,
+            Field(
+                default="0s",
+                description="Start window: the job may start up to this long after its fire time.",
+            ),
+        ]
+    ]
+    window_start: NotRequired[
+        Annotated[
+            Literal["drawn", "fixed"],
+            Field(
+                default="drawn",
+                description=(
+                    "When in its window the job starts: at a random moment for each fire time "
+                    "(drawn), or at the fire time unless the load balancer moves it (fixed)."
+                ),
+            ),
+        ]
+    ]
+    enabled: NotRequired[Annotated[bool, Field(default=False)]]
 
 
-class Trial(Shape):
+class Trial(ResponseModel):
     """A job's canary: `version` takes `percent` of the runs, and `before` takes the rest."""
 
     version: int
@@ -275,21 +446,36 @@ class Job(JobDocument):
     updated_by: str
     next_run: str | None
     last_run: str | None
-    last_status: Status | None = None
-    paused: Pause | None = None
-    canary: Trial | None = None
-    ping: str | None = Field(
-        None,
-        description="The ping URL of a heartbeat job. Null unless you may run or edit the job.",
-    )
-    waited_for_by: list[str] = Field([], description="The jobs that depend on this job.")
-    suspended_reason: str = Field(
-        "",
-        description="Why the job is suspended. Set while its owner lacks a required permission.",
-    )
+    last_status: NotRequired[Status | None]
+    paused: NotRequired[Pause | None]
+    canary: NotRequired[Trial | None]
+    ping: NotRequired[
+        Annotated[
+            str | None,
+            Field(
+                description=(
+                    "The ping URL of a heartbeat job. Null unless you may run or edit the job."
+                )
+            ),
+        ]
+    ]
+    waited_for_by: NotRequired[
+        Annotated[list[str], Field(default=[], description="The jobs that depend on this job.")]
+    ]
+    suspended_reason: NotRequired[
+        Annotated[
+            str,
+            Field(
+                default="",
+                description=(
+                    "Why the job is suspended. Set while its owner lacks a required permission."
+                ),
+            ),
+        ]
+    ]
 
 
-class RecentRun(Shape):
+class RecentRun(ResponseModel):
     """A summary of one of a job's latest runs."""
 
     execution_id: str
@@ -304,11 +490,15 @@ class ListedJob(Job):
     With `recent`, it also includes a description of its schedule and its latest runs.
     """
 
-    words: str | None = None
-    recent_runs: list[RecentRun] = Field([], description="The job's latest runs, oldest first.")
+    words: NotRequired[str | None]
+    recent_runs: NotRequired[
+        Annotated[
+            list[RecentRun], Field(default=[], description="The job's latest runs, oldest first.")
+        ]
+    ]
 
 
-class Jobs(Shape):
+class Jobs(ResponseModel):
     """A page of jobs."""
 
     jobs: list[ListedJob]
@@ -316,20 +506,20 @@ class Jobs(Shape):
     next_cursor: str | None
 
 
-class Batch(Shape):
+class Batch(ApiModel):
     """Up to 10,000 jobs to create atomically: either all are created or none."""
 
     jobs: list[JobDocument]
 
 
-class Created(Shape):
+class Created(ResponseModel):
     """The jobs that a batch request created, in request order."""
 
     created: int
     ids: list[str]
 
 
-class JobVersion(Shape):
+class JobVersion(ResponseModel):
     """One version of a job's configuration."""
 
     job_id: str
@@ -340,14 +530,14 @@ class JobVersion(Shape):
     comment: str
 
 
-class JobVersions(Shape):
+class JobVersions(ResponseModel):
     """All versions of a job, newest first."""
 
     versions: list[JobVersion]
     total: int
 
 
-class RolledBack(Shape):
+class RolledBack(ResponseModel):
     """A job after a rollback. The rollback creates a new version."""
 
     job: Job
@@ -355,7 +545,7 @@ class RolledBack(Shape):
     new_version: int
 
 
-class Fire(Shape):
+class Fire(ResponseModel):
     """An upcoming fire time, in UTC and in the job's time zone.
 
     `start` is when the run begins, which is later if the job starts at a random moment in a window.
@@ -364,10 +554,17 @@ class Fire(Shape):
     utc: str
     local: str
     start: str | None
-    held: str = Field("", description="The pause or policy that will prevent this run, if any.")
+    held: NotRequired[
+        Annotated[
+            str,
+            Field(
+                default="", description="The pause or policy that will prevent this run, if any."
+            ),
+        ]
+    ]
 
 
-class ClockChange(Shape):
+class ClockChange(ResponseModel):
     """The next daylight saving time change in a job's time zone, and its effect on the job.
 
     Offsets are in seconds east of UTC. `times` counts the job's fire times that are skipped or
@@ -384,7 +581,7 @@ class ClockChange(Shape):
     words: str
 
 
-class Timing(Shape):
+class Timing(ResponseModel):
     """A job's schedule settings, with a description in words and the next fire times."""
 
     schedule: str
@@ -398,7 +595,7 @@ class Timing(Shape):
     clock_change: ClockChange | None
 
 
-class EditEffect(Shape):
+class EditEffect(ResponseModel):
     """The fire times that an edit removes and adds in the upcoming `span`.
 
     Only the first twenty are listed.
@@ -418,12 +615,15 @@ class EditedJob(Job):
     For a dry run, this is the job as it would be, with its fire times and how they would change.
     """
 
-    words: str | None = Field(
-        None, description="The job's schedule described in words. Only set for a dry run."
-    )
-    next: list[Fire] | None = None
-    clock_change: ClockChange | None = None
-    effect: EditEffect | None = None
+    words: NotRequired[
+        Annotated[
+            str | None,
+            Field(description="The job's schedule described in words. Only set for a dry run."),
+        ]
+    ]
+    next: NotRequired[list[Fire] | None]
+    clock_change: NotRequired[ClockChange | None]
+    effect: NotRequired[EditEffect | None]
 
 
 class NextFires(Timing):
@@ -437,10 +637,10 @@ class NextFires(Timing):
 class Preview(Timing):
     """A schedule's description and fire times, and how it would change an existing job."""
 
-    effect: EditEffect | None = None
+    effect: NotRequired[EditEffect | None]
 
 
-class JobStats(Shape):
+class JobStats(ResponseModel):
     """Statistics of a job's runs in a time window."""
 
     runs: int
@@ -452,14 +652,14 @@ class JobStats(Shape):
     series: list[dict[str, Any]]
 
 
-class WhyFact(Shape):
+class WhyFact(ResponseModel):
     """A recorded event, with its time, that helps explain why a job did or did not run."""
 
     at: str
     words: str
 
 
-class Why(Shape):
+class Why(ResponseModel):
     """An explanation of why a job did or did not run at a given time.
 
     `before` and `after` are the fire times on either side of that time.
@@ -489,8 +689,8 @@ class Why(Shape):
     after: str | None
 
 
-class HeartbeatPinged(Shape):
+class HeartbeatPinged(ResponseModel):
     """Confirmation that a heartbeat ping was recorded."""
 
     job_id: str
-    created: bool = Field(description="Whether this ping created the job.")
+    created: Annotated[bool, Field(description="Whether this ping created the job.")]

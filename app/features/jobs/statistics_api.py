@@ -7,14 +7,13 @@ from typing import Final
 from fastapi import Depends
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from analytics.models.runs import Runs
 from analytics.stats.job import describe_drift, job_statistics, moments_of
 from analytics.stats.moments import Moments
 from analytics.stats.trend import Trend
 from app.api.deps import confirm_read, find_job, services_of
-from app.api.envelope import Envelope, documents
+from app.api.envelope import Reply, errors
 from app.api.problems import fetched
 from app.api.routing import ApiRouter
 from app.features.jobs.statistics_schemas import JobStatistics
@@ -30,8 +29,8 @@ router = ApiRouter(
 LATEST_RUNS: Final = 500
 
 
-@router.get("/jobs/{ref:jobref}/statistics", responses=documents(200, Envelope[JobStatistics], 404))
-async def read_statistics(request: Request, ref: str) -> Response:
+@router.get("/jobs/{ref:jobref}/statistics", responses=errors(404))
+async def read_statistics(request: Request, ref: str) -> Reply[JobStatistics]:
     """Show statistics of a job's scheduled runs: totals, by hour of the week, and trend."""
     services = services_of(request)
     document = await run_in_threadpool(_statistics, services.queries, find_job(services, ref))

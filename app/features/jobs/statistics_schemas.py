@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from app.api.envelope import Shape
+from app.api.envelope import ResponseModel
 
 
-class Summary(Shape):
+class Summary(ResponseModel):
     """Timing statistics in milliseconds over all of a job's scheduled runs that started.
 
     The quantiles are exact.
@@ -21,7 +21,7 @@ class Summary(Shape):
     max: float | None
 
 
-class WeekHour(Shape):
+class WeekHour(ResponseModel):
     """Statistics of a job's runs that were due in one hour of the week.
 
     Hours are in the job's time zone, and weekday 0 is Monday.
@@ -39,14 +39,14 @@ class WeekHour(Shape):
     lateness_max_ms: float | None
 
 
-class RatePoint(Shape):
+class RatePoint(ResponseModel):
     """The failure rate of the twenty runs up to a fire time."""
 
     scheduled_time: str
     failure_rate: float
 
 
-class Drift(Shape):
+class Drift(ResponseModel):
     """The trend in duration of a job's latest successful runs.
 
     `low` and `high` bound the 95% confidence interval.
@@ -59,7 +59,7 @@ class Drift(Shape):
     significant: bool
 
 
-class JobStatistics(Shape):
+class JobStatistics(ResponseModel):
     """Statistics of a job's scheduled runs. `drift` is null if there are too few runs."""
 
     job_id: str

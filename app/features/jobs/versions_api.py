@@ -7,10 +7,9 @@ from typing import Annotated, Final
 from fastapi import Depends, Path
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.deps import Key, actor_of, confirm_read, find_job, job_response, services_of
-from app.api.envelope import Envelope, documents
+from app.api.envelope import Reply, errors
 from app.api.problems import answer, fetched, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.jobs.schemas import JobVersion, JobVersions, RolledBack
@@ -26,8 +25,8 @@ HISTORY_WAIT_S: Final = 5.0
 Number = Annotated[int, Path(ge=1, le=2**31 - 1)]
 
 
-@router.get("/{ref:jobref}/versions", responses=documents(200, Envelope[JobVersions], 404))
-async def list_versions(request: Request, ref: str) -> Response:
+@router.get("/{ref:jobref}/versions", responses=errors(404))
+async def list_versions(request: Request, ref: str) -> Reply[JobVersions]:
     """List the versions of a job, newest first."""
     services = services_of(request)
     job = services.view.job(ref)
@@ -38,10 +37,8 @@ async def list_versions(request: Request, ref: str) -> Response:
     return fetched(request, {"versions": versions, "total": len(versions)})
 
 
-@router.get(
-    "/{ref:jobref}/versions/{number}", responses=documents(200, Envelope[JobVersion], 400, 404)
-)
-async def read_version(request: Request, ref: str, number: Number) -> Response:
+@router.get("/{ref:jobref}/versions/{number}", responses=errors(400, 404))
+async def read_version(request: Request, ref: str, number: Number) -> Reply[JobVersion]:
     """Show one version of a job."""
     services = services_of(request)
     job = services.view.job(ref)
@@ -57,10 +54,10 @@ async def read_version(request: Request, ref: str, number: Number) -> Response:
 
 @router.post(
     "/{ref:jobref}/rollback/{number}",
-    responses=documents(200, Envelope[RolledBack], 400, 404, 409, 503),
+    responses=errors(400, 404, 409, 503),
 )
 @needs("job:update")
-async def roll_back(request: Request, ref: str, number: Number, key: Key) -> Response:
+async def roll_back(request: Request, ref: str, number: Number, key: Key) -> Reply[RolledBack]:
     """Restore an earlier version of a job as its newest version.
 
     Secrets keep their current values.

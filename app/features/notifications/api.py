@@ -7,10 +7,9 @@ from typing import Annotated, Final, Literal
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.deps import Key, Limit, actor_of, confirm_read, services_of
-from app.api.envelope import Envelope, documents
+from app.api.envelope import Reply, errors
 from app.api.problems import Refusal, answer, fetched, not_found
 from app.api.quota import count_test_request
 from app.api.routing import ApiRouter, check, needs
@@ -34,7 +33,7 @@ router = ApiRouter(
 JOBS_SHOWN: Final = 100
 
 
-@router.get("/incidents", responses=documents(200, Envelope[Incidents], 400))
+@router.get("/incidents", responses=errors(400))
 async def list_incidents(
     request: Request,
     state: Annotated[
@@ -51,7 +50,7 @@ async def list_incidents(
         Query(description="Only incidents that involve this job, given by ID or namespace/name."),
     ] = None,
     limit: Limit = 100,
-) -> Response:
+) -> Reply[Incidents]:
     """List incidents, newest first."""
     view = services_of(request).view
     states = set(state.split(",")) if state else None
@@ -66,15 +65,15 @@ async def list_incidents(
     return fetched(request, {"incidents": page, "total": len(matching)})
 
 
-@router.get("/incidents/{incident_id}", responses=documents(200, Envelope[IncidentShape], 404))
-async def read_incident(request: Request, incident_id: str) -> Response:
+@router.get("/incidents/{incident_id}", responses=errors(404))
+async def read_incident(request: Request, incident_id: str) -> Reply[IncidentShape]:
     """Show an incident and the notifications sent for it."""
     return fetched(request, _incident_by_id(request, incident_id))
 
 
 @router.post(
     "/incidents/{incident_id}/{action}",
-    responses=documents(200, Envelope[IncidentShape], 400, 404, 409, 503),
+    responses=errors(400, 404, 409, 503),
 )
 @needs("incident:update")
 async def answer_incident(
@@ -85,7 +84,7 @@ async def answer_incident(
     note: Annotated[
         str, Query(max_length=1000, description="A note to store with the incident.")
     ] = "",
-) -> Response:
+) -> Reply[IncidentShape]:
     """Acknowledge an incident, so that nobody else is paged, or resolve it."""
     await (
         services_of(request)
@@ -97,11 +96,9 @@ async def answer_incident(
     return answer(_incident_by_id(request, incident_id))
 
 
-@router.post(
-    "/channels/{ref:jobref}/-/test", responses=documents(200, Envelope[Sent], 404, 409, 503)
-)
+@router.post("/channels/{ref:jobref}/-/test", responses=errors(404, 409, 503))
 @needs("channel:update")
-async def test_channel(request: Request, ref: str) -> Response:
+async def test_channel(request: Request, ref: str) -> Reply[Sent]:
     """Send a test message to a notification channel, and report whether it was delivered."""
     services = services_of(request)
     key = KINDS["channel"].key(ref)

@@ -2,28 +2,28 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Annotated, Literal, NotRequired
 
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ResponseModel
 from engine.model.incident import AlertKind
 
 
-class SentMessage(Shape):
+class SentMessage(ResponseModel):
     """A notification about an incident that was sent to a channel."""
 
     id: str
-    channel: str = Field(description="The channel, as namespace/name.")
+    channel: Annotated[str, Field(description="The channel, as namespace/name.")]
     event: Literal["opened", "updated", "reminder", "escalated", "resolved"]
     state: Literal["waiting", "delivered", "undelivered"]
     made_at: str
     delivered_at: str | None
     attempts: int
-    error: str = Field(description="Why the last delivery attempt failed.")
+    error: Annotated[str, Field(description="Why the last delivery attempt failed.")]
 
 
-class Incident(Shape):
+class Incident(ResponseModel):
     """An incident: one problem, together with all of the jobs that it affects."""
 
     id: str
@@ -31,9 +31,15 @@ class Incident(Shape):
     state: Literal["open", "acknowledged", "resolved"]
     title: str
     cause: str
-    jobs: list[str] = Field(description="The first of the affected jobs, each as namespace/name.")
+    jobs: Annotated[
+        list[str], Field(description="The first of the affected jobs, each as namespace/name.")
+    ]
     jobs_total: int
-    recovered: list[str] = Field([], description="The entries of `jobs` that have recovered.")
+    recovered: NotRequired[
+        Annotated[
+            list[str], Field(default=[], description="The entries of `jobs` that have recovered.")
+        ]
+    ]
     execution_id: str
     opened_at: str
     last_at: str
@@ -44,14 +50,14 @@ class Incident(Shape):
     messages: list[SentMessage]
 
 
-class Incidents(Shape):
+class Incidents(ResponseModel):
     """A list of incidents, newest first."""
 
     incidents: list[Incident]
     total: int
 
 
-class Sent(Shape):
+class Sent(ResponseModel):
     """Confirmation that a notification channel accepted a message."""
 
     channel: str

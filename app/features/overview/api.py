@@ -7,11 +7,10 @@ from typing import Annotated, Final
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.current_runs import count_open, upcoming_runs
 from app.api.deps import confirm_read, services_of, window_us
-from app.api.envelope import Envelope, documents
+from app.api.envelope import Reply, errors
 from app.api.problems import fetched
 from app.api.routing import ApiRouter
 from app.features.overview.schemas import Overview
@@ -26,7 +25,7 @@ router = ApiRouter(
 UP_NEXT_MAX: Final = 8
 
 
-@router.get("/overview", responses=documents(200, Envelope[Overview], 400))
+@router.get("/overview", responses=errors(400))
 async def overview(
     request: Request,
     window: str = "1h",
@@ -38,7 +37,7 @@ async def overview(
             )
         ),
     ] = True,
-) -> Response:
+) -> Reply[Overview]:
     """Summarize the cluster's runs in a window that ends now, from 1m to 31d long."""
     services = services_of(request)
     view = services.view

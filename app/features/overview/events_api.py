@@ -11,7 +11,7 @@ from starlette.requests import Request
 from starlette.responses import Response, StreamingResponse
 
 from app.api.deps import actor_of, services_of
-from app.api.envelope import Envelope, documents
+from app.api.envelope import Reply, documents, errors
 from app.api.middleware.timeouts import STALLED
 from app.api.problems import Refusal, answer, invalid
 from app.api.routing import ApiRouter
@@ -136,7 +136,7 @@ async def follow_events(
     )
 
 
-@router.get("/recent", responses=documents(200, Envelope[Events], 400))
+@router.get("/recent", responses=errors(400))
 async def recent_events(
     request: Request,
     wants: EventFilterParameter,
@@ -147,7 +147,7 @@ async def recent_events(
             ge=1, le=1000, description="Maximum number of events to return. The newest are kept."
         ),
     ] = 100,
-) -> Response:
+) -> Reply[Events]:
     """List the most recent events in this node's buffer, newest first."""
     hub = services_of(request).live
     position = _parse_event_id(after)

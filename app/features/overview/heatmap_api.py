@@ -9,10 +9,9 @@ from zoneinfo import ZoneInfo
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.deps import confirm_read, services_of
-from app.api.envelope import Envelope, documents
+from app.api.envelope import Reply, errors
 from app.api.problems import fetched
 from app.api.routing import ApiRouter
 from app.features.overview.schemas import Calendar
@@ -26,7 +25,7 @@ router = ApiRouter(
 )
 
 
-@router.get("/calendar", responses=documents(200, Envelope[Calendar], 400))
+@router.get("/calendar", responses=errors(400))
 async def read_year(
     request: Request,
     year: Annotated[
@@ -38,7 +37,7 @@ async def read_year(
         str | None, Query(description="Only runs of this job, given by ID or namespace/name.")
     ] = None,
     namespace: str | None = None,
-) -> Response:
+) -> Reply[Calendar]:
     """Count a year's runs by day and by hour of the week, in a given time zone."""
     services = services_of(request)
     try:

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import Any, Literal
 
-from pydantic import Field
+from typing_extensions import TypedDict
 
-from app.api.envelope import Shape
+from app.api.envelope import ResponseModel
 
 
-class Overview(Shape):
+class Overview(ResponseModel):
     """A summary of the cluster's jobs and runs in a time window."""
 
     window: str
@@ -27,7 +27,10 @@ class Overview(Shape):
     jobs_enabled: int
 
 
-class Mark(Shape):
+_MarkFrom = TypedDict("_MarkFrom", {"from": str | None})
+
+
+class Mark(ResponseModel, _MarkFrom):
     """A bar in a timeline lane: finished runs, a run in progress, or an upcoming fire time.
 
     Several finished runs may be merged into one mark.
@@ -38,7 +41,6 @@ class Mark(Shape):
     status: str
     counts: dict[str, int]
     fire: str | None
-    from_: str | None = Field(alias="from")
     to: str | None
     lateness_ms: float | None
     execution_id: str | None
@@ -46,7 +48,7 @@ class Mark(Shape):
     job_name: str
 
 
-class Lane(Shape):
+class Lane(ResponseModel):
     """A row of the timeline.
 
     `cell_s` is the number of seconds that a merged mark covers, or 0 if marks are not merged.
@@ -61,7 +63,7 @@ class Lane(Shape):
     marks: list[Mark]
 
 
-class Timeline(Shape):
+class Timeline(ResponseModel):
     """The runs in a time window, arranged in lanes for a Gantt chart."""
 
     since: str
@@ -73,7 +75,7 @@ class Timeline(Shape):
     open_more: int
 
 
-class Calendar(Shape):
+class Calendar(ResponseModel):
     """A year's run counts by day and by hour of the week, in a given time zone.
 
     The week starts at 0 on Monday.
@@ -88,7 +90,7 @@ class Calendar(Shape):
     hours: list[dict[str, Any]]
 
 
-class EventDocument(Shape):
+class EventDocument(ResponseModel):
     """One event from the Raft log. Its ID is its log position, the same on every node."""
 
     id: str
@@ -105,7 +107,7 @@ class EventDocument(Shape):
     text: str
 
 
-class Events(Shape):
+class Events(ResponseModel):
     """The latest cluster events, newest first.
 
     `missed` is true if some events after the `after` cursor are no longer available.

@@ -13,10 +13,9 @@ from typing import TYPE_CHECKING, Annotated, Any, Final
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.deps import confirm_read, instant, parse_tag_filters, services_of
-from app.api.envelope import Envelope, documents
+from app.api.envelope import Reply, errors
 from app.api.problems import fetched, invalid
 from app.api.routing import ApiRouter
 from app.features.overview.schemas import Timeline
@@ -50,7 +49,7 @@ SPAN_MAX_US: Final = parse_duration("366d")
 HOUR_US: Final = parse_duration("1h")
 
 
-@router.get("/timeline", responses=documents(200, Envelope[Timeline], 400))
+@router.get("/timeline", responses=errors(400))
 async def timeline(
     request: Request,
     since: Annotated[
@@ -95,7 +94,7 @@ async def timeline(
     lanes: Annotated[
         int, Query(ge=1, le=LANES_MAX, description="Maximum number of lanes to return.")
     ] = LANES_MAX,
-) -> Response:
+) -> Reply[Timeline]:
     """Return Gantt chart data for the runs and upcoming fire times in a time window.
 
     The window covers at most 366 days. The response has at most 600 marks (bars) and 40 lanes,

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from fastapi import Depends
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, pause_response, services_of
-from app.api.envelope import Envelope, documents, json_body
+from app.api.envelope import Reply, errors, json_body
 from app.api.problems import answer, fetched
 from app.api.routing import ApiRouter, needs
 from app.features.pauses.schemas import Pause, PauseRequest, Pauses
@@ -22,8 +21,8 @@ router = ApiRouter(
 )
 
 
-@router.get("", responses=documents(200, Envelope[Pauses]))
-async def list_pauses(request: Request, past: bool = False) -> Response:
+@router.get("")
+async def list_pauses(request: Request, past: bool = False) -> Reply[Pauses]:
     """List active and planned pauses, newest first.
 
     Set `past` to include pauses that have ended.
@@ -37,11 +36,11 @@ async def list_pauses(request: Request, past: bool = False) -> Response:
 @router.post(
     "",
     status_code=201,
-    responses=documents(201, Envelope[Pause], 400, 404, 409, 503),
+    responses=errors(400, 404, 409, 503),
     openapi_extra=json_body(PauseRequest),
 )
 @needs("pause:create")
-async def pause_jobs(request: Request, key: Key) -> Response:
+async def pause_jobs(request: Request, key: Key) -> Reply[Pause]:
     """Pause one job, all jobs with a tag, a namespace, or every job.
 
     The pause starts now or at a later time.
@@ -54,9 +53,9 @@ async def pause_jobs(request: Request, key: Key) -> Response:
     return answer(pause_response(services, pause), 201)
 
 
-@router.delete("/{identity}", responses=documents(200, Envelope[Pause], 404, 503))
+@router.delete("/{identity}", responses=errors(404, 503))
 @needs("pause:delete")
-async def end_pause(request: Request, identity: str, key: Key) -> Response:
+async def end_pause(request: Request, identity: str, key: Key) -> Reply[Pause]:
     """End a pause, or cancel it if it has not started yet.
 
     The response shows the pause as it was before this request.

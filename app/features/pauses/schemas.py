@@ -5,11 +5,12 @@ from __future__ import annotations
 from typing import Literal
 
 from pydantic import Field
+from typing_extensions import TypedDict
 
-from app.api.envelope import Shape
+from app.api.envelope import ApiModel, ResponseModel
 
 
-class PauseRequest(Shape):
+class PauseRequest(ApiModel):
     """A request to pause jobs. Without `until` or `for`, the pause lasts indefinitely."""
 
     scope: str = Field(
@@ -23,20 +24,22 @@ class PauseRequest(Shape):
     for_: str | None = Field(None, alias="for", description='Duration of the pause, such as "2h".')
 
 
-class Pause(Shape):
+_PauseFrom = TypedDict("_PauseFrom", {"from": str})
+
+
+class Pause(ResponseModel, _PauseFrom):
     """A pause of jobs. Their fire times in the range [from, until) are skipped."""
 
     id: str
     scope: str
     job_name: str
-    from_: str = Field(alias="from")
     until: str | None
     note: str
     by: str
     state: Literal["planned", "active", "over"]
 
 
-class Pauses(Shape):
+class Pauses(ResponseModel):
     """A list of pauses, newest first."""
 
     pauses: list[Pause]

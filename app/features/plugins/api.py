@@ -6,11 +6,10 @@ from typing import Any, Final
 
 from fastapi import Depends
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import body_of
 from app.api.deps import confirm_read, node_of, node_services, services_of
-from app.api.envelope import Envelope, documents
+from app.api.envelope import Reply, errors
 from app.api.problems import answer, fetched, invalid
 from app.api.routing import ApiRouter, needs
 from app.features.plugins.protocol import MODULE_BYTES_MAX
@@ -36,8 +35,8 @@ _MODULE: Final[dict[str, Any]] = {
 }
 
 
-@router.get("/-/status", responses=documents(200, Envelope[PluginStates]))
-async def list_plugin_states(request: Request) -> Response:
+@router.get("/-/status")
+async def list_plugin_states(request: Request) -> Reply[PluginStates]:
     """Show the status of each plugin on all nodes, and how much time it takes."""
     gathering = node_of(request).get(status_collector)
     nodes = await gathering.all()
@@ -53,11 +52,11 @@ async def list_plugin_states(request: Request) -> Response:
 
 @router.post(
     "/-/modules",
-    responses=documents(200, Envelope[PluginModule], 400, 503),
+    responses=errors(400, 503),
     openapi_extra=_MODULE,
 )
 @needs("plugin:create")
-async def send_plugin_module(request: Request) -> Response:
+async def send_plugin_module(request: Request) -> Reply[PluginModule]:
     """Upload a WebAssembly module to the nodes, so that a plugin can use it by SHA-256.
 
     Uploading the same bytes again is safe. A 503 response can also mean that the module is still

@@ -2,26 +2,31 @@
 
 from __future__ import annotations
 
+from typing import Annotated
+
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ResponseModel
 
 
-class PluginModule(Shape):
+class PluginModule(ResponseModel):
     """A WebAssembly plugin module that was uploaded."""
 
-    module: str = Field(
-        description="SHA-256 digest of the module, which plugins use to refer to it."
-    )
+    module: Annotated[
+        str, Field(description="SHA-256 digest of the module, which plugins use to refer to it.")
+    ]
     size: int
-    hooks: list[str] = Field(
-        description=(
-            "The hooks that the module implements: validate, before, request, answer or after."
-        )
-    )
+    hooks: Annotated[
+        list[str],
+        Field(
+            description=(
+                "The hooks that the module implements: validate, before, request, answer or after."
+            )
+        ),
+    ]
 
 
-class PluginCalls(Shape):
+class PluginCalls(ResponseModel):
     """Call statistics of one plugin hook since the nodes started.
 
     Timings cover the latest 1,000 calls on each node.
@@ -36,44 +41,55 @@ class PluginCalls(Shape):
     instructions: int
 
 
-class PluginState(Shape):
+class PluginState(ResponseModel):
     """The status of a plugin across all nodes that responded."""
 
     name: str
-    state: str = Field(
-        description=(
-            "State of the plugin: on, off, not ready, or resting (suspended after errors)."
-        )
-    )
+    state: Annotated[
+        str,
+        Field(
+            description=(
+                "State of the plugin: on, off, not ready, or resting (suspended after errors)."
+            )
+        ),
+    ]
     version: int
     hooks: list[str]
     module: str
     size: int
     ready_on: list[str]
     calls: dict[str, PluginCalls]
-    counts: dict[str, float] = Field(description="Counter metrics that the plugin reports.")
-    gauges: dict[str, float] = Field(description="Gauge metrics that the plugin reports.")
-    memory: int = Field(description="Peak memory use of any instance of the plugin, in bytes.")
+    counts: Annotated[
+        dict[str, float], Field(description="Counter metrics that the plugin reports.")
+    ]
+    gauges: Annotated[dict[str, float], Field(description="Gauge metrics that the plugin reports.")]
+    memory: Annotated[
+        int, Field(description="Peak memory use of any instance of the plugin, in bytes.")
+    ]
     fault: str
     fault_at: str | None
     rests_until: str | None
 
 
-class InstalledExtension(Shape):
+class InstalledExtension(ResponseModel):
     """An extension provided by an installed Python package."""
 
     name: str
     adds: str
     package: str
     version: str
-    nodes: list[str] = Field(description="The nodes on which the extension is available.")
-    problem: str = Field(description="Why the extension is unavailable on some or all nodes.")
+    nodes: Annotated[list[str], Field(description="The nodes on which the extension is available.")]
+    problem: Annotated[
+        str, Field(description="Why the extension is unavailable on some or all nodes.")
+    ]
 
 
-class PluginStates(Shape):
+class PluginStates(ResponseModel):
     """The status of all plugins, and the extensions installed as Python packages."""
 
     plugins: list[PluginState]
     total: int
-    lacking: str = Field(description="Why plugins cannot run on this node. Empty if they can.")
+    lacking: Annotated[
+        str, Field(description="Why plugins cannot run on this node. Empty if they can.")
+    ]
     installed: list[InstalledExtension]

@@ -15,7 +15,7 @@ from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, services_of
-from app.api.envelope import Envelope, documents, json_body
+from app.api.envelope import Reply, documents, errors, json_body
 from app.api.problems import answer, fetched, not_found
 from app.api.resource_schemas import shapes_of
 from app.api.routing import ApiRouter, check, needs
@@ -49,10 +49,10 @@ Checking this many takes a few seconds on one CPU.
 
 @router.post(
     "/policies/-/preview",
-    responses=documents(200, Envelope[PolicyPreview], 400),
+    responses=errors(400),
     openapi_extra=json_body(shapes_of(POLICY).request),
 )
-async def preview_policy(request: Request) -> Response:
+async def preview_policy(request: Request) -> Reply[PolicyPreview]:
     """Preview a policy's effect on existing jobs or resources, without saving it.
 
     The response also points out rules that look mistaken. At most 50,000 jobs are checked.
@@ -63,8 +63,8 @@ async def preview_policy(request: Request) -> Response:
     return answer(result)
 
 
-@router.get("/policies/-/library", responses=documents(200, Envelope[PolicyShelf]))
-async def list_policy_library(request: Request) -> Response:
+@router.get("/policies/-/library")
+async def list_policy_library(request: Request) -> Reply[PolicyShelf]:
     """List the policies bundled with Chronos, as documents that are ready to save."""
     policies = load_builtin_policies()
     return fetched(request, {"policies": policies, "total": len(policies)})

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Any, Literal
+from typing import Annotated, Any, Literal
 
 from pydantic import Field
 
-from app.api.envelope import Detail, Shape, Violation
+from app.api.envelope import Detail, ResponseModel, Violation
 
 
-class BrokenThing(Shape):
+class BrokenThing(ResponseModel):
     """An existing job or resource that violates a policy."""
 
     name: str
@@ -17,54 +17,60 @@ class BrokenThing(Shape):
     violations: list[Violation]
 
 
-class RuleCount(Shape):
+class RuleCount(ResponseModel):
     """The number of jobs or resources that violate one policy rule."""
 
     rule: str
     denied: int
 
 
-class RuleAdvice(Shape):
+class RuleAdvice(ResponseModel):
     """A warning that a policy rule never passes, always passes, or contradicts another."""
 
     rule: str
     says: Literal["never", "always", "contradicts"]
-    other: str = Field(description="The other rule that this rule contradicts.")
+    other: Annotated[str, Field(description="The other rule that this rule contradicts.")]
 
 
-class UnknownField(Shape):
+class UnknownField(ResponseModel):
     """A field that a policy refers to, but that no object of the policy's type has."""
 
     field: str
     hint: str
 
 
-class PolicyPreview(Shape):
+class PolicyPreview(ResponseModel):
     """The effect that a policy would have on existing jobs or resources."""
 
     policy: str
     type: str
-    words: str = Field(description='A summary, such as "denies 14 of 3,102 jobs".')
+    words: Annotated[str, Field(description='A summary, such as "denies 14 of 3,102 jobs".')]
     total: int
     denied: int
     excepted: int
     rules: list[RuleCount]
-    first: list[BrokenThing] = Field(
-        description=(
-            "The first jobs or resources that violate a rule, including those with a policy "
-            "exception."
-        )
-    )
+    first: Annotated[
+        list[BrokenThing],
+        Field(
+            description=(
+                "The first jobs or resources that violate a rule, including those with a policy "
+                "exception."
+            )
+        ),
+    ]
     advice: list[RuleAdvice]
     unknown_fields: list[UnknownField]
-    tests: list[Detail] = Field(
-        description=(
-            "The policy's own tests that fail. A policy with failing tests cannot be saved."
-        )
-    )
+    tests: Annotated[
+        list[Detail],
+        Field(
+            description=(
+                "The policy's own tests that fail. A policy with failing tests cannot be saved."
+            )
+        ),
+    ]
 
 
-class PolicyShelf(Shape):
+class PolicyShelf(ResponseModel):
     """The policies bundled with Chronos, as documents that are ready to save."""
 
     policies: list[dict[str, Any]]

@@ -5,10 +5,9 @@ from __future__ import annotations
 from fastapi import Depends
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.deps import confirm_read, services_of
-from app.api.envelope import Envelope, documents
+from app.api.envelope import Reply
 from app.api.problems import fetched
 from app.api.routing import ApiRouter
 from app.features.quotas.schemas import NamespacesUse, SemaphoresUse
@@ -17,10 +16,8 @@ from app.features.quotas.usage import namespaces_in_use, semaphores_in_use
 router = ApiRouter(prefix="/api/v1", needs="execution:read", dependencies=[Depends(confirm_read)])
 
 
-@router.get(
-    "/namespaces/-/usage", tags=["namespaces"], responses=documents(200, Envelope[NamespacesUse])
-)
-async def use_of_namespaces(request: Request) -> Response:
+@router.get("/namespaces/-/usage", tags=["namespaces"])
+async def use_of_namespaces(request: Request) -> Reply[NamespacesUse]:
     """Show each namespace's quota usage and its number of waiting runs."""
     services = services_of(request)
     sizes = services.history.sizes
@@ -28,10 +25,8 @@ async def use_of_namespaces(request: Request) -> Response:
     return fetched(request, {"namespaces": usage, "total": len(usage)})
 
 
-@router.get(
-    "/semaphores/-/usage", tags=["semaphores"], responses=documents(200, Envelope[SemaphoresUse])
-)
-async def use_of_semaphores(request: Request) -> Response:
+@router.get("/semaphores/-/usage", tags=["semaphores"])
+async def use_of_semaphores(request: Request) -> Reply[SemaphoresUse]:
     """Show which runs hold a permit of each semaphore, and which are waiting for one."""
     usage = await run_in_threadpool(semaphores_in_use, services_of(request).view)
     return fetched(request, {"semaphores": usage, "total": len(usage)})

@@ -2,51 +2,65 @@
 
 from __future__ import annotations
 
+from typing import Annotated
+
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ResponseModel
 
 
-class NamespaceUse(Shape):
+class NamespaceUse(ResponseModel):
     """A namespace's usage of its quotas. Quotas that are not listed are unlimited."""
 
     name: str
     title: str
     owner: str
-    is_described: bool = Field(
-        description=(
-            "Whether the namespace is explicitly defined, instead of existing only because it "
-            "has jobs."
-        )
-    )
+    is_described: Annotated[
+        bool,
+        Field(
+            description=(
+                "Whether the namespace is explicitly defined, instead of existing only because it "
+                "has jobs."
+            )
+        ),
+    ]
     weight: float
     quotas: dict[str, int]
     jobs: int
-    running: int = Field(
-        description=(
-            "Number of runs that have started and not finished, including those being retried."
-        )
-    )
-    waiting: int = Field(description="Number of runs waiting for a quota or a semaphore.")
-    begun_this_minute: int = Field(
-        description="Number of runs started in this minute. Only counted if a quota limits it."
-    )
-    history_bytes: int | None = Field(
-        description=(
-            "Size of the namespace's history on this node. Measured hourly, and only if a "
-            "quota limits it."
-        )
-    )
+    running: Annotated[
+        int,
+        Field(
+            description=(
+                "Number of runs that have started and not finished, including those being retried."
+            )
+        ),
+    ]
+    waiting: Annotated[int, Field(description="Number of runs waiting for a quota or a semaphore.")]
+    begun_this_minute: Annotated[
+        int,
+        Field(
+            description="Number of runs started in this minute. Only counted if a quota limits it."
+        ),
+    ]
+    history_bytes: Annotated[
+        int | None,
+        Field(
+            description=(
+                "Size of the namespace's history on this node. Measured hourly, and only if a "
+                "quota limits it."
+            )
+        ),
+    ]
 
 
-class NamespacesUse(Shape):
+class NamespacesUse(ResponseModel):
     """The quota usage of all namespaces, sorted by name."""
 
     namespaces: list[NamespaceUse]
     total: int
 
 
-class PlacedRun(Shape):
+class PlacedRun(ResponseModel):
     """A run that holds a semaphore permit or is waiting for one."""
 
     execution_id: str
@@ -55,7 +69,7 @@ class PlacedRun(Shape):
     started_at: str | None
 
 
-class SemaphoreUse(Shape):
+class SemaphoreUse(ResponseModel):
     """The current usage of a semaphore.
 
     `holders` and `line` (the queue) list the first few runs that the caller may see.
@@ -71,7 +85,7 @@ class SemaphoreUse(Shape):
     line: list[PlacedRun]
 
 
-class SemaphoresUse(Shape):
+class SemaphoresUse(ResponseModel):
     """The usage of all semaphores, sorted by namespace and name."""
 
     semaphores: list[SemaphoreUse]

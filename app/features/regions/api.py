@@ -7,10 +7,9 @@ from typing import Annotated, Final
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.deps import confirm_read, node_of, services_of
-from app.api.envelope import Envelope, documents
+from app.api.envelope import Reply, errors
 from app.api.problems import fetched
 from app.api.routing import ApiRouter
 from app.features.regions.schemas import PlacedJobs, RegionStates
@@ -27,8 +26,8 @@ router = ApiRouter(
 )
 
 
-@router.get("/-/status", responses=documents(200, Envelope[RegionStates], 503))
-async def region_states(request: Request) -> Response:
+@router.get("/-/status", responses=errors(503))
+async def region_states(request: Request) -> Reply[RegionStates]:
     """Show the status of each region and the number of jobs that it runs."""
     services, regions = services_of(request), node_of(request).get(coordinator)
     peer_states = await regions.told()
@@ -38,7 +37,7 @@ async def region_states(request: Request) -> Response:
     return fetched(request, status)
 
 
-@router.get("/-/jobs", responses=documents(200, Envelope[PlacedJobs]))
+@router.get("/-/jobs")
 async def placed_jobs(
     request: Request,
     job: Annotated[str, Query(description="Only this job, given as namespace/name.")] = "",
@@ -56,7 +55,7 @@ async def placed_jobs(
     ] = "",
     limit: Annotated[int, Query(ge=1, le=LIMIT_MAX)] = 100,
     offset: Annotated[int, Query(ge=0)] = 0,
-) -> Response:
+) -> Reply[PlacedJobs]:
     """List the region in which each job runs, and the reason for that placement."""
     view, atlas = services_of(request).view, node_of(request).get(coordinator).atlas
     placements = await run_in_threadpool(

@@ -7,11 +7,10 @@ from typing import Annotated, Final
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, node_services
-from app.api.envelope import Envelope, documents, json_body
+from app.api.envelope import Reply, errors, json_body
 from app.api.problems import answer, fetched, not_found
 from app.api.routing import ApiRouter
 from app.features.regions.conflicts import conflicts_of, resolve_conflict
@@ -37,13 +36,13 @@ router = ApiRouter(
 )
 
 
-@router.get("/edits", responses=documents(200, Envelope[RegionEdits]))
+@router.get("/edits")
 async def region_edits(
     request: Request,
     after: Annotated[
         int, Query(ge=-1, description="Cursor: the `upto` value of the previous response.")
     ] = -1,
-) -> Response:
+) -> Reply[RegionEdits]:
     """List the edits made in this region or received from others, for replication."""
     services = node_services(request)
     edits = await run_in_threadpool(edits_after, services.view, after)
@@ -52,10 +51,10 @@ async def region_edits(
 
 @router.post(
     "/documents",
-    responses=documents(200, Envelope[SharedDocuments], 400),
+    responses=errors(400),
     openapi_extra=json_body(Things),
 )
-async def shared_documents(request: Request) -> Response:
+async def shared_documents(request: Request) -> Reply[SharedDocuments]:
     """Return shared documents that another region is missing.
 
     The response may omit some; the calling region then requests those again.
@@ -69,12 +68,12 @@ async def shared_documents(request: Request) -> Response:
     return answer(await run_in_threadpool(documents_of, node_services(request).view, keys))
 
 
-@router.get("/conflicts", responses=documents(200, Envelope[RegionConflicts]))
+@router.get("/conflicts")
 async def region_conflicts(
     request: Request,
     limit: Annotated[int, Query(ge=1, le=LIMIT_MAX)] = 100,
     offset: Annotated[int, Query(ge=0)] = 0,
-) -> Response:
+) -> Reply[RegionConflicts]:
     """List conflicts between concurrent edits in different regions, with their outcomes."""
     view = node_services(request).view
     conflicts = await run_in_threadpool(conflicts_of, view)
@@ -89,10 +88,10 @@ async def region_conflicts(
 
 @router.post(
     "/conflicts",
-    responses=documents(200, Envelope[DecidedConflict], 400, 404, 409),
+    responses=errors(400, 404, 409),
     openapi_extra=json_body(Decision),
 )
-async def decide_conflict(request: Request, key: Key) -> Response:
+async def decide_conflict(request: Request, key: Key) -> Reply[DecidedConflict]:
     """Resolve an edit conflict in all regions.
 
     Either keep the current document (`present`) or apply the edit that was overruled (`edit`).

@@ -2,29 +2,34 @@
 
 from __future__ import annotations
 
-from typing import Any, Literal
+from typing import Annotated, Any, Literal
 
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ApiModel, ResponseModel
 
 
-class RegionEdits(Shape):
+class RegionEdits(ResponseModel):
     """The edits that this region recorded after a given entry of its Raft log."""
 
-    now_us: int = Field(description="This region's current time, in microseconds since 1970.")
-    upto: int = Field(description="Cursor to send as `after` in the next request.")
-    more: bool = Field(description="Whether more edits are already available.")
-    edits: list[list[Any]] = Field(
-        description=(
-            "One entry per job or resource: its key, the edits that it consists of, and a "
-            "generation number."
-        )
-    )
+    now_us: Annotated[
+        int, Field(description="This region's current time, in microseconds since 1970.")
+    ]
+    upto: Annotated[int, Field(description="Cursor to send as `after` in the next request.")]
+    more: Annotated[bool, Field(description="Whether more edits are already available.")]
+    edits: Annotated[
+        list[list[Any]],
+        Field(
+            description=(
+                "One entry per job or resource: its key, the edits that it consists of, and a "
+                "generation number."
+            )
+        ),
+    ]
     conflicts: list[dict[str, Any]]
 
 
-class DifferingField(Shape):
+class DifferingField(ResponseModel):
     """A document field whose current value differs from its value in a conflicting edit."""
 
     field: str
@@ -32,43 +37,56 @@ class DifferingField(Shape):
     edit: Any
 
 
-class RegionConflict(Shape):
+class RegionConflict(ResponseModel):
     """An edit that was overruled by a concurrent edit made in another region."""
 
     conflict: str
-    thing: str = Field(
-        description="Key of the affected job or resource, such as job/default/backup."
-    )
-    state: str = Field(
-        description="State of the conflict: open (a user must resolve it), settled or decided."
-    )
-    region: str = Field(description="The region in which the overruled edit was made.")
+    thing: Annotated[
+        str, Field(description="Key of the affected job or resource, such as job/default/backup.")
+    ]
+    state: Annotated[
+        str,
+        Field(
+            description="State of the conflict: open (a user must resolve it), settled or decided."
+        ),
+    ]
+    region: Annotated[str, Field(description="The region in which the overruled edit was made.")]
     edited_at: str | None
-    edit: dict[str, Any] | None = Field(
-        description="The document according to the overruled edit. Null if that edit deleted it."
-    )
-    present: dict[str, Any] | None = Field(
-        description="The document as it currently is in this region."
-    )
-    fields: list[DifferingField] = Field(
-        description="The fields that differ, if both versions of the document exist."
-    )
+    edit: Annotated[
+        dict[str, Any] | None,
+        Field(
+            description=(
+                "The document according to the overruled edit. Null if that edit deleted it."
+            )
+        ),
+    ]
+    present: Annotated[
+        dict[str, Any] | None, Field(description="The document as it currently is in this region.")
+    ]
+    fields: Annotated[
+        list[DifferingField],
+        Field(description="The fields that differ, if both versions of the document exist."),
+    ]
 
 
-class RegionConflicts(Shape):
+class RegionConflicts(ResponseModel):
     """Edit conflicts between regions, unresolved ones first, and replication errors."""
 
     conflicts: list[RegionConflict]
     total: int
     open: int
-    faults: dict[str, str] = Field(
-        description=(
-            "Why a job or resource is not the same in all regions, by key. At most 1,000 entries."
-        )
-    )
+    faults: Annotated[
+        dict[str, str],
+        Field(
+            description=(
+                "Why a job or resource is not the same in all regions, by key. At most 1,000 "
+                "entries."
+            )
+        ),
+    ]
 
 
-class Decision(Shape):
+class Decision(ApiModel):
     """A user's resolution of an edit conflict between regions."""
 
     conflict: str
@@ -80,28 +98,31 @@ class Decision(Shape):
     )
 
 
-class DecidedConflict(Shape):
+class DecidedConflict(ResponseModel):
     """An edit conflict between regions that has been resolved."""
 
     conflict: str
     state: str
 
 
-class Things(Shape):
+class Things(ApiModel):
     """The shared jobs and resources that another region requests."""
 
     things: list[str] = Field(description="Up to 500 keys, such as job/default/backup.")
 
 
-class SharedDocuments(Shape):
+class SharedDocuments(ResponseModel):
     """The current documents of shared jobs and resources in this region."""
 
-    documents: list[list[Any]] = Field(
-        description=(
-            "One entry per job or resource: its key, its edits and document, and a generation "
-            "number."
-        )
-    )
-    unknown: list[str] = Field(
-        description="Requested keys that this region does not currently share."
-    )
+    documents: Annotated[
+        list[list[Any]],
+        Field(
+            description=(
+                "One entry per job or resource: its key, its edits and document, and a generation "
+                "number."
+            )
+        ),
+    ]
+    unknown: Annotated[
+        list[str], Field(description="Requested keys that this region does not currently share.")
+    ]

@@ -2,76 +2,95 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Annotated, Literal
 
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ResponseModel
 
 
-class RegionStatus(Shape):
+class RegionStatus(ResponseModel):
     """The status of one region, as agreed between the regions."""
 
     region: str
-    is_own: bool = Field(description="Whether this region is the cluster that is responding.")
-    state: Literal["active", "returned", "away", "new"] = Field(
-        description=(
-            "`away` means that the region is unreachable and others run its jobs. `returned` "
-            "means that it is back and will get its jobs again after a delay. `new` means "
-            "that the other regions have not agreed on it yet."
-        )
-    )
-    is_responding: bool | None = Field(
-        description=(
-            "Whether the region responded in the last 5 seconds, or null if that is not "
-            "known yet. Without a majority of regions, an unresponsive region stays active."
-        )
-    )
+    is_own: Annotated[
+        bool, Field(description="Whether this region is the cluster that is responding.")
+    ]
+    state: Annotated[
+        Literal["active", "returned", "away", "new"],
+        Field(
+            description=(
+                "`away` means that the region is unreachable and others run its jobs. `returned` "
+                "means that it is back and will get its jobs again after a delay. `new` means "
+                "that the other regions have not agreed on it yet."
+            )
+        ),
+    ]
+    is_responding: Annotated[
+        bool | None,
+        Field(
+            description=(
+                "Whether the region responded in the last 5 seconds, or null if that is not "
+                "known yet. Without a majority of regions, an unresponsive region stays active."
+            )
+        ),
+    ]
     country: str
     latitude: float | None
     longitude: float | None
     capacity: int | None
     priority: int | None
-    load: int | None = Field(description="Load of the region, in percent.")
-    jobs: int = Field(description="Number of enabled shared jobs that the region runs.")
-    elsewhere: dict[str, int] = Field(
-        description="Number of this region's jobs that currently run in other regions, by region."
-    )
+    load: Annotated[int | None, Field(description="Load of the region, in percent.")]
+    jobs: Annotated[int, Field(description="Number of enabled shared jobs that the region runs.")]
+    elsewhere: Annotated[
+        dict[str, int],
+        Field(
+            description=(
+                "Number of this region's jobs that currently run in other regions, by region."
+            )
+        ),
+    ]
     heard_at: str | None
-    why: str = Field(description="Why this cluster cannot reach the region. Empty if it can.")
+    why: Annotated[
+        str, Field(description="Why this cluster cannot reach the region. Empty if it can.")
+    ]
 
 
-class RegionStates(Shape):
+class RegionStates(ResponseModel):
     """The status of all regions.
 
     `runs_jobs` is false while this region is not allowed to run any shared jobs.
     """
 
-    region: str = Field(
-        description="Name of the responding region. Empty if this cluster is not a region."
-    )
+    region: Annotated[
+        str,
+        Field(description="Name of the responding region. Empty if this cluster is not a region."),
+    ]
     runs_jobs: bool
     shared_jobs: int
-    unplaced_jobs: int = Field(
-        description="Number of shared jobs that no region is allowed to run."
-    )
+    unplaced_jobs: Annotated[
+        int, Field(description="Number of shared jobs that no region is allowed to run.")
+    ]
     regions: list[RegionStatus]
 
 
-class PlacedJob(Shape):
+class PlacedJob(ResponseModel):
     """The regions in which a job runs, and the reason."""
 
     job: str
     enabled: bool
-    placement: str = Field(description="The placement that determines where the job runs.")
-    owner: str = Field(
-        description="The region that owns the job, even while that region is unreachable."
-    )
-    regions: list[str] = Field(description="The regions that currently run the job.")
+    placement: Annotated[
+        str, Field(description="The placement that determines where the job runs.")
+    ]
+    owner: Annotated[
+        str,
+        Field(description="The region that owns the job, even while that region is unreachable."),
+    ]
+    regions: Annotated[list[str], Field(description="The regions that currently run the job.")]
     why: str
 
 
-class PlacedJobs(Shape):
+class PlacedJobs(ResponseModel):
     """A page of jobs with their regions, sorted by name."""
 
     jobs: list[PlacedJob]

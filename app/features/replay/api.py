@@ -26,7 +26,7 @@ from analytics.replay.session import Move, Session
 from analytics.replay.view import views
 from app.api.body import read_object
 from app.api.deps import confirm_read, services_of
-from app.api.envelope import Envelope, documents, json_body
+from app.api.envelope import Reply, documents, errors, json_body
 from app.api.problems import answer, encode, fetched, not_found
 from app.api.routing import ApiRouter
 from app.features.executions.api import find_execution
@@ -80,12 +80,10 @@ StepLimit = Annotated[
 ]
 
 
-@router.get(
-    "/executions/{execution_id}/replay", responses=documents(200, Envelope[ReplayRecording], 404)
-)
+@router.get("/executions/{execution_id}/replay", responses=errors(404))
 async def read_recording(
     request: Request, execution_id: str, first: First = 1, limit: StepLimit = None
-) -> Response:
+) -> Reply[ReplayRecording]:
     """Show a run as a sequence of steps, each with the run's state after that step."""
     recording = await _recording(request, execution_id)
     document = await run_in_threadpool(_recording_document, recording, first, limit)
@@ -132,9 +130,11 @@ async def export_player(
 
 @router.get(
     "/executions/{execution_id}/compare/{other}",
-    responses=documents(200, Envelope[ExecutionsCompared], 404),
+    responses=errors(404),
 )
-async def compare_executions(request: Request, execution_id: str, other: str) -> Response:
+async def compare_executions(
+    request: Request, execution_id: str, other: str
+) -> Reply[ExecutionsCompared]:
     """Compare two runs side by side and identify their first difference."""
     left, right = await _recording(request, execution_id), await _recording(request, other)
     compared = await run_in_threadpool(compare, left, right)
@@ -144,10 +144,10 @@ async def compare_executions(request: Request, execution_id: str, other: str) ->
 
 @router.post(
     "/replay/evaluate",
-    responses=documents(200, Envelope[ReplayPlace], 400, 404),
+    responses=errors(400, 404),
     openapi_extra=json_body(ReplayQuestion),
 )
-async def evaluate_replay(request: Request) -> Response:
+async def evaluate_replay(request: Request) -> Reply[ReplayPlace]:
     """Move the cursor of a replay session and return the state at the new position.
 
     The server does not store the cursor. A `session` can have up to 100,000 steps and 64 MiB. Later

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Any, Literal
+from typing import Annotated, Any, Literal
 
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ApiModel, ResponseModel
 from app.features.executions.schemas import Step
 
 
@@ -19,12 +19,17 @@ class ReplayStep(Step):
     number: int
     attempt: int
     elapsed_ms: float
-    state: dict[str, Any] = Field(
-        description="The run's state after this step. `request` and `response` hold step numbers."
-    )
+    state: Annotated[
+        dict[str, Any],
+        Field(
+            description=(
+                "The run's state after this step. `request` and `response` hold step numbers."
+            )
+        ),
+    ]
 
 
-class ReplayRecording(Shape):
+class ReplayRecording(ResponseModel):
     """A run as one sequence of recorded steps, with secrets redacted."""
 
     execution: dict[str, Any]
@@ -33,19 +38,22 @@ class ReplayRecording(Shape):
     total: int
 
 
-class ReplayStepShort(Shape):
+class ReplayStepShort(ResponseModel):
     """A summary of a recorded step, as shown in a timeline."""
 
     number: int
     attempt: int
     kind: str
     offset_ms: float
-    failed: bool = Field(
-        description="Whether the step records an error or a response with status 400 or higher."
-    )
+    failed: Annotated[
+        bool,
+        Field(
+            description="Whether the step records an error or a response with status 400 or higher."
+        ),
+    ]
 
 
-class ReplayChange(Shape):
+class ReplayChange(ResponseModel):
     """A state field that the latest replay step changed, other than time and step type."""
 
     name: str
@@ -53,7 +61,7 @@ class ReplayChange(Shape):
     after: Any
 
 
-class ReplayQuestion(Shape):
+class ReplayQuestion(ApiModel):
     """The position of a replay session and the move to make from there.
 
     Identify the recording with exactly one of `execution_id`, `session` and `recording`.
@@ -85,15 +93,18 @@ class ReplayQuestion(Shape):
     around: int = Field(0, description="Number of steps to list around the cursor, at most 200.")
 
 
-class ReplayPlace(Shape):
+class ReplayPlace(ResponseModel):
     """The full state of a replay session at its cursor."""
 
     execution: dict[str, Any]
-    recording: str | None = Field(
-        description=(
-            "Recording name to use in later requests instead of sending the session again."
-        )
-    )
+    recording: Annotated[
+        str | None,
+        Field(
+            description=(
+                "Recording name to use in later requests instead of sending the session again."
+            )
+        ),
+    ]
     cursor: int
     total: int
     status: Literal["initialized", "running", "paused", "at_breakpoint", "completed"]
@@ -106,7 +117,7 @@ class ReplayPlace(Shape):
     around: list[ReplayStepShort]
 
 
-class ExecutionsCompared(Shape):
+class ExecutionsCompared(ResponseModel):
     """A side-by-side comparison of two runs.
 
     `first_difference` is null if both runs behaved the same.

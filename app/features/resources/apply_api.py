@@ -7,11 +7,10 @@ from typing import Any, Final
 
 from fastapi import Depends
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, services_of
-from app.api.envelope import Envelope, documents, json_body
+from app.api.envelope import Reply, errors, json_body
 from app.api.problems import answer, invalid
 from app.api.resources import planned_change
 from app.api.routing import ApiRouter
@@ -36,12 +35,12 @@ JOB_KINDS: Final = (JOB, workflow_document.KIND)
 
 @router.post(
     "/apply",
-    responses=documents(200, Envelope[AppliedDocuments], 400, 409, 503),
+    responses=errors(400, 409, 503),
     openapi_extra=json_body(DocumentsToApply),
 )
 async def apply_documents(
     request: Request, key: Key, dry_run: bool = False, detail: bool = False
-) -> Response:
+) -> Reply[AppliedDocuments]:
     """Create or update up to 1,000 jobs and resources by name.
 
     All documents are validated before any is written. Resources other than jobs are written first,

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Any, Literal
+from typing import Any, Literal, NotRequired
 
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ApiModel, ResponseModel
 
 
-class DocumentsToApply(Shape):
+class DocumentsToApply(ApiModel):
     """The desired state of jobs and resources, each identified by kind, namespace and name."""
 
     documents: list[dict[str, Any]] = Field(
@@ -19,7 +19,7 @@ class DocumentsToApply(Shape):
     )
 
 
-class AppliedDocument(Shape):
+class AppliedDocument(ResponseModel):
     """The result of applying one job or resource document.
 
     `before` and `after` are set only if it changes, and only if `detail` was requested.
@@ -28,11 +28,11 @@ class AppliedDocument(Shape):
     kind: str
     name: str
     result: Literal["created", "updated", "unchanged"]
-    before: dict[str, Any] | None = None
-    after: dict[str, Any] | None = None
+    before: NotRequired[dict[str, Any] | None]
+    after: NotRequired[dict[str, Any] | None]
 
 
-class AppliedDocuments(Shape):
+class AppliedDocuments(ResponseModel):
     """The result of applying each job or resource document, in request order."""
 
     documents: list[AppliedDocument]

@@ -6,10 +6,9 @@ from collections import Counter
 
 from fastapi import Depends
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.deps import confirm_read, services_of
-from app.api.envelope import Envelope, documents
+from app.api.envelope import Reply
 from app.api.problems import fetched
 from app.api.resource_schemas import Kinds
 from app.api.routing import ApiRouter
@@ -18,8 +17,8 @@ from engine.model.kinds import KINDS
 router = ApiRouter(prefix="/api/v1", needs="", tags=["kinds"], dependencies=[Depends(confirm_read)])
 
 
-@router.get("/kinds", responses=documents(200, Envelope[Kinds]))
-async def list_kinds(request: Request) -> Response:
+@router.get("/kinds")
+async def list_kinds(request: Request) -> Reply[Kinds]:
     """List the resource kinds, each with the JSON Schema of its fields.
 
     Kinds that only newer nodes support are listed under `unknown`. Their resources are kept, and

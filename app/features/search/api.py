@@ -10,10 +10,9 @@ from typing import Annotated, Final
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.deps import actor_of, confirm_read, node_of, services_of
-from app.api.envelope import Envelope, documents
+from app.api.envelope import Reply, errors
 from app.api.problems import fetched, invalid, not_found
 from app.api.routing import ApiRouter
 from app.features.search.manual import pages
@@ -30,7 +29,7 @@ QUESTION_MAX: Final = 200
 RESULTS_MAX: Final = 50
 
 
-@router.get("/search", responses=documents(200, Envelope[Found], 400))
+@router.get("/search", responses=errors(400))
 async def search(
     request: Request,
     q: Annotated[
@@ -43,7 +42,7 @@ async def search(
         ),
     ] = "",
     limit: Annotated[int, Query(ge=1, le=RESULTS_MAX)] = 20,
-) -> Response:
+) -> Reply[Found]:
     """Search jobs, runs, anomalies, templates, the manual and actions, best match first.
 
     Searching never performs an action. An action result links to the page where the user confirms
@@ -74,8 +73,8 @@ async def search(
     )
 
 
-@router.get("/manual/{name:path}", responses=documents(200, Envelope[ManualPage], 404))
-async def read_manual(request: Request, name: str) -> Response:
+@router.get("/manual/{name:path}", responses=errors(404))
+async def read_manual(request: Request, name: str) -> Reply[ManualPage]:
     """Return a page of the manual as Markdown."""
     file = pages().get(name)
     if file is None:

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Annotated, Literal
 
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ResponseModel
 
 
-class SearchResult(Shape):
+class SearchResult(ResponseModel):
     """One search result, which opens the console page `page` with `params`."""
 
     kind: Literal["job", "workflow", "execution", "finding", "template", "manual", "page", "action"]
@@ -20,29 +20,32 @@ class SearchResult(Shape):
     score: float
 
 
-class SearchFilter(Shape):
+class SearchFilter(ResponseModel):
     """A filter that was recognized in the search query."""
 
     key: Literal["kind", "state", "rhythm", "namespace", "team", "tag", "target", "since"]
     value: str
-    text: str = Field(description="The filter in human-readable form.")
-    without: str = Field(description="The search query with this filter removed.")
+    text: Annotated[str, Field(description="The filter in human-readable form.")]
+    without: Annotated[str, Field(description="The search query with this filter removed.")]
 
 
-class Found(Shape):
+class Found(ResponseModel):
     """The best search results, best first."""
 
     results: list[SearchResult]
     total: int
     filters: list[SearchFilter]
-    note: str = Field(
-        description=(
-            "Why part of the search was skipped, such as semantic matching or some of the jobs."
-        )
-    )
+    note: Annotated[
+        str,
+        Field(
+            description=(
+                "Why part of the search was skipped, such as semantic matching or some of the jobs."
+            )
+        ),
+    ]
 
 
-class ManualPage(Shape):
+class ManualPage(ResponseModel):
     """A page of the manual, with its `text` in Markdown."""
 
     name: str

@@ -8,11 +8,10 @@ from fastapi import Depends
 from pydantic import Field
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, find_job, services_of
-from app.api.envelope import Envelope, Shape, documents, json_body
+from app.api.envelope import ApiModel, Reply, ResponseModel, errors, json_body
 from app.api.problems import answer, invalid
 from app.api.routing import ApiRouter
 from app.features.secrets.writes import SecretExtractor
@@ -30,7 +29,7 @@ router = ApiRouter(
 JOBS_MAX: Final = 1_000
 
 
-class JobsToMove(Shape):
+class JobsToMove(ApiModel):
     """The jobs whose inline secrets should be moved to the secret store."""
 
     jobs: list[str] = Field(
@@ -38,7 +37,7 @@ class JobsToMove(Shape):
     )
 
 
-class MovedSecret(Shape):
+class MovedSecret(ResponseModel):
     """A secret moved out of a job: the field that contained it, and its new name."""
 
     job: str
@@ -46,7 +45,7 @@ class MovedSecret(Shape):
     secret: str
 
 
-class MovedSecretList(Shape):
+class MovedSecretList(ResponseModel):
     """The secrets that were or would be moved. `more` is true if other jobs still have some."""
 
     moved: list[MovedSecret]
@@ -55,10 +54,10 @@ class MovedSecretList(Shape):
 
 @router.post(
     "/-/move",
-    responses=documents(200, Envelope[MovedSecretList], 400, 404, 409, 503),
+    responses=errors(400, 404, 409, 503),
     openapi_extra=json_body(JobsToMove),
 )
-async def move_secrets(request: Request, key: Key, dry_run: bool = False) -> Response:
+async def move_secrets(request: Request, key: Key, dry_run: bool = False) -> Reply[MovedSecretList]:
     """Move inline secrets from jobs to the secret store, replacing them with references."""
     services = services_of(request)
     refs = (await read_object(request)).get("jobs") or []

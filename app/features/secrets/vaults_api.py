@@ -7,10 +7,9 @@ from typing import Annotated
 
 from fastapi import Query
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.deps import services_of
-from app.api.envelope import Envelope, documents
+from app.api.envelope import Reply, errors
 from app.api.problems import answer
 from app.api.resources import find_resource
 from app.api.routing import ApiRouter
@@ -23,8 +22,10 @@ from engine.model.resource import VAULT
 router = ApiRouter(prefix="/api/v1", needs="vault:read", tags=["vaults"])
 
 
-@router.get("/vaults/-/answers", responses=documents(200, Envelope[VaultAnswers], 404))
-async def ask_vaults(request: Request, name: Annotated[str | None, Query()] = None) -> Response:
+@router.get("/vaults/-/answers", responses=errors(404))
+async def ask_vaults(
+    request: Request, name: Annotated[str | None, Query()] = None
+) -> Reply[VaultAnswers]:
     """Test that this node can log in to one vault, or to all vaults in parallel.
 
     No secrets are read.

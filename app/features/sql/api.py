@@ -10,11 +10,10 @@ from typing import Annotated
 from fastapi import Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import services_of
-from app.api.envelope import Envelope, documents, json_body
+from app.api.envelope import Reply, errors, json_body
 from app.api.problems import answer, fetched, not_found
 from app.api.routing import ApiRouter
 from app.features.sql.schemas import SqlCancelled, SqlQuestion, SqlRows, SqlRunning, SqlSchema
@@ -25,10 +24,8 @@ from engine.core.clock import rfc3339
 router = ApiRouter(prefix="/api/v1/sql", needs="execution:read", tags=["sql"])
 
 
-@router.post(
-    "", responses=documents(200, Envelope[SqlRows], 400), openapi_extra=json_body(SqlQuestion)
-)
-async def run_sql(request: Request) -> Response:
+@router.post("", responses=errors(400), openapi_extra=json_body(SqlQuestion))
+async def run_sql(request: Request) -> Reply[SqlRows]:
     """Run one read-only SQL statement, or show its query plan.
 
     The `Accept` header selects the result format: JSON, `text/csv`,
@@ -38,14 +35,14 @@ async def run_sql(request: Request) -> Response:
     return await run_sql_query(request, parse_sql_query(await read_object(request)))
 
 
-@router.get("/schema", responses=documents(200, Envelope[SqlSchema]))
+@router.get("/schema")
 async def describe_tables(
     request: Request,
     facts: Annotated[
         bool,
         Query(description="Also return each table's row count, time range and sample values."),
     ] = False,
-) -> Response:
+) -> Reply[SqlSchema]:
     """Describe the stable tables and columns that SQL queries can use."""
     sandbox = services_of(request).sandbox
     tables = await run_in_threadpool(sandbox.schema)
@@ -54,8 +51,8 @@ async def describe_tables(
     return fetched(request, {"tables": tables})
 
 
-@router.get("/running", responses=documents(200, Envelope[SqlRunning]))
-async def list_running_sql(request: Request) -> Response:
+@router.get("/running")
+async def list_running_sql(request: Request) -> Reply[SqlRunning]:
     """List the SQL queries that are running on this node, oldest first."""
     running = services_of(request).sandbox.running()
     queries = [
@@ -65,8 +62,8 @@ async def list_running_sql(request: Request) -> Response:
     return fetched(request, {"queries": queries, "total": len(queries)})
 
 
-@router.delete("/{query_id}", responses=documents(200, Envelope[SqlCancelled], 404))
-async def cancel_sql(request: Request, query_id: str) -> Response:
+@router.delete("/{query_id}", responses=errors(404))
+async def cancel_sql(request: Request, query_id: str) -> Reply[SqlCancelled]:
     """Cancel a running SQL query by killing its process.
 
     Send this request to the node that is running the query.

@@ -19,7 +19,12 @@ from app.api.deps import (
     confirm_read,
     services_of,
 )
-from app.api.envelope import Envelope, documents, json_body, patch_body
+from app.api.envelope import (
+    Reply,
+    errors,
+    json_body,
+    patch_body,
+)
 from app.api.merge import merged, retry_on_version_conflict
 from app.api.problems import Refusal, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
@@ -42,7 +47,7 @@ router = ApiRouter(
 )
 
 
-@router.get("", responses=documents(200, Envelope[Queries]))
+@router.get("")
 async def list_queries(
     request: Request,
     q: Annotated[
@@ -56,7 +61,7 @@ async def list_queries(
     namespace: Annotated[
         str | None, Query(description="Only user-defined queries in this namespace.")
     ] = None,
-) -> Response:
+) -> Reply[Queries]:
     """List saved queries, with user-defined queries before the built-in ones."""
     queries = [
         query_document(query)
@@ -69,11 +74,11 @@ async def list_queries(
 @router.post(
     "",
     status_code=201,
-    responses=documents(201, Envelope[QueryShape], 400, 409, 503),
+    responses=errors(400, 409, 503),
     openapi_extra=json_body(QueryRequest),
 )
 @needs("query:update")
-async def create_query(request: Request, key: Key) -> Response:
+async def create_query(request: Request, key: Key) -> Reply[QueryShape]:
     """Save a new query."""
     query = parse_query(await read_object(request))
     return answer(
@@ -81,8 +86,8 @@ async def create_query(request: Request, key: Key) -> Response:
     )
 
 
-@router.get("/{name}", responses=documents(200, Envelope[QueryShape], 404))
-async def read_query(request: Request, name: str) -> Response:
+@router.get("/{name}", responses=errors(404))
+async def read_query(request: Request, name: str) -> Reply[QueryShape]:
     """Show a saved query."""
     query = _find(services_of(request), name)
     return fetched(request, query_document(query), version=query.version)
@@ -90,11 +95,13 @@ async def read_query(request: Request, name: str) -> Response:
 
 @router.put(
     "/{name}",
-    responses=documents(200, Envelope[QueryShape], 400, 404, 409, 503),
+    responses=errors(400, 404, 409, 503),
     openapi_extra=json_body(QueryRequest),
 )
 @needs("query:update")
-async def update_query(request: Request, name: str, key: Key, if_version: IfVersion) -> Response:
+async def update_query(
+    request: Request, name: str, key: Key, if_version: IfVersion
+) -> Reply[QueryShape]:
     """Replace a saved query.
 
     To detect concurrent edits, send the version that you read in the `If-Match` header or, failing
@@ -115,11 +122,13 @@ async def update_query(request: Request, name: str, key: Key, if_version: IfVers
 
 @router.patch(
     "/{name}",
-    responses=documents(200, Envelope[QueryShape], 400, 404, 409, 503),
+    responses=errors(400, 404, 409, 503),
     openapi_extra=patch_body(QueryRequest),
 )
 @needs("query:update")
-async def patch_query(request: Request, name: str, key: Key, if_version: IfVersion) -> Response:
+async def patch_query(
+    request: Request, name: str, key: Key, if_version: IfVersion
+) -> Reply[QueryShape]:
     """Update some fields of a saved query with a JSON merge patch (RFC 7396)."""
     patch = await read_object(request)
 
@@ -143,9 +152,11 @@ async def _replace(
     return answer(await _save(request, query, version, key))
 
 
-@router.delete("/{name}", responses=documents(200, Envelope[QueryDeleted], 404, 409, 503))
+@router.delete("/{name}", responses=errors(404, 409, 503))
 @needs("query:delete")
-async def delete_query(request: Request, name: str, key: Key, if_version: IfVersion) -> Response:
+async def delete_query(
+    request: Request, name: str, key: Key, if_version: IfVersion
+) -> Reply[QueryDeleted]:
     """Delete a saved query."""
     services = services_of(request)
     if services.view.saved_query(name) is None:
@@ -158,10 +169,10 @@ async def delete_query(request: Request, name: str, key: Key, if_version: IfVers
 
 @router.post(
     "/{name}/run",
-    responses=documents(200, Envelope[SqlRows], 400, 404),
+    responses=errors(400, 404),
     openapi_extra=json_body(QueryRun),
 )
-async def run_query(request: Request, name: str) -> Response:
+async def run_query(request: Request, name: str) -> Reply[SqlRows]:
     """Run a saved query.
 
     The `Accept` header selects the format of the rows, as it does for ad hoc SQL.

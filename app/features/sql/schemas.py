@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Any, Literal
+from typing import Annotated, Any, Literal, NotRequired
 
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ApiModel, ResponseModel
 
 
-class SqlQuestion(Shape):
+class SqlQuestion(ApiModel):
     """A read-only SQL query that returns at most `limit` rows.
 
     `parameters` provides a value for each `$name` in the SQL.
@@ -23,7 +23,7 @@ class SqlQuestion(Shape):
     analyze: bool = False
 
 
-class SqlRows(Shape):
+class SqlRows(ResponseModel):
     """The rows of an SQL query as of the time `as_of`, or its plan if that was requested."""
 
     id: str
@@ -33,57 +33,57 @@ class SqlRows(Shape):
     truncated: bool
     elapsed_ms: float
     as_of: str | None
-    plan: dict[str, Any] | None = None
+    plan: NotRequired[dict[str, Any] | None]
 
 
-class SqlSchema(Shape):
+class SqlSchema(ResponseModel):
     """The stable tables available to SQL, with content statistics if `facts` was set."""
 
     tables: list[dict[str, Any]]
 
 
-class SqlRunning(Shape):
+class SqlRunning(ResponseModel):
     """The SQL queries that are running on a node."""
 
     queries: list[dict[str, Any]]
     total: int
 
 
-class SqlCancelled(Shape):
+class SqlCancelled(ResponseModel):
     """An SQL query that was cancelled by killing its process."""
 
     id: str
     cancelled: bool
 
 
-class QueryParameter(Shape):
+class QueryParameter(ResponseModel):
     """A `$name` parameter of a saved query. It is required unless it has a default."""
 
     name: str
     type: Literal["text", "integer", "double", "boolean", "timestamp", "date"]
-    default: Any = None
-    description: str = ""
+    default: NotRequired[Any]
+    description: NotRequired[Annotated[str, Field(default="")]]
 
 
-class QueryChart(Shape):
+class QueryChart(ResponseModel):
     """How to chart a query's result. `x`, `y` and `color` are column names."""
 
-    kind: Literal["", "line", "bar", "point", "area"] = ""
-    x: str = ""
-    y: str = ""
-    color: str = ""
+    kind: NotRequired[Annotated[Literal["", "line", "bar", "point", "area"], Field(default="")]]
+    x: NotRequired[Annotated[str, Field(default="")]]
+    y: NotRequired[Annotated[str, Field(default="")]]
+    color: NotRequired[Annotated[str, Field(default="")]]
 
 
-class QueryRequest(Shape):
+class QueryRequest(ResponseModel):
     """An SQL query to save."""
 
     name: str
     sql: str
-    title: str = ""
-    description: str = ""
-    namespace: str = "default"
-    parameters: list[QueryParameter] = Field([])
-    chart: QueryChart | None = None
+    title: NotRequired[Annotated[str, Field(default="")]]
+    description: NotRequired[Annotated[str, Field(default="")]]
+    namespace: NotRequired[Annotated[str, Field(default="default")]]
+    parameters: NotRequired[Annotated[list[QueryParameter], Field(default=[])]]
+    chart: NotRequired[QueryChart | None]
 
 
 class Query(QueryRequest):
@@ -96,14 +96,14 @@ class Query(QueryRequest):
     built_in: bool
 
 
-class Queries(Shape):
+class Queries(ResponseModel):
     """A list of saved queries, with user-defined queries before the built-in ones."""
 
     queries: list[Query]
     total: int
 
 
-class QueryRun(Shape):
+class QueryRun(ApiModel):
     """Options for running a saved query."""
 
     limit: int = 1000
@@ -113,7 +113,7 @@ class QueryRun(Shape):
     analyze: bool = False
 
 
-class QueryDeleted(Shape):
+class QueryDeleted(ResponseModel):
     """Confirmation that a saved query was deleted."""
 
     name: str

@@ -6,11 +6,10 @@ import orjson
 from fastapi import Depends
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import Key, Limit, actor_of, confirm_read, instant, node_services, services_of
-from app.api.envelope import Envelope, documents, json_body
+from app.api.envelope import Reply, errors, json_body
 from app.api.problems import answer, fetched
 from app.api.resources import find_resource
 from app.api.routing import ApiRouter, needs
@@ -32,8 +31,8 @@ router = ApiRouter(
 )
 
 
-@router.get("/-/status", responses=documents(200, Envelope[SubscriptionStates]))
-async def list_subscription_states(request: Request) -> Response:
+@router.get("/-/status")
+async def list_subscription_states(request: Request) -> Reply[SubscriptionStates]:
     """Show the delivery status of every event subscription."""
     services = services_of(request)
     statuses = [
@@ -43,8 +42,10 @@ async def list_subscription_states(request: Request) -> Response:
     return fetched(request, {"subscriptions": statuses, "total": len(statuses)})
 
 
-@router.get("/{ref:jobref}/-/status", responses=documents(200, Envelope[SubscriptionStatus], 404))
-async def subscription_status(request: Request, ref: str, limit: Limit = 20) -> Response:
+@router.get("/{ref:jobref}/-/status", responses=errors(404))
+async def subscription_status(
+    request: Request, ref: str, limit: Limit = 20
+) -> Reply[SubscriptionStatus]:
     """Show a subscription's delivery status and the events that could not be delivered."""
     services = services_of(request)
     subscription = find_resource(services, KINDS["subscription"], ref)
@@ -103,11 +104,11 @@ def _undelivered_document(undelivered: UndeliveredEvent) -> Document:
 @router.post(
     "/{ref:jobref}/-/resend",
     status_code=202,
-    responses=documents(202, Envelope[SubscriptionStatus], 400, 404),
+    responses=errors(400, 404),
     openapi_extra=json_body(Resend),
 )
 @needs("subscription:update")
-async def resend_events(request: Request, ref: str, key: Key) -> Response:
+async def resend_events(request: Request, ref: str, key: Key) -> Reply[SubscriptionStatus]:
     """Redeliver a subscription's events: all since a given time, or only the failed ones."""
     services = services_of(request)
     subscription = find_resource(services, KINDS["subscription"], ref)

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Annotated, Any
 
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ApiModel, ResponseModel
 
 
-class GivenUp(Shape):
+class GivenUp(ResponseModel):
     """An event whose delivery was abandoned because the subscriber rejected it too often."""
 
     at: str
@@ -17,29 +17,32 @@ class GivenUp(Shape):
     source: str
     type: str
     attempts: int
-    status_code: int = Field(
-        description="HTTP status of the last response, or 0 if there was none."
-    )
+    status_code: Annotated[
+        int, Field(description="HTTP status of the last response, or 0 if there was none.")
+    ]
     error: str
     event: dict[str, Any]
 
 
-class SubscriptionState(Shape):
+class SubscriptionState(ResponseModel):
     """The delivery status of an event subscription."""
 
-    subscription: str = Field(description="The subscription, as namespace/name.")
-    state: str = Field(description="State of the subscription: delivered, behind, failing or off.")
-    waits_since: str | None = Field(
-        description="Time of the oldest event that is waiting to be delivered."
-    )
-    lag_s: float = Field(description="Age of the oldest waiting event, in seconds.")
-    fault: str = Field(description="Why events cannot currently be delivered.")
-    again: bool = Field(
-        description="Whether events whose delivery was abandoned are being redelivered."
-    )
+    subscription: Annotated[str, Field(description="The subscription, as namespace/name.")]
+    state: Annotated[
+        str, Field(description="State of the subscription: delivered, behind, failing or off.")
+    ]
+    waits_since: Annotated[
+        str | None, Field(description="Time of the oldest event that is waiting to be delivered.")
+    ]
+    lag_s: Annotated[float, Field(description="Age of the oldest waiting event, in seconds.")]
+    fault: Annotated[str, Field(description="Why events cannot currently be delivered.")]
+    again: Annotated[
+        bool,
+        Field(description="Whether events whose delivery was abandoned are being redelivered."),
+    ]
 
 
-class SubscriptionStates(Shape):
+class SubscriptionStates(ResponseModel):
     """The delivery status of all event subscriptions."""
 
     subscriptions: list[SubscriptionState]
@@ -52,7 +55,7 @@ class SubscriptionStatus(SubscriptionState):
     undelivered: list[GivenUp]
 
 
-class Resend(Shape):
+class Resend(ApiModel):
     """A request to redeliver a subscription's events."""
 
     since: str = Field(

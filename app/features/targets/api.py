@@ -8,11 +8,10 @@ from typing import Annotated, Literal
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, services_of
-from app.api.envelope import Envelope, documents, json_body
+from app.api.envelope import Reply, errors, json_body
 from app.api.problems import answer, fetched, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.targets.schemas import Switched, SwitchRequest, TargetsUse
@@ -34,13 +33,13 @@ router = ApiRouter(
 )
 
 
-@router.get("/usage", responses=documents(200, Envelope[TargetsUse], 404))
+@router.get("/usage", responses=errors(404))
 async def use_of_targets(
     request: Request,
     target: Annotated[
         str, Query(description="Show only this target, with all of the jobs that call it.")
     ] = "",
-) -> Response:
+) -> Reply[TargetsUse]:
     """Show the health and number of waiting runs of each recently called target."""
     targets = await run_in_threadpool(_target_usage, services_of(request), target)
     return fetched(request, {"targets": targets, "total": len(targets)})
@@ -48,11 +47,13 @@ async def use_of_targets(
 
 @router.post(
     "/{action}",
-    responses=documents(200, Envelope[Switched], 400, 404, 409, 503),
+    responses=errors(400, 404, 409, 503),
     openapi_extra=json_body(SwitchRequest),
 )
 @needs("target:update", everywhere=True)
-async def switch_target(request: Request, action: Literal["open", "close"], key: Key) -> Response:
+async def switch_target(
+    request: Request, action: Literal["open", "close"], key: Key
+) -> Reply[Switched]:
     """Open or close a target's circuit breaker manually, for a limited time.
 
     While it is open, runs for the target wait. While it is closed, all runs are sent even if they

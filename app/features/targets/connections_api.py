@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.deps import services_of
-from app.api.envelope import Envelope, documents
+from app.api.envelope import Reply, errors
 from app.api.problems import Refusal, answer
 from app.api.quota import count_test_request
 from app.api.resources import find_resource
@@ -24,9 +23,9 @@ router = ApiRouter(prefix="/api/v1", needs="connection:use", tags=["connections"
 
 @router.post(
     "/connections/{ref:jobref}/-/test",
-    responses=documents(200, Envelope[WorkingConnection], 404, 409),
+    responses=errors(404, 409),
 )
-async def test_connection(request: Request, ref: str) -> Response:
+async def test_connection(request: Request, ref: str) -> Reply[WorkingConnection]:
     """Test a connection by connecting and logging in to its server from this node.
 
     A failure is returned as 409 with the reason. Only the connection's own server is contacted, and

@@ -5,9 +5,8 @@ from __future__ import annotations
 from functools import cache
 
 from starlette.requests import Request
-from starlette.responses import Response
 
-from app.api.envelope import Envelope, documents
+from app.api.envelope import Reply
 from app.api.problems import fetched
 from app.api.routing import ApiRouter
 from app.features.targets.protocols_schemas import Protocols
@@ -19,8 +18,8 @@ from engine.model.targets.server import Server
 router = ApiRouter(prefix="/api/v1", needs="", tags=["kinds"])
 
 
-@router.get("/protocols", responses=documents(200, Envelope[Protocols]))
-async def list_protocols(request: Request) -> Response:
+@router.get("/protocols")
+async def list_protocols(request: Request) -> Reply[Protocols]:
     """List the protocols that jobs can use besides HTTP and reports, with option schemas."""
     return fetched(request, {"protocols": known_protocols()})
 

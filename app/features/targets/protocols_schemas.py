@@ -2,45 +2,49 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Annotated, Any, NotRequired
 
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ResponseModel
 
 
-class ProtocolOfJobs(Shape):
+class ProtocolOfJobs(ResponseModel):
     """A protocol that a job can select with `dispatch.type`."""
 
     name: str
     title: str
     about: str
-    method: str = Field(
-        description="The value that the run history shows in place of an HTTP method."
-    )
-    schemes: list[str] = Field(
-        description="URL schemes that the protocol accepts in URLs and connections."
-    )
-    lacks: str = Field(
-        description=(
-            "The library that this node is missing for the protocol, and how to install it."
-        )
-    )
-    schema_: dict[str, Any] = Field(
-        alias="schema", description="JSON Schema of the protocol's options."
-    )
+    method: Annotated[
+        str, Field(description="The value that the run history shows in place of an HTTP method.")
+    ]
+    schemes: Annotated[
+        list[str],
+        Field(description="URL schemes that the protocol accepts in URLs and connections."),
+    ]
+    lacks: Annotated[
+        str,
+        Field(
+            description=(
+                "The library that this node is missing for the protocol, and how to install it."
+            )
+        ),
+    ]
+    schema: Annotated[dict[str, Any], Field(description="JSON Schema of the protocol's options.")]
 
 
-class Protocols(Shape):
+class Protocols(ResponseModel):
     """The protocols that this node supports in addition to HTTP and reports."""
 
     protocols: list[ProtocolOfJobs]
 
 
-class WorkingConnection(Shape):
+class WorkingConnection(ResponseModel):
     """Confirmation that a node connected and logged in to a connection's server."""
 
     connection: str
     node: str
     took_ms: float
-    warning: str = Field("", description="Set if the login could not be checked.")
+    warning: NotRequired[
+        Annotated[str, Field(default="", description="Set if the login could not be checked.")]
+    ]

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Annotated, Literal
 
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ApiModel, ResponseModel
 
 
-class SwitchRequest(Shape):
+class SwitchRequest(ApiModel):
     """A request to open or close a target's circuit breaker, by default for one hour."""
 
     target: str = Field(description="Name of the target, as listed by GET /api/v1/targets/-/usage.")
@@ -25,50 +25,59 @@ class SwitchRequest(Shape):
     until: str | None = Field(None, description="When the change ends (RFC 3339).")
 
 
-class TargetUse(Shape):
+class TargetUse(ResponseModel):
     """The status of a target. Calls, errors and durations cover the last 15 minutes."""
 
-    target: str = Field(
-        description="Name of the target: a host and port, a server, or a connection."
-    )
-    state: Literal["closed", "open", "half-open"] = Field(
-        description=(
-            "State of the circuit breaker. While it is open, runs wait. While it is "
-            "half-open, a few runs probe the target."
-        )
-    )
+    target: Annotated[
+        str, Field(description="Name of the target: a host and port, a server, or a connection.")
+    ]
+    state: Annotated[
+        Literal["closed", "open", "half-open"],
+        Field(
+            description=(
+                "State of the circuit breaker. While it is open, runs wait. While it is "
+                "half-open, a few runs probe the target."
+            )
+        ),
+    ]
     reason: str
-    by: str = Field(
-        description="Who switched the circuit breaker. Empty if it switched automatically."
-    )
+    by: Annotated[
+        str,
+        Field(description="Who switched the circuit breaker. Empty if it switched automatically."),
+    ]
     since: str | None
     until: str | None
-    calls: int = Field(description="Number of finished attempts.")
+    calls: Annotated[int, Field(description="Number of finished attempts.")]
     failed: int
     error_rate: float | None
-    p50_ms: float | None = Field(
-        description="Median duration in milliseconds, accurate to within 10%."
-    )
+    p50_ms: Annotated[
+        float | None, Field(description="Median duration in milliseconds, accurate to within 10%.")
+    ]
     p99_ms: float | None
     running: int
-    waiting: int = Field(description="Number of runs waiting until the target accepts them.")
-    jobs: list[str] = Field(
-        description=(
-            "Some of the jobs that call the target, or all of them if a single target was "
-            "requested."
-        )
-    )
+    waiting: Annotated[
+        int, Field(description="Number of runs waiting until the target accepts them.")
+    ]
+    jobs: Annotated[
+        list[str],
+        Field(
+            description=(
+                "Some of the jobs that call the target, or all of them if a single target was "
+                "requested."
+            )
+        ),
+    ]
     jobs_total: int
 
 
-class TargetsUse(Shape):
+class TargetsUse(ResponseModel):
     """The status of all targets: open circuit breakers first, then by number of calls."""
 
     targets: list[TargetUse]
     total: int
 
 
-class Switched(Shape):
+class Switched(ResponseModel):
     """A target whose circuit breaker a user opened or closed."""
 
     target: str

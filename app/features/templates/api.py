@@ -18,7 +18,7 @@ from app.api.deps import (
     job_response,
     services_of,
 )
-from app.api.envelope import Envelope, documents, json_body
+from app.api.envelope import Reply, documents, errors, json_body
 from app.api.fire_times import timing_document
 from app.api.problems import answer, fetched, invalid
 from app.api.routing import ApiRouter, needs
@@ -70,7 +70,7 @@ _INSTALL_KEYS: Final = ("values", "name", "namespace", "enabled", "version")
 Version = Annotated[str, Query(description="Version of the template. Defaults to the newest.")]
 
 
-@router.get("", responses=documents(200, Envelope[Templates], 400))
+@router.get("", responses=errors(400))
 async def list_templates(
     request: Request,
     q: Annotated[
@@ -82,7 +82,7 @@ async def list_templates(
     category: str = "",
     tag: str = "",
     namespace: Namespace = None,
-) -> Response:
+) -> Reply[Templates]:
     """List the built-in templates, and the custom templates of one or all namespaces."""
     if category and category not in CATEGORIES:
         raise invalid(
@@ -101,12 +101,12 @@ async def list_templates(
     return fetched(request, data)
 
 
-@router.get("/instances", responses=documents(200, Envelope[TemplateInstances]))
+@router.get("/instances")
 async def list_instances(
     request: Request,
     template: Annotated[str, Query(description="`category/name`")] = "",
     namespace: str | None = None,
-) -> Response:
+) -> Reply[TemplateInstances]:
     """List the jobs created from templates, and whether each can be upgraded."""
     services = services_of(request)
     index = by_name(catalogue_of(services))
@@ -122,10 +122,10 @@ async def list_instances(
     return fetched(request, data)
 
 
-@router.get("/{category}/{name}", responses=documents(200, Envelope[TemplateDetail], 404))
+@router.get("/{category}/{name}", responses=errors(404))
 async def read_template(
     request: Request, category: str, name: str, namespace: Namespace = None, version: Version = ""
-) -> Response:
+) -> Reply[TemplateDetail]:
     """Show a template with its variables, its job definition and its earlier versions."""
     shelf, template = find_template(services_of(request), category, name, namespace, version)
     return fetched(request, template_detail(shelf, template))
@@ -155,12 +155,12 @@ async def export_template(
 
 @router.post(
     "/{category}/{name}/preview",
-    responses=documents(200, Envelope[TemplatePreview], 400, 404),
+    responses=errors(400, 404),
     openapi_extra=json_body(TemplateRequest),
 )
 async def preview_template(
     request: Request, category: str, name: str, namespace: Namespace = None
-) -> Response:
+) -> Reply[TemplatePreview]:
     """Preview the job that a template would create from the given values.
 
     The response includes the job's next fire times. Nothing is created.
@@ -191,13 +191,13 @@ async def preview_template(
 @router.post(
     "/{category}/{name}/install",
     status_code=201,
-    responses=documents(201, Envelope[Job], 400, 404, 409, 503),
+    responses=errors(400, 404, 409, 503),
     openapi_extra=json_body(TemplateRequest),
 )
 @needs("job:create")
 async def install_template(
     request: Request, category: str, name: str, key: Key, namespace: Namespace = None
-) -> Response:
+) -> Reply[Job]:
     """Create a job from a template and the given values.
 
     The job's tags record which template it came from.

@@ -23,7 +23,7 @@ from app.api.deps import (
     confirm_read,
     services_of,
 )
-from app.api.envelope import Envelope, documents, json_body
+from app.api.envelope import Envelope, Reply, documents, errors, json_body
 from app.api.problems import Refusal, answer, invalid
 from app.api.routing import ApiRouter, needs
 from app.features.templates.api_common import Namespace, catalogue_of
@@ -109,9 +109,7 @@ async def _text_of(request: Request) -> str:
         raise Refusal("INVALID_JSON", str(problem), [problem]) from None
 
 
-@router.delete(
-    "/{category}/{name}", responses=documents(200, Envelope[TemplateWithdrawn], 404, 409, 503)
-)
+@router.delete("/{category}/{name}", responses=errors(404, 409, 503))
 @needs("template:delete")
 async def withdraw_template(
     request: Request,
@@ -122,7 +120,7 @@ async def withdraw_template(
     version: Annotated[
         str, Query(description="The version to withdraw. By default, all versions are withdrawn.")
     ] = "",
-) -> Response:
+) -> Reply[TemplateWithdrawn]:
     """Withdraw a custom template, or one version of it.
 
     Jobs that were created from the template are not affected.

@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from typing import Any, Final, Literal
+from typing import Annotated, Any, Final, Literal, NotRequired
 
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ApiModel, ResponseModel
 from app.features.jobs.schemas import Fire, Job
 from engine.model.templates.template import CATEGORIES
 
 
-class TemplateCard(Shape):
+class TemplateCard(ResponseModel):
     """A job template as shown in a list. `namespace` is null for built-in templates."""
 
     category: str
@@ -25,7 +25,7 @@ class TemplateCard(Shape):
     built_in: bool
 
 
-class Templates(Shape):
+class Templates(ResponseModel):
     """The templates that match a search, and the number of matches in each category."""
 
     templates: list[TemplateCard]
@@ -37,63 +37,108 @@ _Type = Literal["string", "integer", "boolean", "enum", "url", "cron", "duration
 _BOUND: Final = "Limit on the value of an integer or duration, or on the length of other text."
 
 
-class TemplateVariable(Shape):
+class TemplateVariable(ResponseModel):
     """A variable in a job template, and the values that it accepts."""
 
-    type: _Type = Field(
-        "string",
-        description=(
-            "Type of the variable. A string has at most 4,096 characters. A url has its "
-            "trailing slash removed. A secret is a single line and is never displayed."
-        ),
-    )
-    title: str = ""
-    description: str = ""
-    required: bool = False
-    default: Any = Field(
-        None, description="Default value. Without one, an optional variable is empty, 0 or false."
-    )
-    example: Any = None
-    pattern: str = Field("", description="A regular expression that the whole value must match.")
-    min: int | str | None = Field(None, description=_BOUND)
-    max: int | str | None = Field(None, description=_BOUND)
-    choices: list[str | int] = Field([], description="The allowed values. Required for an enum.")
+    type: NotRequired[
+        Annotated[
+            _Type,
+            Field(
+                default="string",
+                description=(
+                    "Type of the variable. A string has at most 4,096 characters. A url has its "
+                    "trailing slash removed. A secret is a single line and is never displayed."
+                ),
+            ),
+        ]
+    ]
+    title: NotRequired[Annotated[str, Field(default="")]]
+    description: NotRequired[Annotated[str, Field(default="")]]
+    required: NotRequired[Annotated[bool, Field(default=False)]]
+    default: NotRequired[
+        Annotated[
+            Any,
+            Field(
+                description="Default value. Without one, an optional variable is empty, 0 or false."
+            ),
+        ]
+    ]
+    example: NotRequired[Any]
+    pattern: NotRequired[
+        Annotated[
+            str,
+            Field(default="", description="A regular expression that the whole value must match."),
+        ]
+    ]
+    min: NotRequired[Annotated[int | str | None, Field(description=_BOUND)]]
+    max: NotRequired[Annotated[int | str | None, Field(description=_BOUND)]]
+    choices: NotRequired[
+        Annotated[
+            list[str | int],
+            Field(default=[], description="The allowed values. Required for an enum."),
+        ]
+    ]
 
 
-class TemplateDocument(Shape):
+class TemplateDocument(ResponseModel):
     """The user-editable fields of a job template.
 
     `job` is a job document that contains `{{variable}}` placeholders.
     """
 
-    category: str = Field(description=f"One of {', '.join(CATEGORIES)}.")
-    name: str = Field(
-        description=(
-            "Name of the template, in lowercase letters, digits and hyphens. Also the default "
-            "name of its jobs."
-        )
-    )
-    version: str = Field(
-        description=(
-            'Version with three numbers, such as "1.0.0", in quotes. A published version cannot '
-            "be changed."
-        )
-    )
+    category: Annotated[str, Field(description=f"One of {', '.join(CATEGORIES)}.")]
+    name: Annotated[
+        str,
+        Field(
+            description=(
+                "Name of the template, in lowercase letters, digits and hyphens. Also the default "
+                "name of its jobs."
+            )
+        ),
+    ]
+    version: Annotated[
+        str,
+        Field(
+            description=(
+                'Version with three numbers, such as "1.0.0", in quotes. A published version '
+                "cannot be changed."
+            )
+        ),
+    ]
     title: str
-    description: str = ""
-    icon: str = Field("extension", description="Name of the template's icon in Material Symbols.")
-    tags: list[str] = Field([])
-    changes: str = Field("", description="Release notes for this version of the template.")
-    documentation: str = Field("", description="An https:// URL of the template's documentation.")
-    variables: dict[str, TemplateVariable] = Field(
-        {}, description="The template's variables by name, at most 40."
-    )
-    job: dict[str, Any] = Field(
-        description="A job document whose strings can contain {{variable}} placeholders."
-    )
+    description: NotRequired[Annotated[str, Field(default="")]]
+    icon: NotRequired[
+        Annotated[
+            str,
+            Field(
+                default="extension", description="Name of the template's icon in Material Symbols."
+            ),
+        ]
+    ]
+    tags: NotRequired[Annotated[list[str], Field(default=[])]]
+    changes: NotRequired[
+        Annotated[
+            str, Field(default="", description="Release notes for this version of the template.")
+        ]
+    ]
+    documentation: NotRequired[
+        Annotated[
+            str, Field(default="", description="An https:// URL of the template's documentation.")
+        ]
+    ]
+    variables: NotRequired[
+        Annotated[
+            dict[str, TemplateVariable],
+            Field(default={}, description="The template's variables by name, at most 40."),
+        ]
+    ]
+    job: Annotated[
+        dict[str, Any],
+        Field(description="A job document whose strings can contain {{variable}} placeholders."),
+    ]
 
 
-class TemplateVersion(Shape):
+class TemplateVersion(ResponseModel):
     """One version of a template, with its release notes."""
 
     version: str
@@ -110,7 +155,7 @@ class TemplateDetail(TemplateDocument):
     versions: list[TemplateVersion]
 
 
-class TemplateRequest(Shape):
+class TemplateRequest(ApiModel):
     """Values for a template's variables, and the name and namespace of the job to create."""
 
     values: dict[str, Any] = Field({})
@@ -120,7 +165,7 @@ class TemplateRequest(Shape):
     version: str = ""
 
 
-class TemplatePreview(Shape):
+class TemplatePreview(ResponseModel):
     """The job that a template would create, with secrets redacted, and its next fire times."""
 
     job: dict[str, Any]
@@ -129,7 +174,7 @@ class TemplatePreview(Shape):
     name_taken: bool
 
 
-class TemplateInstance(Shape):
+class TemplateInstance(ResponseModel):
     """A job that was created from a template."""
 
     job_id: str
@@ -144,7 +189,7 @@ class TemplateInstance(Shape):
     values: dict[str, str]
 
 
-class TemplateInstances(Shape):
+class TemplateInstances(ResponseModel):
     """All jobs that were created from templates."""
 
     instances: list[TemplateInstance]
@@ -152,7 +197,7 @@ class TemplateInstances(Shape):
     upgradable: int
 
 
-class UpgradeRequest(Shape):
+class UpgradeRequest(ApiModel):
     """A request to upgrade a job to another template version or to other values.
 
     `resolve` decides which side wins each conflicting field. The key `*` applies to all fields.
@@ -164,7 +209,7 @@ class UpgradeRequest(Shape):
     resolve: dict[str, Literal["mine", "theirs"]] = Field({})
 
 
-class TemplateChange(Shape):
+class TemplateChange(ResponseModel):
     """A field changed in the job or its template since the job was created.
 
     Secrets are redacted.
@@ -178,7 +223,7 @@ class TemplateChange(Shape):
     kind: Literal["updated", "kept", "agreed", "conflict"]
 
 
-class TemplateUpgrade(Shape):
+class TemplateUpgrade(ResponseModel):
     """A template upgrade's three-way diff, unresolved conflicts and missing values."""
 
     job: Job
@@ -191,7 +236,7 @@ class TemplateUpgrade(Shape):
     needs: list[dict[str, Any]]
 
 
-class TemplateWithdrawn(Shape):
+class TemplateWithdrawn(ResponseModel):
     """Confirmation that a template, or one version of it, was withdrawn."""
 
     template: str

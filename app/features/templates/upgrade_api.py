@@ -6,7 +6,6 @@ from typing import Final
 
 from fastapi import Depends
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import (
     read_object,
@@ -19,7 +18,7 @@ from app.api.deps import (
     job_response,
     services_of,
 )
-from app.api.envelope import Envelope, documents, json_body
+from app.api.envelope import Reply, errors, json_body
 from app.api.problems import Refusal, answer, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.templates.api_common import catalogue_of, reject_unknown_fields
@@ -59,11 +58,11 @@ _UPGRADE_KEYS: Final = ("values", "version", "dry_run", "resolve")
 
 @router.post(
     "/{ref:jobref}/template/upgrade",
-    responses=documents(200, Envelope[TemplateUpgrade], 400, 404, 409, 503),
+    responses=errors(400, 404, 409, 503),
     openapi_extra=json_body(UpgradeRequest),
 )
 @needs("job:update")
-async def upgrade_job(request: Request, ref: str, key: Key) -> Response:
+async def upgrade_job(request: Request, ref: str, key: Key) -> Reply[TemplateUpgrade]:
     """Upgrade a job to another version of its template or to other values.
 
     Local edits to the job are preserved. With `dry_run`, the response only shows what would change

@@ -13,7 +13,7 @@ from starlette.responses import Response
 
 from app.api.body import body_of, content_type, read_json
 from app.api.deps import Key, Limit, actor_of, confirm_read, node_of, node_services, services_of
-from app.api.envelope import Envelope, documents, json_body
+from app.api.envelope import Envelope, Reply, documents, errors, json_body
 from app.api.problems import Refusal, answer, fetched, invalid
 from app.api.resources import find_resource
 from app.api.routing import ApiRouter
@@ -173,8 +173,8 @@ async def _read_json_fast(request: Request) -> Any:
         return await read_json(request)  # the slower parser explains what is wrong
 
 
-@all_triggers.get("/sources", responses=documents(200, Envelope[TriggerSources], 503))
-async def list_trigger_sources(request: Request) -> Response:
+@all_triggers.get("/sources", responses=errors(503))
+async def list_trigger_sources(request: Request) -> Reply[TriggerSources]:
     """Show the status of the servers that triggers read, and which triggers have gone silent."""
     view = services_of(request).view
     node = node_of(request)
@@ -183,8 +183,10 @@ async def list_trigger_sources(request: Request) -> Response:
     return fetched(request, {"sources": sources, "total": len(sources)})
 
 
-@of_triggers.get("/events", responses=documents(200, Envelope[TriggerEvents], 404))
-async def list_trigger_events(request: Request, ref: str, limit: Limit = 20) -> Response:
+@of_triggers.get("/events", responses=errors(404))
+async def list_trigger_events(
+    request: Request, ref: str, limit: Limit = 20
+) -> Reply[TriggerEvents]:
     """List the latest events that a trigger accepted or ignored.
 
     At most one ignored event per second is recorded.

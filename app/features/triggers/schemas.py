@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Annotated, Any
 
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ApiModel, ResponseModel
 
 
-class SentEvent(Shape):
+class SentEvent(ApiModel):
     """An event in CloudEvents 1.0 format. All fields are optional, and others are allowed."""
 
     specversion: str = "1.0"
@@ -26,16 +26,20 @@ class SentEvent(Shape):
     data: Any = None
 
 
-class Result(Shape):
+class Result(ResponseModel):
     """How one trigger that listens for an event's type handled the event."""
 
-    trigger: str = Field(description="The trigger, as namespace/name.")
-    execution_id: str = Field(description="The run that the event starts. Empty if it starts none.")
-    repeated: bool = Field(description="Whether the trigger had already accepted this event.")
-    reason: str = Field(description="Why the event did not start a run.")
+    trigger: Annotated[str, Field(description="The trigger, as namespace/name.")]
+    execution_id: Annotated[
+        str, Field(description="The run that the event starts. Empty if it starts none.")
+    ]
+    repeated: Annotated[
+        bool, Field(description="Whether the trigger had already accepted this event.")
+    ]
+    reason: Annotated[str, Field(description="Why the event did not start a run.")]
 
 
-class EventResults(Shape):
+class EventResults(ResponseModel):
     """An event and how triggers handled it.
 
     `results` is empty if no trigger listens for the event's type.
@@ -46,61 +50,74 @@ class EventResults(Shape):
     results: list[Result]
 
 
-class ReceivedEvents(Shape):
+class ReceivedEvents(ResponseModel):
     """How each sent event was handled, in request order."""
 
     events: list[EventResults]
 
 
-class TriggerEvent(Shape):
+class TriggerEvent(ResponseModel):
     """An event that a trigger accepted or ignored."""
 
     at: str
     id: str
     source: str
     type: str
-    key: str = Field(description="The correlation key that groups this event with others.")
-    execution_id: str = Field(
-        description="The run that the event started. Empty if the event was ignored."
-    )
-    state: str = Field(
-        description=(
-            "The status of the event's run, `waiting` before the run exists, or `left` if the "
-            "event was ignored."
-        )
-    )
-    reason: str = Field(description="Why the trigger ignored the event.")
-    event: dict[str, Any] = Field(
-        description="The event itself. Its data is omitted if it is large."
-    )
+    key: Annotated[
+        str, Field(description="The correlation key that groups this event with others.")
+    ]
+    execution_id: Annotated[
+        str, Field(description="The run that the event started. Empty if the event was ignored.")
+    ]
+    state: Annotated[
+        str,
+        Field(
+            description=(
+                "The status of the event's run, `waiting` before the run exists, or `left` if the "
+                "event was ignored."
+            )
+        ),
+    ]
+    reason: Annotated[str, Field(description="Why the trigger ignored the event.")]
+    event: Annotated[
+        dict[str, Any], Field(description="The event itself. Its data is omitted if it is large.")
+    ]
 
 
-class TriggerEvents(Shape):
+class TriggerEvents(ResponseModel):
     """The latest events of a trigger, newest first."""
 
     events: list[TriggerEvent]
     total: int
 
 
-class TriggerSource(Shape):
+class TriggerSource(ResponseModel):
     """The status of a trigger's event source."""
 
-    trigger: str = Field(description="The trigger, as namespace/name.")
-    up: bool | None = Field(
-        description=(
-            "Whether the trigger's server can be read. Null if the trigger reads from no server."
-        )
-    )
-    fault: str = Field(description="Why the trigger's server cannot be read.")
-    lag: int | None = Field(
-        description="Number of messages waiting on the server, if the server reports it."
-    )
-    silent: str = Field(
-        description="The trigger's `silence` duration, if no event has arrived for that long."
-    )
+    trigger: Annotated[str, Field(description="The trigger, as namespace/name.")]
+    up: Annotated[
+        bool | None,
+        Field(
+            description=(
+                "Whether the trigger's server can be read. Null if the trigger reads from no "
+                "server."
+            )
+        ),
+    ]
+    fault: Annotated[str, Field(description="Why the trigger's server cannot be read.")]
+    lag: Annotated[
+        int | None,
+        Field(description="Number of messages waiting on the server, if the server reports it."),
+    ]
+    silent: Annotated[
+        str,
+        Field(
+            description="The trigger's `silence` duration, if no event has arrived for that long."
+        ),
+    ]
 
 
-class TriggerSources(Shape):
+class TriggerSources(ResponseModel):
     """The status of triggers that read from a server or have stopped receiving events."""
 
     sources: list[TriggerSource]

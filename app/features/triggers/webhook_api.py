@@ -6,12 +6,13 @@ from typing import Any, Final
 
 from fastapi import APIRouter
 from starlette.requests import Request
-from starlette.responses import PlainTextResponse, Response
+from starlette.responses import PlainTextResponse
 
 from app.api.body import body_of
 from app.api.deps import node_services
-from app.api.envelope import Envelope, documents
+from app.api.envelope import Reply, errors
 from app.api.problems import Refusal, answer, not_found
+from app.api.routing import TypedRoute
 from app.features.triggers.schemas import ReceivedEvents
 from app.features.triggers.writes import EventWrites
 from app.writes.refused import suspended
@@ -22,7 +23,7 @@ from engine.model.events.hooks import SENDERS, challenge_of, hook_event
 from engine.model.events.signatures import Hook
 from engine.model.resource import key_of
 
-router = APIRouter(tags=["events"])
+router = APIRouter(route_class=TypedRoute, tags=["events"])
 _REQUEST_BODY_SCHEMA: Final[dict[str, Any]] = {
     "requestBody": {"required": True, "content": {"application/json": {"schema": {}}}}
 }
@@ -31,10 +32,10 @@ _REQUEST_BODY_SCHEMA: Final[dict[str, Any]] = {
 @router.post(
     "/hooks/{namespace}/{name}",
     status_code=202,
-    responses=documents(202, Envelope[ReceivedEvents], 400, 401, 404, 409, 413, 429, 503),
+    responses=errors(400, 401, 404, 409, 413, 429, 503),
     openapi_extra=_REQUEST_BODY_SCHEMA,
 )
-async def take_hook(request: Request, namespace: str, name: str) -> Response:
+async def take_hook(request: Request, namespace: str, name: str) -> Reply[ReceivedEvents]:
     """Receive a webhook from GitHub, GitLab, Stripe or another sender for a trigger.
 
     The trigger's `webhook` field names the sender, and its secret verifies the signature.

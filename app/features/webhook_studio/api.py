@@ -25,7 +25,13 @@ from app.api.deps import (
     services_of,
     timeout_us,
 )
-from app.api.envelope import Envelope, documents, json_body, optional_body
+from app.api.envelope import (
+    Reply,
+    documents,
+    errors,
+    json_body,
+    optional_body,
+)
 from app.api.problems import answer, fetched, invalid, not_found
 from app.api.quota import count_test_request
 from app.api.resource_schemas import shapes_of
@@ -81,7 +87,7 @@ Revealed = Annotated[
 ]
 
 
-@router.get("/{ref:jobref}/-/captures", responses=documents(200, Envelope[Captures], 400, 404))
+@router.get("/{ref:jobref}/-/captures", responses=errors(400, 404))
 async def list_captures(
     request: Request,
     ref: str,
@@ -98,7 +104,7 @@ async def list_captures(
     wait: Annotated[
         str, Query(description="How long to wait for a new request to arrive, up to 10m.")
     ] = "0s",
-) -> Response:
+) -> Reply[Captures]:
     """List the requests that a bin captured on any node, newest first or after given IDs."""
     request_bin = _find_bin(request, ref)
     studio = node_of(request).get(request_bins)
@@ -114,10 +120,10 @@ def _list_document(result: CaptureList) -> Document:
     return {"captures": summaries, "missing": result.missing}
 
 
-@router.get(_CAPTURE_PATH, responses=documents(200, Envelope[CaptureDocument], 404, 503))
+@router.get(_CAPTURE_PATH, responses=errors(404, 503))
 async def read_capture(
     request: Request, ref: str, capture: str, revealed: Revealed = False
-) -> Response:
+) -> Reply[CaptureDocument]:
     """Show a request that a request bin captured."""
     captured = await _find_capture(request, ref, capture, revealed=revealed)
     return fetched(request, captured.document(revealed=revealed))
@@ -152,7 +158,7 @@ async def read_capture_bytes(
 
 @router.get(
     f"{_CAPTURE_PATH}/differences",
-    responses=documents(200, Envelope[CaptureDifferences], 400, 404, 503),
+    responses=errors(400, 404, 503),
 )
 async def compare_captures(
     request: Request,
@@ -160,7 +166,7 @@ async def compare_captures(
     capture: str,
     other: Annotated[str, Query(description="ID of another captured request in the same bin.")],
     revealed: Revealed = False,
-) -> Response:
+) -> Reply[CaptureDifferences]:
     """Compare two captured requests by request line, headers and body."""
     left = await _find_capture(request, ref, capture, revealed=revealed)
     right = await _find_capture(request, ref, other, revealed=revealed)
@@ -169,9 +175,7 @@ async def compare_captures(
     return fetched(request, both | {"differences": differences})
 
 
-@router.get(
-    f"{_CAPTURE_PATH}/as/{{form}}", responses=documents(200, Envelope[TurnedCapture], 400, 404, 503)
-)
+@router.get(f"{_CAPTURE_PATH}/as/{{form}}", responses=errors(400, 404, 503))
 async def turn_capture(
     request: Request,
     ref: str,
@@ -187,7 +191,7 @@ async def turn_capture(
         str, Query(description="URL that the generated request calls. Defaults to the bin's URL.")
     ] = "",
     job: Annotated[str, Query(description="Job that a generated trigger starts.")] = "",
-) -> Response:
+) -> Reply[TurnedCapture]:
     """Convert a captured request to a job, trigger, curl command or test. Nothing is saved."""
     request_bin = _find_bin(request, ref)
     captured = await _find_capture(request, ref, capture)
@@ -208,10 +212,10 @@ async def turn_capture(
 
 @router.post(
     f"{_CAPTURE_PATH}/diagnosis",
-    responses=documents(200, Envelope[SignatureDiagnosis], 400, 404, 503),
+    responses=errors(400, 404, 503),
     openapi_extra=optional_body(DiagnosisRequest),
 )
-async def diagnose_capture(request: Request, ref: str, capture: str) -> Response:
+async def diagnose_capture(request: Request, ref: str, capture: str) -> Reply[SignatureDiagnosis]:
     """Verify a captured request's webhook signature, and explain what is wrong if it fails."""
     fields = await read_fields(request, (*DiagnosisRequest.model_fields,))
     request_bin = _find_bin(request, ref)
@@ -262,11 +266,11 @@ async def diagnose_capture(request: Request, ref: str, capture: str) -> Response
 
 @router.post(
     f"{_CAPTURE_PATH}/send",
-    responses=documents(200, Envelope[TestResponse], 400, 404, 503),
+    responses=errors(400, 404, 503),
     openapi_extra=json_body(SendRequest),
 )
 @needs("capture:send")
-async def send_capture(request: Request, ref: str, capture: str) -> Response:
+async def send_capture(request: Request, ref: str, capture: str) -> Reply[TestResponse]:
     """Resend a captured request, optionally with changes and a new signature."""
     fields = await read_fields(request, (*SendRequest.model_fields,))
     request_bin = _find_bin(request, ref)
@@ -309,10 +313,10 @@ async def send_capture(request: Request, ref: str, capture: str) -> Response:
 
 @test_request_router.post(
     "/test",
-    responses=documents(200, Envelope[TestResponse], 400),
+    responses=errors(400),
     openapi_extra=json_body(TestRequest),
 )
-async def send_test_request(request: Request) -> Response:
+async def send_test_request(request: Request) -> Reply[TestResponse]:
     """Send a test HTTP request as a job in the namespace would, and return the response."""
     fields = await read_fields(request, (*TestRequest.model_fields,))
     namespace = str(fields.get("namespace") or "default")
@@ -338,11 +342,11 @@ async def send_test_request(request: Request) -> Response:
 @router.post(
     "/{ref:jobref}/-/captures",
     status_code=201,
-    responses=documents(201, Envelope[CaptureDocument], 400, 404, 503),
+    responses=errors(400, 404, 503),
     openapi_extra=json_body(JobToAsk),
 )
 @needs("bin:update")
-async def capture_job_request(request: Request, ref: str) -> Response:
+async def capture_job_request(request: Request, ref: str) -> Reply[CaptureDocument]:
     """Store in a request bin the request that a job would send now.
 
     Nothing leaves the node, and secret references are not resolved.

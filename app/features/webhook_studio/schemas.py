@@ -2,43 +2,54 @@
 
 from __future__ import annotations
 
-from typing import Any, Literal
+from typing import Annotated, Any, Literal
 
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ApiModel, ResponseModel
 from engine.model.events.hooks import SenderName
 
 
-class CaptureSummary(Shape):
+class CaptureSummary(ResponseModel):
     """A summary of a request captured by a request bin, as shown in lists."""
 
     id: str
     at: str
-    node_id: str = Field(description="The node that received and stores the captured request.")
-    bin: str = Field(description="The request bin, as namespace/name.")
+    node_id: Annotated[
+        str, Field(description="The node that received and stores the captured request.")
+    ]
+    bin: Annotated[str, Field(description="The request bin, as namespace/name.")]
     method: str
-    path: str = Field(description="The part of the URL that followed the request bin's address.")
+    path: Annotated[
+        str, Field(description="The part of the URL that followed the request bin's address.")
+    ]
     content_type: str
-    size: int = Field(description="Size of the request body, in bytes.")
-    client: str = Field(description="IP address of the client that sent the request.")
-    status: int | None = Field(
-        description="HTTP status that the request bin returned. Null if it sent no response."
-    )
-    signed: bool | None = Field(
-        description=(
-            "Whether the request has a valid signature. Null if the request bin has no secret."
-        )
-    )
+    size: Annotated[int, Field(description="Size of the request body, in bytes.")]
+    client: Annotated[str, Field(description="IP address of the client that sent the request.")]
+    status: Annotated[
+        int | None,
+        Field(
+            description="HTTP status that the request bin returned. Null if it sent no response."
+        ),
+    ]
+    signed: Annotated[
+        bool | None,
+        Field(
+            description=(
+                "Whether the request has a valid signature. Null if the request bin has no secret."
+            )
+        ),
+    ]
 
 
-class Captures(Shape):
+class Captures(ResponseModel):
     """A list of requests captured by a request bin."""
 
     captures: list[CaptureSummary]
-    missing: list[str] = Field(
-        description="Nodes that did not respond and may hold more captured requests."
-    )
+    missing: Annotated[
+        list[str],
+        Field(description="Nodes that did not respond and may hold more captured requests."),
+    ]
 
 
 class CaptureDocument(CaptureSummary):
@@ -47,18 +58,26 @@ class CaptureDocument(CaptureSummary):
     Credentials are shown as `***` unless `revealed` is set.
     """
 
-    http: str = Field(description="HTTP version of the request.")
-    headers: list[tuple[str, str]] = Field(
-        description="Request headers in their original order, including repeated ones."
-    )
-    body: str | None = Field(description="The request body. Null if it is not text.")
-    body_base64: str | None = Field(description="The request body in Base64, if it is not text.")
-    cut: bool = Field(
-        description="Whether the body was truncated here. The raw bytes are available under /raw."
-    )
+    http: Annotated[str, Field(description="HTTP version of the request.")]
+    headers: Annotated[
+        list[tuple[str, str]],
+        Field(description="Request headers in their original order, including repeated ones."),
+    ]
+    body: Annotated[str | None, Field(description="The request body. Null if it is not text.")]
+    body_base64: Annotated[
+        str | None, Field(description="The request body in Base64, if it is not text.")
+    ]
+    cut: Annotated[
+        bool,
+        Field(
+            description=(
+                "Whether the body was truncated here. The raw bytes are available under /raw."
+            )
+        ),
+    ]
 
 
-class SendRequest(Shape):
+class SendRequest(ApiModel):
     """A request to resend a captured request to a URL, with optional changes."""
 
     url: str
@@ -80,7 +99,7 @@ class SendRequest(Shape):
     )
 
 
-class TestRequest(Shape):
+class TestRequest(ApiModel):
     """An HTTP request to send as a test."""
 
     url: str
@@ -94,15 +113,15 @@ class TestRequest(Shape):
     follow_redirects: bool = False
 
 
-class TestResponse(Shape):
+class TestResponse(ResponseModel):
     """The result of a test HTTP request. Durations are in nanoseconds."""
 
     id: str
-    status_code: int = Field(
-        description="HTTP status of the response, or 0 if there was no response."
-    )
+    status_code: Annotated[
+        int, Field(description="HTTP status of the response, or 0 if there was no response.")
+    ]
     headers: dict[str, str]
-    body: str = Field(description="The first 4 KiB of the response body.")
+    body: Annotated[str, Field(description="The first 4 KiB of the response body.")]
     body_size: int
     content_type: str
     duration: int
@@ -113,12 +132,12 @@ class TestResponse(Shape):
     success: bool
     error: str
     timestamp: str
-    request_echo: dict[str, Any] = Field(
-        description="The request that was sent, with credentials redacted."
-    )
+    request_echo: Annotated[
+        dict[str, Any], Field(description="The request that was sent, with credentials redacted.")
+    ]
 
 
-class DiagnosisRequest(Shape):
+class DiagnosisRequest(ApiModel):
     """The sender and secret against which to check a captured request's signature."""
 
     sender: SenderName | None = Field(
@@ -142,7 +161,7 @@ class DiagnosisRequest(Shape):
     )
 
 
-class DiagnosisReason(Shape):
+class DiagnosisReason(ResponseModel):
     """One problem with a webhook signature, and how to fix it."""
 
     cause: Literal["header", "clock", "secret", "body", "program"]
@@ -150,22 +169,23 @@ class DiagnosisReason(Shape):
     remedy: str
 
 
-class SignatureDiagnosis(Shape):
+class SignatureDiagnosis(ResponseModel):
     """Whether a captured request's signature was valid on arrival and, if not, why."""
 
     sender: str
     title: str
     signed: bool
     reasons: list[DiagnosisReason]
-    expected: str | None = Field(
-        description="The correct signature for the request, if you supplied the secret."
-    )
-    age_s: int | None = Field(
-        description="Age of the signature when the request arrived, in seconds."
-    )
+    expected: Annotated[
+        str | None,
+        Field(description="The correct signature for the request, if you supplied the secret."),
+    ]
+    age_s: Annotated[
+        int | None, Field(description="Age of the signature when the request arrived, in seconds.")
+    ]
 
 
-class CaptureDifference(Shape):
+class CaptureDifference(ResponseModel):
     """A field that differs between two captured requests. A missing value is null."""
 
     field: str
@@ -173,7 +193,7 @@ class CaptureDifference(Shape):
     right: Any
 
 
-class CaptureDifferences(Shape):
+class CaptureDifferences(ResponseModel):
     """The differences between two captured requests."""
 
     left: CaptureSummary
@@ -181,21 +201,29 @@ class CaptureDifferences(Shape):
     differences: list[CaptureDifference]
 
 
-class TurnedCapture(Shape):
+class TurnedCapture(ResponseModel):
     """A captured request converted to another form, such as a job document."""
 
     text: str
-    document: dict[str, Any] | None = Field(
-        description=(
-            "The result as a document that can be applied, if the requested form is a document."
-        )
-    )
-    left_out: list[str] = Field(
-        description="Headers that were omitted because they hold credentials. Add them yourself."
-    )
+    document: Annotated[
+        dict[str, Any] | None,
+        Field(
+            description=(
+                "The result as a document that can be applied, if the requested form is a document."
+            )
+        ),
+    ]
+    left_out: Annotated[
+        list[str],
+        Field(
+            description=(
+                "Headers that were omitted because they hold credentials. Add them yourself."
+            )
+        ),
+    ]
 
 
-class JobToAsk(Shape):
+class JobToAsk(ApiModel):
     """The job whose request is sent to a request bin."""
 
     job: str = Field(description="The job, by ID or as namespace/name.")

@@ -12,7 +12,7 @@ from starlette.responses import Response
 
 from app.api.body import body_of
 from app.api.deps import Key, actor_of, node_services, services_of
-from app.api.envelope import Envelope, documents, json_body
+from app.api.envelope import Reply, errors, json_body
 from app.api.problems import answer, fetched, invalid
 from app.api.routing import ApiRouter, needs
 from app.features.workers.exchange import (
@@ -49,9 +49,9 @@ BODY_MAX: Final = 32 << 20
 T = TypeVar("T")
 
 
-@router.get("", responses=documents(200, Envelope[Workers], 400))
+@router.get("", responses=errors(400))
 @needs("job:read")
-async def list_workers(request: Request) -> Response:
+async def list_workers(request: Request) -> Reply[Workers]:
     """List the workers, and the labels that waiting runs need but no worker has."""
     services = services_of(request)
     view, now = services.view, services.clock.now_us()
@@ -95,10 +95,10 @@ def _run_document(view: View, execution: Execution) -> Document:
 
 @router.put(
     "/{name}",
-    responses=documents(200, Envelope[Registered], 400, 409, 503),
+    responses=errors(400, 409, 503),
     openapi_extra=json_body(WorkerDocument),
 )
-async def register_worker(request: Request, name: str, key: Key) -> Response:
+async def register_worker(request: Request, name: str, key: Key) -> Reply[Registered]:
     """Register a worker.
 
     Runs still held by an earlier process with the same worker name are marked as lost.
@@ -122,10 +122,10 @@ async def register_worker(request: Request, name: str, key: Key) -> Response:
 
 @router.post(
     "/{name}/claim",
-    responses=documents(200, Envelope[HandedOver], 400, 404, 409, 503),
+    responses=errors(400, 404, 409, 503),
     openapi_extra=json_body(ClaimDocument),
 )
-async def claim_runs(request: Request, name: str) -> Response:
+async def claim_runs(request: Request, name: str) -> Reply[HandedOver]:
     """Claim runs that match this worker, waiting until some are available (long poll)."""
     claim = await _read(request, Claim)
     if not 0 <= claim.most <= CLAIM_MAX or not 0 <= claim.wait_s <= WAIT_S_MAX:
@@ -139,10 +139,10 @@ async def claim_runs(request: Request, name: str) -> Response:
 
 @router.post(
     "/{name}/report",
-    responses=documents(200, Envelope[ReportTaken], 400, 503),
+    responses=errors(400, 503),
     openapi_extra=json_body(WorkerReport),
 )
-async def report_runs(request: Request, name: str) -> Response:
+async def report_runs(request: Request, name: str) -> Reply[ReportTaken]:
     """Report a worker's finished commands, and the output of those still running.
 
     An empty report serves as the worker's heartbeat.
@@ -154,14 +154,14 @@ async def report_runs(request: Request, name: str) -> Response:
     return _typed_response(ReportResponse(late))
 
 
-@router.delete("/{name}", responses=documents(200, Envelope[Dismissed], 400, 404, 409, 503))
+@router.delete("/{name}", responses=errors(400, 404, 409, 503))
 async def dismiss_worker(
     request: Request,
     name: str,
     session: Annotated[
         str, Query(description="Session ID of the worker process that is shutting down.")
     ] = "",
-) -> Response:
+) -> Reply[Dismissed]:
     """Deregister a worker. The runs that it still held are retried immediately."""
     await node_services(request).desk.dismiss(name, session, actor_of(request))
     return answer({"name": name})

@@ -13,7 +13,7 @@ from starlette.responses import Response
 
 from app.api.body import body_of, content_type, read_object, text_of
 from app.api.deps import node_services
-from app.api.envelope import Envelope, documents, json_body
+from app.api.envelope import Reply, errors, json_body
 from app.api.middleware.authenticate import presented_credential
 from app.api.problems import Refusal, answer, invalid
 from app.api.routing import ApiRouter
@@ -45,10 +45,10 @@ def _optional_body(model: Any) -> dict[str, Any]:
 
 @router.post(
     "/{execution_id}/complete",
-    responses=documents(200, Envelope[Noted], 400, 401, 409, 503),
+    responses=errors(400, 401, 409, 503),
     openapi_extra=_optional_body(Completion),
 )
-async def complete_execution(request: Request, execution_id: str) -> Response:
+async def complete_execution(request: Request, execution_id: str) -> Reply[Noted]:
     """Report that an asynchronous attempt has finished. An empty body means success."""
     services, attempt = node_services(request), _authenticate_attempt(request, execution_id)
     report = await _read_report(request, "output", ("status", "error", "output"))
@@ -75,20 +75,18 @@ async def complete_execution(request: Request, execution_id: str) -> Response:
     return await _late_report_response(services, attempt, status)
 
 
-@router.post(
-    "/{execution_id}/heartbeat", responses=documents(200, Envelope[Noted], 400, 401, 409, 503)
-)
-async def note_heartbeat(request: Request, execution_id: str) -> Response:
+@router.post("/{execution_id}/heartbeat", responses=errors(400, 401, 409, 503))
+async def note_heartbeat(request: Request, execution_id: str) -> Reply[Noted]:
     """Report that an asynchronous attempt is still running."""
     return await _report_progress(request, execution_id, "")
 
 
 @router.post(
     "/{execution_id}/log",
-    responses=documents(200, Envelope[Noted], 400, 401, 409, 503),
+    responses=errors(400, 401, 409, 503),
     openapi_extra=json_body(Words),
 )
-async def log_execution(request: Request, execution_id: str) -> Response:
+async def log_execution(request: Request, execution_id: str) -> Reply[Noted]:
     """Append text to the live log of a running attempt."""
     _authenticate_attempt(request, execution_id)  # authenticate before reading the body
     report = await _read_report(request, "text", ("text",))

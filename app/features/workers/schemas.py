@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Any, Literal
+from typing import Annotated, Any, Literal, NotRequired
 
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ApiModel, ResponseModel
 
 
-class WorkerRun(Shape):
+class WorkerRun(ResponseModel):
     """A run that a worker is currently executing."""
 
     execution_id: str
@@ -19,32 +19,41 @@ class WorkerRun(Shape):
     started_at: str | None
 
 
-class Worker(Shape):
+class Worker(ResponseModel):
     """A worker: a machine that runs commands for the cluster."""
 
     name: str
     labels: dict[str, str]
-    state: Literal["ready", "silent"] = Field(
-        description=(
-            "`silent` means that the worker has not been heard from for 30 seconds, and its "
-            "attempts are considered lost."
-        )
-    )
+    state: Annotated[
+        Literal["ready", "silent"],
+        Field(
+            description=(
+                "`silent` means that the worker has not been heard from for 30 seconds, and its "
+                "attempts are considered lost."
+            )
+        ),
+    ]
     version: str
-    places: int = Field(description="Number of commands that the worker can run concurrently.")
-    running: int = Field(
-        description=(
-            "Number of commands that the worker is running, including those you may not see."
-        )
-    )
-    runs: list[WorkerRun] = Field(
-        description="The first of the worker's current runs that you are allowed to see."
-    )
+    places: Annotated[
+        int, Field(description="Number of commands that the worker can run concurrently.")
+    ]
+    running: Annotated[
+        int,
+        Field(
+            description=(
+                "Number of commands that the worker is running, including those you may not see."
+            )
+        ),
+    ]
+    runs: Annotated[
+        list[WorkerRun],
+        Field(description="The first of the worker's current runs that you are allowed to see."),
+    ]
     since: str | None
     last_heard: str | None
 
 
-class MissingWorker(Shape):
+class MissingWorker(ResponseModel):
     """Runs that are waiting because no worker has the labels that they need."""
 
     labels: str
@@ -52,14 +61,14 @@ class MissingWorker(Shape):
     since: str | None
 
 
-class Workers(Shape):
+class Workers(ResponseModel):
     """All workers sorted by name, and the runs that no available worker can take."""
 
     workers: list[Worker]
     missing: list[MissingWorker]
 
 
-class WorkerDocument(Shape):
+class WorkerDocument(ApiModel):
     """A worker's registration. `session` is a random string that identifies its process."""
 
     session: str
@@ -68,16 +77,16 @@ class WorkerDocument(Shape):
     places: int = 1
 
 
-class Registered(Shape):
+class Registered(ResponseModel):
     """Confirmation that a process is registered as a worker."""
 
     name: str
-    silence_s: float = Field(
-        description="Seconds without contact after which the worker loses its runs."
-    )
+    silence_s: Annotated[
+        float, Field(description="Seconds without contact after which the worker loses its runs.")
+    ]
 
 
-class ClaimDocument(Shape):
+class ClaimDocument(ApiModel):
     """A worker's request to claim runs, as sent by `chronos worker`."""
 
     session: str
@@ -98,45 +107,51 @@ class ClaimDocument(Shape):
     )
 
 
-class HandedOver(Shape):
+class HandedOver(ResponseModel):
     """The response to a worker's claim: which commands to start and which to stop."""
 
     index: int
-    turn: int = Field(description="Sequence number to use for the next claim.")
+    turn: Annotated[int, Field(description="Sequence number to use for the next claim.")]
     orders: list[dict[str, Any]]
     stop: list[list[Any]]
-    fenced: list[list[Any]] = Field(
-        description=(
-            "Attempts that another worker could repeat, which must be terminated before "
-            "their lease expires. They are taken from `orders`, or from `holds` if `most` "
-            "and `wait_s` are 0."
-        )
-    )
-    lease_s: float = Field(
-        description="Seconds from the request until the lease of the `fenced` attempts expires."
-    )
+    fenced: Annotated[
+        list[list[Any]],
+        Field(
+            description=(
+                "Attempts that another worker could repeat, which must be terminated before "
+                "their lease expires. They are taken from `orders`, or from `holds` if `most` "
+                "and `wait_s` are 0."
+            )
+        ),
+    ]
+    lease_s: Annotated[
+        float,
+        Field(
+            description="Seconds from the request until the lease of the `fenced` attempts expires."
+        ),
+    ]
 
 
-class WorkerReport(Shape):
+class WorkerReport(ApiModel):
     """A worker's report of finished commands and of new output."""
 
     ended: list[dict[str, Any]] = Field([])
     wrote: list[dict[str, Any]] = Field([])
 
 
-class ReportTaken(Shape):
+class ReportTaken(ResponseModel):
     """The number of entries in a worker's report that arrived too late to count."""
 
     late: int
 
 
-class Dismissed(Shape):
+class Dismissed(ResponseModel):
     """Confirmation that a worker was deregistered."""
 
     name: str
 
 
-class Completion(Shape):
+class Completion(ApiModel):
     """The final result of an attempt whose target continued working after responding."""
 
     status: Literal["success", "failed"] = "success"
@@ -146,13 +161,13 @@ class Completion(Shape):
     )
 
 
-class Words(Shape):
+class Words(ApiModel):
     """A progress message from a target that is still working on an attempt."""
 
     text: str = ""
 
 
-class Noted(Shape):
+class Noted(ResponseModel):
     """Confirmation of a target's report on an attempt.
 
     `repeated` is true if the attempt had already ended with the same result.
@@ -161,4 +176,4 @@ class Noted(Shape):
     execution_id: str
     attempt: int
     status: str
-    repeated: bool = False
+    repeated: NotRequired[Annotated[bool, Field(default=False)]]

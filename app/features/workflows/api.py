@@ -23,7 +23,15 @@ from app.api.deps import (
     node_services,
     services_of,
 )
-from app.api.envelope import Envelope, documents, json_body, optional_body, patch_body
+from app.api.envelope import (
+    Envelope,
+    Reply,
+    documents,
+    errors,
+    json_body,
+    optional_body,
+    patch_body,
+)
 from app.api.merge import merged, retry_on_version_conflict
 from app.api.problems import answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
@@ -67,7 +75,7 @@ router = ApiRouter(
 )
 
 
-@router.get("", responses=documents(200, Envelope[Workflows], 400))
+@router.get("", responses=errors(400))
 async def list_workflows(
     request: Request,
     namespace: str = "",
@@ -76,7 +84,7 @@ async def list_workflows(
     ] = "",
     limit: Limit = 100,
     offset: Offset = 0,
-) -> Response:
+) -> Reply[Workflows]:
     """List workflows, sorted by namespace and name."""
     services = services_of(request)
     terms = q.casefold().split()
@@ -115,7 +123,7 @@ async def create_workflow(request: Request, key: Key, dry_run: bool = False) -> 
 
 @router.put(
     "/{ref:jobref}",
-    responses=documents(200, Envelope[Workflow], 400, 404, 409, 503),
+    responses=errors(400, 404, 409, 503),
     openapi_extra=json_body(WorkflowDocument),
 )
 @needs("workflow:update")
@@ -126,7 +134,7 @@ async def update_workflow(
     if_version: IfVersion,
     comment: Comment = "",
     dry_run: bool = False,
-) -> Response:
+) -> Reply[Workflow]:
     """Replace a workflow.
 
     Runs in progress finish with the version that they started with.
@@ -138,7 +146,7 @@ async def update_workflow(
 
 @router.patch(
     "/{ref:jobref}",
-    responses=documents(200, Envelope[Workflow], 400, 404, 409, 503),
+    responses=errors(400, 404, 409, 503),
     openapi_extra=patch_body(WorkflowDocument),
 )
 @needs("workflow:update")
@@ -149,7 +157,7 @@ async def patch_workflow(
     if_version: IfVersion,
     comment: Comment = "",
     dry_run: bool = False,
-) -> Response:
+) -> Reply[Workflow]:
     """Update some fields of a workflow or its nodes with a JSON merge patch (RFC 7396)."""
     patch = await read_object(request)
 
@@ -171,11 +179,11 @@ async def _replace_workflow(request: Request, job: Job, edit: JobEdit, key: str)
 @router.post(
     "/{ref:jobref}/trigger",
     status_code=202,
-    responses=documents(202, Envelope[WorkflowRun], 400, 404, 409, 503),
+    responses=errors(400, 404, 409, 503),
     openapi_extra=optional_body(RunInputs),
 )
 @needs("job:trigger")
-async def trigger_workflow(request: Request, ref: str, key: Key) -> Response:
+async def trigger_workflow(request: Request, ref: str, key: Key) -> Reply[WorkflowRun]:
     """Run a workflow now, with the inputs given in the request body."""
     services, job = services_of(request), _find(request, ref)
     run = await services.gate.executions.trigger(
@@ -188,7 +196,7 @@ async def trigger_workflow(request: Request, ref: str, key: Key) -> Response:
     return answer(await _run_document(services, job, run.id), 202, _location_header(job, run.id))
 
 
-@router.get("/{ref:jobref}/runs", responses=documents(200, Envelope[WorkflowRuns], 400, 404))
+@router.get("/{ref:jobref}/runs", responses=errors(400, 404))
 @needs("execution:read")
 async def list_workflow_runs(
     request: Request,
@@ -197,7 +205,7 @@ async def list_workflow_runs(
     limit: Limit = 20,
     cursor: Cursor = None,
     offset: Offset = 0,
-) -> Response:
+) -> Reply[WorkflowRuns]:
     """List the runs of a workflow, newest first."""
     job = _find(request, ref)
     page = await page_of_job(services_of(request), job.id, status, limit, cursor, offset)
@@ -205,19 +213,19 @@ async def list_workflow_runs(
     return fetched(request, {"runs": runs, **page})
 
 
-@router.get("/{ref:jobref}/runs/{run}", responses=documents(200, Envelope[WorkflowRun], 404))
+@router.get("/{ref:jobref}/runs/{run}", responses=errors(404))
 @needs("execution:read")
-async def read_workflow_run(request: Request, ref: str, run: str) -> Response:
+async def read_workflow_run(request: Request, ref: str, run: str) -> Reply[WorkflowRun]:
     """Show a workflow run and the state of each of its steps."""
     return fetched(request, await _run_document(services_of(request), _find(request, ref), run))
 
 
 @router.post(
     "/{ref:jobref}/runs/{run}/cancel",
-    responses=documents(200, Envelope[WorkflowRun], 404, 409, 503),
+    responses=errors(404, 409, 503),
 )
 @needs("execution:cancel")
-async def cancel_workflow_run(request: Request, ref: str, run: str, key: Key) -> Response:
+async def cancel_workflow_run(request: Request, ref: str, run: str, key: Key) -> Reply[WorkflowRun]:
     """Cancel a workflow run and its steps.
 
     If the workflow has a `cleanup_timeout`, the run stays open until its cleanup steps have ended.
@@ -233,11 +241,13 @@ async def cancel_workflow_run(request: Request, ref: str, run: str, key: Key) ->
 @router.post(
     "/{ref:jobref}/runs/{run}/restart",
     status_code=202,
-    responses=documents(202, Envelope[WorkflowRun], 400, 404, 409, 503),
+    responses=errors(400, 404, 409, 503),
     openapi_extra=optional_body(Restart),
 )
 @needs("execution:replay")
-async def restart_workflow_run(request: Request, ref: str, run: str, key: Key) -> Response:
+async def restart_workflow_run(
+    request: Request, ref: str, run: str, key: Key
+) -> Reply[WorkflowRun]:
     """Resume a finished workflow run as a new run of the workflow's current version.
 
     Steps and fan-out entries that succeeded are reused, also inside sub-workflows, unless they were
@@ -289,22 +299,26 @@ async def restart_workflow_run(request: Request, ref: str, run: str, key: Key) -
 
 @router.post(
     "/{ref:jobref}/runs/{run}/nodes/{node}/approve",
-    responses=documents(200, Envelope[WorkflowRun], 400, 403, 404, 409, 503),
+    responses=errors(400, 403, 404, 409, 503),
     openapi_extra=optional_body(StepAnswer),
 )
 @needs("workflow:approve")
-async def approve_step(request: Request, ref: str, run: str, node: str, key: Key) -> Response:
+async def approve_step(
+    request: Request, ref: str, run: str, node: str, key: Key
+) -> Reply[WorkflowRun]:
     """Approve a workflow step that is waiting for approval, so that the run continues."""
     return await _decide_step(request, ref, run, node, key, is_approved=True)
 
 
 @router.post(
     "/{ref:jobref}/runs/{run}/nodes/{node}/reject",
-    responses=documents(200, Envelope[WorkflowRun], 400, 403, 404, 409, 503),
+    responses=errors(400, 403, 404, 409, 503),
     openapi_extra=optional_body(StepAnswer),
 )
 @needs("workflow:approve")
-async def reject_step(request: Request, ref: str, run: str, node: str, key: Key) -> Response:
+async def reject_step(
+    request: Request, ref: str, run: str, node: str, key: Key
+) -> Reply[WorkflowRun]:
     """Reject a workflow step that is waiting for approval, which makes the step fail."""
     return await _decide_step(request, ref, run, node, key, is_approved=False)
 
@@ -323,15 +337,15 @@ async def _decide_step(
     return answer(await _run_document(services, job, run))
 
 
-@router.get("/{ref:jobref}", responses=documents(200, Envelope[Workflow], 404))
-async def read_workflow(request: Request, ref: str) -> Response:
+@router.get("/{ref:jobref}", responses=errors(404))
+async def read_workflow(request: Request, ref: str) -> Reply[Workflow]:
     """Show a workflow."""
     return fetched(request, _workflow_document(services_of(request), _find(request, ref)))
 
 
-@router.delete("/{ref:jobref}", responses=documents(200, Envelope[Workflow], 404, 409, 503))
+@router.delete("/{ref:jobref}", responses=errors(404, 409, 503))
 @needs("workflow:delete")
-async def delete_workflow(request: Request, ref: str, key: Key) -> Response:
+async def delete_workflow(request: Request, ref: str, key: Key) -> Reply[Workflow]:
     """Delete a workflow and cancel its runs. The run history is retained."""
     services, job = services_of(request), _find(request, ref)
     await services.gate.jobs.delete(job.id, actor=actor_of(request), request_id=key)

@@ -7,11 +7,10 @@ from typing import Annotated
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import confirm_read, instant, services_of
-from app.api.envelope import Envelope, documents, json_body
+from app.api.envelope import Reply, errors, json_body
 from app.api.problems import answer, invalid
 from app.api.routing import ApiRouter
 from app.features.workflows.plan import next_time_of_day, typical_step_durations, workflow_plan
@@ -29,7 +28,7 @@ router = ApiRouter(
 
 @router.post(
     "/plan",
-    responses=documents(200, Envelope[WorkflowPlan], 400),
+    responses=errors(400),
     openapi_extra=json_body(WorkflowDocument),
 )
 async def plan_workflow(
@@ -47,7 +46,7 @@ async def plan_workflow(
             )
         ),
     ] = "",
-) -> Response:
+) -> Reply[WorkflowPlan]:
     """Predict a workflow's step times, its critical path and how to meet a deadline.
 
     Nothing is run. Step durations are the typical durations in the saved workflow of the same name.

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Any, Literal
+from typing import Annotated, Any, Literal, NotRequired
 
 from pydantic import Field
 
-from app.api.envelope import Shape
+from app.api.envelope import ApiModel, ResponseModel
 from app.features.executions.schemas import Status
 from app.features.jobs.schemas import Job, JobDocument
 from engine.model.targets.workflow import CLEANUP_TIMEOUT, Edge, Node
@@ -15,55 +15,89 @@ from engine.model.targets.workflow import CLEANUP_TIMEOUT, Edge, Node
 class WorkflowDocument(JobDocument):
     """The user-editable fields of a workflow: its steps, their order, and job settings."""
 
-    kind: Literal["workflow"] = "workflow"
-    schedule: str = Field(
-        "@manually",
-        description=(
-            "Schedule of the workflow, in the same format as a job's. By default it only runs "
-            "manually."
-        ),
-    )
-    timeout: str = Field(
-        "24h", description="Timeout for the whole workflow run, including delays and approvals."
-    )
-    inputs: dict[str, Any] = Field(
-        {}, description="The inputs that a run accepts, with their default values."
-    )
-    variables: dict[str, Any] = Field({}, description="Variables that are available to all steps.")
+    kind: NotRequired[Annotated[Literal["workflow"], Field(default="workflow")]]
+    schedule: NotRequired[
+        Annotated[
+            str,
+            Field(
+                default="@manually",
+                description=(
+                    "Schedule of the workflow, in the same format as a job's. By default it "
+                    "only runs manually."
+                ),
+            ),
+        ]
+    ]
+    timeout: NotRequired[
+        Annotated[
+            str,
+            Field(
+                default="24h",
+                description="Timeout for the whole workflow run, including delays and approvals.",
+            ),
+        ]
+    ]
+    inputs: NotRequired[
+        Annotated[
+            dict[str, Any],
+            Field(
+                default={}, description="The inputs that a run accepts, with their default values."
+            ),
+        ]
+    ]
+    variables: NotRequired[
+        Annotated[
+            dict[str, Any],
+            Field(default={}, description="Variables that are available to all steps."),
+        ]
+    ]
     nodes: dict[str, Node]
-    edges: list[Edge | str] = Field(
-        [],
-        description=(
-            "The order of the steps. An edge can also be written as text, such as: extract -> "
-            "load: failure"
-        ),
-    )
-    cleanup_timeout: str = Field("", description=CLEANUP_TIMEOUT)
-    source: str = Field(
-        "", description="The workflow's source text including comments, as saved by the editor."
-    )
+    edges: NotRequired[
+        Annotated[
+            list[Edge | str],
+            Field(
+                default=[],
+                description=(
+                    "The order of the steps. An edge can also be written as text, such as: "
+                    "extract -> load: failure"
+                ),
+            ),
+        ]
+    ]
+    cleanup_timeout: NotRequired[Annotated[str, Field(default="", description=CLEANUP_TIMEOUT)]]
+    source: NotRequired[
+        Annotated[
+            str,
+            Field(
+                default="",
+                description=(
+                    "The workflow's source text including comments, as saved by the editor."
+                ),
+            ),
+        ]
+    ]
 
 
 class Workflow(Job):
     """A workflow stored in the cluster."""
 
-    kind: Literal["workflow"] = "workflow"
+    kind: NotRequired[Annotated[Literal["workflow"], Field(default="workflow")]]
     inputs: dict[str, Any]
     variables: dict[str, Any]
     nodes: dict[str, dict[str, Any]]
     edges: list[Edge]
-    cleanup_timeout: str = Field("", description=CLEANUP_TIMEOUT)
+    cleanup_timeout: NotRequired[Annotated[str, Field(default="", description=CLEANUP_TIMEOUT)]]
     source: str
 
 
-class Workflows(Shape):
+class Workflows(ResponseModel):
     """A page of workflows."""
 
     workflows: list[Workflow]
     total: int
 
 
-class Restart(Shape):
+class Restart(ApiModel):
     """Options for resuming a finished workflow run."""
 
     from_: list[str] = Field(
@@ -81,37 +115,47 @@ class Restart(Shape):
     )
 
 
-class StepAnswer(Shape):
+class StepAnswer(ApiModel):
     """An optional note that accompanies the approval or rejection of a workflow step."""
 
     note: str = ""
 
 
-class ItemCounts(Shape):
+class ItemCounts(ResponseModel):
     """The progress of a workflow step that runs once for each entry of a list."""
 
     total: int
     running: int
     succeeded: int
     failed: int
-    reused: int = Field(0, description="Number of successful entries reused from an earlier run.")
+    reused: NotRequired[
+        Annotated[
+            int,
+            Field(
+                default=0, description="Number of successful entries reused from an earlier run."
+            ),
+        ]
+    ]
 
 
-class WorkerResult(Shape):
+class WorkerResult(ResponseModel):
     """The result on one worker of a workflow step that has `every_worker` set."""
 
     worker: str
     status: Status | Literal["reused"]
     execution_id: str
     error: str
-    output: str = Field(
-        description=(
-            "The last 1,000 characters of the output. The step's execution has the full log."
-        )
-    )
+    output: Annotated[
+        str,
+        Field(
+            description=(
+                "The last 1,000 characters of the output. The step's execution has the full log."
+            )
+        ),
+    ]
 
 
-class NodeState(Shape):
+class NodeState(ResponseModel):
     """The state of one step in a workflow run."""
 
     status: Literal[
@@ -126,28 +170,35 @@ class NodeState(Shape):
         "cancelled",
         "unknown",
     ]
-    started_at: str | None = None
-    ended_at: str | None = None
-    due_at: str | None = Field(None, description="When a waiting step continues automatically.")
-    execution_id: str = ""
-    attempts: int = 0
-    output: Any = None
-    error: str = ""
-    answered_by: str = ""
-    items: ItemCounts | None = None
-    workers: list[WorkerResult] = Field(
-        [], description="Results per worker. Only set for a step with every_worker."
-    )
+    started_at: NotRequired[str | None]
+    ended_at: NotRequired[str | None]
+    due_at: NotRequired[
+        Annotated[str | None, Field(description="When a waiting step continues automatically.")]
+    ]
+    execution_id: NotRequired[Annotated[str, Field(default="")]]
+    attempts: NotRequired[Annotated[int, Field(default=0)]]
+    output: NotRequired[Any]
+    error: NotRequired[Annotated[str, Field(default="")]]
+    answered_by: NotRequired[Annotated[str, Field(default="")]]
+    items: NotRequired[ItemCounts | None]
+    workers: NotRequired[
+        Annotated[
+            list[WorkerResult],
+            Field(
+                default=[], description="Results per worker. Only set for a step with every_worker."
+            ),
+        ]
+    ]
 
 
-class Resume(Shape):
+class Resume(ResponseModel):
     """A workflow run that resumed or replayed another run."""
 
     id: str
     status: Status
 
 
-class WorkflowRun(Shape):
+class WorkflowRun(ResponseModel):
     """A run of a workflow. It is also available as an ordinary execution."""
 
     id: str
@@ -162,17 +213,31 @@ class WorkflowRun(Shape):
     ended_at: str | None
     error: str
     replay_of: str
-    resumed_as: list[Resume] = Field(
-        [], description="The runs that resumed this one, oldest first. Omitted in lists of runs."
-    )
-    cleaning_up: str = Field(
-        "", description="Why an unfinished run is now running only its cleanup steps."
-    )
-    inputs: dict[str, Any] = Field({})
-    node_states: dict[str, NodeState] = Field({})
+    resumed_as: NotRequired[
+        Annotated[
+            list[Resume],
+            Field(
+                default=[],
+                description=(
+                    "The runs that resumed this one, oldest first. Omitted in lists of runs."
+                ),
+            ),
+        ]
+    ]
+    cleaning_up: NotRequired[
+        Annotated[
+            str,
+            Field(
+                default="",
+                description="Why an unfinished run is now running only its cleanup steps.",
+            ),
+        ]
+    ]
+    inputs: NotRequired[Annotated[dict[str, Any], Field(default={})]]
+    node_states: NotRequired[Annotated[dict[str, NodeState], Field(default={})]]
 
 
-class WorkflowRuns(Shape):
+class WorkflowRuns(ResponseModel):
     """A page of workflow runs, newest first."""
 
     runs: list[WorkflowRun]
@@ -180,57 +245,71 @@ class WorkflowRuns(Shape):
     next_cursor: str | None
 
 
-class StepPlan(Shape):
+class StepPlan(ResponseModel):
     """The predicted timing of a workflow step. `usual_ms` is null if it has no history."""
 
     begins: str
     ends: str
     usual_ms: float | None
-    spare_ms: float = Field(
-        description=(
-            "Slack: how much longer the step can take without delaying the workflow, in "
-            "milliseconds."
-        )
-    )
+    spare_ms: Annotated[
+        float,
+        Field(
+            description=(
+                "Slack: how much longer the step can take without delaying the workflow, in "
+                "milliseconds."
+            )
+        ),
+    ]
     critical: bool
 
 
-class DoneBy(Shape):
+class DoneBy(ResponseModel):
     """Alternative ways for a workflow run to meet its deadline. Any one of them suffices."""
 
-    late_ms: float = Field(
-        description=(
-            "Milliseconds by which the run would miss the deadline, or 0 if it would meet it."
-        )
-    )
-    begin_by: str = Field(
-        description="Latest start time at which the unchanged workflow meets the deadline."
-    )
-    alone: dict[str, float] = Field(
-        description=(
-            "Steps that could each meet the deadline alone by being faster, with their "
-            "maximum duration in milliseconds."
-        )
-    )
-    share: float | None = Field(
-        description=(
-            "Fraction of their current duration that all steps may take to meet the "
-            "deadline. Null if no speedup is enough."
-        )
-    )
+    late_ms: Annotated[
+        float,
+        Field(
+            description=(
+                "Milliseconds by which the run would miss the deadline, or 0 if it would meet it."
+            )
+        ),
+    ]
+    begin_by: Annotated[
+        str,
+        Field(description="Latest start time at which the unchanged workflow meets the deadline."),
+    ]
+    alone: Annotated[
+        dict[str, float],
+        Field(
+            description=(
+                "Steps that could each meet the deadline alone by being faster, with their "
+                "maximum duration in milliseconds."
+            )
+        ),
+    ]
+    share: Annotated[
+        float | None,
+        Field(
+            description=(
+                "Fraction of their current duration that all steps may take to meet the "
+                "deadline. Null if no speedup is enough."
+            )
+        ),
+    ]
 
 
-class WorkflowPlan(Shape):
+class WorkflowPlan(ResponseModel):
     """The predicted timing of a workflow run, based on typical step durations."""
 
     begins: str
     ends: str
-    critical: list[str] = Field(
-        description="The critical path: the steps that determine the end time, in order."
-    )
-    unknown: list[str] = Field(
-        description="Steps that have never run, and are assumed to take no time."
-    )
+    critical: Annotated[
+        list[str],
+        Field(description="The critical path: the steps that determine the end time, in order."),
+    ]
+    unknown: Annotated[
+        list[str], Field(description="Steps that have never run, and are assumed to take no time.")
+    ]
     steps: dict[str, StepPlan]
     by: str | None
     quicker: DoneBy | None

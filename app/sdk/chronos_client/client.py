@@ -16,7 +16,7 @@ import httpx
 
 from .async_calls import AsyncCalls
 from .calls import Calls
-from .course import Nodes, Patience, data_of
+from .course import Nodes, Patience, data_of, refused
 from .events import Place, follow, follow_async
 from .keys import new_key
 from .sending import send, send_async
@@ -30,10 +30,11 @@ RETRIES: Final = 5
 """Default number of retries. They span about six seconds, longer than a leader election."""
 HERE: Final = re.compile(r"localhost$|.*\.localhost$|127\.|::1$")
 UNITS: Final = {"ms": 0.001, "s": 1.0, "m": 60.0, "h": 3600.0}
+WARNINGS_HEADER: Final = "X-Chronos-Warnings"
 _log = logging.getLogger("chronos_client")
 
 
-class _Asked:
+class ConnectionSettings:
     """The connection settings and request building that both clients share."""
 
     def __init__(
@@ -41,20 +42,20 @@ class _Asked:
         url: str | Sequence[str] | None,
         api_key: str | None,
         timeout_s: float,
-        retries: int,
+        patience: Patience,
         is_confirmed: bool,
     ):
         configured = url or os.environ.get("CHRONOS_URL", "").split(",")
         urls = [configured] if isinstance(configured, str) else configured
         self.nodes = Nodes([address.strip() for address in urls if address.strip()] or [URL])
         self.timeout_s = timeout_s
-        self.patience = Patience(retries)
+        self.patience = patience
         self.headers = {"User-Agent": "chronos-client"}
-        if key := api_key or _key_of_environment():
-            self.headers["Authorization"] = f"Bearer {key}"
+        if api_key:
+            self.headers["Authorization"] = f"Bearer {api_key}"
         self.consistency = {"consistency": "linearizable"} if is_confirmed else {}
 
-    def way(self) -> dict[str, Any]:
+    def http_options(self) -> dict[str, Any]:
         """Return the httpx client options. Proxies are ignored if all nodes are on this machine."""
         hosts = [urlsplit(url).hostname or "" for url in self.nodes.urls]
         return {"trust_env": not all(map(HERE.match, hosts)), "verify": _trusted()}
@@ -87,14 +88,6 @@ class _Asked:
         query = {name: value for name, value in filters.items() if value is not None}
         return Place(self.nodes, query, after)
 
-    def opened(self, answer: httpx.Response) -> Any:
-        """Return the data of an API response, and log any policy warnings that came with it."""
-        data = data_of(answer)
-        if warnings := answer.headers.get("X-Chronos-Warnings"):
-            for warning in json.loads(warnings):
-                _log.warning("%s (policy %s)", warning.get("message"), warning.get("policy"))
-        return data
-
 
 class Client(Calls):
     """A synchronous client for a Chronos cluster.
@@ -125,8 +118,10 @@ class Client(Calls):
         is_confirmed: bool = False,
         http: httpx.Client | None = None,
     ):
-        self._asked = _Asked(url, api_key, timeout_s, retries, is_confirmed)
-        self.http = http or httpx.Client(**self._asked.way())
+        self._settings = ConnectionSettings(
+            url, api_key or _key_of_environment(), timeout_s, Patience(retries), is_confirmed
+        )
+        self.http = http or httpx.Client(**self._settings.http_options())
         super().__init__(self.request)
 
     def __enter__(self) -> Client:
@@ -138,7 +133,7 @@ class Client(Calls):
     @property
     def nodes(self) -> Sequence[str]:
         """The URLs of the cluster's nodes."""
-        return self._asked.nodes.urls
+        return self._settings.nodes.urls
 
     def close(self) -> None:
         """Close the client's HTTP connections."""
@@ -160,8 +155,8 @@ class Client(Calls):
             namespace: only events of jobs in this namespace.
             q: only events with this text in the job's name or the event's text.
         """
-        cursor = self._asked.place(after, kind=kind, namespace=namespace, q=q)
-        events: Any = follow(self.http, cursor, self._asked.headers)
+        cursor = self._settings.place(after, kind=kind, namespace=namespace, q=q)
+        events: Any = follow(self.http, cursor, self._settings.headers)
         return events  # type: ignore[no-any-return]
 
     def request(
@@ -178,9 +173,36 @@ class Client(Calls):
 
         Use this for endpoints that this release of the SDK has no method for.
         """
-        arguments = self._asked.request(method, path, params, document, key, if_match)
-        response = send(self.http, self._asked.nodes, self._asked.patience, method, path, arguments)
-        return self._asked.opened(response)
+        response = self.send(method, path, params, document=document, key=key, if_match=if_match)
+        return data_of(response)
+
+    def send(
+        self,
+        method: str,
+        path: str,
+        params: Mapping[str, Any] | None = None,
+        *,
+        document: object = None,
+        key: str | None = None,
+        if_match: int | str | None = None,
+        headers: Mapping[str, str] | None = None,
+        **options: Any,
+    ) -> httpx.Response:
+        """Send any API request, and return the whole response if it is successful.
+
+        Use this to upload or download files. `options`, such as `content`, are passed to httpx.
+        """
+        settings = self._settings
+        arguments = settings.request(method, path, params, document, key, if_match) | options
+        arguments["headers"] |= headers or {}
+        response = send(self.http, settings.nodes, settings.patience, method, path, arguments)
+        if not response.is_success:
+            raise refused(response)
+        self._report_warnings(response.headers.get(WARNINGS_HEADER))
+        return response
+
+    def _report_warnings(self, header: str | None) -> None:
+        _log_warnings(header)
 
 
 class AsyncClient(AsyncCalls):
@@ -196,8 +218,10 @@ class AsyncClient(AsyncCalls):
         is_confirmed: bool = False,
         http: httpx.AsyncClient | None = None,
     ):
-        self._asked = _Asked(url, api_key, timeout_s, retries, is_confirmed)
-        self._http = http or httpx.AsyncClient(**self._asked.way())
+        self._settings = ConnectionSettings(
+            url, api_key or _key_of_environment(), timeout_s, Patience(retries), is_confirmed
+        )
+        self._http = http or httpx.AsyncClient(**self._settings.http_options())
         super().__init__(self.request)
 
     async def __aenter__(self) -> AsyncClient:
@@ -219,8 +243,8 @@ class AsyncClient(AsyncCalls):
         q: str | None = None,
     ) -> AsyncIterator[types.EventDocument]:
         """Yield the cluster's events indefinitely, as `Client.follow_events` does."""
-        cursor = self._asked.place(after, kind=kind, namespace=namespace, q=q)
-        events: Any = follow_async(self._http, cursor, self._asked.headers)
+        cursor = self._settings.place(after, kind=kind, namespace=namespace, q=q)
+        events: Any = follow_async(self._http, cursor, self._settings.headers)
         return events  # type: ignore[no-any-return]
 
     async def request(
@@ -237,12 +261,20 @@ class AsyncClient(AsyncCalls):
 
         Use this for endpoints that this release of the SDK has no method for.
         """
-        arguments = self._asked.request(method, path, params, document, key, if_match)
-        settings = self._asked
+        arguments = self._settings.request(method, path, params, document, key, if_match)
+        settings = self._settings
         response = await send_async(
             self._http, settings.nodes, settings.patience, method, path, arguments
         )
-        return self._asked.opened(response)
+        data = data_of(response)
+        _log_warnings(response.headers.get(WARNINGS_HEADER))
+        return data
+
+
+def _log_warnings(header: str | None) -> None:
+    """Log the policy warnings in a response header."""
+    for warning in json.loads(header or "[]"):
+        _log.warning("%s (policy %s)", warning.get("message"), warning.get("policy"))
 
 
 def _text(value: Any) -> Any:

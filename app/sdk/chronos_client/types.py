@@ -320,10 +320,10 @@ class AwsPatch(TypedDict):
 Backfill = TypedDict(
     "Backfill",
     {
+        "from": "str",
         "id": "str",
         "job_id": "str",
         "job_name": "str",
-        "from": "str",
         "until": "str",
         "stretches": "int",
         "total": "int",
@@ -349,10 +349,10 @@ Backfill = TypedDict(
 BackfillPreview = TypedDict(
     "BackfillPreview",
     {
+        "from": "str",
         "id": "str",
         "job_id": "str",
         "job_name": "str",
-        "from": "str",
         "until": "str",
         "stretches": "int",
         "total": "int",
@@ -4448,12 +4448,12 @@ class ManualPage(TypedDict):
 Mark = TypedDict(
     "Mark",
     {
+        "from": "str | None",
         "kind": "Literal['run', 'open', 'planned']",
         "runs": "int",
         "status": "str",
         "counts": "dict[str, int]",
         "fire": "str | None",
-        "from": "str | None",
         "to": "str | None",
         "lateness_ms": "float | None",
         "execution_id": "str | None",
@@ -4953,10 +4953,10 @@ class Parsed(TypedDict):
 Pause = TypedDict(
     "Pause",
     {
+        "from": "str",
         "id": "str",
         "scope": "str",
         "job_name": "str",
-        "from": "str",
         "until": "str | None",
         "note": "str",
         "by": "str",
@@ -9137,9 +9137,9 @@ class WhatIf(TypedDict):
 Where = TypedDict(
     "Where",
     {
+        "except": "NotRequired[list[str] | None]",
         "namespaces": "NotRequired[list[str] | None]",
         "everywhere": "NotRequired[bool | None]",
-        "except": "NotRequired[list[str] | None]",
     },
 )
 """The scope of a permission: the listed `namespaces`, or `everywhere` with exceptions."""

@@ -53,7 +53,7 @@ def is_multiline_field(field: Mapping[str, Any]) -> bool:
     return int(field.get("maxLength", 0)) > LINE_MAX
 
 
-def problem_of(error: Any, model: type[Checked], path: str = "") -> Problem:
+def problem_of(error: Any, model: type[BaseModel], path: str = "") -> Problem:
     """Convert a pydantic error to a `Problem`, without including any secret value."""
     field = ".".join(str(part) for part in (*filter(None, [path]), *error["loc"]))
     if error["type"] == "missing":
