@@ -56,9 +56,9 @@ def pytest_collection():
         gc.enable()
 
 
-def pytest_xdist_auto_num_workers() -> int:
-    """One more than the cores: tests of real nodes also wait, for fire times and elections."""
-    return len(os.sched_getaffinity(0)) + 1
+def pytest_xdist_auto_num_workers(config) -> int:
+    """Use more workers than cores: tests of real nodes wait for fire times and elections."""
+    return len(os.sched_getaffinity(0)) + (1 if config.getoption("suite") == "quick" else 2)
 
 
 @pytest.fixture(scope="session", autouse=True)

@@ -89,9 +89,12 @@ def test_writes_refused_across_teams_succeed_within_a_team(world: World) -> None
     wait_for(lambda: beta.server.count("/job") >= before + 3)
 
 
-@pytest.mark.parametrize("role", ["viewer", "developer", "operator"])
-def test_a_member_of_one_team_cannot_access_the_other(world: World, role: str) -> None:
-    assert_isolated(world, world.beta.members[role])
+def test_a_member_of_one_team_cannot_access_the_other(world: World) -> None:
+    """Sweep as a viewer, who has the fewest permissions.
+
+    The test of suspended resources sweeps as an operator, who has all of a developer's and more.
+    """
+    assert_isolated(world, world.beta.members["viewer"])
 
 
 def test_secrets_and_plugins_reach_only_their_own_targets(world: World) -> None:

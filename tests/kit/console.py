@@ -30,6 +30,9 @@ FLAGS = [
     "--disable-background-networking",
     "--disable-component-update",
     "--disable-sync",
+    # A test's pages are short-lived: optimizing their scripts and collecting garbage wastes CPU.
+    "--js-flags=--no-turbofan --no-flush-bytecode --single-threaded-gc"
+    " --min-semi-space-size=64 --initial-old-space-size=512",
 ]
 RAN = "[data-testid=stApp][data-test-script-state=notRunning]"
 """Selector that matches once a page's script has finished."""
