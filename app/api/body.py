@@ -18,7 +18,7 @@ from app.formats.document import reject_duplicate_keys
 from app.formats.text import NotUnicode, decode
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.job import Document
-from engine.model.validation.checked import problem_of
+from engine.model.validation.checked import problems_of
 from engine.model.validation.reader import one_of
 
 M = TypeVar("M", bound=BaseModel)
@@ -180,7 +180,7 @@ async def read_model(request: Request, model: type[M]) -> M:
     try:
         return model.model_validate(body, strict=True, extra="forbid")
     except ValidationError as error:
-        raise InvalidDocument(problem_of(detail, model) for detail in error.errors()) from None
+        raise InvalidDocument(problems_of(error, model)) from None
 
 
 async def refuse_body(request: Request) -> None:

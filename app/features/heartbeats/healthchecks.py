@@ -27,7 +27,7 @@ from engine.model.jobs.job import Document, Job
 from engine.model.resource import Resource
 from engine.model.runs.execution import Execution
 from engine.model.targets.heartbeat import heartbeat_of, key_of
-from engine.model.validation.checked import Checked, problem_of
+from engine.model.validation.checked import PROBLEMS_MAX, Checked, problem_of
 from engine.state.view import View
 
 NAMESPACE: Final = "default"
@@ -85,7 +85,7 @@ def read_check(document: Mapping[str, Any]) -> Asked:
     try:
         return Asked.model_validate(document)
     except ValidationError as error:
-        raise InvalidDocument(map(_problem, error.errors())) from None
+        raise InvalidDocument(map(_problem, error.errors()[:PROBLEMS_MAX])) from None
 
 
 def _problem(error: Any) -> Problem:

@@ -19,7 +19,7 @@ from engine.core.registry import import_all
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.jobs.job import Document
 from engine.model.resource import Resource, document_of, key_of
-from engine.model.validation.checked import Checked, problem_of
+from engine.model.validation.checked import Checked, problems_of
 from engine.model.validation.reader import shown
 
 NAME: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,127}")
@@ -152,7 +152,8 @@ class Kind(NamedTuple):
         try:
             spec = self.spec.model_validate(spec_fields)
         except ValidationError as error:
-            problems += [problem_of(detail, self.spec) for detail in error.errors()]
+            identifiers = (self.identity,) if self.is_global else (self.identity, "namespace")
+            problems += problems_of(error, self.spec, also_known=identifiers)
         else:
             problems += spec.new_problems()
         if problems:

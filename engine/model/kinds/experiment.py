@@ -153,7 +153,7 @@ class ExperimentSpec(Spec):
         try:
             find_zone(text)
         except InvalidDocument as error:
-            raise ValueError(error.problems[0].reason) from None
+            raise ValueError(error.problems[0].reason) from error
         return text
 
     @model_validator(mode="after")
@@ -170,5 +170,5 @@ class ExperimentSpec(Spec):
             try:
                 parse_schedule(self.schedule, self.timezone)
             except InvalidDocument as error:
-                raise ValueError(f"schedule {error.problems[0].reason}") from None
+                raise ValueError(f"schedule {error.problems[0].reason}") from error
         return self

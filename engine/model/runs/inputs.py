@@ -138,8 +138,9 @@ def evaluate_request(spec: JobSpec, variables: Mapping[str, Any]) -> Change | No
     try:
         checked = kind.model_validate(options)
     except ValidationError as error:
-        first_problem = problem_of(error.errors()[0], kind)
-        raise ExpressionError(f"{first_problem.field} {first_problem.reason}") from None
+        first = problem_of(error.errors()[0], kind)
+        hint = first.hint and f"; {first.hint}"
+        raise ExpressionError(f"{first.field} {first.reason}{hint}") from None
     differing = {name: value for name, value in options.items() if value != written[name]}
     url = checked.address
     return Change(options=differing, url=None if url == spec.target.address else url)

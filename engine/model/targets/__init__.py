@@ -21,7 +21,7 @@ from engine.core.extensions import UnusableExtension, load
 from engine.core.registry import import_all
 from engine.model.credentials.references import REFERENCE, resolve_references
 from engine.model.jobs.job import Document, Target
-from engine.model.validation.checked import Checked, problem_of
+from engine.model.validation.checked import Checked, problems_of
 from engine.model.validation.texts import map_texts
 
 OPTIONS_CACHE_SIZE: Final = 65_536
@@ -124,7 +124,7 @@ def read_options(name: str, written: Any, path: str, problems: list[Problem]) ->
     try:
         options = kind.model_validate({} if written is None else written)
     except ValidationError as error:
-        problems += [problem_of(detail, kind, path) for detail in error.errors()]
+        problems += problems_of(error, kind, path)
         return None
     non_default = options.model_dump(mode="json", exclude_defaults=True)
     return Target(protocol=name, options=non_default, address=options.address, method=kind.METHOD)

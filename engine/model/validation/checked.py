@@ -3,18 +3,26 @@
 from __future__ import annotations
 
 from base64 import b64decode
-from collections.abc import Mapping
-from typing import Annotated, Any, Final
+from collections.abc import Iterable, Mapping
+from enum import Enum, EnumType
+from types import NoneType, UnionType
+from typing import Annotated, Any, Final, Literal, NamedTuple, Union, get_args, get_origin
 
-from pydantic import AfterValidator, BaseModel, ConfigDict, Field
+from pydantic import AfterValidator, BaseModel, ConfigDict, Field, SecretStr, ValidationError
+from pydantic.fields import FieldInfo
 
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.expressions.expression import ExpressionError, check
+from engine.model.validation.reader import TEXT_MAX, one_of
 from engine.timing.zones import find_zone
 
 LINE_MAX: Final = 8_000
 """A text field with a higher length limit is multi-line: users paste it or give a file name."""
+PROBLEMS_MAX: Final = 50
+"""The most problems to report for one model, because finding a suggestion takes time."""
+_NAME_MAX: Final = 128
+_BOUNDS: Final = {"ge": "at least", "gt": "more than", "le": "at most", "lt": "less than"}
 
 
 class Checked(BaseModel):
@@ -53,23 +61,12 @@ def is_multiline_field(field: Mapping[str, Any]) -> bool:
     return int(field.get("maxLength", 0)) > LINE_MAX
 
 
-def problem_of(error: Any, model: type[BaseModel], path: str = "") -> Problem:
-    """Convert a pydantic error to a `Problem`, without including any secret value."""
-    field = ".".join(str(part) for part in (*filter(None, [path]), *error["loc"]))
-    if error["type"] == "missing":
-        return Problem(field, "is missing")
-    if error["type"] == "extra_forbidden":
-        return Problem(field, "is not a known field", "one of " + ", ".join(model.model_fields))
-    reason = str(error["msg"]).removeprefix("Value error, ")
-    return Problem(field, reason[0].lower() + reason[1:])
-
-
 def _is_duration(text: str) -> str:
     if text:
         try:
             parse_duration(text)
         except InvalidDocument as error:
-            raise ValueError(error.problems[0].reason) from None
+            raise ValueError(error.problems[0].reason) from error
     return text
 
 
@@ -96,7 +93,7 @@ def _is_zone(text: str) -> str:
     try:
         return find_zone(text).name
     except InvalidDocument as error:
-        raise ValueError(error.problems[0].reason) from None
+        raise ValueError(error.problems[0].reason) from error
 
 
 TimeZone = Annotated[
@@ -116,3 +113,182 @@ def _is_expression(text: str) -> str:
 
 Expression = Annotated[str, AfterValidator(_is_expression)]
 """Field type for a CEL expression, which may be empty."""
+
+
+def problems_of(
+    error: ValidationError, model: type[BaseModel], path: str = "", also_known: Iterable[str] = ()
+) -> list[Problem]:
+    """Convert a model's first `PROBLEMS_MAX` validation errors, as `problem_of` does."""
+    details = error.errors(include_url=False)
+    problems = [
+        problem_of(detail, model, path, also_known)
+        for detail in details[:PROBLEMS_MAX]
+        if not _is_short_of_valid_items(detail)
+    ]
+    if len(details) > PROBLEMS_MAX:
+        hint = f"only the first {PROBLEMS_MAX} are listed"
+        problems.append(Problem(path, f"has {len(details)} problems", hint))
+    return problems
+
+
+def _is_short_of_valid_items(error: Any) -> bool:
+    """Return whether a list is too short only because its items have errors of their own."""
+    return (
+        error["type"] == "too_short"
+        and isinstance(error["input"], list | tuple)
+        and len(error["input"]) >= error["ctx"]["min_length"]
+    )
+
+
+def problem_of(
+    error: Any, model: type[BaseModel], path: str = "", also_known: Iterable[str] = ()
+) -> Problem:
+    """Convert a pydantic error to a `Problem` with a hint.
+
+    The value is never quoted, because a secret may have been written in the wrong field. The
+    messages of validators are passed on. One that raises its `ValueError` from an `InvalidDocument`
+    also passes on that hint.
+
+    Args:
+        error: an item of `ValidationError.errors()`.
+        model: the model that was validated.
+        path: the location of the model in the document.
+        also_known: top-level fields that the caller reads itself, to suggest for unknown ones.
+    """
+    location = error["loc"]
+    if error["type"] != "extra_forbidden":
+        names, expected = _locate(model, location)
+        reason, hint = _explain(error, expected)
+    else:
+        names, parent = _locate(model, location[:-1])
+        known = [*(() if names else also_known), *parent.fields]
+        names.append(_shorten(str(location[-1]), _NAME_MAX))
+        reason, hint = "is not a known field", one_of(names[-1], known) if known else "leave it out"
+    return Problem(".".join([path, *names] if path else names), reason, hint)
+
+
+class _FieldType(NamedTuple):
+    """A field's type without `Annotated` and `| None`, and its constraints and validators."""
+
+    base: Any
+    metadata: tuple[Any, ...] = ()
+
+    @classmethod
+    def of(cls, annotation: Any, *metadata: Any) -> _FieldType:
+        origin, arguments = get_origin(annotation), get_args(annotation)
+        if origin is Annotated:
+            for item in arguments[1:]:
+                metadata += tuple(item.metadata) if isinstance(item, FieldInfo) else (item,)
+            return cls.of(arguments[0], *metadata)
+        if origin in (Union, UnionType) and len(arguments) == 2 and NoneType in arguments:
+            return cls.of(arguments[arguments[0] is NoneType], *metadata)
+        return cls(annotation, metadata)
+
+    @property
+    def fields(self) -> dict[str, FieldInfo]:
+        """The fields of a model, by the names that users write."""
+        fields: dict[str, FieldInfo] = getattr(self.base, "model_fields", {})
+        return {field.alias or name: field for name, field in fields.items()}
+
+    @property
+    def choices(self) -> list[str]:
+        """The allowed values of a `Literal` or an enum."""
+        if isinstance(self.base, EnumType):
+            members: Iterable[Enum] = self.base
+            return [str(member.value) for member in members]
+        values = get_args(self.base) if get_origin(self.base) is Literal else ()
+        return [str(value) or '""' for value in values]
+
+
+def _locate(model: type[BaseModel], location: Iterable[str | int]) -> tuple[list[str], _FieldType]:
+    """Return the parts of an error's path as users know them, and the type that is expected."""
+    names: list[str] = []
+    expected = _FieldType(model)
+    for part in location:
+        origin, arguments = get_origin(expected.base), get_args(expected.base)
+        if origin in (Union, UnionType):  # pydantic names the alternative that it tried
+            named = (option for option in arguments if getattr(option, "__name__", "") == part)
+            expected = _FieldType.of(next(named, Any))
+            continue
+        names.append(_shorten(str(part), _NAME_MAX))
+        if field := expected.fields.get(str(part)):
+            expected = _FieldType.of(field.annotation, *field.metadata)
+        elif origin in (dict, Mapping):
+            expected = _FieldType.of(arguments[1])
+        elif isinstance(part, int) and (len(arguments) == 1 or ... in arguments):
+            expected = _FieldType.of(arguments[0])
+        else:
+            expected = _FieldType(Any)
+    return names, expected
+
+
+def _explain(error: Any, expected: _FieldType) -> tuple[str, str]:
+    """Return the reason and the hint for a pydantic error."""
+    context, value = error.get("ctx", {}), error.get("input")
+    is_text = isinstance(value, str | SecretStr)
+    match error["type"]:
+        case "missing":
+            return "is missing", one_of("", expected.choices) if expected.choices else ""
+        case "literal_error" | "enum":
+            written = value[:_NAME_MAX] if isinstance(value, str) else ""
+            choices = expected.choices
+            hint = one_of(written, choices) if choices else f"use {context['expected']}"
+            return "is not an allowed value", hint
+        case "string_type" if AfterValidator(_is_duration) in expected.metadata:
+            return "is not a duration", 'use text such as "30s" or "1h30m"'
+        case "string_type":
+            return "is not text", "put it in quotes"
+        case "bool_type" | "bool_parsing":
+            return "is not a boolean", "true or false"
+        case "int_type" | "int_parsing" | "int_from_float":
+            return "is not a whole number", _number_hint(value, expected, "3")
+        case "float_type" | "float_parsing" | "finite_number":
+            return "is not a number", _number_hint(value, expected, "1.5")
+        case "greater_than" | "greater_than_equal" | "less_than" | "less_than_equal":
+            return "is out of range", _range(expected, context)
+        case "list_type" | "tuple_type" | "set_type" | "frozen_set_type":
+            return "is not a list", "write [item, ...]"
+        case "dict_type" | "model_type" | "model_attributes_type":
+            return "is not an object", f'write {{"{next(iter(expected.fields), "key")}": ...}}'
+        case "too_short" | "string_too_short":
+            hint = f"use at least {_amount(context['min_length'], is_text)}"
+            return "is too short" if value else "is empty", hint
+        case "too_long" | "string_too_long":
+            return "is too long", f"use at most {_amount(context['max_length'], is_text)}"
+        case "string_pattern_mismatch":
+            return "has the wrong format", f"it must match the pattern {context['pattern']}"
+    reason = _shorten(str(error["msg"]).removeprefix("Value error, "), TEXT_MAX)
+    cause = getattr(context.get("error"), "__cause__", None)
+    hint = cause.problems[0].hint if isinstance(cause, InvalidDocument) else ""
+    return reason[:1].lower() + reason[1:], hint
+
+
+def _number_hint(value: object, expected: _FieldType, example: str) -> str:
+    if isinstance(value, str) and value.isdecimal():
+        return "write it without quotes"
+    return _range(expected, {}) or f"such as {example}"
+
+
+def _range(expected: _FieldType, violated: Mapping[str, Any]) -> str:
+    """Describe the limits of a number, such as "at least 1 and at most 10"."""
+    declared = {
+        bound: getattr(item, bound)
+        for item in expected.metadata
+        for bound in _BOUNDS
+        if getattr(item, bound, None) is not None
+    }
+    limits = {**declared, **violated}
+    return " and ".join(
+        f"{words} {limits[bound]}".removesuffix(".0")
+        for bound, words in _BOUNDS.items()
+        if bound in limits
+    )
+
+
+def _amount(count: int, is_text: bool) -> str:
+    return f"{count} {'character' if is_text else 'item'}{'' if count == 1 else 's'}"
+
+
+def _shorten(text: str, most: int) -> str:
+    """Cut the middle out of a text that is longer than `most` characters."""
+    return text if len(text) <= most else f"{text[: most // 2]}...{text[-most // 2 :]}"

@@ -29,7 +29,7 @@ from engine.model.jobs.target_document import TYPES, webhook_document
 from engine.model.runs.inputs import expression_problems
 from engine.model.runs.public_request import redacted_options
 from engine.model.targets.workflow import CONFIGS, Node, WorkflowSteps
-from engine.model.validation.checked import problem_of
+from engine.model.validation.checked import problems_of
 from engine.model.validation.reader import one_of
 from engine.timing.parse import MANUALLY
 
@@ -140,7 +140,7 @@ def _check_built_in_step(node: Node) -> None:
     try:
         kind.model_validate(node.config)
     except ValidationError as error:
-        problems += [problem_of(detail, kind, "config") for detail in error.errors()]
+        problems += problems_of(error, kind, "config")
     if problems:
         raise InvalidDocument(problems)
 

@@ -55,7 +55,7 @@ def test_the_history_has_the_topic_and_no_credentials() -> None:
         ("url", "http://h", "kafka://"),
         ("url", "kafka://ann:pw@h", "secret"),
         ("topic", "a b", "pattern"),
-        ("partition", -1, "greater than or equal"),
+        ("partition", -1, "is out of range"),
     ],
 )
 def test_an_invalid_option_is_reported(field: str, value: Any, reason: str) -> None:

@@ -47,7 +47,7 @@ def test_the_history_url_names_the_called_resource() -> None:
         ("cloudrun", {"env": {"KEY": "${secret:a}"}}, "'KEY' holds a secret"),
         ("cloudrun", {"env": {"DB_PASSWORD": "x"}}, "'DB_PASSWORD' holds a secret"),
         ("cloudrun", {"env": {"a=b": "x"}}, "pattern"),
-        ("cloudrun", {"tasks": 0}, "greater than or equal to 1"),
+        ("cloudrun", {"tasks": 0}, "is out of range"),
         ("aws", {"arn": "orders"}, "is not an ARN"),
         (
             "aws",

@@ -42,7 +42,7 @@ def test_the_history_shows_the_server_and_its_database() -> None:
             "the statement does not use :days",
         ),
         ({"statement": "SELECT :attempt", "parameters": {"attempt": "3"}}, "the run's own"),
-        ({"parameters": {"days": [3]}}, "parameters.days: input should be a valid string"),
+        ({"parameters": {"days": [3]}}, "parameters.days: is not text"),
         ({"url": f"{URL}?password=x"}, "only sslmode"),
         ({"url": f"{URL}?sslmode=maybe"}, "an unknown sslmode"),
         ({"url": "postgresql://ann:secret@db/shop"}, "holds a password"),
