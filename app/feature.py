@@ -12,6 +12,7 @@ An error in a third-party feature must not affect the rest of Chronos, so its co
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
@@ -19,6 +20,7 @@ from enum import StrEnum
 from functools import cache, partial
 from importlib import import_module
 from pathlib import Path
+from types import UnionType
 from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple
 
 if TYPE_CHECKING:
@@ -100,7 +102,8 @@ class Feature:
 
     Attributes:
         requires: the other built-in features whose modules this one imports.
-        public_paths: paths that can be requested without authentication.
+        public_paths: paths that can be requested without an API key. A compiled regular expression
+            must match the whole path.
         pages: modules with a `PAGE` and a `render` function. A page's URL is its module name. They
             are in `pages/<feature>/` for a built-in feature, and in its own package for any other.
         metrics: factories that take the `NodeContext` and return a Prometheus collector.
@@ -113,7 +116,7 @@ class Feature:
 
     requires: tuple[str, ...] = ()
     routes: tuple[Routes, ...] = ()
-    public_paths: tuple[str, ...] = ()
+    public_paths: tuple[str | re.Pattern[str], ...] = ()
     commands: tuple[Command, ...] = ()
     pages: tuple[str, ...] = ()
     services: tuple[Service, ...] = ()
@@ -160,9 +163,9 @@ class Feature:
         return [f"{package}.{page}" for page in self.pages]
 
 
-_ITEM_TYPES: Final[dict[str, type]] = {
+_ITEM_TYPES: Final[dict[str, type | UnionType]] = {
     "routes": Routes,
-    "public_paths": str,
+    "public_paths": str | re.Pattern,
     "commands": Command,
     "pages": str,
     "services": Service,
@@ -226,9 +229,10 @@ def _validate(feature: Feature, others: list[Feature]) -> None:
     """Raise `UnusableExtension` if a third-party declaration is malformed or conflicts."""
     from engine.core.extensions import UnusableExtension
 
-    def check_tuple(field: str, items: Any, item_type: type) -> None:
+    def check_tuple(field: str, items: Any, item_type: type | UnionType) -> None:
         if type(items) not in (tuple, list) or not all(isinstance(i, item_type) for i in items):
-            raise UnusableExtension(f"must declare {field} as a tuple of {item_type.__name__}")
+            name = getattr(item_type, "__name__", item_type)
+            raise UnusableExtension(f"must declare {field} as a tuple of {name}")
 
     for field, item_type in _ITEM_TYPES.items():
         check_tuple(field, getattr(feature, field), item_type)

@@ -57,7 +57,9 @@ def create_app(services: Services) -> FastAPI:
     collectors = (services.run_metrics, services.tasks, FeatureCollector(services.context))
     metrics = Metrics(lambda: read_gauges(services), *collectors)
     prometheus = services.config.metrics.prometheus
-    open_paths = {path for feature in features() for path in feature.public_paths}
+    open_paths = {
+        path for feature in features() if not feature.is_builtin for path in feature.public_paths
+    }
     if prometheus.public:
         open_paths.add(prometheus.path)
     if prometheus.enabled:

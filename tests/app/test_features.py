@@ -86,7 +86,8 @@ def test_names_of_commands_services_and_pages_are_unique():
 
 def test_the_files_of_the_mobile_app_are_public():
     feature = FEATURES["notifications"]
-    assert set(feature.public_paths) == set(feature.resolve("phone_api:FILES"))
+    exact = {path for path in feature.public_paths if isinstance(path, str)}
+    assert exact == set(feature.resolve("phone_api:FILES"))
 
 
 async def test_routes_are_loaded_by_the_first_request_for_them(door, client):

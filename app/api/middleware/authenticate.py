@@ -10,6 +10,7 @@ import ipaddress
 import re
 from collections.abc import Collection
 from dataclasses import replace
+from functools import cache
 from typing import Final
 
 from starlette.datastructures import Headers
@@ -21,59 +22,42 @@ from app.api.tls import NAMES
 from app.auth.callers import Callers
 from app.auth.jwks import Untrusted
 from app.config.load import AuthSettings
+from app.feature import features
+from app.request_guard import exposure
 from app.request_guard.rules import is_cross_site
 from engine.core.errors import Problem
 from engine.guard.access import FULL_ACCESS, Access
 from engine.guard.caller import ANONYMOUS, Caller
 
-OPEN_PATHS: Final = frozenset(
-    {
-        *("/health", "/live", "/ready", "/openapi.json", "/api/v3/status", "/api/v1/auth/login"),
-        *("/internal/history", "/internal/keys", "/internal/limits", "/internal/sources"),
-        *(
-            "/internal/transfer",
-            "/internal/fleet",
-            "/internal/regions",
-            "/internal/scalers",
-            "/internal/tasks",
-            "/internal/plugins",
-            "/internal/plugins/modules",
-            "/internal/faults",
-            "/internal/captures",
-            "/internal/exposure",
-            "/echo",
-        ),
-        *("/auth/provider", "/auth/login", "/auth/callback", "/auth/session"),
-        *("/chat/slack", "/chat/teams"),
-    }
-)
-"""Paths that need no API key.
-
-Health checks are for load balancers and supervisors. Peer nodes present their own token. `/echo` is
-a job target, used by the demo among others, and only returns what the caller sent. Under `/auth`
-the user is not logged in yet. Chat requests are signed.
-"""
-_PEER_ROOMS_PREFIX: Final = "/internal/rooms/"
-_CAPABILITY_URLS: Final = re.compile(
-    r"/(?:ping/)?(?:[0-9A-Fa-f-]{36}|\{key\})(?:/.*)?|/answer/[^/]+|/in/.+"
-)
-"""URLs that contain their own secret: heartbeat pings, acknowledgment links and request bins."""
-_SIGNED_PATHS: Final = re.compile(r"/hooks/([^/]+|-/repositories)/[^/]+|/aws/.+")
-"""Paths whose requests are authenticated by a signature."""
-_ATTEMPT_TOKEN_PATHS: Final = re.compile(r"/api/v1/executions/[^/]+/(?:complete|heartbeat|log)")
-"""Paths for reporting on an attempt, authenticated by the token issued with that attempt."""
 JWT_DOTS: Final = 2
 _ACTOR: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._@:-]{0,63}")
 
 
+class PublicPaths:
+    """A set of paths that need no API key, given as exact paths and regular expressions."""
+
+    def __init__(self, paths: Collection[str | re.Pattern[str]]):
+        self._exact = {path for path in paths if isinstance(path, str)}
+        self._patterns = [path for path in paths if not isinstance(path, str)]
+
+    def __contains__(self, path: str) -> bool:
+        return path in self._exact or any(pattern.fullmatch(path) for pattern in self._patterns)
+
+
 def is_open(path: str) -> bool:
-    """Return whether a path can be called without an API key."""
-    few = (
-        _CAPABILITY_URLS.fullmatch(path)
-        or _ATTEMPT_TOKEN_PATHS.fullmatch(path)
-        or _SIGNED_PATHS.fullmatch(path)
-    )
-    return path in OPEN_PATHS or few is not None or path.startswith(_PEER_ROOMS_PREFIX)
+    """Return whether a path of Chronos itself can be called without an API key.
+
+    Third-party paths are left out, because the request guard lets other local users write to these.
+    """
+    return path in _builtin_public_paths()
+
+
+@cache
+def _builtin_public_paths() -> PublicPaths:
+    declared = [
+        path for feature in features() if feature.is_builtin for path in feature.public_paths
+    ]
+    return PublicPaths(["/openapi.json", exposure.PATH, *declared])
 
 
 class Authenticate:
@@ -91,11 +75,11 @@ class Authenticate:
         *,
         settings: AuthSettings,
         callers: Callers,
-        also_open: Collection[str] = frozenset(),
+        also_open: Collection[str | re.Pattern[str]] = (),
     ):
         self.app = app
         self.settings = settings
-        self._open = also_open
+        self._open = PublicPaths(also_open)
         self._callers = callers
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:

@@ -10,6 +10,14 @@ FEATURE = Feature(
         Routes("accounts_api:router", under=("/api/v1/auth", "/api/v1/users/*/-")),
         Routes("keys_api:router", under=("/api/v1/keys", "/api/v1/keys/*/-")),
     ),
+    # The user is not logged in yet.
+    public_paths=(
+        "/api/v1/auth/login",
+        "/auth/provider",
+        "/auth/login",
+        "/auth/callback",
+        "/auth/session",
+    ),
     commands=(
         Command("login", "login_cli:login", Heading.START),
         Command("logout", "login_cli:logout", Heading.START),

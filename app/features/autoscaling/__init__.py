@@ -9,6 +9,8 @@ FEATURE = Feature(
         Routes("scalers_api:router", under=("/api/v1/scalers/-", "/api/v1/scalers/*/-")),
         Routes("internal_api:router", under=("/internal/scalers",)),
     ),
+    # Peer nodes present their own token.
+    public_paths=("/internal/scalers",),
     commands=(
         Command("scaler", "cli:scalers", Heading.BUILD),
         Command("capacity", "cli:app", Heading.UNDERSTAND),

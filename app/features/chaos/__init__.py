@@ -7,6 +7,8 @@ FEATURE = Feature(
         Routes("api:router", under=("/api/v1/experiments/-", "/api/v1/experiments/*/-")),
         Routes("internal_api:router", under=("/internal/faults",)),
     ),
+    # Peer nodes present their own token.
+    public_paths=("/internal/faults",),
     commands=(Command("experiment", "cli:app", Heading.BUILD),),
     pages=("experiments",),
     services=(Service("experiments", "wiring:experiment_runner"),),

@@ -5,6 +5,17 @@ from app.feature import Command, Feature, Heading, Routes
 FEATURE = Feature(
     requires=("pauses",),
     routes=(Routes("health_api:router"), Routes("api:router"), Routes("internal_api:router")),
+    # Health checks are for load balancers and supervisors. Peer nodes present their own token.
+    public_paths=(
+        "/health",
+        "/live",
+        "/ready",
+        "/internal/history",
+        "/internal/keys",
+        "/internal/limits",
+        "/internal/tasks",
+        "/internal/transfer",
+    ),
     commands=(Command("cluster", "cli:app", Heading.OPERATE),),
     pages=("cluster",),
 )

@@ -1,5 +1,7 @@
 """Comments, presence and shared editing."""
 
+import re
+
 from app.feature import Command, Feature, Heading, Routes
 
 FEATURE = Feature(
@@ -8,5 +10,7 @@ FEATURE = Feature(
         Routes("api:router", under=("/api/v1/comments",)),
         Routes("rooms_api:ROUTES", under=("/api/v1/rooms", "/internal/rooms")),
     ),
+    # Peer nodes present their own token.
+    public_paths=(re.compile(r"/internal/rooms/.*", re.DOTALL),),
     commands=(Command("comment", "cli:app", Heading.OPERATE),),
 )

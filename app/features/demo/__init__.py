@@ -8,5 +8,7 @@ FEATURE = Feature(
         Routes("api:router", under=("/api/v1/demo",)),
         Routes("echo_api:router", under=("/echo",)),
     ),
+    # A target for jobs, which only returns what the caller sent.
+    public_paths=("/echo",),
     commands=(Command("demo", "cli:demo", Heading.START),),
 )

@@ -1,5 +1,7 @@
 """An API that is compatible with Amazon EventBridge Scheduler."""
 
+import re
+
 from app.feature import Feature, Routes
 
 FEATURE = Feature(
@@ -9,5 +11,7 @@ FEATURE = Feature(
             under=("/aws",),
             when=lambda config: bool(config.server.eventbridge),
         ),
-    )
+    ),
+    # AWS requests are signed.
+    public_paths=(re.compile(r"/aws/.+"),),
 )

@@ -8,6 +8,8 @@ FEATURE = Feature(
         Routes("baselines_api:router", under=("/api/v1/baselines/*/-",)),
         Routes("internal_api:router", under=("/internal/fleet",)),
     ),
+    # Peer nodes present their own token.
+    public_paths=("/internal/fleet",),
     commands=(
         Command("fleet", "cli:app", Heading.OPERATE),
         Command("baseline", "baselines_cli:app", Heading.OPERATE),

@@ -1,5 +1,7 @@
 """GitOps: syncing jobs and resources from Git repositories."""
 
+import re
+
 from app.feature import Command, Feature, Heading, Routes, Service, any_resource
 
 FEATURE = Feature(
@@ -8,6 +10,8 @@ FEATURE = Feature(
         Routes("api:router", under=("/api/v1/repositories/-", "/api/v1/repositories/*/-")),
         Routes("api:hooks", under=("/hooks",)),
     ),
+    # Push webhooks are signed.
+    public_paths=(re.compile(r"/hooks/-/repositories/[^/]+"),),
     commands=(Command("repository", "cli:app", Heading.BUILD),),
     pages=("repositories",),
     services=(

@@ -1,5 +1,7 @@
 """Heartbeat monitors for jobs that run elsewhere, with a Healthchecks-compatible API."""
 
+import re
+
 from app.feature import Command, Feature, Heading, Routes
 
 FEATURE = Feature(
@@ -12,6 +14,8 @@ FEATURE = Feature(
         Routes("api:router", under=("/api/v1/heartbeats",)),
         Routes("pings_api:router"),
     ),
+    # A ping URL contains its own secret. `{key}` stands for it in the OpenAPI document.
+    public_paths=("/api/v3/status", re.compile(r"/(?:ping/)?(?:[0-9A-Fa-f-]{36}|\{key\})(?:/.*)?")),
     commands=(
         Command("watch", "cli:watch", Heading.OPERATE),
         Command("exec", "cli:execute", Heading.OPERATE),

@@ -1,5 +1,7 @@
 """Alert rules, incidents, notification channels and the mobile web app."""
 
+import re
+
 from app.feature import Command, Feature, Heading, Routes, Service
 
 FEATURE = Feature(
@@ -10,6 +12,7 @@ FEATURE = Feature(
         Routes("phone_api:router", under=("/phone",)),
     ),
     public_paths=(
+        re.compile(r"/answer/[^/]+"),  # an acknowledgment link contains its own secret
         "/phone",
         "/phone/icon.png",
         "/phone/manifest.json",

@@ -7,6 +7,8 @@ FEATURE = Feature(
         Routes("api:router", under=("/api/v1/plugins/-",)),
         Routes("internal_api:router", under=("/internal/plugins",)),
     ),
+    # Peer nodes present their own token.
+    public_paths=("/internal/plugins", "/internal/plugins/modules"),
     commands=(Command("plugin", "cli:app", Heading.BUILD),),
     pages=("plugins",),
     metrics=("wiring:collector",),

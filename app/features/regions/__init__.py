@@ -10,6 +10,8 @@ FEATURE = Feature(
         Routes("edits_api:router", under=("/api/v1/regions/-",)),
         Routes("internal_api:router", under=("/internal/regions",)),
     ),
+    # Peer nodes present their own token.
+    public_paths=("/internal/regions",),
     commands=(
         Command("region", "cli:app", Heading.OPERATE),
         Command("placement", "cli:placements", Heading.OPERATE),

@@ -1,5 +1,7 @@
 """Triggers, which start jobs from events, webhooks, message brokers and files."""
 
+import re
+
 from app.feature import Command, Feature, Heading, Routes, Service
 
 FEATURE = Feature(
@@ -11,6 +13,8 @@ FEATURE = Feature(
         Routes("webhook_api:router", under=("/hooks",)),
         Routes("internal_api:router", under=("/internal/sources",)),
     ),
+    # Webhooks are signed, and peer nodes present their own token.
+    public_paths=(re.compile(r"/hooks/[^/]+/[^/]+"), "/internal/sources"),
     commands=(
         Command("trigger", "cli:triggers", Heading.OPERATE),
         Command("event", "cli:app", Heading.OPERATE),

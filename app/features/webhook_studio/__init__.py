@@ -1,5 +1,7 @@
 """The webhook studio: request bins and test requests."""
 
+import re
+
 from app.feature import Command, Feature, Heading, Routes
 
 FEATURE = Feature(
@@ -9,6 +11,8 @@ FEATURE = Feature(
         Routes("internal_api:router", under=("/internal/captures",)),
         Routes("bins_api:ROUTE", under=("/in",)),
     ),
+    # A request bin's URL contains its own secret, and peer nodes present their own token.
+    public_paths=(re.compile(r"/in/.+"), "/internal/captures"),
     commands=(Command("studio", "cli:app", Heading.BUILD),),
     pages=("webhooks",),
     lifespan="wiring:lifespan",

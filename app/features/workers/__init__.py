@@ -1,5 +1,7 @@
 """Remote workers, and targets that report the result of an attempt later."""
 
+import re
+
 from app.feature import Command, Feature, Heading, Routes
 
 FEATURE = Feature(
@@ -15,5 +17,7 @@ FEATURE = Feature(
         ),
         Routes("api:router", under=("/api/v1/workers",)),
     ),
+    # Reports on an attempt present the token that was issued with it.
+    public_paths=(re.compile(r"/api/v1/executions/[^/]+/(?:complete|heartbeat|log)"),),
     commands=(Command("worker", "cli:app", Heading.OPERATE),),
 )

@@ -15,7 +15,6 @@ from app.api.middleware.authenticate import is_open
 from app.api.routing import GuardedRoute
 from app.auth.scoped.view import UNFILTERED_MEMBERS, VisibleView
 from app.features.compliance.frameworks import frameworks
-from app.features.notifications.phone_api import FILES
 from app.node.current_jobs import CurrentJobs
 from engine.guard.access import Access, Grant
 from engine.guard.roles import BUILT_IN
@@ -49,7 +48,7 @@ def test_every_route_needs_a_permission_or_is_public() -> None:
     for route in describe_app().routes:
         assert isinstance(route, Route)
         if not isinstance(route, GuardedRoute):
-            assert is_open(route.path_format) or route.path_format in FILES, route.path_format
+            assert is_open(route.path_format), route.path_format
 
 
 @pytest.mark.slow
