@@ -68,11 +68,17 @@ class Heading(StrEnum):
 
 
 class Command(NamedTuple):
-    """A `chronosctl` command. `ref` is a Typer application, or a function for a single command."""
+    """A `chronosctl` command.
+
+    Attributes:
+        ref: a Typer application, or a function for a single command.
+        hidden: whether `--help` leaves the command out, as it does for a former name.
+    """
 
     name: str
     ref: str
     heading: Heading
+    hidden: bool = False
 
 
 class Service(NamedTuple):

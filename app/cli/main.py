@@ -13,7 +13,7 @@ from typer.core import TyperGroup
 from typer.main import get_command, get_group
 
 from app.cli.files import Encoding, remember_encoding
-from app.cli.session import ApiKey, Confirmed, Url, refuse, store_client_options
+from app.cli.session import ApiKey, Confirmed, Linearizable, Url, refuse, store_client_options
 from app.cli.version import VersionOption
 from app.feature import Command, Feature, Heading, features
 
@@ -49,6 +49,7 @@ def _load_command(feature: Feature, declared: Command) -> Any:
             context_settings={"allow_extra_args": True, "ignore_unknown_options": True},
         )
     command.name = declared.name
+    command.hidden |= declared.hidden
     command.rich_help_panel = declared.heading.value
     return command
 
@@ -74,12 +75,13 @@ def root(
     context: typer.Context,
     url: Url = None,
     api_key: ApiKey = None,
+    linearizable: Linearizable = False,
     confirmed: Confirmed = False,
     encoding: Encoding = "",
     version: VersionOption = False,
 ) -> None:
     """Talk to a Chronos cluster."""
-    store_client_options(context, url, api_key, confirmed)
+    store_client_options(context, url, api_key, linearizable or confirmed)
     remember_encoding(encoding)
 
 

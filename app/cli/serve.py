@@ -92,7 +92,7 @@ def serve(
     flags = _flags(node_id, data_dir, http, raft, peer, log_level)
     if held:
         cluster = flags.setdefault("cluster", {})
-        cluster["held"] = True
+        cluster["standby"] = True
         cluster.setdefault("raft", {})["peers"] = []
     settings = _load(config, flags)
     # Import the node's many modules only here, so that checking settings stays fast. These objects

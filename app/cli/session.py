@@ -39,13 +39,15 @@ ApiKey = Annotated[
     ),
 ]
 
-Confirmed = Annotated[
+Linearizable = Annotated[
     bool,
     typer.Option(
-        "--confirmed",
+        "--linearizable",
         help="Use linearizable reads, which see all earlier acknowledged writes on any node.",
     ),
 ]
+Confirmed = Annotated[bool, typer.Option("--confirmed", hidden=True)]
+"""The former name of `--linearizable`."""
 
 
 def store_client_options(
@@ -69,7 +71,7 @@ def connected(
     Args:
         context: the context of the command.
         patience_s: extra seconds to wait for a response, beyond the usual timeout.
-        confirmed: behave as with `--confirmed`.
+        confirmed: behave as with `--linearizable`.
     """
     url, api_key, is_asked_for = context.find_root().obj
     confirmed = confirmed or is_asked_for

@@ -64,10 +64,10 @@ def find_setting_conflicts(config: Config) -> list[Problem]:
         reason = "is set, but auth.type none turns authentication off"
         problems.append(Problem("auth.oidc", reason, "remove auth.type"))
     raft = config.cluster.raft
-    if config.cluster.held and raft.peers:
+    if config.cluster.standby and raft.peers:
         reason = "only applies to a single node, but cluster.raft.peers lists other nodes"
         problems.append(
-            Problem("cluster.held", reason, "set peers: [], or start the node with --held")
+            Problem("cluster.standby", reason, "set peers: [], or start the node with --held")
         )
     if not is_loopback(raft.address) and len(raft.secret) < SECRET_LENGTH_MIN:
         reason = f"is required when cluster.raft.address is {raft.address}"

@@ -139,6 +139,11 @@ __all__ = [
 ]
 
 FILE_BYTES_MAX: Final = 1 << 20
+_SECTIONS: Final = {
+    name: field.annotation
+    for name, field in Config.model_fields.items()
+    if isinstance(field.annotation, type) and issubclass(field.annotation, Section)
+}
 T = TypeVar("T")
 """Unused here, but kept because programs written for earlier releases may import it."""
 
@@ -167,7 +172,11 @@ def load_config(path: Path | None = None, flags: Mapping[str, Any] | None = None
             dotenv_settings: PydanticBaseSettingsSource,
             file_secret_settings: PydanticBaseSettingsSource,
         ) -> tuple[PydanticBaseSettingsSource, ...]:
-            return init_settings, env_settings, InitSettingsSource(settings_cls, document)
+            # Rename before merging, so that a source overrides the next under either name.
+            return tuple(
+                InitSettingsSource(settings_cls, _with_current_names(source))
+                for source in (init_settings(), env_settings(), document)
+            )
 
     try:
         config: Config = _Loaded(**dict(flags or {}))
@@ -185,6 +194,13 @@ def load_config(path: Path | None = None, flags: Mapping[str, Any] | None = None
     if problems:
         raise InvalidDocument(problems)
     return config
+
+
+def _with_current_names(source: Mapping[str, Any]) -> dict[str, Any]:
+    return {
+        name: _SECTIONS.get(name, Section).with_current_names(section)
+        for name, section in source.items()
+    }
 
 
 def read_yaml(path: Path) -> dict[str, Any]:
@@ -244,7 +260,8 @@ def _stray_environment() -> list[Problem]:
     An example is the misspelled `CHRONOS_CLUSTR__NODE_ID`.
     """
     sections = list(Config.model_fields)
-    problems = find_misspelled_variables(os.environ, PREFIX, setting_paths(Config))
+    former = [(name, key) for name, section in _SECTIONS.items() for key in section.renamed]
+    problems = find_misspelled_variables(os.environ, PREFIX, [*setting_paths(Config), *former])
     problems += find_unexpanded_variables(os.environ, PREFIX)
     for name in sorted(os.environ):
         if not name.startswith(PREFIX) or "__" not in name:

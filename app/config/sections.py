@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import ssl
+from collections.abc import Mapping
 from pathlib import Path
-from typing import Annotated, Final, Literal
+from typing import Annotated, ClassVar, Final, Literal
 
-from pydantic import Field, ValidationInfo, field_validator, model_validator
+from pydantic import Field, ValidationInfo, computed_field, field_validator, model_validator
 
 from app.config.section import Section
 from app.config.setting_sources import with_secret
@@ -70,11 +71,18 @@ class RaftSettings(Section):
 class ClusterSettings(Section):
     """The node's identity, data directory and cluster membership."""
 
+    renamed: ClassVar[Mapping[str, str]] = {"held": "standby"}
+
     node_id: str = Field(default="chronos-1", pattern=r"^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$")
     data_dir: Path = Path("data/var/chronos-1")
-    held: bool = False
+    standby: bool = False
     backup_folders: Paths = ()
     raft: RaftSettings = RaftSettings()
+
+    @computed_field
+    def held(self) -> bool:
+        """The former name of `standby`, for programs that read the effective settings."""
+        return self.standby
 
 
 class TlsSettings(Section):

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from pathlib import Path
-from typing import Annotated, Any, Final, Literal
+from typing import Annotated, Any, ClassVar, Final, Literal
 from urllib.parse import unquote
 
-from pydantic import BeforeValidator, Field, ValidationError, model_validator
+from pydantic import BeforeValidator, Field, ValidationError, computed_field, model_validator
 from pydantic_settings import NoDecode
 
 from app.config.section import Section
@@ -41,10 +41,12 @@ Pairs = Annotated[dict[str, str], NoDecode, BeforeValidator(_parse_pairs)]
 class TracesSettings(Section):
     """Where run traces are exported, and how they are sampled.
 
-    `to: auto` follows the `OTEL_...` environment variables. `successes` is the fraction of traces
-    exported for runs that succeeded on the first attempt. `link` is the URL at which a trace can be
-    viewed, and contains `{trace_id}`.
+    `to: auto` follows the `OTEL_...` environment variables. `sample_ratio` is the fraction of
+    traces exported for runs that succeeded on the first attempt. `link` is the URL at which a trace
+    can be viewed, and contains `{trace_id}`.
     """
+
+    renamed: ClassVar[Mapping[str, str]] = {"successes": "sample_ratio"}
 
     to: Literal[
         "auto", "none", "otlp", "jaeger", "zipkin", "xray", "google", "datadog", "honeycomb"
@@ -55,7 +57,7 @@ class TracesSettings(Section):
     key_file: Path | None = None
     headers: Pairs = Field(default_factory=dict, repr=False)
     attributes: Pairs = Field(default_factory=dict)
-    successes: float = Field(default=1.0, ge=0.0, le=1.0)
+    sample_ratio: float = Field(default=1.0, ge=0.0, le=1.0)
     link: WebAddress = ""
     timeout_us: Duration = Field(default=10 * SECOND_US, alias="timeout", ge=100_000)
     ca_file: Certificates = None
@@ -78,6 +80,11 @@ class TracesSettings(Section):
             hint = "for example, endpoint: https://xray.eu-west-1.amazonaws.com, with your region"
             raise ValueError(f"exporting traces to xray needs an endpoint; {hint}")
         return self
+
+    @computed_field
+    def successes(self) -> float:
+        """The former name of `sample_ratio`, for programs that read the effective settings."""
+        return self.sample_ratio
 
     @property
     def is_on(self) -> bool:
@@ -141,7 +148,7 @@ def _otel_settings(environ: Mapping[str, str]) -> Iterator[tuple[str, object]]:
         attributes = f"{attributes},service.name={service}"
     yield "attributes", attributes
     if environ.get("OTEL_TRACES_SAMPLER", "").endswith("traceidratio"):
-        yield "successes", environ.get("OTEL_TRACES_SAMPLER_ARG") or 1.0
+        yield "sample_ratio", environ.get("OTEL_TRACES_SAMPLER_ARG") or 1.0
 
 
 def _endpoint(environ: Mapping[str, str]) -> str:

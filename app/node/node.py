@@ -101,7 +101,7 @@ class Node:
         # These three must never miss an entry, so an error in one of them stops the node.
         for essential in (replication.feed, self._scheduler, dispatch.feed):
             replication.replica.subscribe(essential.take)
-        self._standby = StandbyGate(config.cluster.held)
+        self._standby = StandbyGate(config.cluster.standby)
         work = LeaderWork.for_node(
             replication, dispatch, self._scheduler, self._start_leader_services
         )

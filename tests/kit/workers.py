@@ -23,7 +23,7 @@ class WorkerProcess:
         self.name, self._folder = name, folder / name
         self._module = module or "app.cli.serve"
         self._arguments = ["worker", "--name", name, "--labels", f"pool={pool}"]
-        self._arguments += ["--commands", "host", "--places", "32", "--grace", "10s"]
+        self._arguments += ["--commands", "host", "--concurrency", "32", "--grace", "10s"]
         self._arguments += ["--data-dir", str(self._folder)]
         for node in nodes:
             self._arguments += ["--node", node.url]

@@ -17,7 +17,8 @@ FEATURE = Feature(
     # A ping URL contains its own secret. `{key}` stands for it in the OpenAPI document.
     public_paths=("/api/v3/status", re.compile(r"/(?:ping/)?(?:[0-9A-Fa-f-]{36}|\{key\})(?:/.*)?")),
     commands=(
-        Command("watch", "cli:watch", Heading.OPERATE),
+        Command("heartbeat", "cli:watch", Heading.OPERATE),
+        Command("watch", "cli:watch", Heading.OPERATE, hidden=True),
         Command("exec", "cli:execute", Heading.OPERATE),
     ),
 )

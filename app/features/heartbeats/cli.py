@@ -1,4 +1,4 @@
-"""The `chronosctl watch` and `chronosctl exec` commands, for heartbeat monitoring.
+"""The `chronosctl heartbeat` and `chronosctl exec` commands, for heartbeat monitoring.
 
 Heartbeats monitor jobs that run outside Chronos and report to it with pings.
 """

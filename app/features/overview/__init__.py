@@ -10,9 +10,10 @@ FEATURE = Feature(
         Routes("events_api:router", under=("/api/v1/events",)),
     ),
     commands=(
-        Command("events", "events_cli:events", Heading.OPERATE),
+        Command("events", "events_cli:events", Heading.OPERATE, hidden=True),
         Command("timeline", "cli:timeline", Heading.OPERATE),
-        Command("calendar", "cli:calendar", Heading.OPERATE),
+        Command("heatmap", "cli:calendar", Heading.OPERATE),
+        Command("calendar", "cli:calendar", Heading.OPERATE, hidden=True),
     ),
     pages=("calendar", "live", "overview", "timeline"),
 )

@@ -1,4 +1,4 @@
-"""The `chronosctl events` command, which shows and follows cluster events."""
+"""The `chronosctl event tail` command, which shows and follows cluster events."""
 
 from __future__ import annotations
 

@@ -39,8 +39,8 @@ class TraceSampler:
 
 def sampler_for(settings: TracesSettings) -> Callable[[ExecutionId], bool] | None:
     """Return the function that samples successful runs; None if all or no traces are kept."""
-    is_some = settings.is_on and settings.successes < 1
-    return TraceSampler(settings.successes).chosen if is_some else None
+    is_some = settings.is_on and settings.sample_ratio < 1
+    return TraceSampler(settings.sample_ratio).chosen if is_some else None
 
 
 class TraceLinks:
@@ -49,7 +49,7 @@ class TraceLinks:
     def __init__(self, settings: TracesSettings):
         destination = destination_of(settings)
         self._link = destination.link if destination else ""
-        self._sampling = TraceSampler(settings.successes)
+        self._sampling = TraceSampler(settings.sample_ratio)
 
     def of(self, run: ExecutionId) -> str:
         """Return the URL of a run's trace, even if not sampled, or "" if no link is configured."""

@@ -5,7 +5,7 @@ import re
 from app.feature import Command, Feature, Heading, Routes, Service
 
 FEATURE = Feature(
-    requires=("jobs", "subscriptions"),
+    requires=("jobs", "overview", "subscriptions"),
     routes=(
         Routes("api:router", under=("/api/v1/events",)),
         Routes("api:all_triggers", under=("/api/v1/triggers/-",)),

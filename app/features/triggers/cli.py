@@ -11,8 +11,13 @@ from app.cli.files import text_or_file
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.resources import commands_of
 from app.cli.session import connected
+from app.features.overview.events_cli import events as cluster_events
 
-app = typer.Typer(help="Send events, and see how triggers handled them.", no_args_is_help=True)
+app = typer.Typer(
+    help="Send events, see how triggers handled them, and follow cluster events.",
+    no_args_is_help=True,
+)
+app.command("tail")(cluster_events)
 triggers = commands_of(
     "trigger",
     "triggers",

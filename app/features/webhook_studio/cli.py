@@ -259,7 +259,8 @@ def _response_lines(response: Json) -> list[str]:
     return [line, *map(_printable, filter(None, (response["error"], response["body"])))]
 
 
-@app.command()
+@app.command("convert")
+@app.command("turn", hidden=True)
 def turn(
     context: typer.Context,
     name: Bin,

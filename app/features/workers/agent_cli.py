@@ -51,9 +51,18 @@ Users = Annotated[
         help="Users as whom commands may run (dispatcher.commands.users). * allows any user.",
     ),
 ]
-Places = Annotated[
-    int, typer.Option("--places", min=1, help="Maximum number of commands to run concurrently.")
+CONCURRENCY: Final = 16
+Concurrency = Annotated[
+    int | None,
+    typer.Option(
+        "--concurrency",
+        min=1,
+        show_default=str(CONCURRENCY),
+        help="Maximum number of commands to run concurrently.",
+    ),
 ]
+Places = Annotated[int, typer.Option("--places", min=1, hidden=True)]
+"""The former name of `--concurrency`."""
 DataDir = Annotated[
     Path,
     typer.Option(
@@ -80,7 +89,8 @@ def worker(
     name: Name = None,
     commands: Commands = None,
     users: Users = None,
-    places: Places = 16,
+    concurrency: Concurrency = None,
+    places: Places = CONCURRENCY,
     data_dir: DataDir = DATA,
     grace: Grace = "30s",
     config: ConfigFile = None,
@@ -112,7 +122,7 @@ def worker(
         labels=worker_labels,
         urls=[address if "://" in address else f"http://{address}" for address in node or [url]],
         api_key=key,
-        places=places,
+        places=concurrency or places,
         grace_s=grace_us / 1e6,
         data_dir=data_dir,
         config=allowed,

@@ -99,8 +99,8 @@ def test_standard_opentelemetry_variables_are_honored() -> None:
     )
     assert resolved.headers == {"api-key": "a b", "x": "1"}
     assert resolved.attributes == {"team": "blue", "service.name": "cron"}
-    assert (resolved.successes, resolved.ca_file) == (0.25, None)
-    assert with_otel_environment(settings(successes=0.5), variables).successes == 0.5
+    assert (resolved.sample_ratio, resolved.ca_file) == (0.25, None)
+    assert with_otel_environment(settings(sample_ratio=0.5), variables).sample_ratio == 0.5
     assert with_otel_environment(settings(to="jaeger"), variables).endpoint == ""
     for off in ({"OTEL_SDK_DISABLED": "true"}, {"OTEL_TRACES_EXPORTER": "none"}):
         assert not with_otel_environment(settings(), variables | off).is_on

@@ -93,6 +93,10 @@ def _settings(section, defaults, path):
         has_references = "$ref" in str(own_schema)
         setting[ACCEPTS] = own_schema | ({"$defs": schema["$defs"]} if has_references else {})
         yield ".".join((*path, key)), setting
+        for former, current in getattr(section, "renamed", {}).items():
+            if current == key:
+                variable = PREFIX + "__".join((*path, former)).upper()
+                yield ".".join((*path, former)), setting | {"environment": variable}
 
 
 def mcp_tools():

@@ -66,7 +66,9 @@ def _convert_timer(
         once = next((key for key in _ONCE if timer.last(_TIMER, key)), "no time")
         reason = f"starts only once, triggered by {once}, which has no equivalent in a cluster"
         yield refused_job(
-            name, reason, "keep it in systemd, and use chronosctl watch to be alerted if it fails"
+            name,
+            reason,
+            "keep it in systemd, and use chronosctl heartbeat to be alerted if it fails",
         )
         return
     document = _document(name, timer, unit, units, options)
