@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final, NamedTuple
 
+from pycrdt import create_awareness_message, write_message, write_var_uint
+
 from engine.core.errors import ChronosError
 
 SYNC: Final = 0
@@ -31,7 +33,10 @@ class State(NamedTuple):
 
 
 class Reader:
-    """Decoder for lib0's variable-length integers and byte strings."""
+    """Decoder for lib0's variable-length integers and byte strings.
+
+    Unlike pycrdt's decoder, it refuses truncated strings and integers of unbounded length.
+    """
 
     def __init__(self, data: bytes):
         self._data = data
@@ -63,37 +68,20 @@ class Reader:
         return content
 
 
-def number(value: int) -> bytes:
-    r"""Encode a variable-length integer in lib0 format.
-
-    >>> number(300)
-    b'\xac\x02'
-    """
-    written = bytearray()
-    while value > 127:
-        written.append(value & 127 | 128)
-        value >>= 7
-    written.append(value)
-    return bytes(written)
-
-
-def length_prefixed(data: bytes) -> bytes:
-    """Encode a byte string with a lib0 length prefix."""
-    return number(len(data)) + data
-
-
 def sync(step: int, data: bytes) -> bytes:
     """Encode a Yjs sync frame for the given step."""
-    return bytes((SYNC, step)) + length_prefixed(data)
+    return bytes((SYNC, step)) + write_message(data)
 
 
 def awareness(states: Iterable[State]) -> bytes:
     """Encode a Yjs awareness frame with the presence states of some clients."""
     encoded = [
-        number(state.client) + number(state.clock) + length_prefixed(state.text.encode())
+        write_var_uint(state.client)
+        + write_var_uint(state.clock)
+        + write_message(state.text.encode())
         for state in states
     ]
-    return bytes((AWARENESS,)) + length_prefixed(number(len(encoded)) + b"".join(encoded))
+    return create_awareness_message(write_var_uint(len(encoded)) + b"".join(encoded))
 
 
 def decode_awareness(data: bytes, most: int) -> list[State]:
