@@ -11,8 +11,9 @@ from __future__ import annotations
 import contextlib
 import shutil
 import threading
+from collections.abc import Callable, Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import Final, Protocol
 
 import duckdb
 import orjson
@@ -23,17 +24,15 @@ from engine.core.errors import NotReady
 from engine.core.files import atomic_path, write_atomically
 from engine.core.ids import Instant
 from engine.core.supervisor import supervised_thread
-from engine.history.export.jobs import write_jobs
+from engine.history.export.jobs import JobsSource, write_jobs
 from engine.history.export.rewrite import DELETED_FOLDER_PREFIX, rewrite_marked_exports
 from engine.history.export.segments import Segment, day_folders, read_day, segment_path
-from engine.history.retention.policy import ClockStability, prune
+from engine.history.retention.policy import ClockStability, Prunable, Retention, prune
+from engine.history.storage.derived import DerivedTableUpdater
 from engine.history.storage.rounds import pause_s
 from engine.history.storage.schema import INJECTIONS, STORED, Table
 from engine.history.storage.sizes import NamespaceSize, sizes_of
 from engine.history.storage.sqlfiles import quote_literal
-
-if TYPE_CHECKING:
-    from engine.history.store import History  # avoids an import cycle
 
 INTERVAL_S: Final = 2.0
 JOBS_EVERY_US: Final = 30 * SECOND_US  # a job's last run changes without an edit
@@ -52,6 +51,29 @@ REEXPORT_MARKER: Final = "export again"
 """Marker in the `derived` table for the first log entry whose exported rows have changed."""
 
 
+class Exportable(Prunable, Protocol):
+    """The parts of `History` that the exporter uses."""
+
+    data_dir: Path
+    retention: Retention
+    retention_fault: str
+    bytes_max: Callable[[], Mapping[str, int]]
+    sizes: Mapping[str, int]
+    deriving: DerivedTableUpdater
+    jobs_source: JobsSource | None
+
+    @property
+    def watermark(self) -> int: ...
+
+    @property
+    def job_changes(self) -> int: ...
+
+    @property
+    def has_pending_events(self) -> bool: ...
+
+    def may_have_rows_after(self, table: str, index: int) -> bool: ...
+
+
 class Exporter:
     """Background thread that exports a node's history to Parquet files.
 
@@ -61,7 +83,9 @@ class Exporter:
         interval_s: seconds between checks for new rows.
     """
 
-    def __init__(self, history: History, *, clock: Clock, interval_s: float = INTERVAL_S) -> None:
+    def __init__(
+        self, history: Exportable, *, clock: Clock, interval_s: float = INTERVAL_S
+    ) -> None:
         self._history = history
         self._clock = clock
         self._interval_s = interval_s

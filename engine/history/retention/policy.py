@@ -16,11 +16,12 @@ from __future__ import annotations
 import contextlib
 import logging
 import shutil
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager
 from dataclasses import dataclass, fields
 from pathlib import Path
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final, Protocol
 
 import duckdb
 import orjson
@@ -40,9 +41,6 @@ from engine.history.retention.expiry import (
 )
 from engine.history.storage.schema import Table
 from engine.history.storage.sqlfiles import quote_literal
-
-if TYPE_CHECKING:
-    from engine.history.store import History
 
 DAY_US: Final = 86_400 * SECOND_US
 GRACE_US: Final = DAY_US
@@ -200,8 +198,25 @@ class ClockStability:
         return now_us - since >= GRACE_US
 
 
+class Prunable(Protocol):
+    """The parts of `History` that retention uses."""
+
+    export_dir: Path
+    held: Callable[[], LegalHoldScope]
+
+    def cursor(self) -> AbstractContextManager[duckdb.DuckDBPyConnection]:
+        """Provide a new database cursor for one thread and one unit of work."""
+        ...
+
+    def remove(
+        self, statements: Sequence[tuple[str, dict[str, Any]]], days: Sequence[tuple[str, str]]
+    ) -> int:
+        """Delete history rows in one transaction, and return how many."""
+        ...
+
+
 def prune(
-    history: History,
+    history: Prunable,
     retention: Retention,
     upto: int,
     now_us: Instant,

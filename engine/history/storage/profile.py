@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import duckdb
 
 from engine.core.clock import SECOND_US
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant, JobId
+from engine.history.readable import Readable
 from engine.history.storage.derived import (
     DerivedTable,
     derived_progress,
@@ -18,9 +19,6 @@ from engine.history.storage.derived import (
 )
 from engine.history.storage.sqlfiles import sql
 from engine.timing.zones import find_zone
-
-if TYPE_CHECKING:
-    from engine.history.readable import Readable
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
