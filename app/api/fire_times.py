@@ -7,7 +7,7 @@ from itertools import islice
 from typing import TYPE_CHECKING, Final
 from zoneinfo import ZoneInfo
 
-from app.features.pauses.explanations import FireTimeExplanation, describe_hold
+from app.api.fire_time_explanations import FireTimeExplanation, describe_hold
 from engine.core.clock import rfc3339, to_datetime
 from engine.core.durations import format_duration
 from engine.core.ids import Instant

@@ -9,8 +9,6 @@ from app.config.component_settings import peer_tokens, raft_config, retention
 from app.config.load import Config
 from app.features.audit.holds import LegalHolds
 from app.features.audit.verifier import AuditVerifier
-from app.features.collaboration.erasure import DraftEraser
-from app.features.collaboration.rooms import FOLDER
 from app.node.datadir import KEYS
 from app.node.event_stream import LiveHub
 from app.node.history_feed import HistoryFeed
@@ -121,7 +119,6 @@ class Replication:
             level=self.level,
             node_count=len(self.members),
         )
-        self.audit_keeper.before_check = DraftEraser(cluster.data_dir / FOLDER, view).look
 
     def level(self) -> int:
         """Return the log format level that every member understands."""

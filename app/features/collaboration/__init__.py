@@ -13,4 +13,5 @@ FEATURE = Feature(
     # Peer nodes present their own token.
     public_paths=(re.compile(r"/internal/rooms/.*", re.DOTALL),),
     commands=(Command("comment", "cli:app", Heading.OPERATE),),
+    lifespan="erasure:lifespan",
 )

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
 from pycrdt import Doc, Map, Text
 
 from app.features.collaboration.draft_file import read_records
+from app.features.collaboration.rooms import FOLDER
+from app.node.context import NodeContext
 from engine.core.ids import Instant
 from engine.state.view import View
 
@@ -29,6 +33,14 @@ class DraftEraser:
         for person in erased.keys() - self._done:
             _discard(self._folder, erased[person], self._view.erased_at(person))
         self._done = set(erased)
+
+
+@contextmanager
+def lifespan(node: NodeContext) -> Iterator[None]:
+    """Delete the drafts of erased people before each periodic check of the audit log."""
+    eraser = DraftEraser(node.data_dir / FOLDER, node.view)
+    node.replication.audit_keeper.before_check = eraser.look
+    yield
 
 
 def _discard(folder: Path, name: str, before_us: Instant) -> None:

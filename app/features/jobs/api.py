@@ -31,6 +31,7 @@ from app.api.deps import (
     window_us,
 )
 from app.api.envelope import Envelope, Reply, documents, errors, json_body
+from app.api.fire_time_explanations import explain_fire_time
 from app.api.fire_times import FIRES_PREVIEWED, past_fires, timing_document, why_document
 from app.api.paging import decode_cursor, encode_cursor
 from app.api.problems import Refusal, answer, fetched, invalid
@@ -47,7 +48,6 @@ from app.features.jobs.schemas import (
     NextFires,
 )
 from app.features.jobs.schemas import Why as WhyShape
-from app.features.pauses.explanations import explain_fire_time
 from app.writes.jobs import JOBS_MAX
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.credentials.redaction import redacted_url
