@@ -65,7 +65,7 @@ def _one_error(value: Any, validate: ValidatorFunctionWrapHandler) -> Any:
     try:
         return validate(value)
     except ValidationError as error:
-        raise ValueError(error.errors()[0]["msg"]) from None
+        raise ValueError(error.errors()[0]["msg"]) from error
 
 
 Parameter: TypeAlias = Annotated[

@@ -246,6 +246,8 @@ def _explain(error: Any, expected: _FieldType) -> tuple[str, str]:
             return "is not a number", _number_hint(value, expected, "1.5")
         case "greater_than" | "greater_than_equal" | "less_than" | "less_than_equal":
             return "is out of range", _range(expected, context)
+        case "date_type" | "date_parsing" | "date_from_datetime_parsing":
+            return "is not a date", "use text such as 2027-01-31"
         case "list_type" | "tuple_type" | "set_type" | "frozen_set_type":
             return "is not a list", "write [item, ...]"
         case "dict_type" | "model_type" | "model_attributes_type":
@@ -259,6 +261,8 @@ def _explain(error: Any, expected: _FieldType) -> tuple[str, str]:
             return "has the wrong format", f"it must match the pattern {context['pattern']}"
     reason = _shorten(str(error["msg"]).removeprefix("Value error, "), TEXT_MAX)
     cause = getattr(context.get("error"), "__cause__", None)
+    if isinstance(cause, ValidationError):  # a validator reports the first of several errors
+        return _explain(cause.errors()[0], expected)
     hint = cause.problems[0].hint if isinstance(cause, InvalidDocument) else ""
     return reason[:1].lower() + reason[1:], hint
 

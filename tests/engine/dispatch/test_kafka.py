@@ -54,7 +54,7 @@ def test_the_history_has_the_topic_and_no_credentials() -> None:
         ("url", "kafka://h?acks=1", "acks"),
         ("url", "http://h", "kafka://"),
         ("url", "kafka://ann:pw@h", "secret"),
-        ("topic", "a b", "pattern"),
+        ("topic", "a b", "has the wrong format"),
         ("partition", -1, "is out of range"),
     ],
 )

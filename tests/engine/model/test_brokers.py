@@ -45,7 +45,7 @@ def test_options_round_trip(kind: str, options: dict[str, Any], address: str) ->
         ("rabbitmq", {"url": RABBIT, "exchange": "a", "expiration": "soon"}, "is not a duration"),
         ("mqtt", {"url": MQTT, "topic": "a/#"}, "contains + or #"),
         ("mqtt", {"url": MQTT, "topic": ""}, "is empty"),
-        ("mqtt", {"url": MQTT, "topic": "a", "qos": 3}, "0, 1 or 2"),
+        ("mqtt", {"url": MQTT, "topic": "a", "qos": 3}, "one of 0, 1, 2"),
         ("mqtt", {"url": MQTT, "topic": "a", "headers": {"a": "b" * 65_536}}, "are longer than"),
         ("mqtt", {"url": MQTT, "topic": "a", "headers": {"a" * 256: "b"}}, "longer than 255 bytes"),
         ("redis", {"url": f"{REDIS}/jobs", "key": "a"}, "the number of a database"),

@@ -82,7 +82,7 @@ def test_each_field_of_a_connection_is_an_option(
     assert (server.ca, server.scope, server.tenant) == ("", "", "t1")
     refused = run("connection", "set", "billing", "--auth", "oath")
     assert refused.exit_code == 1
-    assert "auth: is not an allowed value (one of password, bearer" in refused.stderr
+    assert "auth: is not an allowed value (did you mean oauth2?)" in refused.stderr
 
 
 def test_explain_describes_nested_protocol_options(run: Run) -> None:

@@ -79,7 +79,7 @@ async def test_redacted_credentials_cannot_be_moved_to_another_connection(
         ({"auth": "aws"}, "auth aws needs username"),
         ({"url": "grpcs://billing.test"}, "auth bearer is for HTTP"),
         ({"url": "https://a.test/?day=1"}, "has a query"),
-        ({"token_url": "ftp://a.test"}, "pattern"),
+        ({"token_url": "ftp://a.test"}, "has the wrong format"),
     ],
 )
 async def test_invalid_connection_auth_settings_are_rejected(
