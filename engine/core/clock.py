@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from datetime import UTC, datetime, timedelta
 from functools import lru_cache
-from typing import Protocol
+from typing import Protocol, overload
 
 from engine.core.ids import Instant
 
@@ -62,6 +62,10 @@ def from_datetime(moment: datetime) -> Instant:
     return (moment - _EPOCH) // timedelta(microseconds=1)
 
 
+@overload
+def rfc3339(instant: Instant) -> str: ...
+@overload
+def rfc3339(instant: None) -> None: ...
 def rfc3339(instant: Instant | None) -> str | None:
     """Format an instant as RFC 3339 in UTC, with fractional seconds only if nonzero.
 
