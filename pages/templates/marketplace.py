@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from itertools import groupby
-from typing import Any
+from typing import TYPE_CHECKING
 
 import streamlit as st
 
@@ -13,6 +13,11 @@ from app.console.session import Console, show_error
 from app.console.widgets.format import plain
 from app.console.widgets.layout import empty_state, header
 from app.console.widgets.upload import uploaded_text
+from app.features.templates.calls import publish_yaml
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 
 PAGE = Page("Marketplace", ":material/storefront:", 5, "Build")
 VIEWS = ["Templates", "Installed"]
@@ -36,7 +41,7 @@ STATES = {
 
 
 def render(console: Console) -> None:
-    installed = console.client.template_instances()
+    installed = console.client.api.templates.list_instances()
     with header("Marketplace", "ready-made job templates for commonly scheduled services"):
         if installed["upgradable"]:
             st.markdown(f":orange-badge[:material/upgrade: {installed['upgradable']} to upgrade]")
@@ -74,7 +79,7 @@ def _templates(console: Console) -> None:
             "Category", list(CATEGORY_LABELS), key="market_category", bind="query-params"
         )
     try:
-        matches = console.client.templates(
+        matches = console.client.api.templates.list(
             q=search or None, category=category or None, tag=tag.strip() or None
         )["templates"]
     except ApiError as error:
@@ -96,7 +101,7 @@ def _templates(console: Console) -> None:
         _cards(console, of_one, name)
 
 
-def _cards(console: Console, templates: list[dict[str, Any]], key: str) -> None:
+def _cards(console: Console, templates: list[types.TemplateCard], key: str) -> None:
     for row in range(0, len(templates), COLUMNS):
         row_templates = templates[row : row + COLUMNS]
         for position, (column, template) in enumerate(
@@ -111,8 +116,9 @@ def _cards(console: Console, templates: list[dict[str, Any]], key: str) -> None:
                 _card(console, template)
 
 
-def _card(console: Console, template: dict[str, Any]) -> None:
-    namespace_param = {} if template["built_in"] else {"namespace": template["namespace"]}
+def _card(console: Console, template: types.TemplateCard) -> None:
+    namespace = template["namespace"]
+    namespace_param = {"namespace": namespace} if namespace else {}
     console.link(
         f":material/{template['icon']}: &nbsp;**{plain(template['title'])}**",
         "template",
@@ -122,15 +128,15 @@ def _card(console: Console, template: dict[str, Any]) -> None:
     st.caption(plain(template["description"]))
     st.space("stretch")
     tags = [f":gray-badge[{plain(tag)}]" for tag in template["tags"]]
-    if not template["built_in"]:
-        tags.insert(0, f":violet-badge[:material/group: {plain(template['namespace'])}]")
+    if namespace:
+        tags.insert(0, f":violet-badge[:material/group: {plain(namespace)}]")
     st.markdown(" ".join([*tags, f":small[:gray[&nbsp;{template['version']}]]"]))
 
 
 # ---- installed ----------------------------------------------------------------------------------
 
 
-def _installed(console: Console, instances: list[dict[str, Any]]) -> None:
+def _installed(console: Console, instances: list[types.TemplateInstance]) -> None:
     if not instances:
         empty_state(
             "Nothing installed yet",
@@ -186,18 +192,16 @@ def _publish(console: Console) -> None:
     check, publish = st.columns(2)
     if check.button("Check", icon=":material/rule:", key="publish_check", width="stretch"):
         checked = console.attempt(
-            lambda: console.client.publish_template(text, namespace=namespace, dry_run=True)
+            lambda: publish_yaml(console.client, text, namespace, dry_run=True)
         )
         if checked is not None:
             st.success(f"{checked['category']}/{checked['name']} {checked['version']} is valid.")
     if publish.button("Publish", type="primary", key="really_publish", width="stretch"):
         published = console.carry_out(
             f"publish_{namespace}_{hash(text)}",
-            lambda key: console.client.publish_template(
-                text, namespace=namespace, idempotency_key=key
-            ),
+            lambda key: publish_yaml(console.client, text, namespace, idempotency_key=key),
             "Template published",
         )
         if published is not None:
             ref = f"{published['category']}/{published['name']}"
-            console.go("template", ref=ref, namespace=published["namespace"])
+            console.go("template", ref=ref, namespace=namespace or "default")

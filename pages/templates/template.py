@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import json
-from typing import Any
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Any
 
 import pandas as pd
 import streamlit as st
@@ -14,8 +15,13 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.format import clock, counted, fire_times, plain
 from app.console.widgets.layout import card, empty_state, header
+from app.features.templates.calls import export_yaml, split_ref
 from app.formats.document import write_yaml
 from pages.templates.variables import Form
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 
 PAGE = Page("Template", ":material/extension:", 6, "Build", hidden=True)
 
@@ -24,7 +30,9 @@ def render(console: Console) -> None:
     ref = st.query_params.get("ref", "")
     namespace = st.query_params.get("namespace") or None
     try:
-        template = console.client.template(ref, namespace=namespace) if ref else None
+        template = (
+            console.client.api.templates.read(*split_ref(ref), namespace=namespace) if ref else None
+        )
     except ApiError as error:
         if error.code != "NOT_FOUND":
             raise
@@ -48,19 +56,22 @@ def render(console: Console) -> None:
     left, right = st.columns([1, 1])
     form = Form(draft)
     with left:
-        job_fields = _job_identity(template, draft, form)
+        request = _job_identity(template, draft, form)
         with card("Values", "∗ required", key="values"):
             form.ask(template["variables"])
         _versions_and_export(console, template, ref, namespace)
-    request = {"values": form.values, **job_fields}
+    request["values"] = form.values
+    request["namespace"] = namespace or request["namespace"]
     with right:
-        _preview(console, ref, namespace, request, form, pressed=install)
+        _preview(console, ref, request, form, pressed=install)
     draft.drawn()
     if install:
-        _install(console, ref, namespace, request, draft)
+        _install(console, ref, request, draft)
 
 
-def _job_identity(template: dict[str, Any], draft: Draft, form: Form) -> dict[str, Any]:
+def _job_identity(
+    template: types.TemplateDetail, draft: Draft, form: Form
+) -> types.TemplateRequest:
     """Ask for the new job's name and namespace. A user-defined template fixes the namespace."""
     template_namespace = template["namespace"]
     with card("The job", key="place"):
@@ -85,23 +96,17 @@ def _job_identity(template: dict[str, Any], draft: Draft, form: Form) -> dict[st
             help="An enabled job starts running at its next fire time.",
             **draft.field("enabled"),
         )
-    job_fields = {"name": name.strip(), "enabled": enabled}
-    return {**job_fields, "namespace": template_namespace or namespace.strip() or "default"}
+    namespace = template_namespace or namespace.strip() or "default"
+    return {"name": name.strip(), "enabled": enabled, "namespace": namespace}
 
 
 def _preview(
-    console: Console,
-    ref: str,
-    namespace: str | None,
-    request: dict[str, Any],
-    form: Form,
-    *,
-    pressed: bool,
+    console: Console, ref: str, request: types.TemplateRequest, form: Form, *, pressed: bool
 ) -> None:
     """Preview the job that the values produce, or show what is wrong with them."""
     with card("Preview", key="template_preview"):
         try:
-            preview = console.client.preview_template(ref, _request_body(request, namespace))
+            preview = console.client.api.templates.preview(*split_ref(ref), request)
         except ApiError as error:
             errors = {detail["field"]: _format_detail(detail) for detail in error.details}
             other_errors = form.say(errors, missing=pressed)
@@ -157,24 +162,17 @@ def _pretty(body: str) -> tuple[str, str | None]:
         return body, None
 
 
-def _format_detail(detail: dict[str, Any]) -> str:
+def _format_detail(detail: Mapping[str, Any]) -> str:
     hint = detail.get("hint")
     return f"{detail['reason']} ({hint})" if hint else str(detail["reason"])
 
 
-def _request_body(request: dict[str, Any], namespace: str | None) -> dict[str, Any]:
-    """Return the request without an empty name, so that the template's own name is used."""
-    body = {key: value for key, value in request.items() if value != ""}
-    return {**body, "namespace": namespace or body["namespace"]}
-
-
-def _install(
-    console: Console, ref: str, namespace: str | None, request: dict[str, Any], draft: Draft
-) -> None:
-    body = _request_body(request, namespace)
+def _install(console: Console, ref: str, request: types.TemplateRequest, draft: Draft) -> None:
     job = console.carry_out(
-        f"install_{ref}_{hash(str(body))}",
-        lambda key: console.client.install_template(ref, body, idempotency_key=key),
+        f"install_{ref}_{hash(str(request))}",
+        lambda key: console.client.api.templates.install(
+            *split_ref(ref), request, idempotency_key=key
+        ),
         "Job created",
     )
     if job is not None:
@@ -183,7 +181,7 @@ def _install(
 
 
 def _versions_and_export(
-    console: Console, template: dict[str, Any], ref: str, namespace: str | None
+    console: Console, template: types.TemplateDetail, ref: str, namespace: str | None
 ) -> None:
     """Show a template's version history, documentation link, export and withdrawal."""
     with st.expander("Versions, export and documentation"):
@@ -200,7 +198,7 @@ def _versions_and_export(
                 )
             st.download_button(
                 "Export",
-                lambda: console.client.template_yaml(ref, namespace=namespace),
+                lambda: export_yaml(console.client, ref, namespace),
                 f"{template['name']}.yaml",
                 "application/yaml",
                 icon=":material/ios_share:",
@@ -212,8 +210,8 @@ def _versions_and_export(
 
 
 @st.dialog("Withdraw this template?")
-def _confirm_withdraw(console: Console, template: dict[str, Any]) -> None:
-    st.markdown(f"**{plain(template['title'])}** of {plain(template['namespace'])}")
+def _confirm_withdraw(console: Console, template: types.TemplateDetail) -> None:
+    st.markdown(f"**{plain(template['title'])}** of {plain(template['namespace'] or '')}")
     st.caption(
         "All versions of the template will be deleted. Jobs created from it remain, but can "
         "no longer be upgraded."
@@ -222,8 +220,11 @@ def _confirm_withdraw(console: Console, template: dict[str, Any]) -> None:
         ref = f"{template['category']}/{template['name']}"
         done = console.carry_out(
             f"withdraw_{template['namespace']}_{ref}",
-            lambda key: console.client.withdraw_template(
-                ref, namespace=template["namespace"], idempotency_key=key
+            lambda key: console.client.api.templates.withdraw(
+                template["category"],
+                template["name"],
+                namespace=template["namespace"],
+                idempotency_key=key,
             ),
             "Template withdrawn",
         )

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from typing import Any
+from typing import TYPE_CHECKING, Any, Literal
 
 import streamlit as st
 
@@ -14,8 +14,13 @@ from app.console.widgets.format import plain
 from app.console.widgets.layout import card, empty_state, header
 from pages.templates.variables import Form
 
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
+
 PAGE = Page("Upgrade", ":material/upgrade:", 7, "Build", hidden=True)
-SIDES = {"mine": "Keep mine", "theirs": "Take the template's"}
+Side = Literal["mine", "theirs"]
+SIDES: dict[Side, str] = {"mine": "Keep mine", "theirs": "Take the template's"}
 KINDS = {
     "conflict": ":red-badge[:material/call_split: conflict]",
     "updated": ":green-badge[updated]",
@@ -31,8 +36,8 @@ def render(console: Console) -> None:
         empty_state("No job chosen", "Open one from the Marketplace.", key="upgrade")
         console.link("Installed jobs", "marketplace", market_view="Installed")
         return
-    job = console.client.job(identity)
-    first = console.client.upgrade_job(identity, dry_run=True)
+    job = console.client.api.jobs.read(identity)
+    first = console.client.api.jobs.upgrade(identity, {"dry_run": True})
     draft = draft_of(f"upgrade_{identity}", job)
     form = Form(draft)
     span = f"{first['template']} · {first['from_version']} → {first['to_version']}"
@@ -49,7 +54,9 @@ def render(console: Console) -> None:
             for variable in first["needs"]:
                 form.ask({variable["name"]: variable})
                 st.caption(plain(variable["reason"]))
-    plan = console.client.upgrade_job(identity, form.values, dry_run=True) if form.values else first
+    plan = first
+    if form.values:
+        plan = console.client.api.jobs.upgrade(identity, {"values": form.values, "dry_run": True})
     decided = _changes(plan)
     draft.drawn()
     open_ones = [name for name in plan["conflicts"] if name not in decided]
@@ -68,8 +75,8 @@ def render(console: Console) -> None:
     if pressed:
         done = console.carry_out(
             f"upgrade_{identity}_{job['version']}_{hash(str((form.values, decided)))}",
-            lambda key: console.client.upgrade_job(
-                identity, form.values, resolve=decided, idempotency_key=key
+            lambda key: console.client.api.jobs.upgrade(
+                identity, {"values": form.values, "resolve": decided}, idempotency_key=key
             ),
             f"Upgraded to {plan['to_version']}",
         )
@@ -78,7 +85,7 @@ def render(console: Console) -> None:
             console.go("job", id=identity)
 
 
-def _blocked_reason(plan: dict[str, Any], open_ones: list[str]) -> str:
+def _blocked_reason(plan: types.TemplateUpgrade, open_ones: list[str]) -> str:
     if plan["needs"]:
         return "Fill in the values below to upgrade."
     names = ", ".join(f"`{name}`" for name in open_ones)
@@ -89,13 +96,13 @@ def _blocked_reason(plan: dict[str, Any], open_ones: list[str]) -> str:
     )
 
 
-def _release_notes(plan: dict[str, Any]) -> None:
+def _release_notes(plan: types.TemplateUpgrade) -> None:
     for release in plan["news"]:
         if release["changes"]:
             st.markdown(f":violet-badge[{release['version']}] &nbsp;{plain(release['changes'])}")
 
 
-def _changes(plan: dict[str, Any]) -> dict[str, str]:
+def _changes(plan: types.TemplateUpgrade) -> dict[str, Side]:
     """Show the fields that differ, conflicts first, and return the side chosen for each."""
     if plan["needs"]:
         return {}
@@ -106,7 +113,7 @@ def _changes(plan: dict[str, Any]) -> dict[str, str]:
             key="no_changes",
         )
         return {}
-    decided: dict[str, str] = {}
+    decided: dict[str, Side] = {}
     order = list(KINDS)
     for change in sorted(plan["changes"], key=lambda change: order.index(change["kind"])):
         field, kind = change["field"], change["kind"]
@@ -114,7 +121,7 @@ def _changes(plan: dict[str, Any]) -> dict[str, str]:
             st.markdown(f"`{field}` &nbsp;{KINDS[kind]}")
             for column, (side, head) in zip(st.columns(3), HEADS.items(), strict=True):
                 column.caption(head)
-                column.code(_value(change[side]), language=None, wrap_lines=True)
+                column.code(_value(change.get(side)), language=None, wrap_lines=True)
             if kind == "conflict":
                 chosen = st.segmented_control(
                     f"Which one for {field}?",

@@ -93,12 +93,8 @@ async def list_templates(
     counts = dict.fromkeys(CATEGORIES, 0)
     for shelf in search(shelves, q=q, tag=tag, namespace=namespace):
         counts[shelf.newest.category] += 1
-    data = {
-        "templates": [template_card(shelf) for shelf in matches],
-        "total": len(matches),
-        "categories": counts,
-    }
-    return fetched(request, data)
+    cards = [template_card(shelf) for shelf in matches]
+    return fetched(request, {"templates": cards, "total": len(cards), "categories": counts})
 
 
 @router.get("/instances")
@@ -118,8 +114,9 @@ async def list_instances(
         if namespace is None or job.namespace == namespace:
             instances.append(instance_document(instance))
     upgradable = sum(item["state"] == "upgradable" for item in instances)
-    data = {"instances": instances, "total": len(instances), "upgradable": upgradable}
-    return fetched(request, data)
+    return fetched(
+        request, {"instances": instances, "total": len(instances), "upgradable": upgradable}
+    )
 
 
 @router.get("/{category}/{name}", responses=errors(404))

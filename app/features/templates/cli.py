@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterable, Sequence
 from pathlib import Path
-from typing import Annotated, Any, Final
+from typing import TYPE_CHECKING, Annotated, Any, Final, cast
 
 import typer
 
@@ -13,8 +13,13 @@ from app.cli.documents import reference
 from app.cli.files import read_objects, read_text
 from app.cli.output import Output, OutputOption, cell, columns_of, fields, rows, show, write
 from app.cli.session import REFUSED, connected, refuse
+from app.features.templates.calls import export_yaml, publish_yaml, split_ref
 from app.formats.document import write_yaml
 from engine.core.errors import InvalidDocument, Problem
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 
 app = typer.Typer(
     help="Manage job templates: job definitions with variables to fill in.", no_args_is_help=True
@@ -67,7 +72,7 @@ def list_templates(
 ) -> None:
     """List job templates, best match first."""
     with connected(context) as client:
-        data = client.templates(q=q, category=category, tag=tag, namespace=namespace)
+        data = client.api.templates.list(q=q, category=category, tag=tag, namespace=namespace)
     templates = data["templates"]
     lines = rows(
         [{**template, "tags": ", ".join(template["tags"])} for template in templates], COLUMNS
@@ -85,13 +90,13 @@ def get(
 ) -> None:
     """Show a template's description and its variables."""
     with connected(context) as client:
-        data = client.template(template, namespace=namespace, version=version)
-    head = {key: data[key] for key in ("title", "version", "description", "documentation")}
+        data = client.api.templates.read(*split_ref(template), namespace=namespace, version=version)
+    head = {key: data.get(key) for key in ("title", "version", "description", "documentation")}
     head["versions"] = ", ".join(entry["version"] for entry in data["versions"])
     show(data, output, [*fields(head), "", *_variables(data["variables"])])
 
 
-def _variables(variables: dict[str, dict[str, Any]]) -> list[str]:
+def _variables(variables: dict[str, types.TemplateVariable]) -> list[str]:
     table = [
         {
             "variable": name + ("*" if variable.get("required") else ""),
@@ -114,7 +119,7 @@ def export(
 ) -> None:
     """Print a template as YAML that you can edit and publish."""
     with connected(context) as client:
-        sys.stdout.write(client.template_yaml(template, namespace=namespace, version=version))
+        sys.stdout.write(export_yaml(client, template, namespace, version))
 
 
 @app.command()
@@ -132,7 +137,7 @@ def preview(
     """Preview the job that a template would create, and its next fire times."""
     with connected(context) as client:
         request = _request(_collect_values(values, set_values, set_files), name, namespace, version)
-        data = client.preview_template(template, request)
+        data = client.api.templates.preview(*split_ref(template), request)
     job = write_yaml(data["job"]).splitlines()
     show(data, output, [*job, "", data["words"], *rows(data["next"], ("utc", "local"))])
 
@@ -155,7 +160,7 @@ def install(
     """Create a job from a template. The job is disabled unless you pass --enable."""
     with connected(context) as client:
         request = _request(_collect_values(values, set_values, set_files), name, namespace, version)
-        job = client.install_template(template, {**request, "enabled": enable})
+        job = client.api.templates.install(*split_ref(template), {**request, "enabled": enable})
     state = f"next run {job['next_run']}" if job["enabled"] else "disabled"
     show(job, output, [f"{reference(job)} created from {template} ({job['id']}), {state}"])
 
@@ -171,7 +176,7 @@ def instances(
 ) -> None:
     """List the jobs created from templates, and whether each can be upgraded."""
     with connected(context) as client:
-        data = client.template_instances(template=template, namespace=namespace)
+        data = client.api.templates.list_instances(template=template, namespace=namespace)
     show(data["instances"], output, rows(data["instances"], INSTANCE_COLUMNS))
 
 
@@ -205,15 +210,20 @@ def upgrade(
     with connected(context) as client:
         variables = _collect_values(values, set_values, set_files)
         decided = _pairs(resolve, "--resolve") | ({"*": take} if take else {})
-        data = client.upgrade_job(
-            ref, variables, version=version or "", resolve=decided, dry_run=dry_run
-        )
+        request = {
+            "values": variables,
+            "version": version or "",
+            "resolve": decided,
+            "dry_run": dry_run,
+        }
+        # The node validates the sides in `resolve`.
+        data = client.api.jobs.upgrade(ref, cast("types.UpgradeRequest", request))
     show(data, output, _upgrade_lines(data, dry_run))
     if dry_run and (data["conflicts"] or data["needs"]):
         refuse(_unresolved_message(data), REFUSED)
 
 
-def _upgrade_lines(data: dict[str, Any], dry_run: bool) -> Iterable[str]:
+def _upgrade_lines(data: types.TemplateUpgrade, dry_run: bool) -> Iterable[str]:
     verb = "would go" if dry_run else "went"
     span = f"from {data['from_version']} to {data['to_version']}"
     yield f"{reference(data['job'])} {verb} {span} of {data['template']}"
@@ -221,11 +231,11 @@ def _upgrade_lines(data: dict[str, Any], dry_run: bool) -> Iterable[str]:
         if news["changes"]:
             yield f"  {news['version']}: {news['changes']}"
     yield ""
-    table = [[cell(change[name]) for name in CHANGE_COLUMNS] for change in data["changes"]]
+    table = [[cell(change.get(name)) for name in CHANGE_COLUMNS] for change in data["changes"]]
     yield from columns_of([[name.upper() for name in CHANGE_COLUMNS], *table])
 
 
-def _unresolved_message(data: dict[str, Any]) -> str:
+def _unresolved_message(data: types.TemplateUpgrade) -> str:
     asks = [f"--set {variable['name']}=... ({variable['reason']})" for variable in data["needs"]]
     asks += [f"--resolve {name}=mine or theirs" for name in data["conflicts"]]
     return "still needed: " + ", ".join(asks)
@@ -245,7 +255,7 @@ def publish(
 ) -> None:
     """Publish a custom template, or a new version of one, in a namespace."""
     with connected(context) as client:
-        data = client.publish_template(read_text(file), namespace=namespace, dry_run=dry_run)
+        data = publish_yaml(client, read_text(file), namespace, dry_run=dry_run)
     done = "would be published" if dry_run else "published"
     write(f"{data['category']}/{data['name']} {data['version']} {done} in {data['namespace']}")
 
@@ -261,7 +271,9 @@ def withdraw(
 ) -> None:
     """Withdraw a custom template. Jobs created from it are not affected."""
     with connected(context) as client:
-        data = client.withdraw_template(template, namespace=namespace or "default", version=version)
+        data = client.api.templates.withdraw(
+            *split_ref(template), namespace=namespace or "default", version=version
+        )
     write(f"{data['template']} {data['version'] or '(all versions)'} withdrawn")
 
 
@@ -294,6 +306,10 @@ def _pairs(pairs: Sequence[str] | None, option: str) -> dict[str, str]:
 
 def _request(
     values: dict[str, Any], name: str | None, namespace: str | None, version: str | None
-) -> dict[str, Any]:
-    named = {"name": name, "namespace": namespace, "version": version}
-    return {"values": values, **{key: text for key, text in named.items() if text}}
+) -> types.TemplateRequest:
+    return {
+        "values": values,
+        "name": name or "",
+        "namespace": namespace or "",
+        "version": version or "",
+    }

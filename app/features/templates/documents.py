@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import cast
 
+from app.features.templates import schemas
 from app.features.templates.marketplace import (
     BUILT_IN,
     CatalogEntry,
@@ -11,14 +12,13 @@ from app.features.templates.marketplace import (
     stored_template_values,
 )
 from engine.core.clock import rfc3339
-from engine.model.jobs.job import Document
 from engine.model.templates.template import Template
 from engine.model.templates.template_document import (
     template_document,
 )
 
 
-def template_card(shelf: CatalogEntry) -> Document:
+def template_card(shelf: CatalogEntry) -> schemas.TemplateCard:
     template = shelf.newest
     return {
         "category": template.category,
@@ -33,9 +33,9 @@ def template_card(shelf: CatalogEntry) -> Document:
     }
 
 
-def template_detail(shelf: CatalogEntry, template: Template) -> Document:
+def template_detail(shelf: CatalogEntry, template: Template) -> schemas.TemplateDetail:
     published = {entry.version: entry for entry in shelf.published}
-    versions: list[dict[str, Any]] = [
+    versions: list[schemas.TemplateVersion] = [
         {
             "version": revision.version,
             "changes": revision.changes,
@@ -49,14 +49,14 @@ def template_detail(shelf: CatalogEntry, template: Template) -> Document:
         for revision in shelf.versions
     ]
     return {
-        **template_document(template),
+        **cast(schemas.TemplateDocument, template_document(template)),
         "namespace": shelf.namespace or None,
         "built_in": shelf.namespace == BUILT_IN,
         "versions": versions,
     }
 
 
-def instance_document(instance: TemplateInstance) -> Document:
+def instance_document(instance: TemplateInstance) -> schemas.TemplateInstance:
     job, shelf = instance.job, instance.shelf
     return {
         "job_id": job.id,

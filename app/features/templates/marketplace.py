@@ -11,7 +11,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
 from pathlib import Path
-from typing import Any, Final, TypeAlias
+from typing import Any, Final, Literal, TypeAlias
 from urllib.parse import parse_qsl, quote, quote_plus, urlencode
 
 from app.formats.definitions import read_yaml
@@ -192,8 +192,8 @@ class TemplateInstance:
     shelf: CatalogEntry | None
 
     @property
-    def state(self) -> str:
-        """The job's template status: "current", "upgradable", "version_unknown" or "gone"."""
+    def state(self) -> Literal["current", "upgradable", "version_unknown", "gone"]:
+        """How the job's template version compares with the versions that are available."""
         if self.shelf is None:
             return "gone"
         if self.shelf.version(self.version) is None or not self.version:

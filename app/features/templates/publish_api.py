@@ -6,7 +6,6 @@ from typing import Annotated
 
 from fastapi import Depends, Query
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import (
     DEFAULT_CLIENT_TYPES,
@@ -66,7 +65,7 @@ router = ApiRouter(
 @needs("template:create")
 async def publish_template(
     request: Request, key: Key, namespace: Namespace = None, dry_run: bool = False
-) -> Response:
+) -> Reply[TemplateDetail]:
     """Publish a custom template, or a new version of one, in a namespace.
 
     The body is YAML or JSON. With `dry_run`, the template is only validated and the status is 200.

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
-from typing import Any, Final, Literal
+from typing import TYPE_CHECKING, Any, Final, Literal
 
 from app.features.templates.marketplace import (
     TAGS,
@@ -30,6 +30,10 @@ from engine.model.jobs.target_document import auth_document
 from engine.model.templates.template import Template, Variable, VariableType
 from engine.model.templates.template_document import validate_template_values
 from engine.model.templates.template_rendering import recover_values
+
+if TYPE_CHECKING:
+    from app.features.templates.schemas import TemplateChange
+
 
 Side = Literal["mine", "theirs"]
 SIDES: Final = ("mine", "theirs")
@@ -306,7 +310,7 @@ def secrets_of_plan(plan: UpgradePlan) -> tuple[str, ...]:
     return (*template_secrets(plan.new, plan.values), *template_secrets(plan.old, plan.values))
 
 
-def redacted_changes(plan: UpgradePlan) -> list[Document]:
+def redacted_changes(plan: UpgradePlan) -> list[TemplateChange]:
     """Return an upgrade plan's changes with secrets redacted."""
     secrets = secrets_of_plan(plan)
     return [

@@ -40,7 +40,6 @@ from app.features.templates.upgrade import (
 )
 from app.node.services import Services
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.jobs.job import Document
 from engine.model.jobs.job import Job as StoredJob
 from engine.model.templates.template import Template, version_order
 from engine.model.templates.template_document import (
@@ -178,7 +177,7 @@ def _refuse_unfinished(plan: UpgradePlan) -> None:
 
 def _plan_document(
     services: Services, instance: TemplateInstance, plan: UpgradePlan, job: StoredJob
-) -> Document:
+) -> TemplateUpgrade:
     assert instance.shelf is not None, "checked before"
     news = [
         {"version": template.version, "changes": template.changes}

@@ -2,172 +2,159 @@
 
 from __future__ import annotations
 
-from typing import Any
+import json
 
-from app.client.errors import ApiError, Unreachable
-from tests.app.pages.test_pages import press, texts
-from tests.kit.fixtures.responses.templates import INSTANCE, TEMPLATE, UPGRADE
+import pytest
 
-REF = "notification/slack-message"
-NONE = {"templates": [], "total": 0, "categories": {}}
-NO_JOBS = {"instances": [], "total": 0, "upgradable": 0}
-MISSING = {"field": "values.message", "reason": "is missing", "hint": "Message"}
-WRONG = {"field": "values.schedule", "reason": "minute: 61", "hint": "0 to 59"}
-VALIDATION_ERROR = ApiError("VALIDATION_ERROR", "two faults", [MISSING, WRONG], 400)
+from app.client.errors import Unreachable
+from app.features.templates.calls import export_yaml, publish_yaml
+from app.sdk.chronos_client.calls import Templates
+from tests.app.pages.test_pages import press, texts, unescaped_texts
+from tests.features.templates.test_api import HOOK, custom_template
+from tests.kit.fixtures.pages import Pages
 
-
-def test_the_search_text_and_category_are_sent_to_the_api(recorder: Any, pages: Any) -> None:
-    pages.open("templates.marketplace", market_q="slack", market_category="notification")
-    assert recorder.called("templates") == [
-        ((), {"q": "slack", "category": "notification", "tag": None})
-    ]
+SLACK = "notification/slack-message"
+DIGEST = "reporting/sales-digest"
 
 
-def test_a_card_links_to_its_template(pages: Any) -> None:
-    at = pages.open("templates.marketplace")
-    (link,) = (button for button in at.button if "Slack message" in button.label)
-    link.click().run(timeout=30)
-    assert pages.went == [("template", {"ref": REF})]
+def install_digest(pages: Pages, namespace: str) -> str:
+    """Publish the first version of the custom template, and return the ID of a job from it."""
+    publish_yaml(pages.client, custom_template(), namespace)
+    request = {"values": {"team": "emea", "token": "s3cret-token"}, "namespace": namespace}
+    return pages.client.api.templates.install("reporting", "sales-digest", request)["id"]
 
 
-def test_a_custom_template_links_with_its_namespace(recorder: Any, pages: Any) -> None:
-    custom = {**TEMPLATE, "built_in": False, "namespace": "payments"}
-    recorder.answers["templates"] = {"templates": [custom], "total": 1, "categories": {}}
-    at = pages.open("templates.marketplace")
-    assert "payments" in texts(at)
-    (link,) = (button for button in at.button if "Slack message" in button.label)
-    link.click().run(timeout=30)
-    assert pages.went == [("template", {"ref": REF, "namespace": "payments"})]
+def labelled(elements, label: str):
+    (element,) = (element for element in elements if label in element.label)
+    return element
 
 
-def test_empty_results_show_a_notice(recorder: Any, pages: Any) -> None:
-    recorder.answers |= {"templates": NONE, "template_instances": NO_JOBS}
-    assert "No template matches" in texts(pages.open("templates.marketplace", market_q="zzz"))
-    at = pages.open("templates.marketplace", market_view="Installed")
+def test_empty_results_show_a_notice(real_pages: Pages) -> None:
+    assert "No template matches" in texts(real_pages.open("templates.marketplace", market_q="zzz"))
+    at = real_pages.open("templates.marketplace", market_view="Installed")
     assert "Nothing installed yet" in texts(at)
 
 
-def test_an_installed_job_offers_its_upgrade(recorder: Any, pages: Any) -> None:
-    withdrawn = {**INSTANCE, "job_id": "job_b", "state": "gone", "latest_version": ""}
-    recorder.answers["template_instances"] = {
-        "instances": [withdrawn, INSTANCE],
-        "total": 2,
-        "upgradable": 1,
-    }
-    at = pages.open("templates.marketplace", market_view="Installed")
+def test_templates_are_filtered_and_their_cards_link_to_them(module_pages: Pages) -> None:
+    at = module_pages.open(
+        "templates.marketplace", market_q="slack", market_category="notification"
+    )
+    labelled(at.button, "Slack message").click().run()
+    assert module_pages.went == [("template", {"ref": SLACK})]
+    at = module_pages.open(
+        "templates.marketplace", market_q="slack message", market_category="backup"
+    )
+    assert "No template matches" in texts(at)
+
+
+def test_a_custom_template_links_with_its_namespace(module_pages: Pages) -> None:
+    publish_yaml(module_pages.client, custom_template().replace("[sales]", "[ledger]"), "payments")
+    at = module_pages.open("templates.marketplace", market_tag="ledger")
+    assert "payments" in texts(at)
+    labelled(at.button, "Sales digest").click().run()
+    assert module_pages.went == [("template", {"ref": DIGEST, "namespace": "payments"})]
+
+
+def test_an_installed_job_offers_its_upgrade(module_pages: Pages) -> None:
+    client = module_pages.client
+    identity = install_digest(module_pages, "outdated")
+    publish_yaml(client, custom_template("1.1.0"), "outdated")
+    install_digest(module_pages, "withdrawn")
+    client.api.templates.withdraw("reporting", "sales-digest", namespace="withdrawn")
+    at = module_pages.open("templates.marketplace", market_view="Installed")
     assert "template withdrawn" in texts(at)
-    press(at, "Upgrade")
-    assert pages.went == [("upgrade", {"id": "job_a"})]
+    at.button(key=f"upgrade_{identity}").click().run()
+    assert module_pages.went == [("upgrade", {"id": identity})]
 
 
-def test_a_form_is_generated_from_the_variables_and_previewed(recorder: Any, pages: Any) -> None:
-    at = pages.open("templates.template", ref=REF)
-    labels = {field.label for field in (*at.text_input, *at.text_area, *at.number_input)}
-    assert {"Webhook URL ∗", "Message ∗", "Tries", "Schedule"} <= labels
-    (args, _) = recorder.called("preview_template")[-1]
-    assert args[0] == REF
-    assert args[1]["values"] == {"tries": 3, "loud": False, "schedule": "0 9 * * 1-5"}
-    assert "At 09" in texts(at)
+def test_a_form_is_generated_from_the_variables_and_previewed(module_pages: Pages) -> None:
+    more = "  loud: {type: boolean, title: Loud, default: true}\n"
+    text = custom_template(more=more, field=', loud: "{{loud}}"')
+    publish_yaml(module_pages.client, f'{text}description: "![x](beacon)"\n', "forms")
+    at = module_pages.open("templates.template", ref=DIGEST, namespace="forms")
+    assert "beacon" in texts(at)
+    assert "![x]" not in texts(at), "images in a template's text are not rendered"
+    assert at.number_input[0].value == 10
+    assert labelled(at.toggle, "Loud").value
+    labelled(at.text_input, "Team ∗").set_value("emea")
+    labelled(at.text_input, "Token ∗").set_value("s3cret-token").run()
+    assert "Monday" in texts(at)
+    assert json.loads(at.code[1].value) == {"limit": 10, "loud": True}
 
 
-def test_errors_for_empty_fields_are_shown_only_after_submitting(recorder: Any, pages: Any) -> None:
-    recorder.refuse("preview_template", VALIDATION_ERROR)
-    at = pages.open("templates.template", ref=REF)
+def test_errors_are_shown_until_the_job_is_installed(module_pages: Pages) -> None:
+    at = module_pages.open("templates.template", ref=SLACK)
+    labelled(at.text_input, "Webhook URL ∗").set_value(HOOK)
+    labelled(at.text_input, "Schedule").set_value("61 * * * *").run()
     assert "minute" in texts(at)
-    assert "is missing" not in texts(at)
     assert "2 values to fill in" in texts(at)
-    recorder.refuse("install_template", VALIDATION_ERROR)
-    at = press(at, "Install")
-    assert "is missing" in texts(at)
+    assert "is missing" not in texts(at), "empty fields have no errors before they are submitted"
+    assert "is missing" in texts(press(at, "Install"))
 
-
-def test_install_sends_the_values_and_opens_the_job(recorder: Any, pages: Any) -> None:
-    at = pages.open("templates.template", ref=REF)
-    (message,) = (field for field in at.text_area if field.label.startswith("Message"))
-    message.set_value("hello").run(timeout=30)
+    labelled(at.text_input, "Schedule").set_value("@daily")
+    labelled(at.text_area, "Message ∗").set_value("hello").run()
     press(at, "Install")
-    (args, kwargs) = recorder.called("install_template")[-1]
-    assert args[1]["values"]["message"] == "hello"
-    assert (args[1]["namespace"], args[1]["enabled"]) == ("default", True)
-    assert kwargs["idempotency_key"]
-    assert pages.went == [("job", {"id": "job_a"})]
+    job = module_pages.client.api.jobs.read("default/slack-message")
+    assert (json.loads(job["webhook"]["body"])["text"], job["enabled"]) == ("hello", True)
+    assert module_pages.went == [("job", {"id": job["id"]})]
 
 
-def test_a_missing_template_shows_a_notice(recorder: Any, pages: Any) -> None:
-    recorder.refuse("template", ApiError("NOT_FOUND", "there is no template", [], 404))
-    assert "No such template" in texts(pages.open("templates.template", ref=REF))
-    assert "No such template" in texts(pages.open("templates.template"))
+def test_a_missing_template_shows_a_notice(module_pages: Pages) -> None:
+    for ref in ("backup/none", "none", ""):
+        assert "No such template" in texts(module_pages.open("templates.template", ref=ref))
 
 
 def test_a_connection_error_is_shown_in_the_preview(
-    recorder: Any, pages: Any, silence: Unreachable
+    module_pages: Pages, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    recorder.refuse("preview_template", silence)
-    at = pages.open("templates.template", ref=REF)
+    def preview(*_: object) -> None:
+        raise Unreachable(module_pages.client.url, "connection refused")
+
+    monkeypatch.setattr(Templates, "preview", preview)
+    at = module_pages.open("templates.template", ref=SLACK)
     assert "The node is not responding" in texts(at)
     assert not at.exception
 
 
-def test_images_in_template_text_are_not_rendered(recorder: Any, pages: Any) -> None:
-    recorder.answers["template"] = {**TEMPLATE, "description": "![x](http://127.0.0.1:9/beacon)"}
-    at = pages.open("templates.template", ref=REF)
-    assert "![x]" not in texts(at)
-
-
-def test_upgrade_is_disabled_until_conflicts_are_resolved(recorder: Any, pages: Any) -> None:
-    at = pages.open("templates.upgrade", id="job_a")
-    (upgrade,) = (button for button in at.button if button.label == "Upgrade")
-    assert upgrade.disabled
+def test_upgrade_is_disabled_until_conflicts_are_resolved(module_pages: Pages) -> None:
+    client, identity = module_pages.client, install_digest(module_pages, "conflict")
+    client.api.jobs.patch(identity, {"timeout": "3m"})
+    publish_yaml(client, custom_template("1.1.0", timeout="2m"), "conflict")
+    at = module_pages.open("templates.upgrade", id=identity)
+    assert labelled(at.button, "Upgrade").disabled
     (choice,) = at.segmented_control
-    choice.set_value("theirs").run(timeout=30)
+    choice.set_value("theirs").run()
     press(at, "Upgrade")
-    (args, kwargs) = recorder.called("upgrade_job")[-1]
-    assert args == ("job_a", {})
-    assert kwargs["resolve"] == {"timeout": "theirs"}
-    assert "dry_run" not in kwargs
-    assert pages.went == [("job", {"id": "job_a"})]
+    assert client.api.jobs.read(identity)["timeout"] == "2m"
+    assert module_pages.went == [("job", {"id": identity})]
 
 
-def test_upgrade_prompts_for_a_missing_value(recorder: Any, pages: Any) -> None:
-    need = {"name": "token", "reason": "cannot be recovered", "type": "secret", "title": "Token"}
-
-    def plan(_ref: str, values: Any = None, **_: Any) -> Any:
-        return {**UPGRADE, "conflicts": [], "changes": [], "needs": [] if values else [need]}
-
-    recorder.answers["upgrade_job"] = plan
-    at = pages.open("templates.upgrade", id="job_a")
+def test_upgrade_prompts_for_a_missing_value(module_pages: Pages) -> None:
+    client, identity = module_pages.client, install_digest(module_pages, "needs")
+    client.api.jobs.patch(identity, {"webhook": {"auth": None}})
+    publish_yaml(client, custom_template("1.1.0"), "needs")
+    at = module_pages.open("templates.upgrade", id=identity)
     assert "cannot be recovered" in texts(at)
-    (upgrade,) = (button for button in at.button if button.label == "Upgrade")
-    assert upgrade.disabled
-    at.text_input[0].set_value("s3cret").run(timeout=30)
+    assert labelled(at.button, "Upgrade").disabled
+    at.text_input[0].set_value("another-token").run()
     press(at, "Upgrade")
-    (args, _) = recorder.called("upgrade_job")[-1]
-    assert args == ("job_a", {"token": "s3cret"})
+    assert client.api.jobs.read(identity)["tags"]["chronos-template-version"] == "1.1.0"
 
 
-def test_an_uploaded_template_can_be_edited_before_publishing(recorder: Any, pages: Any) -> None:
-    recorder.answers["publish_template"] = {**TEMPLATE, "namespace": "default"}
-    at = pages.open_part("templates.marketplace", "_publish")
-    at.file_uploader[0].set_value(("odd.yaml", b"title: K\xf6ln", "text/plain")).run(timeout=30)
-    assert "is not UTF\\-8" in at.error[0].value
-    at.selectbox[0].set_value("cp1252").run(timeout=30)
+def test_an_uploaded_template_is_edited_checked_and_published(module_pages: Pages) -> None:
+    client = module_pages.client
+    at = module_pages.open_part("templates.marketplace", "_publish")
+    at.file_uploader[0].set_value(("odd.yaml", b"title: K\xf6ln", "text/plain")).run()
+    assert "is not UTF-8" in unescaped_texts(at)
+    at.selectbox[0].set_value("cp1252").run()
     assert at.text_area(key="publish_text").value == "title: Köln"
-    at.file_uploader[0].set_value(("own.yaml", b"name: mine", "text/plain")).run(timeout=30)
+    at.file_uploader[0].set_value(("own.yaml", b"name: mine", "text/plain")).run()
     assert at.text_area[0].value == "name: mine"
-    at.text_area[0].set_value("name: ours").run(timeout=30)
-    press(at, "Publish")
-    ((args, _),) = recorder.called("publish_template")
-    assert args == ("name: ours",)
 
-
-def test_the_check_button_sends_a_dry_run(recorder: Any, pages: Any) -> None:
-    recorder.answers["publish_template"] = {**TEMPLATE, "namespace": "default"}
-    at = pages.open_part("templates.marketplace", "_publish")
-    at.text_area[0].set_value("name: x").run(timeout=30)
-    at = press(at, "Check")
-    assert "1\\.1\\.0" in str(at.success[0].value) or "1.1.0" in str(at.success[0].value)
+    text = custom_template("2.0.0") + "# edited\n"
+    at.text_area[0].set_value(text)
+    assert "2.0.0 is valid" in press(at, "Check").success[0].value
+    assert client.api.templates.list(tag="sales", namespace="default")["total"] == 0
     press(at, "Publish")
-    calls = recorder.called("publish_template")
-    assert calls[0][1] == {"namespace": "default", "dry_run": True}
-    assert calls[1][1]["idempotency_key"]
-    assert pages.went == [("template", {"ref": REF, "namespace": "default"})]
+    assert export_yaml(client, DIGEST, "default") == text
+    assert module_pages.went == [("template", {"ref": DIGEST, "namespace": "default"})]
