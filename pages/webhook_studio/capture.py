@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from base64 import b64decode
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final, Literal, cast
 
 import pandas as pd
 import streamlit as st
@@ -16,21 +16,30 @@ from app.console.widgets.layout import card
 from app.console.widgets.references import reference_choices
 from engine.model.events.signatures import SCHEMES
 
-Json = dict[str, Any]
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+    from engine.model.events.hooks import SenderName
+
+
 TABS: Final = ("Request", "Signature", "Send again", "Compare", "Use it")
-FORMS: Final = {"A job": "job", "A trigger": "trigger", "A test": "pytest", "curl": "curl"}
+FORMS: Final[dict[str, Literal["job", "trigger", "pytest", "curl"]]] = {
+    "A job": "job",
+    "A trigger": "trigger",
+    "A test": "pytest",
+    "curl": "curl",
+}
 LANGUAGES: Final = {"job": "yaml", "trigger": "yaml", "pytest": "python", "curl": "bash"}
 HEX_DUMP_BYTES: Final = 1024
 SIDES: Final = ("left", "right")
-SIGNERS: Final = tuple(SCHEMES)
+SIGNERS: Final = cast("tuple[SenderName, ...]", tuple(SCHEMES))
 
 
-def show_capture(console: Console, request_bin: Json, identity: str) -> None:
+def show_capture(console: Console, request_bin: types.Bin, identity: str) -> None:
     """Show the selected captured request of a request bin."""
     name, namespace = f"{request_bin['namespace']}/{request_bin['name']}", request_bin["namespace"]
     revealed = st.session_state.get("capture_revealed", False)
     try:
-        capture = console.client.capture(name, identity, revealed=revealed)
+        capture = console.client.api.bins.read_capture(name, identity, revealed=revealed)
     except ApiError as error:
         show_error(error)
         return
@@ -56,7 +65,7 @@ def show_capture(console: Console, request_bin: Json, identity: str) -> None:
             _convert(console, request_bin, name, identity)
 
 
-def _request(console: Console, found: Json, namespace: str) -> None:
+def _request(console: Console, found: types.CaptureDocument, namespace: str) -> None:
     if console.may("capture:reveal", namespace):
         st.toggle(
             "Show credentials",
@@ -69,7 +78,7 @@ def _request(console: Console, found: Json, namespace: str) -> None:
         alt="The request headers, in the order received",
     )
     if found["body"] is None:
-        st.code(_hex_dump(b64decode(found["body_base64"])[:HEX_DUMP_BYTES]), language=None)
+        st.code(_hex_dump(b64decode(found["body_base64"] or "")[:HEX_DUMP_BYTES]), language=None)
         st.caption(f"{found['size']:,} bytes of binary data")
     elif found["body"]:
         st.code(_pretty(found["body"]), language="json" if found["body"][:1] in "{[" else None)
@@ -96,7 +105,7 @@ def _hex_dump(data: bytes) -> str:
     )
 
 
-def _signature(console: Console, request_bin: Json, name: str, identity: str) -> None:
+def _signature(console: Console, request_bin: types.Bin, name: str, identity: str) -> None:
     """Show a form that checks a captured request's signature and explains any mismatch."""
     bin_sender = request_bin["webhook"] or None
     with st.form("diagnosis", border=False):
@@ -122,9 +131,14 @@ def _signature(console: Console, request_bin: Json, name: str, identity: str) ->
         )
         if not st.form_submit_button("Check", type="primary"):
             return
-    inputs = {"sender": sender, "secret": secret, "computed": computed}
-    options = {key: value for key, value in inputs.items() if value}
-    diagnosis = console.attempt(lambda: console.client.diagnose_capture(name, identity, **options))
+    request: types.DiagnosisRequest = {
+        "sender": sender,
+        "secret": secret or None,
+        "computed": computed,
+    }
+    diagnosis = console.attempt(
+        lambda: console.client.api.bins.diagnose_capture(name, identity, request)
+    )
     if diagnosis is None:
         return
     if diagnosis["signed"]:
@@ -144,7 +158,7 @@ def _sentence(text: str) -> str:
     return f"{text[:1].upper()}{text[1:]}."
 
 
-def _send(console: Console, request_bin: Json, name: str, identity: str) -> None:
+def _send(console: Console, request_bin: types.Bin, name: str, identity: str) -> None:
     """Show a form that resends a captured request with changes, and show the response."""
     if not console.may("capture:send", request_bin["namespace"]):
         st.caption("You need the permission capture:send to resend captured requests.")
@@ -169,10 +183,15 @@ def _send(console: Console, request_bin: Json, name: str, identity: str) -> None
             return
     pairs = (line.partition(":") for line in headers.splitlines() if line.strip())
     changed = {header.strip(): text.strip() or None for header, _, text in pairs}
-    inputs = {"body": body or None, "sign": sign, "secret": secret or None, "headers": changed}
-    options = {key: value for key, value in inputs.items() if value}
+    request: types.SendRequest = {
+        "url": url,
+        "headers": changed,
+        "body": body or None,
+        "sign": sign,
+        "secret": secret or None,
+    }
     response = console.attempt(
-        lambda: console.client.send_capture(name, identity, url=url, **options)
+        lambda: console.client.api.bins.send_capture(name, identity, request)
     )
     if response is None:
         return
@@ -189,7 +208,7 @@ def _compare(console: Console, name: str, identity: str) -> None:
     """Let the user select another captured request, and show how the two differ."""
     other_captures = [
         capture
-        for capture in console.client.captures(name, 100)["captures"]
+        for capture in console.client.api.bins.list_captures(name, limit=100)["captures"]
         if capture["id"] != identity
     ]
     if not other_captures:
@@ -202,7 +221,7 @@ def _compare(console: Console, name: str, identity: str) -> None:
         for capture in other_captures
     }
     other_id = st.selectbox("With", [*labels], format_func=labels.__getitem__, key="compared_with")
-    comparison = console.client.compare_captures(name, identity, other_id)
+    comparison = console.client.api.bins.compare_captures(name, identity, other=other_id)
     if not comparison["differences"]:
         st.success("The two requests are identical, byte for byte.", icon=":material/check:")
         return
@@ -220,19 +239,21 @@ def _compare(console: Console, name: str, identity: str) -> None:
     )
 
 
-def _convert(console: Console, request_bin: Json, name: str, identity: str) -> None:
+def _convert(console: Console, request_bin: types.Bin, name: str, identity: str) -> None:
     """Convert a captured request to a job, a trigger, a test or a curl command."""
     label = st.segmented_control("Make of it", [*FORMS], default="A job", required=True)
     form = FORMS[label]
-    aim: Json = {"name": st.text_input("Name", request_bin["name"], key="turned_name")}
-    secret = ""
+    new_name = st.text_input("Name", request_bin["name"], key="turned_name")
+    job, url, secret = None, None, ""
     if form == "trigger":
-        aim["job"] = st.selectbox("Job to start", reference_choices(console, "")(["job"]))
+        job = st.selectbox("Job to start", reference_choices(console, "")(["job"]))
         secret = st.text_input("Secret of the sender", type="password", autocomplete="new-password")
     else:
-        aim["url"] = st.text_input("URL", key="turned_url", placeholder="the bin")
+        url = st.text_input("URL", key="turned_url", placeholder="the bin")
     try:
-        converted = console.client.turn_capture(name, identity, form, **aim)
+        converted = console.client.api.bins.turn_capture(
+            name, identity, form, name=new_name, url=url, job=job
+        )
     except ApiError as error:
         show_error(error)
         return
@@ -241,22 +262,28 @@ def _convert(console: Console, request_bin: Json, name: str, identity: str) -> N
         st.caption(
             f"Omitted because they contain credentials: {plain(', '.join(converted['left_out']))}"
         )
-    document = converted["document"]
     if form == "job" and st.button("Create the job", icon=":material/add:"):
-        created = console.carry_out(
-            "turned_job",
-            lambda key: console.client.create_job(document, idempotency_key=key),
-            f"Created {document['name']}. It is disabled until you enable it",
-        )
-        if created is not None:
-            console.go("job", id=created["id"])
+        _create_job(console, cast("types.JobDocument", converted["document"]))
     if form == "trigger" and st.button("Create the trigger", disabled=not secret):
-        created = console.carry_out(
-            "turned_trigger",
-            lambda key: console.client.create_resource(
-                "triggers", document | {"secret": secret}, idempotency_key=key
-            ),
-            f"Webhooks like this one now start {document['job']}",
-        )
-        if created is not None:
-            console.go("triggers")
+        trigger = cast("types.TriggerRequest", converted["document"])
+        _create_trigger(console, trigger | {"secret": secret})
+
+
+def _create_job(console: Console, document: types.JobDocument) -> None:
+    created = console.carry_out(
+        "turned_job",
+        lambda key: console.client.api.jobs.create(document, idempotency_key=key),
+        f"Created {document['name']}. It is disabled until you enable it",
+    )
+    if created is not None:
+        console.go("job", id=created["id"])
+
+
+def _create_trigger(console: Console, document: types.TriggerRequest) -> None:
+    created = console.carry_out(
+        "turned_trigger",
+        lambda key: console.client.api.triggers.create(document, idempotency_key=key),
+        f"Webhooks like this one now start {document['job']}",
+    )
+    if created is not None:
+        console.go("triggers")

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
 import streamlit as st
 
 from app.console.session import Console
 from app.console.widgets.references import reference_choices
 from engine.model.events.hooks import SENDERS
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 
 def new_bin_dialog(console: Console) -> None:
@@ -36,12 +39,14 @@ def new_bin_dialog(console: Console) -> None:
     )
     if not st.button("Create", type="primary", disabled=not name or bool(sender) != bool(secret)):
         return
-    document: dict[str, Any] = {"name": name, "namespace": namespace}
-    document |= {"answers": [{"status": int(status)}]} if status != 200 else {}
-    document |= {"webhook": sender, "secret": secret} if sender else {}
+    document: types.BinRequest = {"name": name, "namespace": namespace}
+    if status != 200:
+        document["answers"] = [{"status": status}]
+    if sender:
+        document |= {"webhook": sender, "secret": secret}
     created = console.carry_out(
         "new_bin",
-        lambda key: console.client.create_resource("bins", document, idempotency_key=key),
+        lambda key: console.client.api.bins.create(document, idempotency_key=key),
         f"{name} is ready to receive requests",
     )
     if created is not None:
@@ -58,7 +63,9 @@ def capture_job_dialog(console: Console, name: str) -> None:
         "sent anywhere else. Secrets appear by name only."
     )
     if st.button("Take it", type="primary", disabled=not job):
-        capture = console.attempt(lambda: console.client.capture_job(name, job))
+        capture = console.attempt(
+            lambda: console.client.api.bins.capture_job_request(name, {"job": job})
+        )
         if capture is not None:
             st.query_params["capture"] = capture["id"]
             st.rerun()

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import re
-from typing import Annotated, Any, Final, Literal
+from collections.abc import Mapping
+from typing import Annotated, Any, Final, Literal, cast
 
 import httpx
 from fastapi import Depends, Query
@@ -48,6 +49,7 @@ from app.features.webhook_studio.schemas import (
     CaptureDifferences,
     CaptureDocument,
     Captures,
+    DiagnosisReason,
     DiagnosisRequest,
     JobToAsk,
     SendRequest,
@@ -56,7 +58,7 @@ from app.features.webhook_studio.schemas import (
     TestResponse,
     TurnedCapture,
 )
-from app.features.webhook_studio.studio import SINCE, CaptureList
+from app.features.webhook_studio.studio import SINCE
 from app.features.webhook_studio.wiring import capture_sender, request_bins
 from app.writes.resources import new_bin_key
 from engine.core.errors import NotReady
@@ -112,12 +114,8 @@ async def list_captures(
         result = await studio.latest(request_bin, limit)
     else:
         result = await studio.after(request_bin, after, limit, timeout_us(wait) / 1e6)
-    return fetched(request, _list_document(result))
-
-
-def _list_document(result: CaptureList) -> Document:
     summaries = [capture.summary() for capture in result.captures]
-    return {"captures": summaries, "missing": result.missing}
+    return fetched(request, {"captures": summaries, "missing": result.missing})
 
 
 @router.get(_CAPTURE_PATH, responses=errors(404, 503))
@@ -171,8 +169,9 @@ async def compare_captures(
     left = await _find_capture(request, ref, capture, revealed=revealed)
     right = await _find_capture(request, ref, other, revealed=revealed)
     differences = await run_in_threadpool(compare, left, right, revealed=revealed)
-    both = {"left": left.summary(), "right": right.summary()}
-    return fetched(request, both | {"differences": differences})
+    return fetched(
+        request, {"left": left.summary(), "right": right.summary(), "differences": differences}
+    )
 
 
 @router.get(f"{_CAPTURE_PATH}/as/{{form}}", responses=errors(400, 404, 503))
@@ -207,7 +206,8 @@ async def turn_capture(
         job=job,
         sender=str(request_bin.body.get("webhook", "")),
     )
-    return fetched(request, CAPTURE_CONVERTERS[form](captured, aim)._asdict())
+    text, document, left_out = CAPTURE_CONVERTERS[form](captured, aim)
+    return fetched(request, {"text": text, "document": document, "left_out": list(left_out)})
 
 
 @router.post(
@@ -257,7 +257,7 @@ async def diagnose_capture(request: Request, ref: str, capture: str) -> Reply[Si
             "sender": sender,
             "title": SCHEMES[sender].title,
             "signed": diagnosis.is_signed,
-            "reasons": [reason._asdict() for reason in diagnosis.reasons],
+            "reasons": [cast(DiagnosisReason, reason._asdict()) for reason in diagnosis.reasons],
             "expected": (diagnosis.expected or None) if secret else None,
             "age_s": diagnosis.age_s,
         }
@@ -373,7 +373,7 @@ async def capture_job_request(request: Request, ref: str) -> Reply[CaptureDocume
 
 @router.delete("/{ref:jobref}/-/captures", responses=documents(200, shapes_of(KINDS[BIN]).one, 404))
 @needs("bin:update")
-async def clear_bin(request: Request, ref: str, key: Key) -> Response:
+async def clear_bin(request: Request, ref: str, key: Key) -> Reply[Mapping[str, Any]]:
     """Delete all requests that a bin has captured so far, on all nodes."""
     return await _update_bin(
         request, ref, key, {SINCE: services_of(request).clock.now_us()}, "emptied"
@@ -382,14 +382,14 @@ async def clear_bin(request: Request, ref: str, key: Key) -> Response:
 
 @router.post("/{ref:jobref}/-/renew", responses=documents(200, shapes_of(KINDS[BIN]).one, 404))
 @needs("bin:update")
-async def renew_bin_address(request: Request, ref: str, key: Key) -> Response:
+async def renew_bin_address(request: Request, ref: str, key: Key) -> Reply[Mapping[str, Any]]:
     """Give a request bin a new URL. The old URL stops accepting requests."""
     return await _update_bin(request, ref, key, {KEY: new_bin_key()}, "another address")
 
 
 async def _update_bin(
     request: Request, ref: str, key: str, private_fields: Document, comment: str
-) -> Response:
+) -> Reply[Mapping[str, Any]]:
     services = services_of(request)
     request_bin = find_resource(services, KINDS[BIN], ref)
     updated = await services.gate.resources.keep(

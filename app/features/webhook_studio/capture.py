@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from base64 import b64encode
 from collections.abc import Iterable
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 
@@ -13,6 +13,10 @@ from engine.core.clock import rfc3339
 from engine.core.ids import Instant
 from engine.model.credentials.redaction import HIDDEN, is_sensitive, redacted_body, redacted_url
 from engine.model.events.signatures import SCHEMES, Hook
+
+if TYPE_CHECKING:
+    from app.features.webhook_studio.schemas import CaptureDocument, CaptureSummary
+
 
 BODY_PREVIEW_BYTES_MAX: Final = 256 * 1024
 """Maximum body bytes in an API response about a capture. The raw download is complete."""
@@ -77,7 +81,7 @@ class Capture(msgspec.Struct, frozen=True, kw_only=True):
         """The complete request, head and body, as it was received."""
         return self.head + self.body
 
-    def summary(self, *, revealed: bool = False) -> dict[str, Any]:
+    def summary(self, *, revealed: bool = False) -> CaptureSummary:
         """Return the fields that represent this capture in a list."""
         content_type = next((v for n, v in self.headers if n.lower() == "content-type"), "")
         return {
@@ -94,7 +98,7 @@ class Capture(msgspec.Struct, frozen=True, kw_only=True):
             "signed": self.signed,
         }
 
-    def document(self, *, revealed: bool) -> dict[str, Any]:
+    def document(self, *, revealed: bool) -> CaptureDocument:
         """Return the capture's details, with credentials redacted unless `revealed` is set.
 
         A long body is truncated.
@@ -103,9 +107,10 @@ class Capture(msgspec.Struct, frozen=True, kw_only=True):
         text = text_of(preview)
         if text is not None and not revealed:
             text = redacted_body(text)
-        return self.summary(revealed=revealed) | {
+        return {
+            **self.summary(revealed=revealed),
             "http": self.line.rpartition("/")[2],
-            "headers": [[name, text] for name, text in display_headers(self.headers, revealed)],
+            "headers": display_headers(self.headers, revealed),
             "body": text,
             "body_base64": b64encode(preview).decode() if text is None else None,
             "cut": len(self.body) > BODY_PREVIEW_BYTES_MAX,

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
-from typing import Annotated, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Annotated, Final, Literal, TypeVar, cast
 
 import httpx
 import typer
@@ -21,10 +21,13 @@ from app.cli.session import connected, print_notice
 from app.client.client import Client
 from app.client.errors import ApiError, Unreachable
 from app.client.reaching import reaching
-from app.client.studio import LATEST
-from app.client.transport import Json
 from app.config.environment import user_config_dir
 from engine.core.files import write_atomically
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+    from engine.model.events.hooks import SenderName
+
 
 app = commands_of(
     "bin",
@@ -33,6 +36,7 @@ app = commands_of(
     "Webhook studio: capture requests in request bins, then inspect, resend or convert them.",
 )
 COLUMNS: Final = ("at", "id", "method", "path", "size", "status", "signed", "client")
+LATEST: Final = "latest"
 CURSORS_FILE: Final = "listened.json"
 WAIT: Final = "20s"
 RETRY_DELAY_S: Final = 1.0
@@ -64,10 +68,16 @@ def new(
 ) -> None:
     """Create a request bin and print its URL. For more complex responses, use `apply`."""
     namespace, _, bin_name = name.rpartition("/")
-    responses = [{"status": status, "body": body}] if status != 200 or body else []
-    document = {"name": bin_name, "namespace": namespace or "default", "answers": responses}
+    responses: list[types.PlayedAnswer] = (
+        [{"status": status, "body": body}] if status != 200 or body else []
+    )
+    document: types.BinRequest = {
+        "name": bin_name,
+        "namespace": namespace or "default",
+        "answers": responses,
+    }
     with connected(context) as client:
-        saved = client.create_resource("bins", document)
+        saved = client.api.bins.create(document)
         write(f"{client.url}{saved['capture_path']}")
 
 
@@ -80,7 +90,7 @@ def captures(
 ) -> None:
     """List the requests that a request bin captured, newest first."""
     with connected(context) as client:
-        page = client.captures(name, limit)
+        page = client.api.bins.list_captures(name, limit=limit)
     _warn(page["missing"])
     show(page, output, map(_printable, rows(page["captures"], COLUMNS)))
 
@@ -101,9 +111,9 @@ def capture(
     """Show one captured request as it was received."""
     with connected(context) as client:
         if raw:
-            sys.stdout.buffer.write(client.capture_bytes(name, identity))
+            sys.stdout.buffer.write(_raw_capture(client, name, identity))
             return
-        captured = client.capture(name, identity, revealed=revealed)
+        captured = client.api.bins.read_capture(name, identity, revealed=revealed)
     lines = [
         f"{captured['method']} {captured['path'] or '/'} HTTP/{captured['http']}",
         *(f"{header}: {text}" for header, text in captured["headers"]),
@@ -127,7 +137,7 @@ def compare(
 ) -> None:
     """Show the differences between two captured requests."""
     with connected(context) as client:
-        result = client.compare_captures(name, left, right)
+        result = client.api.bins.compare_captures(name, left, other=right)
     table = rows(result["differences"], ("field", "left", "right"))
     show(result, output, map(_printable, table) if result["differences"] else ["they are equal"])
 
@@ -159,7 +169,9 @@ def diagnose(
     """Check a captured request's webhook signature, and explain why it is invalid if it is."""
     options = {"sender": sender, "secret": secret, "trigger": trigger, "computed": computed}
     with connected(context) as client:
-        diagnosis = client.diagnose_capture(name, identity, **_without_none(options))
+        diagnosis = client.api.bins.diagnose_capture(
+            name, identity, cast("types.DiagnosisRequest", options)
+        )
     verdict = "is signed" if diagnosis["signed"] else "is not signed"
     lines = [f"it {verdict} as {diagnosis['title']} does it"]
     for reason in diagnosis["reasons"]:
@@ -195,11 +207,16 @@ def send(
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Resend a captured request, unchanged or with modifications."""
-    changes = {"method": method, "body": body, "sign": sign, "secret": secret}
+    request: types.SendRequest = {
+        "url": url,
+        "method": method,
+        "headers": _headers(header),
+        "body": body,
+        "sign": cast("SenderName | None", sign),
+        "secret": secret,
+    }
     with connected(context, patience_s=30) as client:
-        response = client.send_capture(
-            name, identity, url=url, headers=_headers(header), **_without_none(changes)
-        )
+        response = client.api.bins.send_capture(name, identity, request)
     show(response, output, _response_lines(response))
 
 
@@ -228,10 +245,17 @@ def try_request(
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Send a test request from the node, and show the response."""
-    options = {"method": method, "body": body, "namespace": namespace}
+    headers = {name: text for name, text in _headers(header).items() if text is not None}
     with connected(context, patience_s=30) as client:
-        response = client.try_request(url=url, headers=_headers(header), **options)
+        response = client.api.send_test_request(
+            {"url": url, "method": method, "headers": headers, "body": body, "namespace": namespace}
+        )
     show(response, output, _response_lines(response))
+
+
+def _raw_capture(client: Client, name: str, identity: str) -> bytes:
+    """Download a captured request exactly as it was received."""
+    return client.api.send("GET", f"/api/v1/bins/{name}/-/captures/{identity}/raw").content
 
 
 def _printable(text: str) -> str:
@@ -248,7 +272,7 @@ def _headers(lines: list[str] | None) -> dict[str, str | None]:
     return {name.strip(): text.strip() or None for name, _, text in pairs}
 
 
-def _response_lines(response: Json) -> list[str]:
+def _response_lines(response: types.TestResponse) -> list[str]:
     """Format a target's response for display."""
     took = f"{response['duration'] / 1e6:,.0f} ms"
     line = (
@@ -280,7 +304,15 @@ def turn(
 ) -> None:
     """Convert a captured request into a job, a trigger, a curl command or a pytest test."""
     with connected(context) as client:
-        converted = client.turn_capture(name, identity, form, url=url, job=job, name=as_name)
+        # The node validates the form.
+        converted = client.api.bins.turn_capture(
+            name,
+            identity,
+            cast(Literal["job", "trigger", "curl", "pytest"], form),
+            url=url,
+            job=job,
+            name=as_name,
+        )
     sys.stdout.write(converted["text"])
     if converted["left_out"]:
         print_notice(f"left out because they hold credentials: {', '.join(converted['left_out'])}")
@@ -292,15 +324,19 @@ def job_request(
 ) -> None:
     """Capture in a request bin the request that a job would send now."""
     with connected(context) as client:
-        captured = client.capture_job(name, job)
-    show(captured, output, fields({key: captured[key] for key in ("id", "method", "path", "size")}))
+        captured = client.api.bins.capture_job_request(name, {"job": job})
+    show(
+        captured,
+        output,
+        fields({key: captured.get(key) for key in ("id", "method", "path", "size")}),
+    )
 
 
 @app.command()
 def clear(context: typer.Context, name: Bin) -> None:
     """Delete all requests that a request bin has captured."""
     with connected(context) as client:
-        client.clear_bin(name)
+        client.api.bins.clear(name)
     write(f"{name} is empty")
 
 
@@ -308,7 +344,7 @@ def clear(context: typer.Context, name: Bin) -> None:
 def renew(context: typer.Context, name: Bin) -> None:
     """Give a request bin a new URL. The old URL stops accepting requests."""
     with connected(context) as client:
-        write(f"{client.url}{client.renew_bin(name)['capture_path']}")
+        write(f"{client.url}{client.api.bins.renew_address(name)['capture_path']}")
 
 
 @app.command()
@@ -331,13 +367,16 @@ def listen(
         cursor_key = f"{client.url} {name}"
         cursor = _load_cursors().get(cursor_key)
         if everything or cursor is None:
-            newest = [] if everything else client.captures(name, 1_000)["captures"]
+            newest = (
+                [] if everything else client.api.bins.list_captures(name, limit=1_000)["captures"]
+            )
             cursor = {item["node_id"]: item["id"] for item in reversed(newest)}
             _save_cursor(cursor_key, cursor)
-        print_notice(f"{client.url}{client.resource('bins', name)['capture_path']} -> {forward}")
+        print_notice(f"{client.url}{client.api.bins.read(name)['capture_path']} -> {forward}")
         with httpx.Client(timeout=60, **reaching(forward)) as local:
             while True:
-                page = _retry(partial(client.later_captures, name, [*cursor.values()], wait=WAIT))
+                after = [*cursor.values()] or [""]  # the empty ID starts at the oldest capture
+                page = _retry(partial(client.api.bins.list_captures, name, after=after, wait=WAIT))
                 for item in page["captures"]:
                     write(_forward_capture(client, local, name, item, forward))
                     sys.stdout.flush()
@@ -365,10 +404,10 @@ def _retry(call: Callable[[], T]) -> T:
 
 
 def _forward_capture(
-    client: Client, local: httpx.Client, name: str, item: Json, forward: str
+    client: Client, local: httpx.Client, name: str, item: types.CaptureSummary, forward: str
 ) -> str:
     """Forward one capture, waiting for the local program to be up, and return a log line."""
-    head, _, body = _retry(partial(client.capture_bytes, name, item["id"])).partition(b"\r\n\r\n")
+    head, _, body = _retry(partial(_raw_capture, client, name, item["id"])).partition(b"\r\n\r\n")
     line, *lines = head.split(b"\r\n")
     pairs = (raw.partition(b":") for raw in lines)
     headers = [(key, text.strip()) for key, _, text in pairs if key.lower() not in HOP_HEADERS]
@@ -418,10 +457,6 @@ def _save_cursor(cursor_key: str, cursor: dict[str, str]) -> None:
     cursors = json.dumps(_load_cursors() | {cursor_key: cursor}, indent=1).encode()
     temporary = folder / f"{CURSORS_FILE}.{os.getpid()}"
     write_atomically(folder / CURSORS_FILE, cursors, temporary=temporary)
-
-
-def _without_none(values: dict[str, Any]) -> dict[str, Any]:
-    return {name: value for name, value in values.items() if value is not None}
 
 
 def _warn(missing: Iterable[str]) -> None:

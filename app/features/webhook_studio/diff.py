@@ -7,12 +7,13 @@ from typing import Any, Final
 
 from analytics.replay.diff import find_differences
 from app.features.webhook_studio.capture import Capture, display_headers, text_of
+from app.features.webhook_studio.schemas import CaptureDifference
 from engine.model.credentials.redaction import redacted_body, redacted_url
 
 DIFFERENCES_MAX: Final = 1_000
 
 
-def compare(left: Capture, right: Capture, *, revealed: bool) -> list[dict[str, Any]]:
+def compare(left: Capture, right: Capture, *, revealed: bool) -> list[CaptureDifference]:
     """Return each field that differs between two captures, with both values.
 
     A value is null if that capture lacks the field.
@@ -20,8 +21,12 @@ def compare(left: Capture, right: Capture, *, revealed: bool) -> list[dict[str, 
     left_fields, right_fields = (
         _comparable_fields(capture, revealed=revealed) for capture in (left, right)
     )
-    differences = [
-        {name: _restore_lists(value) for name, value in difference.document().items()}
+    differences: list[CaptureDifference] = [
+        {
+            "field": difference.field,
+            "left": _restore_lists(difference.left),
+            "right": _restore_lists(difference.right),
+        }
         for difference in find_differences("", left_fields, right_fields, 0)
     ]
     if left.body != right.body and not any(

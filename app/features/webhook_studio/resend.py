@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Mapping
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import msgspec
 
@@ -20,6 +20,10 @@ from engine.dispatch.worker import Worker
 from engine.model.events.signatures import SCHEMES
 from engine.model.jobs.job import Job, JobSpec, Webhook
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
+
+if TYPE_CHECKING:
+    from app.features.webhook_studio.schemas import TestResponse
+
 
 TIMEOUT_US: Final = 30 * SECOND_US
 CONNECTION_HEADERS: Final = frozenset(
@@ -59,7 +63,7 @@ class CaptureSender:
 
     async def send(
         self, namespace: str, webhook: Webhook, lines: str = "", *, timeout_us: int = TIMEOUT_US
-    ) -> dict[str, Any]:
+    ) -> TestResponse:
         """Send a request as a job in `namespace` would, and return the result."""
         now = self._clock.now_us()
         spec = JobSpec(
@@ -158,7 +162,7 @@ def build_resend_request(
     return webhook, "".join(lines)
 
 
-def _document(result: AttemptResult) -> dict[str, Any]:
+def _document(result: AttemptResult) -> TestResponse:
     """Describe an attempt's result with the field names that other webhook tools use."""
     steps: list[Any] = msgspec.json.decode(result.trace) if result.trace else []
     details = {kind: detail for kind, _, detail in steps}

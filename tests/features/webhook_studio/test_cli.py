@@ -10,9 +10,9 @@ from pathlib import Path
 import httpx
 import pytest
 
-from app.client.client import Client
 from app.client.errors import ApiError, Unreachable
 from app.features.webhook_studio import cli as studio
+from app.sdk.chronos_client.calls import Bins
 from tests.kit.fixtures.cli import Run
 from tests.kit.served import ServedNode
 
@@ -88,13 +88,13 @@ def test_listen_forwards_new_captures_and_those_missed_while_stopped(
     try:
         httpx.post(f"{address}/before")
         monkeypatch.setattr(studio, "WAIT", "10ms")
-        original = Client.later_captures
+        original = Bins.list_captures
 
         def once(self: object, *args: object, **kwargs: object) -> object:
             page = original(self, *args, **kwargs)  # type: ignore[arg-type]
-            return page if page["captures"] else stop_when_idle()
+            return page if page["captures"] or "after" not in kwargs else stop_when_idle()
 
-        monkeypatch.setattr(Client, "later_captures", once)
+        monkeypatch.setattr(Bins, "list_captures", once)
         run("studio", "listen", "hooks", "--forward", forward_url)
         assert local.heard == []
         httpx.post(f"{address}/a?x=%20", content=b"\x00\xff", headers=twice)
@@ -117,14 +117,14 @@ def test_listen_reconnects_while_the_node_restarts(run, monkeypatch):
         None,
         ApiError("NOT_FOUND", "the bin was deleted", [], 404),
     ]
-    later_captures = Client.later_captures
+    list_captures = Bins.list_captures
 
     def restarting(*arguments, **options):
-        if error := errors.pop(0):
+        if "after" in options and (error := errors.pop(0)):
             raise error
-        return later_captures(*arguments, **options)
+        return list_captures(*arguments, **options)
 
-    monkeypatch.setattr(Client, "later_captures", restarting)
+    monkeypatch.setattr(Bins, "list_captures", restarting)
     monkeypatch.setattr(studio, "WAIT", "10ms")
     monkeypatch.setattr(studio, "RETRY_DELAY_S", 0)
     result = run("studio", "listen", "restarted", "--forward", "http://127.0.0.1:9")

@@ -2,85 +2,88 @@
 
 from __future__ import annotations
 
-from typing import Any
+import httpx
+import pytest
+from streamlit.testing.v1 import AppTest
 
-from tests.kit.fixtures.responses.webhooks import BIN, CAPTURE
+from tests.app.pages.test_pages import press, unescaped_texts
+from tests.kit.fixtures.pages import Pages, pages_of
+from tests.kit.served import ServedNode
 
-
-def test_the_page_shows_a_notice_without_a_bin(pages: Any, recorder: Any) -> None:
-    recorder.answers["resources"] = []
-    at = pages.open("webhook_studio.webhooks")
-    assert not at.exception
-    assert "No request bin yet" in at.markdown[1].value
-
-
-def test_a_capture_is_shown_with_its_address(pages: Any, recorder: Any) -> None:
-    recorder.answers["resources"] = [BIN]
-    at = pages.open("webhook_studio.webhooks", capture=CAPTURE["id"])
-    assert not at.exception
-    assert at.code[0].value == "http://127.0.0.1:8080/in/default/hooks/KEY"
-    assert '"ref": "main"' in at.code[1].value
-    assert recorder.called("capture")[0][1] == {"revealed": False}
+PAGE = "webhook_studio.webhooks"
+HEADERS = {"X-Hub-Signature-256": f"sha256={'0' * 64}", "X-Api-Key": "canary"}
 
 
-def opened(pages: Any, client: Any, view: str) -> Any:
-    client.answers["resources"] = [BIN]
-    at = pages.open("webhook_studio.webhooks", capture=CAPTURE["id"])
+def create_bin(pages: Pages, name: str) -> str:
+    """Create a request bin and return its URL."""
+    return pages.client.url + pages.client.api.bins.create({"name": name})["capture_path"]
+
+
+@pytest.fixture(scope="module")
+def capture_id(module_node: ServedNode) -> str:
+    """The ID of the second of two requests in the bin that the page shows first."""
+    with pages_of(module_node.url) as pages:
+        url = create_bin(pages, "hooks")
+    httpx.post(url, json={"ref": "next"}, headers=HEADERS)
+    return httpx.post(url, json={"ref": "main"}, headers=HEADERS).headers["X-Chronos-Capture"]
+
+
+def opened(pages: Pages, capture_id: str, view: str) -> AppTest:
+    at = pages.open(PAGE, capture=capture_id)
     at.session_state["capture_view"] = view
-    at.run()
-    assert not at.exception
+    assert not at.run().exception
     return at
 
 
-def press(at: Any, label: str) -> None:
-    next(button for button in at.button if button.label == label).click().run()
-    assert not at.exception
+def test_the_page_shows_a_notice_without_a_bin(real_pages: Pages) -> None:
+    assert "No request bin yet" in unescaped_texts(real_pages.open(PAGE))
 
 
-def test_a_signature_is_explained(pages: Any, recorder: Any) -> None:
-    at = opened(pages, recorder, "Signature")
+def test_a_capture_is_shown_redacted_with_its_address(module_pages: Pages, capture_id: str) -> None:
+    client = module_pages.client
+    at = module_pages.open(PAGE, capture=capture_id)
+    assert at.code[0].value == client.url + client.api.bins.read("hooks")["capture_path"]
+    assert '"ref": "main"' in at.code[1].value
+    assert ["X-Api-Key", "***"] in at.dataframe[-1].value.to_numpy().tolist()
+
+
+def test_a_signature_is_explained(module_pages: Pages, capture_id: str) -> None:
+    at = opened(module_pages, capture_id, "Signature")
     at.text_input[0].input("s3cret")
     press(at, "Check")
-    ((args, options),) = recorder.called("diagnose_capture")
-    assert (args, options) == (("default/hooks", CAPTURE["id"]), {"secret": "s3cret"})
     assert "does not have a valid GitHub signature" in at.error[0].value
-    assert "The secret is another" in at.markdown[-1].value.replace("\\", "")
+    assert "signed with another secret" in unescaped_texts(at)
 
 
-def test_a_capture_is_resent_with_changes(pages: Any, recorder: Any) -> None:
-    at = opened(pages, recorder, "Send again")
-    at.text_input[0].input("http://127.0.0.1:3000/")
+def test_a_capture_is_resent_with_changes(module_pages: Pages, capture_id: str) -> None:
+    at = opened(module_pages, capture_id, "Send again")
+    at.text_input[0].input(create_bin(module_pages, "receiver"))
     at.text_area[0].input("X-A: b\nX-Api-Key:")
     press(at, "Send")
-    ((_, options),) = recorder.called("send_capture")
-    assert options == {"url": "http://127.0.0.1:3000/", "headers": {"X-A": "b", "X-Api-Key": None}}
-    assert any("**200** in 12 ms" in block.value for block in at.markdown)
+    assert "**200** in " in unescaped_texts(at)
+    headers = dict(module_pages.client.api.bins.read_capture("receiver", "latest")["headers"])
+    assert headers["X-A"] == "b"
+    assert "X-Api-Key" not in headers
 
 
-def test_a_capture_is_converted_to_a_job(pages: Any, recorder: Any) -> None:
-    at = opened(pages, recorder, "Use it")
-    press(at, "Create the job")
-    ((args, _),) = recorder.called("create_job")
-    assert args == ({"name": "hooks"},)
-    assert pages.went == [("job", {"id": "job_a"})]
+def test_a_capture_is_converted_to_a_job(module_pages: Pages, capture_id: str) -> None:
+    press(opened(module_pages, capture_id, "Use it"), "Create the job")
+    job = module_pages.client.api.jobs.read("default/hooks")
+    assert "main" in job["webhook"]["body"]
+    assert module_pages.went == [("job", {"id": job["id"]})]
 
 
-def test_a_capture_is_compared_with_another(pages: Any, recorder: Any) -> None:
-    at = opened(pages, recorder, "Compare")
+def test_a_capture_is_compared_with_another(module_pages: Pages, capture_id: str) -> None:
+    at = opened(module_pages, capture_id, "Compare")
     assert list(at.dataframe[-1].value["field"]) == ["body.ref"]
 
 
-def test_a_new_bin_with_a_signature_scheme_needs_a_secret(pages: Any, recorder: Any) -> None:
-    at = pages.open_part("webhook_studio.webhooks", "new_bin_dialog")
-    at.text_input(key="bin_name").input("pushes").run()
+def test_a_new_bin_with_a_signature_scheme_needs_a_secret(module_pages: Pages) -> None:
+    at = module_pages.open_part(PAGE, "new_bin_dialog")
+    at.text_input(key="bin_name").input("pushes")
     at.selectbox(key="bin_sender").set_value("github").run()
     assert at.button[-1].disabled
     at.text_input(key="bin_secret").input("s").run()
     at.button[-1].click().run()
-    ((_, document), _) = recorder.called("create_resource")[0]
-    assert document == {
-        "name": "pushes",
-        "namespace": "default",
-        "webhook": "github",
-        "secret": "s",
-    }
+    created = module_pages.client.api.bins.read("pushes")
+    assert (created["webhook"], created["secret"]) == ("github", "***")

@@ -54,6 +54,7 @@ def test_the_oldest_captures_are_pruned_first(
 ) -> None:
     bodies = [b"x"] * 5
     few, old, gone, large = (bench.put(name, *bodies) for name in ("few", "old", "gone", "large"))
+    assert bench.ids("gone") == gone
     bench.limits = {
         "few": BinRetention(2, 0),
         "old": BinRetention(9, old[3]),
@@ -66,7 +67,6 @@ def test_the_oldest_captures_are_pruned_first(
     assert bench.ids("old") == old[3:]
     assert bench.ids("gone") == []
     assert bench.ids("large") == large[2:]
-    assert gone
 
 
 def test_nothing_is_pruned_while_the_list_of_bins_is_unknown(bench: Bench) -> None:
