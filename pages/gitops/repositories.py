@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from functools import partial
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 import pandas as pd
 import streamlit as st
@@ -14,6 +14,10 @@ from app.console.session import Console
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.states import select_from_state_table
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 
 PAGE = Page(
     "Repositories",
@@ -45,7 +49,7 @@ def render(console: Console) -> None:
         if st.button("Refresh", icon=":material/refresh:"):
             st.rerun()
         console.link("New repository", "resources", kind="Repositories")
-    repositories = console.client.repository_states()
+    repositories = console.client.api.repositories.list_states()["repositories"]
     if not repositories:
         empty_state(
             "No Git repository yet",
@@ -54,7 +58,7 @@ def render(console: Console) -> None:
             key="repositories",
         )
         return
-    columns = {
+    columns: dict[str, Sequence[object]] = {
         "state": [repository["state"] for repository in repositories],
         "repository": [repository["repository"] for repository in repositories],
         "commit": [repository["commit"][:SHORT] for repository in repositories],
@@ -66,16 +70,18 @@ def render(console: Console) -> None:
     chosen = select_from_state_table(
         "repository", columns, STATES, "repositories with their commits"
     )
-    _repository_details(console, console.client.repository_status(chosen))
+    _repository_details(console, console.client.api.repositories.status(chosen))
 
 
-def _repository_details(console: Console, status: Mapping[str, Any]) -> None:
+def _repository_details(console: Console, status: types.RepositoryStatus) -> None:
     name = status["repository"]
 
     def sync(agreed: str = "") -> None:
         done = console.carry_out(
             f"sync_{name}_{agreed}",
-            lambda key: console.client.sync_repository(name, agreed, idempotency_key=key),
+            lambda key: console.client.api.repositories.sync(
+                name, {"agreed": agreed}, idempotency_key=key
+            ),
             "Sync requested",
         )
         if done is not None:
@@ -109,7 +115,9 @@ def _plan(console: Console, name: str) -> None:
     with st.form("plan", border=False):
         branch = st.text_input("Branch", placeholder="the latest commit")
         if st.form_submit_button("Show the plan", icon=":material/difference:"):
-            plan = console.attempt(lambda: console.client.plan_repository(name, branch))
+            plan = console.attempt(
+                lambda: console.client.api.repositories.plan(name, branch=branch or None)
+            )
             st.session_state[PLANNED] = name, branch, plan
     planned, branch, plan = st.session_state.get(PLANNED, ("", "", None))
     if plan is None or planned != name:
@@ -137,7 +145,9 @@ def _plan(console: Console, name: str) -> None:
 def _promote(console: Console, name: str, branch: str, *, merge: bool) -> None:
     done = console.carry_out(
         f"promote_{name}_{branch}_{merge}",
-        lambda key: console.client.promote_branch(name, branch, merge=merge, idempotency_key=key),
+        lambda key: console.client.api.repositories.promote_branch(
+            name, {"branch": branch, "merge": merge}, idempotency_key=key
+        ),
     )
     if done is not None:
         console.flash(f"Merged as `{done['commit'][:SHORT]}`" if merge else done["url"])
@@ -145,7 +155,7 @@ def _promote(console: Console, name: str, branch: str, *, merge: bool) -> None:
         st.rerun()
 
 
-def _changes(changes: Sequence[Mapping[str, Any]]) -> None:
+def _changes(changes: Sequence[types.PlannedChange]) -> None:
     st.dataframe(
         pd.DataFrame(
             {
@@ -166,7 +176,7 @@ def _changes(changes: Sequence[Mapping[str, Any]]) -> None:
     )
 
 
-def _edits(drifted: Mapping[str, Any]) -> Iterator[str]:
+def _edits(drifted: types.Drifted) -> Iterator[str]:
     """Yield lines that describe a drifted resource: each changed field and who set it."""
     yield (
         f"{drifted['thing']} by {drifted['by']}"
@@ -177,7 +187,7 @@ def _edits(drifted: Mapping[str, Any]) -> Iterator[str]:
         yield f"  {edit['field']}: {edit['here']!r} by {edit['by']}, {edit['git']!r} in Git"
 
 
-def _ignored(result: Mapping[str, Any]) -> None:
+def _ignored(result: types.RepositoryStatus | types.RepositoryPlan) -> None:
     if ignored := result.get("ignored"):
         st.markdown("Ignored files:")
         _list(ignored)

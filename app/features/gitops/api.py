@@ -8,7 +8,6 @@ from typing import Annotated, Final
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import body_of, read_object
 from app.api.deps import Key, actor_of, confirm_read, node_of, node_services, services_of
@@ -77,7 +76,7 @@ async def repository_status(request: Request, ref: str) -> Reply[RepositoryStatu
     return fetched(request, await run_in_threadpool(_status_with_fields, services, repository))
 
 
-def _status_with_fields(services: Services, repository: Resource) -> Document:
+def _status_with_fields(services: Services, repository: Resource) -> RepositoryStatus:
     """Return a repository's sync status, with the locally edited fields of drifted items."""
     status, synced_items = (
         _status_document(services, repository),
@@ -87,11 +86,14 @@ def _status_with_fields(services: Services, repository: Resource) -> Document:
     for item in status["drifted"]:
         synced_item = synced_items.get(item["thing"])
         edits = drift.edits(item["thing"], synced_item) if synced_item else ()
-        item["fields"] = [edit._asdict() for edit in edits]
+        item["fields"] = [
+            {"field": edit.field, "git": edit.git, "here": edit.here, "by": edit.by}
+            for edit in edits
+        ]
     return status
 
 
-def _status_document(services: Services, repository: Resource) -> Document:
+def _status_document(services: Services, repository: Resource) -> RepositoryStatus:
     synced = services.view.synced(repository.name)
     error = services.view.suspension(repository.key) or synced.fault
     if not repository.body.get("enabled", True):
@@ -140,25 +142,27 @@ async def plan_repository(
     return fetched(request, _plan_document(repository, plan))
 
 
-def _plan_document(repository: Resource, plan: Preview) -> Document:
+def _plan_document(repository: Resource, plan: Preview) -> RepositoryPlan:
     before, after = plan.fires
     return {
         "repository": repository.name,
         "commit": plan.commit,
         "summary": summary(plan),
-        **{result: plan.count(result) for result in (CREATED, UPDATED, REMOVED)},
+        "created": plan.count(CREATED),
+        "updated": plan.count(UPDATED),
+        "removed": plan.count(REMOVED),
         "fires_before": before,
         "fires_after": after,
         "asks": plan.asks,
-        "faults": plan.faults,
-        "warnings": plan.warnings,
-        "ignored": plan.ignored[:IGNORED_SHOWN],
+        "faults": list(plan.faults),
+        "warnings": list(plan.warnings),
+        "ignored": list(plan.ignored[:IGNORED_SHOWN]),
         "changes": [
             {
                 "thing": change.thing,
                 "result": change.result,
                 "path": change.path,
-                "fields": change.fields,
+                "fields": list(change.fields),
                 "effect": describe_run_count_change(change),
                 "cost": change.cost,
             }
@@ -181,8 +185,9 @@ async def promote_branch(request: Request, ref: str, key: Key) -> Reply[Promotio
     await services.gate.writer(RepositoryWrites).ask(
         repository.name, "", actor=actor, request_id=key
     )
-    body = {"plan": _plan_document(repository, done.plan), "url": done.url, "commit": done.commit}
-    return answer(body)
+    return answer(
+        {"plan": _plan_document(repository, done.plan), "url": done.url, "commit": done.commit}
+    )
 
 
 def _promotion(body: Document) -> tuple[str, bool]:
@@ -219,7 +224,7 @@ async def sync_repository(request: Request, ref: str, key: Key) -> Reply[Reposit
 
 
 @hooks.post("/{name}", status_code=202, responses=documents(202, None, 401, 404, 413, 503))
-async def take_push(request: Request, name: str) -> Response:
+async def take_push(request: Request, name: str) -> Reply[Document]:
     """Receive a push webhook from GitHub, GitLab or another host, and sync the repository."""
     services = node_services(request)
     key = key_of(REPOSITORY, "", name)

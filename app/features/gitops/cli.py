@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Final
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import typer
 
 from app.cli.output import Output, OutputOption, fields, rows, show
 from app.cli.resources import add_status, commands_of
 from app.cli.session import REFUSED, connected
-from app.client.transport import Json
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 
 app = commands_of(
     "repository",
@@ -23,7 +27,7 @@ CHANGES: Final = ("result", "thing", "fields", "effect", "cost")
 Name = Annotated[str, typer.Argument(help="Name of the Git repository.")]
 
 
-def _lines(status: Json) -> list[str]:
+def _lines(status: Mapping[str, Any]) -> list[str]:
     """Format the sync status of one repository for display."""
     edits = [
         {"thing": item["thing"]} | edit
@@ -37,7 +41,7 @@ def _lines(status: Json) -> list[str]:
     return [*fields(plain), *drift, *_ignored_lines(status)]
 
 
-def _ignored_lines(result: Json) -> list[str]:
+def _ignored_lines(result: Mapping[str, Any]) -> list[str]:
     return [f"ignored: {line}" for line in result.get("ignored", ())]
 
 
@@ -61,17 +65,17 @@ def plan(
     Exits with code 1 if the commit would be refused.
     """
     with connected(context) as client:
-        planned = client.plan_repository(name, ref)
+        planned = client.api.repositories.plan(name, branch=ref or None)
     show(planned, output, _plan_lines(planned))
     if planned["faults"]:
         raise typer.Exit(REFUSED)
 
 
-def _plan_lines(planned: dict[str, Any]) -> list[str]:
+def _plan_lines(planned: types.RepositoryPlan) -> list[str]:
     lines = [planned["summary"]]
     if planned["changes"]:
         changes = [
-            change | {"fields": ", ".join(change["fields"])} for change in planned["changes"]
+            {**change, "fields": ", ".join(change["fields"])} for change in planned["changes"]
         ]
         lines += ["", *rows(changes, CHANGES)]
     notes = (("refused", planned["faults"]), ("warning", planned["warnings"]))
@@ -91,7 +95,7 @@ def promote(
 ) -> None:
     """Promote another branch into a repository's synced branch through a pull request."""
     with connected(context) as client:
-        done = client.promote_branch(name, branch, merge=merge)
+        done = client.api.repositories.promote_branch(name, {"branch": branch, "merge": merge})
     outcome = f"merged as {done['commit'][:COMMIT_CHARS_SHOWN]}" if merge else done["url"]
     show(done, output, [*_plan_lines(done["plan"]), "", outcome])
 
@@ -100,7 +104,7 @@ def promote(
 def sync(context: typer.Context, name: Name, output: OutputOption = Output.TABLE) -> None:
     """Sync a Git repository now."""
     with connected(context) as client:
-        response = client.sync_repository(name)
+        response = client.api.repositories.sync(name, {})
     show(response, output, [f"sync of {name} requested"])
 
 
@@ -113,11 +117,11 @@ def agree(
 ) -> None:
     """Confirm that a commit may delete the jobs and resources that it removes."""
     with connected(context) as client:
-        latest = client.repository_status(name)["tried"]
+        latest = client.api.repositories.status(name)["tried"]
         full_commit = (
             latest if latest.startswith(commit) and len(commit) >= COMMIT_PREFIX_MIN else commit
         )
-        response = client.sync_repository(name, full_commit)
+        response = client.api.repositories.sync(name, {"agreed": full_commit})
     show(response, output, [f"{name} may remove {len(response['removing'])} things"])
 
 

@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 import asyncio
-from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, Literal, NamedTuple
 
 from msgspec import structs
 
@@ -35,7 +34,9 @@ from engine.model.resource import Resource
 from engine.state.view import View
 from engine.timing.effect import SPAN_US
 
-CREATED, UPDATED, REMOVED = "created", "updated", "removed"
+CREATED: Final = "created"
+UPDATED: Final = "updated"
+REMOVED: Final = "removed"
 _SERVER_SET_FIELDS: Final = frozenset({"id", "version", "created_at", "updated_at", "updated_by"})
 
 
@@ -47,7 +48,7 @@ class Change(NamedTuple):
     """
 
     thing: str
-    result: str
+    result: Literal["created", "updated", "removed"]
     path: str = ""
     fields: tuple[str, ...] = ()
     fires_before: int = 0
@@ -74,7 +75,7 @@ class Preview:
 
     def count(self, result: str) -> int:
         """Return how many resources have the given result: created, updated or removed."""
-        return Counter(change.result for change in self.changes)[result]
+        return sum(change.result == result for change in self.changes)
 
     @property
     def fires(self) -> tuple[int, int]:
@@ -208,7 +209,11 @@ class _PreviewBuilder:
             if result != "unchanged":
                 stored = self._view.resource(source.key)
                 fields = _fields(stored.body, kind.read(document).body) if stored else ()
-                self.changes.append(Change(source.key, result, source.path, fields))
+                self.changes.append(
+                    Change(
+                        source.key, CREATED if result == CREATED else UPDATED, source.path, fields
+                    )
+                )
 
     async def _preview_job(self, thing: CommitDocument, before: Job | None) -> Job | None:
         """Return a job as it would be after the sync, or None if it would be rejected."""

@@ -2,21 +2,46 @@
 
 from __future__ import annotations
 
-from typing import Any
+import pytest
 
+from app.features.gitops.preview import UPDATED, Change, Planner, Preview
+from app.features.gitops.promotion import Promoter, Promotion
 from tests.app.pages.test_pages import press, unescaped_texts
-from tests.features.resources.test_pages import field
-from tests.kit.fixtures.pages import RecordingClient
+from tests.kit.fixtures.pages import Pages
+
+PLAN = Preview(
+    "c0ffee",
+    [Change("job/default/nightly", UPDATED, "nightly.yaml", ("schedule",))],
+    warnings=["Night: is at noon"],
+)
 
 
-def test_a_branch_is_planned_and_promoted(pages: Any, recorder: RecordingClient) -> None:
-    at = pages.open("gitops.repositories")
-    assert not recorder.called("plan_repository")
-    field(at, "text_input", "Branch").set_value("staging")
+def test_a_branch_is_planned_and_promoted(
+    real_pages: Pages, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    requests = []
+
+    # These two replace the Git server and the forge, which other tests cover.
+    async def plan(_self, repository, branch):
+        requests.append(("plan", repository.name, branch))
+        return PLAN
+
+    async def promote(_self, repository, branch, _actor, *, merge):
+        requests.append(("merge" if merge else "pull request", repository.name, branch))
+        return Promotion(PLAN, url="pull/7")
+
+    monkeypatch.setattr(Planner, "plan", plan)
+    monkeypatch.setattr(Promoter, "promote", promote)
+    client = real_pages.client
+    client.api.connections.create({"name": "forge", "url": client.url})
+    client.api.repositories.create({"name": "ops", "connection": "forge", "url": "/jobs.git"})
+
+    at = real_pages.open("gitops.repositories")
+    assert requests == []
+    at.text_input[0].set_value("staging")
     press(at, "Show the plan")
-    assert recorder.called("plan_repository") == [(("ops", "staging"), {})]
     assert "1 changed" in unescaped_texts(at)
     assert "Night: is at noon" in unescaped_texts(at)
     press(at, "Open a pull request now")
-    (((name, branch), options),) = recorder.called("promote_branch")
-    assert (name, branch, options["merge"]) == ("ops", "staging", False)
+    assert requests == [("plan", "ops", "staging"), ("pull request", "ops", "staging")]
+    assert "pull/7" in at.toast[0].value
