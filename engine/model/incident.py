@@ -10,7 +10,7 @@ A workflow that fails because of a step shares that step's incident.
 from __future__ import annotations
 
 from enum import StrEnum
-from typing import Final
+from typing import Final, Literal
 
 from msgspec import field
 
@@ -126,7 +126,7 @@ class Incident(Record, frozen=True, kw_only=True):
         return not self.resolved_us
 
     @property
-    def state(self) -> str:
+    def state(self) -> Literal["open", "acknowledged", "resolved"]:
         """The incident's state: open, acknowledged or resolved."""
         if self.resolved_us:
             return "resolved"

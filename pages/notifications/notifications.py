@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from functools import partial
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final, Literal
 
 import pandas as pd
 import streamlit as st
@@ -16,6 +16,10 @@ from app.console.widgets.changes import redraw_on_changes
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.row_selection import url_row_selection
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 
 PAGE = Page(
     "Notifications",
@@ -56,7 +60,7 @@ ADDRESSES: Final = """
 
 
 def render(console: Console) -> None:
-    channels = console.client.resources("channels")
+    channels = console.client.api.channels.list()
     with header("Notifications", f"incidents and their notifications · {console.times}"):
         pass
     left, right = st.columns([3, 2])
@@ -73,7 +77,7 @@ def render(console: Console) -> None:
     with right:
         _channels(console, channels)
         if channels:
-            rotas = console.client.resources("rotas")
+            rotas = console.client.api.rotas.list()
             names = [channel["name"] for channel in channels]
             _rules(console, [*names, *(f"@{schedule['name']}" for schedule in rotas)])
             _on_call_schedules(console, rotas)
@@ -81,7 +85,7 @@ def render(console: Console) -> None:
 
 
 def _incidents(console: Console) -> None:
-    incidents = console.client.incidents(limit=200)["incidents"]
+    incidents = console.client.api.incidents.list(limit=200)["incidents"]
     if not incidents:
         empty_state(
             "No incidents",
@@ -113,12 +117,14 @@ def _incidents(console: Console) -> None:
             },
         )
     try:
-        _incident(console, console.client.incident(st.query_params.get(CHOSEN, identities[0])))
+        _incident(
+            console, console.client.api.incidents.read(st.query_params.get(CHOSEN, identities[0]))
+        )
     except ApiError as error:
         show_error(error)
 
 
-def _notified_channels(incident: dict[str, Any]) -> str:
+def _notified_channels(incident: types.Incident) -> str:
     channels = dict.fromkeys(
         message["channel"].partition("/")[2]
         for message in incident["messages"]
@@ -127,7 +133,7 @@ def _notified_channels(incident: dict[str, Any]) -> str:
     return ", ".join(channels) or "nobody"
 
 
-def _incident(console: Console, incident: dict[str, Any]) -> None:
+def _incident(console: Console, incident: types.Incident) -> None:
     with card(plain(incident["title"]), incident["state"], key="incident"):
         st.markdown(plain(incident["cause"]))
         recovered = incident.get("recovered", [])  # older nodes do not report it
@@ -159,7 +165,7 @@ def _incident(console: Console, incident: dict[str, Any]) -> None:
             st.dataframe(table, hide_index=True, key="incident_messages", alt=alt_text)
 
 
-def _incident_actions(console: Console, incident: dict[str, Any]) -> None:
+def _incident_actions(console: Console, incident: types.Incident) -> None:
     with st.container(horizontal=True, vertical_alignment="bottom"):
         if incident["state"] != "resolved":
             note = st.text_input("Note", key=f"note_{incident['id']}", placeholder="Why", width=240)
@@ -177,14 +183,16 @@ def _incident_actions(console: Console, incident: dict[str, Any]) -> None:
             console.go("execution", id=incident["execution_id"])
 
 
-def _update_incident(console: Console, incident: dict[str, Any], action: str, note: str) -> None:
-    act = partial(console.client.answer_incident, incident["id"], action, note)
+def _update_incident(
+    console: Console, incident: types.Incident, action: Literal["acknowledge", "resolve"], note: str
+) -> None:
+    act = partial(console.client.api.incidents.answer, incident["id"], action, note=note)
     name = f"{action}_{incident['id']}_{note}"
     if console.carry_out(name, lambda key: act(idempotency_key=key), f"{action}d") is not None:
         st.rerun()
 
 
-def _channels(console: Console, channels: list[dict[str, Any]]) -> None:
+def _channels(console: Console, channels: list[types.Channel]) -> None:
     with card("Channels", counted(len(channels), "channel"), key="channels"):
         for channel in channels:
             _channel(console, channel)
@@ -203,26 +211,26 @@ def _channels(console: Console, channels: list[dict[str, Any]]) -> None:
                 )
 
 
-def _channel(console: Console, channel: dict[str, Any]) -> None:
+def _channel(console: Console, channel: types.Channel) -> None:
     ref = f"{channel['namespace']}/{channel['name']}"
     with st.container(horizontal=True, vertical_alignment="center"):
         st.markdown(
             f"**{plain(channel['name'])}** :gray[{plain(channel['where'])}]", width="stretch"
         )
         is_asked = st.button("Test", key=f"test_{ref}", icon=":material/send:")
-        if is_asked and console.attempt(partial(console.client.test_channel, ref)) is not None:
+        if is_asked and console.attempt(partial(console.client.api.channels.test, ref)) is not None:
             st.toast(f"{plain(ref)} accepted the test message", icon=":material/check:")
         _edit(console, "channel", channel)
 
 
-def _edit(console: Console, kind: str, resource: dict[str, Any]) -> None:
+def _edit(console: Console, kind: str, resource: types.Channel | types.Rule | types.Rota) -> None:
     key = f"{kind}/{resource['namespace']}/{resource['name']}"
     if st.button("Edit", key=f"edit_{key}", icon=":material/edit:"):
         console.go("resources", id=key)
 
 
 def _rules(console: Console, receivers: list[str]) -> None:
-    rules = console.client.resources("rules")
+    rules = console.client.api.rules.list()
     with card("Rules", "which alerts go to which channels", key="rules"):
         if all((rule["namespace"], rule["name"]) != ("default", "default") for rule in rules):
             st.caption(
@@ -240,7 +248,7 @@ def _rules(console: Console, receivers: list[str]) -> None:
             _rule_form(console, receivers)
 
 
-def _on_call_schedules(console: Console, rotas: list[dict[str, Any]]) -> None:
+def _on_call_schedules(console: Console, rotas: list[types.Rota]) -> None:
     with card(
         "On call", "channels that take turns; a rule refers to the schedule by name", key="rotas"
     ):
@@ -255,7 +263,7 @@ def _on_call_schedules(console: Console, rotas: list[dict[str, Any]]) -> None:
             console.go("resources", new="rota")
 
 
-def _rule_summary(rule: dict[str, Any]) -> str:
+def _rule_summary(rule: types.Rule) -> str:
     about = ", ".join([*rule["jobs"], *rule["tags"]]) or "all jobs"
     deadline = f", done by {rule['done_by']}" if rule["done_by"] else ""
     to = ", ".join(rule["channels"]) or "all channels"

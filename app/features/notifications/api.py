@@ -14,12 +14,11 @@ from app.api.problems import Refusal, answer, fetched, not_found
 from app.api.quota import count_test_request
 from app.api.routing import ApiRouter, check, needs
 from app.features.notifications.schemas import Incident as IncidentShape
-from app.features.notifications.schemas import Incidents, Sent
+from app.features.notifications.schemas import Incidents, Sent, SentMessage
 from app.features.notifications.sending import Undelivered, incident_document
 from app.features.notifications.writes import IncidentWrites
 from engine.core.clock import rfc3339
 from engine.model.incident import Incident, Message
-from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS
 from engine.state.view import View
 
@@ -116,25 +115,27 @@ async def test_channel(request: Request, ref: str) -> Reply[Sent]:
     return answer({"channel": ref, "delivered": True})
 
 
-def _incident_by_id(request: Request, identity: str) -> Document:
+def _incident_by_id(request: Request, identity: str) -> IncidentShape:
     view = services_of(request).view
     if (incident := view.incident(identity)) is not None:
         return _incident_response(view, incident)
     raise not_found("incident", identity, "use an id listed by GET /api/v1/incidents")
 
 
-def _incident_response(view: View, incident: Incident) -> Document:
+def _incident_response(view: View, incident: Incident) -> IncidentShape:
     job_pairs = ((key, view.job(key)) for key in incident.jobs[:JOBS_SHOWN])
     jobs = [f"{job.namespace}/{job.name}" if job else key for key, job in job_pairs]
     messages = [_message_document(message) for message in incident.messages]
     recovered = [
         name for key, name in zip(incident.jobs, jobs, strict=False) if incident.recovered_us(key)
     ]
-    return incident_document(incident, jobs) | {"recovered": recovered, "messages": messages}
+    return {**incident_document(incident, jobs), "recovered": recovered, "messages": messages}
 
 
-def _message_document(message: Message) -> Document:
-    state = "delivered" if message.delivered_us else "undelivered"
+def _message_document(message: Message) -> SentMessage:
+    state: Literal["delivered", "undelivered"] = (
+        "delivered" if message.delivered_us else "undelivered"
+    )
     return {
         "id": message.id,
         "channel": message.channel.partition("/")[2],

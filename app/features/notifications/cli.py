@@ -3,13 +3,18 @@
 from __future__ import annotations
 
 import sys
-from typing import Annotated, Final
+from typing import TYPE_CHECKING, Annotated, Final, Literal
 
 import typer
 
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.resources import commands_of
 from app.cli.session import connected
+from app.client.errors import ApiError
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 
 channels = commands_of(
     "channel",
@@ -63,9 +68,20 @@ def set_channel(
         is_typed = sys.stdin.isatty()
         address = typer.prompt("Address", hide_input=True) if is_typed else sys.stdin.read().strip()
     namespace, _, name = ref.rpartition("/")
-    document = {"name": name, "namespace": namespace or "default", "address": address}
+    namespace = namespace or "default"
+    document: types.ChannelRequest = {
+        "name": name,
+        "namespace": namespace,
+        "address": address,
+        "description": description,
+    }
     with connected(context) as client:
-        saved = client.save_resource("channels", document | {"description": description})
+        try:
+            saved = client.api.channels.update(f"{namespace}/{name}", document)
+        except ApiError as error:
+            if error.code != "NOT_FOUND":
+                raise
+            saved = client.api.channels.create(document)
     write(f"{saved['namespace']}/{saved['name']} leads to {saved['where']}")
 
 
@@ -75,7 +91,7 @@ def test_channel(
 ) -> None:
     """Send a test message to a notification channel now."""
     with connected(context) as client:
-        client.test_channel(ref)
+        client.api.channels.test(ref)
     write(f"{ref} took a message")
 
 
@@ -100,7 +116,7 @@ def list_incidents(
 ) -> None:
     """List incidents, newest first."""
     with connected(context) as client:
-        incidents = client.incidents(state=state, job_id=job, limit=limit)["incidents"]
+        incidents = client.api.incidents.list(state=state, job_id=job, limit=limit)["incidents"]
     show(incidents, output, rows(incidents, COLUMNS))
 
 
@@ -110,7 +126,7 @@ def show_incident(
 ) -> None:
     """Show an incident with its jobs, its notifications, and who responded."""
     with connected(context) as client:
-        incident = client.incident(identity)
+        incident = client.api.incidents.read(identity)
     jobs = ", ".join(incident["jobs"][:10])
     recovered = ", ".join(incident.get("recovered", [])[:10])
     lines = [
@@ -138,7 +154,9 @@ def resolve(context: typer.Context, identity: Id, note: Note = "") -> None:
     _update_incident(context, identity, "resolve", note)
 
 
-def _update_incident(context: typer.Context, identity: str, action: str, note: str) -> None:
+def _update_incident(
+    context: typer.Context, identity: str, action: Literal["acknowledge", "resolve"], note: str
+) -> None:
     with connected(context) as client:
-        incident = client.answer_incident(identity, action, note)
+        incident = client.api.incidents.answer(identity, action, note=note)
     write(f"{incident['title']}: {incident['state']}")

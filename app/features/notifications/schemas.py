@@ -23,8 +23,8 @@ class SentMessage(ResponseModel):
     error: Annotated[str, Field(description="Why the last delivery attempt failed.")]
 
 
-class Incident(ResponseModel):
-    """An incident: one problem, together with all of the jobs that it affects."""
+class IncidentSummary(ResponseModel):
+    """The fields of an incident that API responses and webhook notifications share."""
 
     id: str
     kind: AlertKind
@@ -35,11 +35,6 @@ class Incident(ResponseModel):
         list[str], Field(description="The first of the affected jobs, each as namespace/name.")
     ]
     jobs_total: int
-    recovered: NotRequired[
-        Annotated[
-            list[str], Field(default=[], description="The entries of `jobs` that have recovered.")
-        ]
-    ]
     execution_id: str
     opened_at: str
     last_at: str
@@ -47,6 +42,16 @@ class Incident(ResponseModel):
     resolved_at: str | None
     by: str
     note: str
+
+
+class Incident(IncidentSummary):
+    """An incident: one problem, together with all of the jobs that it affects."""
+
+    recovered: NotRequired[
+        Annotated[
+            list[str], Field(default=[], description="The entries of `jobs` that have recovered.")
+        ]
+    ]
     messages: list[SentMessage]
 
 

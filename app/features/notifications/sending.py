@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import Final, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
 from urllib.parse import urlencode, urlsplit
 
 import structlog
@@ -27,6 +27,10 @@ from engine.model.jobs.job import Document
 from engine.model.kinds.channel import GLOBAL_CHANNEL_NAMESPACE
 from engine.model.ownership import SUSPENSION_ALARM
 from engine.state.view import View
+
+if TYPE_CHECKING:
+    from app.features.notifications.schemas import IncidentSummary
+
 
 JOBS_SHOWN: Final = 10
 CAUSE_SHOWN: Final = 500
@@ -246,7 +250,8 @@ class Sender:
             link,
         ]
         text = "\n".join(line for line in lines if line)
-        document = incident_document(incident, jobs) | {
+        document = {
+            **incident_document(incident, jobs),
             "event": f"incident.{message.news}",
             "message_id": message.id,
             "link": link,
@@ -350,11 +355,11 @@ def backend_for(address: str) -> ChannelBackend:
     return CHANNEL_BACKENDS.get(scheme if scheme in CHANNEL_BACKENDS.names() else FALLBACK_BACKEND)
 
 
-def incident_document(incident: Incident, jobs: list[str]) -> Document:
+def incident_document(incident: Incident, jobs: list[str]) -> IncidentSummary:
     """Return the public JSON form of an incident, with the names of its first jobs."""
     return {
         "id": incident.id,
-        "kind": incident.kind.value,
+        "kind": incident.kind,
         "state": incident.state,
         "title": incident.title,
         "cause": incident.cause,

@@ -2,30 +2,22 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from tests.app.pages.test_pages import press
-from tests.kit.fixtures.pages import RecordingClient
+from tests.kit.fixtures.pages import Pages
 
 
-def test_a_channel_is_added_by_name_and_address(pages: Any, recorder: RecordingClient) -> None:
-    at = pages.open("notifications.notifications")
-    (name,) = (
-        field for field in at.text_input if field.label == "Name" and field.placeholder == "ops"
-    )
-    (address,) = (field for field in at.text_input if field.label == "Address")
+def test_a_channel_and_a_rule_with_a_reminder_are_added(real_pages: Pages) -> None:
+    client = real_pages.client
+    at = real_pages.open("notifications.notifications")
+    name, address = at.text_input
     name.set_value("chat")
-    address.set_value("https://ntfy.sh/topic")
+    address.set_value(f"{client.url}/echo")
     press(at, "Add")
-    ((args, options),) = recorder.called("save_resource")
-    assert args == ("channels", {"name": "chat", "address": "https://ntfy.sh/topic"})
-    assert options["idempotency_key"]
+    assert "127.0.0.1" in client.api.channels.read("chat")["where"]
 
-
-def test_a_rule_is_saved_with_a_reminder_interval(pages, recorder):
-    at = pages.open("notifications.notifications")
+    (name,) = (field for field in at.text_input if field.placeholder == "backup-by-three")
     (interval,) = (field for field in at.text_input if field.label == "Remind every")
+    name.set_value("reminder")
     interval.set_value("4h")
     press(at, "Save")
-    (((plural, rule), _),) = recorder.called("save_resource")
-    assert (plural, rule["remind_every"]) == ("rules", "4h")
+    assert client.api.rules.read("reminder")["remind_every"] == "4h"
