@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 import pandas as pd
 import streamlit as st
@@ -16,6 +15,10 @@ from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.moments import moment_field
 from app.console.widgets.states import select_from_state_table
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 
 PAGE = Page(
     "Subscriptions",
@@ -36,7 +39,7 @@ def render(console: Console) -> None:
             st.rerun()
         if console.may("subscription:create"):
             console.link("New subscription", "resources", kind="Subscriptions")
-    subscriptions = console.client.resources("subscriptions")
+    subscriptions = console.client.api.subscriptions.list()
     if not subscriptions:
         empty_state(
             "No subscription yet",
@@ -45,13 +48,16 @@ def render(console: Console) -> None:
             key="subscriptions",
         )
         return
-    states = {status["subscription"]: status for status in console.client.subscription_states()}
+    states = {
+        status["subscription"]: status
+        for status in console.client.api.subscriptions.list_states()["subscriptions"]
+    }
     names = [
         f"{subscription['namespace']}/{subscription['name']}" for subscription in subscriptions
     ]
-    statuses = [states.get(name, {}) for name in names]
+    statuses = [states.get(name) for name in names]
     columns = {
-        "state": [status.get("state", "") for status in statuses],
+        "state": [status["state"] if status else "" for status in statuses],
         "subscription": names,
         "events": [", ".join(subscription["event_types"]) for subscription in subscriptions],
         "to": [
@@ -59,9 +65,9 @@ def render(console: Console) -> None:
             for subscription in subscriptions
         ],
         "an event waits since": [
-            clock(status.get("waits_since"), console.zone) if status else "" for status in statuses
+            clock(status["waits_since"], console.zone) if status else "" for status in statuses
         ],
-        "why": [status.get("fault", "") for status in statuses],
+        "why": [status["fault"] if status else "" for status in statuses],
     }
     chosen = select_from_state_table(
         "subscription", columns, STATES, "subscriptions with events and targets"
@@ -73,7 +79,7 @@ def render(console: Console) -> None:
 
 
 def _undelivered(console: Console, name: str) -> None:
-    status = console.client.subscription(name, SHOWN)
+    status = console.client.api.subscriptions.status(name, limit=SHOWN)
     lost = status["undelivered"]
     with card(
         f"Not delivered to {plain(name)}",
@@ -88,7 +94,7 @@ def _undelivered(console: Console, name: str) -> None:
             _resend(console, name, status)
 
 
-def _table(console: Console, lost: list[dict[str, Any]]) -> None:
+def _table(console: Console, lost: list[types.GivenUp]) -> None:
     table = pd.DataFrame(
         {
             "at": [clock(event["at"], console.zone) for event in lost],
@@ -108,11 +114,13 @@ def _table(console: Console, lost: list[dict[str, Any]]) -> None:
     )
 
 
-def _resend(console: Console, name: str, status: Mapping[str, Any]) -> None:
+def _resend(console: Console, name: str, status: types.SubscriptionStatus) -> None:
     def send(since: str) -> None:
         done = console.carry_out(
             f"resend_{name}_{since}",
-            lambda key: console.client.resend_events(name, since, idempotency_key=key),
+            lambda key: console.client.api.subscriptions.resend_events(
+                name, {"since": since}, idempotency_key=key
+            ),
             "The events are being sent again",
         )
         if done is not None:

@@ -14,12 +14,17 @@ from app.api.problems import answer, fetched
 from app.api.resources import find_resource
 from app.api.routing import ApiRouter, needs
 from app.features.jobs.versions_api import catch_up
-from app.features.subscriptions.schemas import Resend, SubscriptionStates, SubscriptionStatus
+from app.features.subscriptions.schemas import (
+    GivenUp,
+    Resend,
+    SubscriptionState,
+    SubscriptionStates,
+    SubscriptionStatus,
+)
 from app.features.subscriptions.writes import SubscriptionWrites
 from app.node.services import Services
 from engine.core.clock import SECOND_US, rfc3339
 from engine.history.queries.journal import UndeliveredEvent, entry_before, latest_undelivered
-from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS
 from engine.model.resource import Resource
 
@@ -67,7 +72,7 @@ async def subscription_status(
     )
 
 
-def _status_document(services: Services, subscription: Resource) -> Document:
+def _status_document(services: Services, subscription: Resource) -> SubscriptionState:
     progress = services.view.delivered(subscription.key)
     since_us = progress.waits_since_us if progress else 0
     lag_us = max(0, services.clock.now_us() - since_us) if since_us else 0
@@ -88,7 +93,7 @@ def _status_document(services: Services, subscription: Resource) -> Document:
     }
 
 
-def _undelivered_document(undelivered: UndeliveredEvent) -> Document:
+def _undelivered_document(undelivered: UndeliveredEvent) -> GivenUp:
     return {
         "at": rfc3339(undelivered.at_us),
         "id": undelivered.event_id,
