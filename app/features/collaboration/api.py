@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import hashlib
-from typing import Annotated, Any
+from typing import Annotated
 
 from fastapi import Depends, Query
 from starlette.requests import Request
@@ -14,7 +14,7 @@ from app.api.envelope import Reply, errors, json_body
 from app.api.merge import retry_on_version_conflict
 from app.api.problems import answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
-from app.features.collaboration.schemas import Comments, NewComment, Said
+from app.features.collaboration.schemas import Comment, Comments, NewComment, Said
 from app.features.collaboration.writes import CommentSubject, DiscussionWrites, comments_of
 from app.features.executions.api import find_execution
 from app.node.services import Services
@@ -57,8 +57,10 @@ async def add_comment(request: Request, key: Key) -> Reply[Said]:
         await discussions.say(about, text, actor=actor_of(request), request_id=attempt, id=identity)
 
     await retry_on_version_conflict(attempted, str(key), None)
-    nobody = {"not_reached": discussions.unknown_mentions(text, about.namespace)}
-    return answer(_comments_document(node_services(request), about) | nobody, 201)
+    unknown = discussions.unknown_mentions(text, about.namespace)
+    return answer(
+        {**_comments_document(node_services(request), about), "not_reached": unknown}, 201
+    )
 
 
 @router.delete("/{comment_id}", responses=errors(403, 404, 409, 503))
@@ -80,7 +82,7 @@ async def remove_comment(
 
 
 def _required_string(body: Document, name: str) -> str:
-    text: Any = body.get(name)
+    text = body.get(name)
     if not isinstance(text, str):
         raise invalid(name, "is not a string" if name in body else "is missing", f"{name}: ...")
     return text
@@ -111,8 +113,8 @@ async def _resolve_subject(services: Services, name: str) -> CommentSubject:
     raise not_found(subject_type, ref, "use the id of a job, run or anomaly that you may see")
 
 
-def _comments_document(services: Services, about: CommentSubject) -> Document:
-    comments = [
+def _comments_document(services: Services, about: CommentSubject) -> Comments:
+    comments: list[Comment] = [
         {
             "id": comment["id"],
             "by": comment["by"],

@@ -2,72 +2,70 @@
 
 from __future__ import annotations
 
-from typing import Any
-
-from app.client.errors import ApiError
 from app.console.together.presence import room_of
 from tests.app.pages.test_pages import press, texts
-from tests.kit.fixtures.pages import Pages, RecordingClient, write, written
+from tests.kit.fixtures.pages import Pages, write, written
+
+WEBHOOK = "webhook: {url: 'http://127.0.0.1:9/'}\n"
 
 
-def test_a_job_is_saved_as_text_at_the_version_of_its_draft(
-    pages: Pages, recorder: RecordingClient
-) -> None:
-    at = pages.open("jobs.job_text", id="job_a")
+def create_job(pages: Pages, name: str) -> str:
+    document = {"name": name, "schedule": "@daily", "webhook": {"url": "http://127.0.0.1:9/"}}
+    return pages.client.api.jobs.create(document)["id"]
+
+
+def test_a_job_is_saved_as_text_at_the_version_of_its_draft(module_pages: Pages) -> None:
+    jobs, identity = module_pages.client.api.jobs, create_job(module_pages, "text")
+    at = module_pages.open("jobs.job_text", id=identity)
     assert "schedule: " in written(at)
     assert "next_run" not in written(at)
-    write(at, "name: a\nschedule: '@hourly'  # mine\n")
+    write(at, f"name: text\nschedule: '@hourly'  # mine\n{WEBHOOK}")
     assert "Not saved yet" in texts(at)
-    recorder.answers["update_job"] = lambda *_, **__: {"id": "job_a", "version": 9}
     press(at, "Save")
-    ((args, options),) = recorder.called("update_job")
-    assert args[1] == {"name": "a", "schedule": "@hourly"}
-    assert options["if_match"] == '"2"'
+    saved = jobs.read(identity)
+    assert (saved["schedule"], saved["version"]) == ("@hourly", 2)
     assert "Not saved yet" not in texts(at)
     assert "# mine" in written(at), "the draft goes on as it was written"
+
     write(at, "name: [")
     press(at, "Save")
-    assert len(recorder.called("update_job")) == 1
+    assert jobs.read(identity)["version"] == 2
     press(at, "Discard")
     assert "schedule: " in written(at)
 
+    write(at, f"name: text\nschedule: '@weekly'\n{WEBHOOK}")
+    jobs.patch(identity, {"timeout": "77s"})
+    assert press(at, "Save").error, "the draft is older than the job"
+    assert jobs.read(identity)["schedule"] == "@hourly"
 
-def test_validation_error_is_shown_next_to_the_text(
-    pages: Pages, recorder: RecordingClient
-) -> None:
-    problem = {"field": "schedule", "reason": "is no schedule", "hint": "such as @daily"}
-    recorder.refuse("update_job", ApiError("VALIDATION_ERROR", "no", [problem], 400))
-    at = pages.open("jobs.job_text", id="job_a")
-    write(at, "name: a\nschedule: never\n")
+
+def test_validation_error_is_shown_next_to_the_text(module_pages: Pages) -> None:
+    at = module_pages.open("jobs.job_text", id=create_job(module_pages, "invalid"))
+    write(at, f"name: invalid\nschedule: never\n{WEBHOOK}")
     press(at, "Save")
-    assert "is no schedule" in "".join(element.value for element in at.error)
+    assert at.error[0].value.startswith("schedule ")
 
 
-def test_a_form_keeps_what_others_saved_in_other_fields(
-    pages: Pages, recorder: RecordingClient
-) -> None:
-    at = pages.open("jobs.editor", id="job_a")
-    next(widget for widget in at.text_input if widget.label == "Description").set_value(
-        "mine"
-    ).run()
-    recorder.answers["job"] = {**recorder.answers["job"], "timeout": "77s", "version": 3}
-    press(pages.come_back(pages.leave(at)), "Save")
-    (((_, document), options),) = recorder.called("update_job")
-    assert (document["description"], document["timeout"]) == ("mine", "77s")
-    assert options["if_match"] == '"3"'
+def test_a_form_keeps_what_others_saved_in_other_fields(module_pages: Pages) -> None:
+    jobs, identity = module_pages.client.api.jobs, create_job(module_pages, "form")
+    at = module_pages.open("jobs.editor", id=identity)
+    (description,) = (widget for widget in at.text_input if widget.label == "Description")
+    description.set_value("mine").run()
+    jobs.patch(identity, {"timeout": "7s"})
+    press(module_pages.come_back(module_pages.leave(at)), "Save")
+    saved = jobs.read(identity)
+    assert (saved["description"], saved["timeout"], saved["version"]) == ("mine", "7s", 3)
 
 
-def test_comments_are_escaped_and_unreachable_mentions_are_reported(
-    pages: Pages, recorder: RecordingClient
-) -> None:
-    recorder.answers["add_comment"] = {"not_reached": ["bob"]}
-    at = pages.open("jobs.job", id="job_a")
+def test_comments_are_escaped_and_unreachable_mentions_are_reported(module_pages: Pages) -> None:
+    comments, identity = module_pages.client.api.comments, create_job(module_pages, "discussed")
+    comments.add({"about": f"job/{identity}", "text": "Slow since *Monday*"})
+    at = module_pages.open("jobs.job", id=identity)
     assert r"Slow since \*Monday\*" in texts(at)
-    field: Any = next(widget for widget in at.text_area if widget.label == "Comment")
-    field.set_value("See @bob").run(timeout=30)
+    (field,) = (widget for widget in at.text_area if widget.label == "Comment")
+    field.set_value("See @bob").run()
     press(at, "Comment")
-    ((args, _),) = recorder.called("add_comment")
-    assert args[1] == "See @bob"
+    assert comments.list(about=f"job/{identity}")["comments"][-1]["text"] == "See @bob"
     assert "Could not notify @bob" in texts(at)
 
 
