@@ -10,10 +10,9 @@ from typing import Annotated, Final
 
 from fastapi import Query
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.deps import actor_of, services_of
-from app.api.envelope import documents
+from app.api.envelope import Envelope, Reply, documents
 from app.api.problems import Refusal, answer, invalid, not_found
 from app.api.routing import ApiRouter, check
 from app.auth.scoped.capabilities import may_ping
@@ -33,7 +32,8 @@ _CREATE_ONLY_DESCRIPTION: Final = "Applies only if the ping creates the job."
 
 @router.post(
     "/{namespace}/{name}/ping",
-    responses=documents(200, HeartbeatPinged, 404, 409, 503) | documents(201, HeartbeatPinged),
+    responses=documents(200, Envelope[HeartbeatPinged], 404, 409, 503)
+    | documents(201, Envelope[HeartbeatPinged]),
     openapi_extra=_OUTPUT,
 )
 async def ping_heartbeat(
@@ -68,7 +68,7 @@ async def ping_heartbeat(
     timezone: Annotated[str, Query(description=_CREATE_ONLY_DESCRIPTION)] = "UTC",
     grace: Annotated[str, Query(description=_CREATE_ONLY_DESCRIPTION)] = "1h",
     longest: Annotated[str, Query(description=_CREATE_ONLY_DESCRIPTION)] = "1h",
-) -> Response:
+) -> Reply[HeartbeatPinged]:
     """Ping a heartbeat job by name. With `create`, create the job if it does not exist."""
     meaning = parse_ping_signal(signal.lower())
     if meaning is None:

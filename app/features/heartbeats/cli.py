@@ -48,15 +48,17 @@ def watch(
 ) -> None:
     """Create a heartbeat monitor that alerts when an external job stops pinging."""
     namespace, _, short = name.rpartition("/")
-    options = {"grace": grace, "longest": longest}
     with connected(context) as client:
-        job = client.create_job(
+        job = client.api.jobs.create(
             {
                 "name": short,
                 "namespace": namespace or "default",
                 "schedule": schedule,
                 "timezone": timezone,
-                "dispatch": {"type": "heartbeat", "heartbeat": options},
+                "dispatch": {
+                    "type": "heartbeat",
+                    "heartbeat": {"grace": grace, "longest": longest},
+                },
                 "enabled": True,
             }
         )
