@@ -7,14 +7,17 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from pathlib import PurePath
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final, cast
 
 from app.client.client import Client
 from app.client.columns import Plan
 from app.client.past_runs import Reading, to_document
 from app.formats.csv_rows import Line
 from engine.core.errors import InvalidDocument, Problem
-from engine.core.ids import new_request_id
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 
 BATCH_ROWS: Final = 2_000
 BATCH_TEXT: Final = 1 << 20  # characters of error text; batches are also limited in bytes
@@ -62,7 +65,7 @@ class Account:
         if len(self.refusals) < REFUSALS_MAX:
             self.refusals.append(refusal)
 
-    def add(self, answer: dict[str, Any], numbers: list[int]) -> None:
+    def add(self, answer: types.HistoryImported, numbers: list[int]) -> None:
         """Add a batch's response to the totals. `numbers` are the line numbers of its rows."""
         self.imported += answer["imported"]
         self.duplicates += answer["duplicates"]
@@ -94,8 +97,9 @@ def import_lines(
     reading = replace(reading, seen=account.words)
     for numbers, documents in _batches(lines, plan, reading, account):
         if documents:
-            response = client.import_history(
-                label, documents, dry_run=dry_run, idempotency_key=new_request_id()
+            runs = cast("list[types.FinishedExecution]", documents)
+            response = client.api.import_history(
+                {"label": label, "executions": runs, "dry_run": dry_run}
             )
             account.add(response, numbers)
         yield account

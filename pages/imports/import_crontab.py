@@ -10,13 +10,13 @@ from typing import Final
 import pandas as pd
 import streamlit as st
 
-from app.client.crontab_import import create_jobs, over_ssh, present_jobs
 from app.client.errors import ApiError, Unreachable
 from app.console.page import Page
 from app.console.session import Console, show_failure
 from app.console.widgets.format import counted
 from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.upload import resolve_encoding, show_file_problems
+from app.features.imports.crontab_jobs import create_jobs, over_ssh, present_jobs
 from app.features.imports.importers.crontab.commands import CommandRunner
 from app.features.imports.importers.crontab.rows import (
     IMPORTED,
@@ -175,7 +175,9 @@ def _host(console: Console) -> str:
     """Ask which host's worker runs the commands, and show how to start one if it has none."""
     host = st.text_input("Host", key="crontab_host", placeholder="db1").strip()
     with contextlib.suppress(ApiError):  # the caller may not be allowed to list workers
-        hosts = [worker["labels"].get("host") for worker in console.client.workers()["workers"]]
+        hosts = [
+            worker["labels"].get("host") for worker in console.client.api.list_workers()["workers"]
+        ]
         if host and host not in hosts:
             st.caption("This host has no worker yet, so its runs would wait. Start a worker there:")
             command = f"chronos worker --labels host={host} --commands host --node NODE_URL"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from functools import partial
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import pandas as pd
 import streamlit as st
@@ -15,7 +15,12 @@ from app.console.session import Console, show_failure
 from app.console.widgets.format import counted
 from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.upload import resolve_encoding
+from app.features.imports.calls import export_jobs, import_jobs
 from app.features.imports.importers.files import BYTES_MAX
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 
 PAGE = Page(
     "Import jobs",
@@ -49,7 +54,9 @@ def render(console: Console) -> None:
     ):
         console.link("Import a crontab", "import_crontab")
         _export_jobs(console)
-    systems = {system["system"]: system for system in console.client.import_systems()["systems"]}
+    systems = {
+        system["system"]: system for system in console.client.api.imports.list_systems()["systems"]
+    }
     chosen = st.pills(
         "From",
         list(systems),
@@ -97,13 +104,13 @@ def _export_jobs(console: Console) -> None:
         for form, (title, name) in FORMS.items():
             st.download_button(
                 title,
-                partial(console.client.export_jobs, form, namespace or None),
+                partial(export_jobs, console.client, form, namespace or None),
                 file_name=name,
                 key=f"export_{form}",
             )
 
 
-def _options(console: Console, system: dict[str, Any]) -> dict[str, Any]:
+def _options(console: Console, system: types.ImportSystem) -> dict[str, Any]:
     """Ask for the import settings that the exported file does not specify."""
     options: dict[str, Any] = {
         "namespace": st.text_input(
@@ -150,8 +157,8 @@ def _options(console: Console, system: dict[str, Any]) -> dict[str, Any]:
 def _connection(console: Console, scheme: str) -> str:
     connections = [
         f"{connection['namespace']}/{connection['name']}"
-        for connection in console.client.resources("connections")
-        if str(connection["url"]).startswith(scheme)
+        for connection in console.client.api.connections.list()
+        if connection["url"].startswith(scheme)
     ]
     if not connections:
         st.caption(f"There is no connection to an {scheme}// server yet.")
@@ -162,22 +169,22 @@ def _connection(console: Console, scheme: str) -> str:
 
 def _report(
     console: Console, system: str, data: bytes, options: dict[str, Any]
-) -> dict[str, Any] | None:
+) -> types.ImportReport | None:
     """Return the dry-run report of an import, cached for each file and set of options."""
     cache_key = (system, data, options)
     if st.session_state.get(_REPORT, (None,))[0] != cache_key:
         try:
             with st.spinner("Comparing fire times"):
-                preview = console.client.import_jobs(system, data, dry_run=True, **options)
+                preview = import_jobs(console.client, system, data, options | {"dry_run": True})
         except (ApiError, Unreachable) as error:
             show_failure(error)
             return None
         st.session_state[_REPORT] = (cache_key, preview)
-    report: dict[str, Any] = st.session_state[_REPORT][1]
+    report: types.ImportReport = st.session_state[_REPORT][1]
     return report
 
 
-def _show(report: dict[str, Any]) -> None:
+def _show(report: types.ImportReport) -> None:
     items, counts = report["items"], report["counts"]
     summary = " · ".join(
         f"{OUTCOME_BADGES[name][0]}: {count}" for name, count in counts.items() if count
@@ -218,7 +225,7 @@ def _show(report: dict[str, Any]) -> None:
         )
 
 
-def _show_changes(items: list[dict[str, Any]]) -> None:
+def _show_changes(items: list[types.ImportedThing]) -> None:
     """Show the job fields that differ in the file, and which value will be used."""
     rows = [
         (item["job"], change["field"], _text(change["here"]), _text(change["there"]), outcome)
@@ -249,7 +256,7 @@ def _text(value: Any) -> str:
 
 
 def _create(
-    console: Console, system: str, data: bytes, options: dict[str, Any], report: dict[str, Any]
+    console: Console, system: str, data: bytes, options: dict[str, Any], report: types.ImportReport
 ) -> None:
     new = report["counts"]["equal"] + report["counts"]["differs"]
     edited = sum(bool(item["changes"]) for item in report["items"])
@@ -264,10 +271,9 @@ def _create(
         else ""
     )
     summary = ", ".join(f"{counted(count, 'job')} {verb}d" for verb, count in parts)
-    write = partial(console.client.import_jobs, system, data, **options)
     done = console.carry_out(
         "import_jobs",
-        lambda key: write(idempotency_key=key),
+        lambda key: import_jobs(console.client, system, data, options, key),
         f"{summary}.{then}",
     )
     if done is not None:

@@ -15,10 +15,10 @@ from app.api.deps import Key, actor_of, confirm_read, services_of
 from app.api.envelope import Reply, errors
 from app.api.problems import answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
+from app.features.imports.importers import merge
 from app.features.imports.importers.files import unpack_files
 from app.features.imports.importers.importer import Importer, ImportOptions, importers
 from app.features.imports.importers.placement import JobPlacement
-from app.features.imports.importers.reimport import change_document
 from app.features.imports.importers.report import (
     ExistingJobs,
     ImportItem,
@@ -33,7 +33,13 @@ from app.features.imports.importers.secrets import (
     secret_names_in,
 )
 from app.features.imports.reimports import apply_source_changes, imported_before
-from app.features.imports.schemas import ImportReport, ImportSystems
+from app.features.imports.schemas import (
+    FieldChange,
+    ImportedThing,
+    ImportReport,
+    ImportSystem,
+    ImportSystems,
+)
 from app.node.services import Services
 from app.writes.refused import Refused
 from engine.core.clock import rfc3339
@@ -100,7 +106,7 @@ async def list_import_systems(request: Request) -> Reply[ImportSystems]:
     return fetched(request, {"systems": import_systems()})
 
 
-def import_systems() -> list[Document]:
+def import_systems() -> list[ImportSystem]:
     """Return the public description of each importer."""
     return [
         {
@@ -222,15 +228,14 @@ async def import_jobs(
         if new_documents:
             await services.gate.jobs.create(new_documents, **write_options | {"request_id": key})
         items = await apply_source_changes(services, items, write_options | {"request_id": key})
-    rows = [_item_document(item, namespace, secret_documents) for item in items]
     return answer(
         {
             "system": system,
             "created": 0 if dry_run else len(new_documents),
             "updated": 0 if dry_run else sum(bool(item.again.changes) for item in items),
-            "counts": counts_of(rows),
+            "counts": counts_of(items),
             "remarks": remarks,
-            "items": rows,
+            "items": [_item_document(item, namespace, secret_documents) for item in items],
         }
     )
 
@@ -337,7 +342,7 @@ async def _validate_item(
     return item
 
 
-def _item_document(item: ImportItem, namespace: str, secrets: Collection[str]) -> Document:
+def _item_document(item: ImportItem, namespace: str, secrets: Collection[str]) -> ImportedThing:
     entry = item.found
     secret_names = sorted(
         {*secret_names_in([item.document, item.again.document])}.intersection(secrets)
@@ -352,11 +357,15 @@ def _item_document(item: ImportItem, namespace: str, secrets: Collection[str]) -
         "outcome": item.outcome,
         "job": f"{namespace}/{item.job}" if item.job else None,
         "differs": list(item.differs),
-        "changes": [change_document(change) for change in item.again.changes],
-        "conflicts": [change_document(conflict) for conflict in item.again.conflicts],
+        "changes": [_change_document(change) for change in item.again.changes],
+        "conflicts": [_change_document(conflict) for conflict in item.again.conflicts],
         "notes": [*entry.notes, *off, *notes],
         "reason": entry.reason,
         "hint": entry.hint,
         "next": [rfc3339(fire) for fire in item.times.here],
         "next_there": [rfc3339(fire) for fire in item.times.there],
     }
+
+
+def _change_document(change: merge.FieldChange) -> FieldChange:
+    return {"field": change.field, "here": change.here, "there": change.there}

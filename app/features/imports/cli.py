@@ -18,6 +18,7 @@ from app.client.columns import Plan, make_plan
 from app.client.history_import import REFUSALS_MAX, Account, import_lines, label_of
 from app.client.past_runs import Reading, own_words, settled, zone_note, zone_of
 from app.client.sheets import Sheet, form_named, form_of
+from app.features.imports.calls import import_jobs
 from app.features.imports.crontabs import (
     command_location,
     crontabs_of,
@@ -31,7 +32,6 @@ from app.features.imports.importers.crontab.rows import IMPORTED, REFUSED, Optio
 from app.features.imports.importers.importer import Importer, importers
 from app.formats.text import STDIN, read_bytes
 from engine.core.errors import InvalidDocument, Problem
-from engine.core.ids import new_request_id
 
 PROGRESS_LINES: Final = 20_000
 SHOWN: Final = 50
@@ -256,23 +256,21 @@ def _register_importer(system: str, importer: Importer) -> None:
         ] = False,
         output: OutputOption = Output.TABLE,
     ) -> None:
+        options = {
+            "dry_run": dry_run,
+            "here": here,
+            "host": host,
+            "connection": connection,
+            "user": user,
+            "namespace": namespace,
+            "timezone": timezone,
+            "name": file.name if file != STDIN else "",
+            "enabled": enable,
+            "overwrite": overwrite,
+        }
         with connected(context, patience_s=60) as client:
-            report = client.import_jobs(
-                system,
-                pack_import_input(file),
-                dry_run=dry_run,
-                idempotency_key=new_request_id(),
-                here=here,
-                host=host,
-                connection=connection,
-                user=user,
-                namespace=namespace,
-                timezone=timezone,
-                encoding=encoding(),
-                name=file.name if file != STDIN else "",
-                enabled=enable,
-                overwrite=overwrite,
-            )
+            data = pack_import_input(file)
+            report = import_jobs(client, system, data, options | {"encoding": encoding()})
         show(report, output, item_lines(report["items"]))
         for remark in report["remarks"]:
             print_notice(remark)

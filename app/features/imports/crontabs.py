@@ -11,8 +11,8 @@ from typing import Any, Final
 
 from app.cli.session import print_notice
 from app.client.client import Client
-from app.client.crontab_import import create_jobs, over_ssh, present_jobs
 from app.client.errors import ApiError, Unreachable
+from app.features.imports.crontab_jobs import create_jobs, over_ssh, present_jobs
 from app.features.imports.importers.crontab.commands import CommandRunner
 from app.features.imports.importers.crontab.rows import IMPORTED, KNOWN, Options, Row, read_crontab
 from engine.core.errors import InvalidDocument, Problem

@@ -13,7 +13,7 @@ from app.api.deps import Key, actor_of, services_of
 from app.api.envelope import Reply, errors, json_body
 from app.api.problems import answer
 from app.api.routing import ApiRouter
-from app.features.imports.history_schemas import HistoryImport, HistoryImported
+from app.features.imports.history_schemas import HistoryImport, HistoryImported, RefusedRow
 from app.features.imports.writes import Imported, ImportWrites
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.job import Document
@@ -85,12 +85,12 @@ def _read_batch(body: Document) -> tuple[str, list[Any], bool]:
 
 def _parse_rows(
     services: Services, rows: list[Any]
-) -> tuple[list[FinishedRun], list[int], list[Document]]:
+) -> tuple[list[FinishedRun], list[int], list[RefusedRow]]:
     """Parse imported rows into valid runs, their row indexes, and the other rows' problems."""
     now = services.clock.now_us()
     runs: list[FinishedRun] = []
     row_indexes: list[int] = []
-    refusals: list[Document] = []
+    refusals: list[RefusedRow] = []
     for index, document in enumerate(rows):
         try:
             runs.append(_resolve_job_name(services, parse_finished(document, now)))

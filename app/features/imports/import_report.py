@@ -5,14 +5,18 @@ from __future__ import annotations
 import io
 import json
 import tarfile
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from textwrap import shorten
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from app.features.imports.importers.files import BYTES_MAX, FILES_MAX
 from app.formats.text import read_bytes
 from engine.core.errors import InvalidDocument, Problem
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 
 VALUE_MAX: Final = 200
 _INDENT: Final = " " * 9
@@ -42,7 +46,7 @@ def pack_import_input(path: Path) -> bytes:
     return buffer.getvalue()
 
 
-def item_lines(items: Iterable[Mapping[str, Any]]) -> Iterator[str]:
+def item_lines(items: Iterable[types.ImportedThing]) -> Iterator[str]:
     """Yield the outcome of each imported item, with its reasons, changes and conflicts."""
     for item in items:
         schedule = f"  {item['schedule']}" if item["schedule"] else ""

@@ -1,15 +1,17 @@
-"""Tests for the history import page, using a recording client."""
+"""Tests for the history import page."""
 
 from __future__ import annotations
 
+import socket
 from typing import Any
 
 import pytest
 from streamlit.testing.v1 import AppTest
 
 from app.client.columns import GUESSES
-from app.client.errors import ApiError, Unreachable
 from pages.imports.import_history import FIELDS
+from tests.kit.cluster import wait_for
+from tests.kit.fixtures.pages import Pages, pages_of
 
 PAGE = "imports.import_history"
 CSV = (
@@ -19,21 +21,19 @@ CSV = (
 )
 
 
-def import_response(label: str, executions: list[Any], **_: Any) -> dict[str, Any]:
-    return {
-        "imported": len(executions),
-        "duplicates": 0,
-        "refused": 0,
-        "duplicate_rows": [],
-        "refusals": [],
-    }
-
-
 @pytest.fixture
-def page(pages: Any, recorder: Any) -> AppTest:
-    recorder.answers["import_history"] = import_response
-    at: AppTest = pages.open(PAGE)
-    return at
+def page(module_pages: Pages) -> AppTest:
+    return module_pages.open(PAGE)
+
+
+def runs_of(pages: Pages, job: str) -> list[Any]:
+    """Wait until the history has runs of a job, and return them."""
+    executions = pages.client.api.executions
+    return wait_for(lambda: [run for run in executions.list() if run["job_name"] == job])
+
+
+def counts(at: AppTest) -> list[str]:
+    return [metric.value for metric in at.metric]
 
 
 def upload(at: AppTest, text: str | bytes = CSV, name: str = "old.csv") -> AppTest:
@@ -63,7 +63,7 @@ def test_the_page_shows_instructions_before_an_upload(page: AppTest) -> None:
     assert not page.button
 
 
-def test_an_upload_is_previewed_without_being_sent(page: AppTest, recorder: Any) -> None:
+def test_an_upload_is_previewed_tried_and_imported(page: AppTest, module_pages: Pages) -> None:
     at = upload(page)
     assert not at.exception
     assert mapped(at) == {
@@ -76,29 +76,25 @@ def test_an_upload_is_previewed_without_being_sent(page: AppTest, recorder: Any)
     assert table["job"].tolist() == ["orders", ""]
     assert "tomorrow" in table["fault"][1]
     assert at.text_input[0].value == "old"
-    assert recorder.called("import_history") == []
 
-
-def test_a_dry_run_shows_counts_and_invalid_lines(page: AppTest, recorder: Any) -> None:
-    at = press(upload(page), "Dry run")
-    assert not at.exception
-    (((label, rows), options),) = recorder.called("import_history")
-    assert label == "old"
-    assert [row["job_name"] for row in rows] == ["orders"]
-    assert options["dry_run"] is True
-    assert [metric.value for metric in at.metric] == ["1", "0", "1"]
+    press(at, "Dry run")
+    assert counts(at) == ["1", "0", "1"]
     assert at.dataframe[1].value["line"].tolist() == [3]
     assert "nothing was written" in page_text(at)
 
-
-def test_an_import_links_to_the_runs_page(page: AppTest, recorder: Any, pages: Any) -> None:
-    at = press(upload(page), "Import")
-    assert recorder.called("import_history")[0][1]["dry_run"] is False
+    press(at, "Import")
+    assert counts(at) == ["1", "0", "1"], "the row is not a duplicate, so it was not written before"
     press(at, "Executions")
-    assert pages.went == [("executions", {})]
+    assert module_pages.went == [("executions", {})]
+
+    (run,) = runs_of(module_pages, "orders")
+    at = module_pages.open("executions.execution", id=run["id"])
+    assert not at.exception
+    assert "label old" in page_text(at), "an imported run explains why it has no attempts"
+    assert "Request" not in page_text(at)
 
 
-def test_columns_can_be_mapped_manually(page: AppTest, recorder: Any) -> None:
+def test_columns_can_be_mapped_manually(page: AppTest, module_pages: Pages) -> None:
     at = upload(page, "who,when,how\nx,2026-01-31,ok\n")
     assert "no column" in page_text(at)
     assert not at.button
@@ -107,8 +103,7 @@ def test_columns_can_be_mapped_manually(page: AppTest, recorder: Any) -> None:
         at = box.select(field).run(timeout=30)
     assert not at.exception
     press(at, "Import")
-    ((_, rows), _) = recorder.called("import_history")[0]
-    assert rows[0]["job_name"] == "x"
+    assert [run["status"] for run in runs_of(module_pages, "x")] == ["success"]
 
 
 @pytest.mark.parametrize(
@@ -135,33 +130,21 @@ def test_an_unknown_time_zone_shows_an_error(page: AppTest) -> None:
     assert "not a known time zone" in page_text(at)
 
 
-@pytest.mark.parametrize(
-    ("error", "word"),
-    [
-        (ApiError("FORBIDDEN", "you may only look", [], 403), "you may only look"),
-        (Unreachable("http://x", "refused"), "import the file again"),
-    ],
-)
-def test_api_and_connection_errors_are_shown(
-    page: AppTest, recorder: Any, error: Exception, word: str
-) -> None:
-    recorder.refuse("import_history", error)
-    at = press(upload(page), "Import")
-    assert not at.exception
-    assert word in page_text(at)
+def test_a_refusal_is_shown(page: AppTest) -> None:
+    at = upload(page)
+    at.text_input[0].set_value("not a label!")
+    press(at, "Import")
+    assert "label" in at.error[0].value
     assert not at.metric
 
 
-def test_an_imported_run_explains_why_it_has_no_attempts(pages: Any, recorder: Any) -> None:
-    recorder.answers["execution"] = {
-        **recorder.answers["execution"],
-        "node_id": "import:old",
-        "attempts_detail": [],
-    }
-    at = pages.open("executions.execution", id="exe_a")
-    assert not at.exception
-    assert "label old" in page_text(at)
-    assert "Request" not in page_text(at)
+def test_a_connection_error_is_shown() -> None:
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))  # reserves a port on which nothing listens
+        with pages_of(f"http://127.0.0.1:{closed.getsockname()[1]}") as pages:
+            at = press(upload(pages.open(PAGE)), "Import")
+    assert "import the file again" in page_text(at)
+    assert not at.metric
 
 
 def test_the_file_encoding_is_detected_or_can_be_selected(page: AppTest) -> None:
@@ -177,7 +160,7 @@ def test_the_file_encoding_is_detected_or_can_be_selected(page: AppTest) -> None
 
 def test_status_mappings_and_hints_use_the_terms_of_the_page(page: AppTest) -> None:
     rows = "orders,2026-01-31T09:00:00Z,2026-01-31T09:00:05Z,UNSTABLE\na,1,03/04/2026,Yellow\n"
-    at = press(upload(page, f"task,start,end,state\n{rows}"), "Dry run")
+    at = press(upload(page, f"task,start,end,state\n{rows}", "words.csv"), "Dry run")
     assert "UNSTABLE as failed (1)" in page_text(at)
     hints = at.dataframe[-1].value["what would be right"].tolist()
     assert "specify the order of day and month under Spelling" in hints

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
-from typing import Any, Final, TypeAlias
+from typing import Final, TypeAlias
 
 from app.features.imports.importers.merge import (
     FieldChange,
@@ -202,8 +202,3 @@ def _unredacted(change: FieldChange, document: Document) -> FieldChange:
     if HIDDEN not in str(change.there):
         return change
     return change._replace(there=field_value(document, change.path))
-
-
-def change_document(change: FieldChange) -> dict[str, Any]:
-    """Return a change in the form that is shown to users."""
-    return {"field": change.field, "here": change.here, "there": change.there}

@@ -321,9 +321,9 @@ def _classify(
     )
 
 
-def counts_of(items: Iterable[Mapping[str, str]]) -> dict[str, int]:
+def counts_of(items: Iterable[ImportItem]) -> dict[str, int]:
     """Count the import items with each outcome, in display order."""
     counts = dict.fromkeys((EQUAL, DIFFERS, REFUSED, KNOWN, CHANGED, CONFLICT, GONE), 0)
     for item in items:
-        counts[item["outcome"]] += 1
+        counts[item.outcome] += 1
     return counts

@@ -5,13 +5,16 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from typing import Final
+from typing import TYPE_CHECKING, Final, cast
 
 from app.client.client import Client
 from app.client.errors import ApiError
 from app.features.imports.importers.crontab.commands import CommandRunner
 from app.features.imports.importers.crontab.rows import REFUSED, Row, line_of
-from engine.core.ids import new_request_id
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 
 BATCH: Final = 500
 _PAGE: Final = 1_000
@@ -20,21 +23,15 @@ _PLACE: Final = re.compile(r"jobs\[([0-9]+)\]\.(.+)")
 
 def present_jobs(client: Client, namespace: str) -> dict[str, str]:
     """Map each job name in a namespace to the crontab line it was imported from, or ""."""
-    lines_by_name: dict[str, str] = {}
-    cursor: str | None = None
-    while True:
-        page = client.jobs(namespace=namespace, limit=_PAGE, cursor=cursor)
-        lines_by_name |= {job["name"]: line_of(job["description"]) for job in page["jobs"]}
-        cursor = page["next_cursor"]
-        if cursor is None:
-            return lines_by_name
+    jobs = client.api.jobs.list(namespace=namespace, limit=_PAGE)
+    return {job["name"]: line_of(job["description"]) for job in jobs}
 
 
 def over_ssh(client: Client) -> dict[str, CommandRunner]:
     """Return the command settings for each SSH connection, keyed by `namespace/name`."""
     usernames = {
         f"{connection['namespace']}/{connection['name']}": connection["username"]
-        for connection in client.resources("connections")
+        for connection in client.api.connections.list()
         if connection["url"].startswith("ssh:")
     }
     return {ref: CommandRunner(connection=ref, user=user) for ref, user in usernames.items()}
@@ -62,9 +59,9 @@ def _create(client: Client, rows: list[Row]) -> list[tuple[Row, str]]:
     done: list[tuple[Row, str]] = []
     remaining = rows
     while remaining:
-        documents = [row.document for row in remaining if row.document is not None]
+        documents = [cast("types.JobDocument", row.document) for row in remaining]
         try:
-            ids = client.create_jobs(documents, idempotency_key=new_request_id())["ids"]
+            ids = client.api.jobs.create_batch({"jobs": documents})["ids"]
         except ApiError as error:
             refused = _refused(remaining, error)
             done += [(row, "") for row in refused.values()]
