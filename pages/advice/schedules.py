@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from functools import partial
-from typing import Any
+from typing import TYPE_CHECKING, Any, Literal
 
 import pandas as pd
 import streamlit as st
@@ -17,6 +17,9 @@ from app.console.widgets import descriptions
 from app.console.widgets.explore import explore
 from app.console.widgets.format import clock, counted, percent, plain
 from app.console.widgets.layout import card, confirm_button, empty_state, first_job, header
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 PAGE = Page("Smart schedules", ":material/schedule:", 1, "Understand")
 VIEWS = ["One job", "Crowded minutes"]
@@ -34,14 +37,14 @@ def render(console: Console) -> None:
     if view == VIEWS[1]:
         _herd(console)
         return
-    jobs = console.client.jobs(limit=JOBS_MAX, sort="name")["jobs"]
+    jobs = console.client.api.jobs.list(limit=JOBS_MAX, sort="name").first()["jobs"]
     if not jobs:
         first_job(console)
         return
     _job_advice(console, _selected_job(jobs))
 
 
-def _selected_job(jobs: list[dict[str, Any]]) -> str:
+def _selected_job(jobs: list[types.ListedJob]) -> str:
     """Return the job from the URL or the selector. The node reports an unknown job."""
     linked = st.query_params.get("job", "")
     names = {job["id"]: f"{job['namespace']}/{job['name']}" for job in jobs}
@@ -64,7 +67,7 @@ def _selected_job(jobs: list[dict[str, Any]]) -> str:
 
 def _job_advice(console: Console, ref: str) -> None:
     try:
-        advice = console.client.recommendations(ref)
+        advice = console.client.api.jobs.recommendations(ref)
     except ApiError as error:
         show_error(error)
         return
@@ -76,7 +79,10 @@ def _job_advice(console: Console, ref: str) -> None:
         if advice["optimal_time_slots"]:
             _slots(advice)
         if advice["suggested_schedule"]:
-            _what_if(console.client.preview_recommendations(advice["job_id"]), advice["timezone"])
+            _what_if(
+                console.client.api.jobs.preview_recommendations(advice["job_id"]),
+                advice["timezone"],
+            )
     with right:
         if advice["enough"]:
             _suggestion(console, advice)
@@ -84,7 +90,7 @@ def _job_advice(console: Console, ref: str) -> None:
             _retries(console, advice)
 
 
-def _slots(advice: dict[str, Any]) -> None:
+def _slots(advice: types.Recommendations) -> None:
     best = advice["optimal_time_slots"][0]
     caption = f"hours in {advice['timezone']} · the higher, the better"
     with card("How the job fares by hour of the day", caption, key="slots"):
@@ -98,7 +104,7 @@ def _slots(advice: dict[str, Any]) -> None:
         )
 
 
-def _suggestion(console: Console, advice: dict[str, Any]) -> None:
+def _suggestion(console: Console, advice: types.Recommendations) -> None:
     with card("Schedule", key="suggestion"):
         st.markdown(f"Today &nbsp; `{advice['schedule']}`")
         suggested = advice["suggested_schedule"]
@@ -107,9 +113,10 @@ def _suggestion(console: Console, advice: dict[str, Any]) -> None:
         _verdict(advice["backtest"])
         if not suggested:
             return
+        zone = advice["timezone"]
         times = {
-            name: [clock(fire["utc"], advice["timezone"]) for fire in advice[key]]
-            for name, key in (("next today", "next_today"), ("next suggested", "next_suggested"))
+            "next today": [clock(fire["utc"], zone) for fire in advice["next_today"]],
+            "next suggested": [clock(fire["utc"], zone) for fire in advice["next_suggested"]],
         }
         st.dataframe(
             pd.DataFrame(times),
@@ -128,7 +135,7 @@ def _suggestion(console: Console, advice: dict[str, Any]) -> None:
         )
 
 
-def _verdict(test: dict[str, Any] | None) -> None:
+def _verdict(test: types.AdviceBackTest | None) -> None:
     if test is None:
         return
     if not test["holds"]:
@@ -143,14 +150,14 @@ def _verdict(test: dict[str, Any] | None) -> None:
     )
 
 
-def _insights(advice: dict[str, Any]) -> None:
+def _insights(advice: types.Recommendations) -> None:
     caption = f"confidence {advice['confidence']:.2f} · {advice['runs']} runs"
     with card("What stands out", caption, key="insights"):
         for text in advice["insights"]:
             st.markdown(f"* {plain(text)}")
 
 
-def _retries(console: Console, advice: dict[str, Any]) -> None:
+def _retries(console: Console, advice: types.Recommendations) -> None:
     retry = advice["retry"]
     with card("Retries", key="retries"):
         st.caption(plain(_sentence(retry["why"])))
@@ -169,7 +176,7 @@ def _retries(console: Console, advice: dict[str, Any]) -> None:
         )
 
 
-def _what_if(preview: dict[str, Any], zone: str) -> None:
+def _what_if(preview: types.WhatIf, zone: str) -> None:
     if preview["suggested"] is None:
         return
     today, after = preview["today"], preview["suggested"]
@@ -214,11 +221,13 @@ def _what_if(preview: dict[str, Any], zone: str) -> None:
             )
 
 
-def _apply(console: Console, advice: dict[str, Any], part: str) -> None:
+def _apply(
+    console: Console, advice: types.Recommendations, part: Literal["schedule", "retry"]
+) -> None:
     done = console.carry_out(
         f"advice_{advice['job_id']}_{part}_{advice['version']}",
-        lambda key: console.client.apply_recommendations(
-            advice["job_id"], part, if_match=f'"{advice["version"]}"', idempotency_key=key
+        lambda key: console.client.api.jobs.apply_recommendations(
+            advice["job_id"], part=part, if_match=advice["version"], idempotency_key=key
         ),
         "The job has a new version",
     )
@@ -228,7 +237,7 @@ def _apply(console: Console, advice: dict[str, Any], part: str) -> None:
 
 def _undo(console: Console, job_id: str) -> None:
     """Offer to undo a recommendation while the job's newest version is the one that applied it."""
-    versions = console.client.job_versions(job_id)["versions"]
+    versions = console.client.api.jobs.list_versions(job_id)["versions"]
     if len(versions) < 2 or not versions[0]["comment"].startswith(ADVICE_COMMENT_PREFIX):
         return
     newest, before = (version["version"] for version in versions[:2])
@@ -237,7 +246,7 @@ def _undo(console: Console, job_id: str) -> None:
         if st.button("Undo", icon=":material/undo:"):
             back = console.carry_out(
                 f"advice_undo_{job_id}_{newest}",
-                lambda key: console.client.rollback_job(job_id, before, idempotency_key=key),
+                lambda key: console.client.api.jobs.roll_back(job_id, before, idempotency_key=key),
                 f"Rolled back to version {before}",
             )
             if back is not None:
@@ -246,7 +255,7 @@ def _undo(console: Console, job_id: str) -> None:
 
 def _herd(console: Console) -> None:
     switched_off = st.toggle("Include disabled jobs", key="schedules_off", bind="query-params")
-    plan = console.client.balance(switched_off=switched_off)
+    plan = console.client.api.balance.read(switched_off=switched_off)
     _batches(console, plan)
     if not plan["jobs"]:
         empty_state(
@@ -274,7 +283,7 @@ def _herd(console: Console) -> None:
         empty_state("Nothing to move", plain(_sentence(plan["why"])), key="no_moves")
 
 
-def _moves(console: Console, plan: dict[str, Any], switched_off: bool) -> None:
+def _moves(console: Console, plan: types.BalancePlan, switched_off: bool) -> None:
     moves = plan["moves"]
     table = pd.DataFrame(
         {
@@ -317,15 +326,15 @@ def _moves(console: Console, plan: dict[str, Any], switched_off: bool) -> None:
 def _move(console: Console, chosen: list[dict[str, Any]], switched_off: bool) -> None:
     done = console.carry_out(
         f"balance_{hash(str(chosen))}",
-        lambda key: console.client.apply_balance(
-            chosen, switched_off=switched_off, idempotency_key=key
+        lambda key: console.client.api.balance.apply(
+            {"jobs": chosen, "switched_off": switched_off}, idempotency_key=key
         ),
     )
     if done is not None:
         _flash_result(console, done, "moved")
 
 
-def _batches(console: Console, plan: dict[str, Any]) -> None:
+def _batches(console: Console, plan: types.BalancePlan) -> None:
     for batch in plan["batches"]:
         with st.container(horizontal=True, vertical_alignment="center"):
             st.markdown(
@@ -340,13 +349,13 @@ def _batches(console: Console, plan: dict[str, Any]) -> None:
 def _undo_batch(console: Console, batch: str) -> None:
     done = console.carry_out(
         f"balance_undo_{batch}",
-        lambda key: console.client.undo_balance(batch, idempotency_key=key),
+        lambda key: console.client.api.balance.undo({"batch": batch}, idempotency_key=key),
     )
     if done is not None:
         _flash_result(console, done, "undone")
 
 
-def _flash_result(console: Console, done: dict[str, Any], verb: str) -> None:
+def _flash_result(console: Console, done: types.BalanceDone, verb: str) -> None:
     text = f"{len(done['changed'])} jobs {verb}"
     if done["skipped"]:
         first = done["skipped"][0]

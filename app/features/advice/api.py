@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import math
 from dataclasses import replace
-from typing import Annotated, Final, Literal
+from typing import Annotated, Final, Literal, cast
 
 import numpy as np
 from fastapi import Depends, Query
@@ -15,7 +15,8 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from analytics.advice.advisor import RUNS_MAX, Advice, advise
-from analytics.advice.preview import DAY_US, DAYS, Outlook, what_if
+from analytics.advice.preview import DAY_US, DAYS, what_if
+from analytics.advice.preview import Outlook as SimulatedOutlook
 from analytics.anomaly_detection import seed_of
 from analytics.models.runs import Runs
 from analytics.stats.hours import hours_of_week
@@ -31,7 +32,9 @@ from app.api.deps import (
 from app.api.envelope import Reply, errors
 from app.api.problems import Refusal, answer, fetched
 from app.api.routing import ApiRouter, needs
-from app.features.advice.schemas import AppliedAdvice, Recommendations, WhatIf
+from app.features.advice.schemas import AppliedAdvice, Outlook, Recommendations, WhatIf
+from app.features.jobs.schemas import Job as JobShape
+from app.features.jobs.schemas import RetryPolicy as RetryPolicyShape
 from app.node.services import Services
 from engine.core.clock import rfc3339
 from engine.core.durations import format_duration
@@ -133,7 +136,7 @@ async def apply_recommendations(
     )
     return answer(
         {
-            "job": job_response(services, changed),
+            "job": cast("JobShape", job_response(services, changed)),
             "previous_version": job.version,
             "new_version": changed.version,
             "rolled_back_by": f"POST /api/v1/jobs/{job.id}/rollback/{job.version}",
@@ -177,7 +180,7 @@ def _hourly_load(services: Services, timezone: str) -> list[float]:
     return [float(total) / (DAYS * 60) for total in totals]
 
 
-def _document(services: Services, job: Job, advice: Advice) -> Document:
+def _document(services: Services, job: Job, advice: Advice) -> Recommendations:
     now, spec = services.clock.now_us(), job.spec
     suggested, test = _suggested_timing(job, advice), advice.backtest
     return {
@@ -233,9 +236,9 @@ def _suggested_timing(job: Job, advice: Advice) -> Timing | None:
     return replace(job.spec.timing, text=text) if text else None
 
 
-def _next_fire_times(job: Job, timing: Timing, now_us: int) -> list[dict[str, str | None]]:
+def _next_fire_times(job: Job, timing: Timing, now_us: int) -> list[dict[str, str]]:
     fires = schedule_of(timing, job.id)
-    fire_times: list[dict[str, str | None]] = []
+    fire_times: list[dict[str, str]] = []
     after_us = now_us
     while len(fire_times) < NEXT_FIRE_COUNT and (fire := fires.next_after(after_us)) is not None:
         fire_times.append({"utc": rfc3339(fire)})
@@ -243,7 +246,7 @@ def _next_fire_times(job: Job, timing: Timing, now_us: int) -> list[dict[str, st
     return fire_times
 
 
-def _outlook(timing: Timing, outlook: Outlook) -> Document:
+def _outlook(timing: Timing, outlook: SimulatedOutlook) -> Outlook:
     return {
         "schedule": timing.text,
         "fires": outlook.fires,
@@ -253,7 +256,7 @@ def _outlook(timing: Timing, outlook: Outlook) -> Document:
     }
 
 
-def _policy(policy: RetryPolicy) -> Document:
+def _policy(policy: RetryPolicy) -> RetryPolicyShape:
     return {
         "max_attempts": policy.max_attempts,
         "initial_interval": format_duration(policy.initial_interval_us),

@@ -16,7 +16,14 @@ from app.api.deps import Key, actor_of, confirm_read, services_of
 from app.api.envelope import Reply, errors, json_body
 from app.api.problems import answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
-from app.features.advice.schemas import BalanceDone, BalancePlan, BalanceRequest, BalanceUndo
+from app.features.advice.schemas import (
+    BalanceDone,
+    BalanceMove,
+    BalancePeak,
+    BalancePlan,
+    BalanceRequest,
+    BalanceUndo,
+)
 from app.features.jobs.rescheduling import (
     COMMENT_PREFIX,
     BatchResult,
@@ -197,7 +204,7 @@ def _no_moves_reason(plan: Balance) -> str:
     return "no move within the start windows would reduce a crowded minute"
 
 
-def _peak_document(starts: Counts, load: Counts, day: int, start_us: int) -> Document:
+def _peak_document(starts: Counts, load: Counts, day: int, start_us: int) -> BalancePeak:
     peak_minute = int(starts.argmax()) if starts.any() else None
     return {
         "starts": int(starts.max(initial=0)),
@@ -207,7 +214,7 @@ def _peak_document(starts: Counts, load: Counts, day: int, start_us: int) -> Doc
     }
 
 
-def _move_document(services: Services, move: Move) -> Document:
+def _move_document(services: Services, move: Move) -> BalanceMove:
     job = services.view.job(move.job.id)
     return {
         "job_id": move.job.id,
@@ -222,7 +229,7 @@ def _move_document(services: Services, move: Move) -> Document:
     }
 
 
-def _result_document(done: BatchResult) -> Document:
+def _result_document(done: BatchResult) -> BalanceDone:
     return {"batch": done.batch, "changed": done.changed, "skipped": done.skipped}
 
 

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Final
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Annotated, Any, Final, Literal, cast
 
 import typer
 
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import connected, print_notice
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 SLOTS: Final = ("hour", "score", "success_rate", "duration_ms", "lateness_ms", "runs", "load")
 MOVES: Final = ("job", "minutes", "schedule", "new_schedule", "window", "new_window")
@@ -40,19 +44,20 @@ def advice(
         raise typer.BadParameter("choose one", param_hint="--preview or --apply")
     with connected(context) as client:
         if apply:
-            done = client.apply_recommendations(job, part, note)
+            selected = cast("Literal['all', 'schedule', 'retry']", part)  # the node validates it
+            done = client.api.jobs.apply_recommendations(job, part=selected, note=note)
             summary = f"version {done['new_version']}: {done['job']['schedule']}"
             undo = f"chronosctl job rollback {done['job']['id']} {done['previous_version']}"
             show(done, output, [summary, f"undo it with: {undo}"])
         elif preview:
-            result = client.preview_recommendations(job)
-            show(result, output, _preview_lines(result))
+            comparison = client.api.jobs.preview_recommendations(job)
+            show(comparison, output, _preview_lines(comparison))
         else:
-            result = client.recommendations(job)
+            result = client.api.jobs.recommendations(job)
             show(result, output, _advice_lines(result))
 
 
-def _advice_lines(result: dict[str, Any]) -> list[str]:
+def _advice_lines(result: types.Recommendations) -> list[str]:
     suggested = result["suggested_schedule"] or "none"
     lines = [
         f"schedule:   {result['schedule']} ({result['timezone']}), {result['runs']} runs",
@@ -70,7 +75,7 @@ def _advice_lines(result: dict[str, Any]) -> list[str]:
     return lines + rows(_rounded(result["optimal_time_slots"][:_SLOTS_SHOWN]), SLOTS)
 
 
-def _rounded(slots: list[dict[str, Any]]) -> list[dict[str, Any]]:
+def _rounded(slots: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
     return [
         {
             name: round(value, 3) if isinstance(value, float) else value
@@ -80,7 +85,7 @@ def _rounded(slots: list[dict[str, Any]]) -> list[dict[str, Any]]:
     ]
 
 
-def _preview_lines(result: dict[str, Any]) -> list[str]:
+def _preview_lines(result: types.WhatIf) -> list[str]:
     sides = [result["today"], *([result["suggested"]] if result["suggested"] else [])]
     lines = rows(_rounded(sides), ("schedule", "fires", "failing", "turnaround_ms"))
     lines.append(
@@ -114,17 +119,19 @@ def balance(
         raise typer.BadParameter("choose one", param_hint="--apply or --undo")
     with connected(context) as client:
         if undo:
-            _show_result(client.undo_balance(undo), output)
+            _show_result(client.api.balance.undo({"batch": undo}), output)
         elif apply:
             chosen = [{"id": job_id} for job_id in job] if job else None
-            done = client.apply_balance(chosen, switched_off=switched_off, namespace=namespace)
+            done = client.api.balance.apply(
+                {"jobs": chosen, "switched_off": switched_off, "namespace": namespace}
+            )
             _show_result(done, output)
             if done["changed"]:
                 print_notice(f"undo it with: chronosctl balance --undo {done['batch']}")
         else:
-            plan = client.balance(switched_off=switched_off, namespace=namespace)
+            plan = client.api.balance.read(switched_off=switched_off, namespace=namespace)
             moves = [
-                move | {"job": f"{move['namespace']}/{move['job_name']}"} for move in plan["moves"]
+                {**move, "job": f"{move['namespace']}/{move['job_name']}"} for move in plan["moves"]
             ]
             before, after = plan["before"], plan["after"]
             head = (
@@ -135,7 +142,7 @@ def balance(
             show(plan, output, [head, *(rows(moves, MOVES) if moves else [plan["why"]])])
 
 
-def _show_result(done: dict[str, Any], output: Output) -> None:
+def _show_result(done: types.BalanceDone, output: Output) -> None:
     show(done, output, rows([*done["changed"], *done["skipped"]], DONE))
     if output is Output.TABLE:
         write(f"{done['batch']}: {len(done['changed'])} changed, {len(done['skipped'])} skipped")
