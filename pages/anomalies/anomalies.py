@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from functools import partial
-from typing import Any
+from typing import TYPE_CHECKING, Literal
 
 import pandas as pd
 import streamlit as st
@@ -20,6 +20,9 @@ from app.console.widgets.format import clock, counted, percent, plain
 from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.row_selection import url_row_selection
 
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 PAGE = Page(
     "Anomalies", ":material/troubleshoot:", 0, "Understand", keywords="slower slow unusual outlier"
 )
@@ -28,7 +31,8 @@ COLORS = ["red", "orange", "gray", "green"]
 DEFAULT_STATES = ["open", "acknowledged"]
 PACE_S = 5.0
 CHOSEN, DETECTOR = "anomalies_finding", "detector"
-ACTIONS = {
+Action = Literal["acknowledge", "mute", "resolve", "reopen"]
+ACTIONS: dict[Action, tuple[str, str, str]] = {
     "acknowledge": (":material/visibility:", "acknowledged", "Mark this anomaly as seen."),
     "mute": (":material/notifications_off:", "muted", "Hide this anomaly until it ends."),
     "resolve": (
@@ -60,7 +64,7 @@ def render(console: Console) -> None:
         key="anomalies_state",
         bind="query-params",
     )
-    page = console.client.findings(state=",".join(states) or None, limit=200)
+    page = console.client.api.findings.list(state=",".join(states) or None, limit=200).first()
     latest = ""
     if page["findings"]:
         _list(console, page["findings"], page["total"])
@@ -73,7 +77,7 @@ def render(console: Console) -> None:
 
 def _empty_list(console: Console, states: list[str]) -> None:
     """Show the empty state, mentioning any anomalies that the state filter hides."""
-    hidden = console.client.findings(limit=1)["total"] if states else 0
+    hidden = console.client.api.findings.list(limit=1).first()["total"] if states else 0
     if not hidden:
         empty_state(
             "Nothing unusual found so far",
@@ -96,7 +100,7 @@ def _empty_list(console: Console, states: list[str]) -> None:
 def _await_findings(console: Console) -> None:
     """Redraw the page when the first anomaly is detected."""
     redraw_on_changes("findings_changes", pace_s=PACE_S, filters={"kind": "finding"})
-    if console.client.findings(limit=1)["total"]:
+    if console.client.api.findings.list(limit=1).first()["total"]:
         st.rerun()
 
 
@@ -104,7 +108,7 @@ def _show_all_states() -> None:
     st.session_state["anomalies_state"] = STATES
 
 
-def _list(console: Console, anomalies: list[dict[str, Any]], total: int) -> None:
+def _list(console: Console, anomalies: list[types.Finding], total: int) -> None:
     table = pd.DataFrame(
         {
             "state": [[anomaly["state"]] for anomaly in anomalies],
@@ -143,7 +147,7 @@ def _linked(console: Console, identity: str) -> None:
 def _show_anomaly(console: Console, identity: str) -> None:
     """Show an anomaly, with a chart of the affected runs and its comments."""
     try:
-        finding = console.client.finding(identity)
+        finding = console.client.api.findings.read(identity)
     except ApiError as error:
         show_error(error)
         return
@@ -152,22 +156,24 @@ def _show_anomaly(console: Console, identity: str) -> None:
     comments(console, f"finding/{finding['id']}", finding["namespace"])
 
 
-def _chart_detector(finding: dict[str, Any]) -> str:
+def _chart_detector(finding: types.Finding) -> str:
     """Return the detector whose chart shows an anomaly.
 
     An anomaly that several jobs share is charted for the first of them.
     """
-    found_by = str(finding["detector"])
+    found_by = finding["detector"]
     return {"shared_failure": "failure_spike", "shared_gap": "cadence"}.get(found_by, found_by)
 
 
-def _finding(console: Console, finding: dict[str, Any]) -> None:
+def _finding(console: Console, finding: types.Finding) -> None:
     name = f"{plain(finding['job_name'])}: {finding['title'].lower()}"
     with card(name, finding["explanation"], key="finding"):
         st.markdown(plain(finding["evidence"]))
         state_text = f"{finding['state']} by {finding['by']}" if finding["by"] else finding["state"]
         note_text = f" · {finding['note']}" if finding["note"] else ""
-        first, last = (console.time_of(finding, finding[name]) for name in ("first_at", "last_at"))
+        first, last = (
+            console.time_of(finding, at) for at in (finding["first_at"], finding["last_at"])
+        )
         st.caption(plain(f"{first} to {last} · {state_text}{note_text}"))
         with st.container(horizontal=True, vertical_alignment="bottom"):
             note = st.text_input("Note", key=f"note_{finding['id']}", placeholder="Why", width=320)
@@ -186,12 +192,13 @@ def _finding(console: Console, finding: dict[str, Any]) -> None:
                 console.go("anomalies", finding=finding["id"])
 
 
-def _change_state(console: Console, identity: str, action: str, note: str) -> None:
-    act = partial(console.client.judge_finding, identity, action, note)
+def _change_state(console: Console, identity: str, action: Action, note: str) -> None:
     done = console.carry_out(
         f"{action}_{identity}_{note}",
-        lambda key: act(idempotency_key=key),
-        f"{ACTIONS[action][1].capitalize()}",
+        lambda key: console.client.api.findings.judge(
+            identity, action, note=note, idempotency_key=key
+        ),
+        ACTIONS[action][1].capitalize(),
     )
     if done is not None:
         st.rerun()
@@ -199,7 +206,7 @@ def _change_state(console: Console, identity: str, action: str, note: str) -> No
 
 def _job(console: Console, identity: str) -> None:
     try:
-        job = console.client.anomalies(identity, runs=1)
+        job = console.client.api.jobs.anomalies(identity, runs=1)
     except ApiError as error:
         show_error(error)
         return
@@ -219,7 +226,9 @@ def _job(console: Console, identity: str) -> None:
 def _chart(console: Console, job_id: str, usual: str | None = None) -> None:
     """Chart a job's runs and expected range, using the URL's detector or else `usual`."""
     try:
-        data = console.client.anomalies(job_id, st.query_params.get(DETECTOR) or usual)
+        data = console.client.api.jobs.anomalies(
+            job_id, detector=st.query_params.get(DETECTOR) or usual
+        )
     except ApiError as error:
         show_error(error)
         return
@@ -250,7 +259,7 @@ def _chart(console: Console, job_id: str, usual: str | None = None) -> None:
     _back_tests(data)
 
 
-def _runs(data: dict[str, Any], zone: str, ids: list[str]) -> pd.DataFrame:
+def _runs(data: types.Anomalies, zone: str, ids: list[str]) -> pd.DataFrame:
     """Return a table of the runs that were selected in the chart."""
     by_id = {run["execution_id"]: run for run in data["runs"]}
     return pd.DataFrame(
@@ -262,7 +271,7 @@ def _runs(data: dict[str, Any], zone: str, ids: list[str]) -> pd.DataFrame:
     )
 
 
-def _choose_detector(data: dict[str, Any]) -> None:
+def _choose_detector(data: types.Anomalies) -> None:
     """Show the detector selector, whose value is stored in the URL."""
     titles = {detector["name"]: detector["title"] for detector in data["detectors"]}
     key = f"detector_{data['job_id']}"
@@ -277,13 +286,13 @@ def _choose_detector(data: dict[str, Any]) -> None:
     )
 
 
-def _badge(verdict: dict[str, Any]) -> str:
+def _badge(verdict: types.Verdict) -> str:
     if verdict["latest"]:
         return ":red-badge[:material/warning: latest run unusual]"
     return ":green-badge[:material/check: latest run as usual]"
 
 
-def _back_tests(data: dict[str, Any]) -> None:
+def _back_tests(data: types.Anomalies) -> None:
     with card(
         "How the detector was chosen",
         "each detector is tested on synthetic anomalies injected into this job's history",

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from itertools import takewhile
-from typing import TYPE_CHECKING, Annotated, Any, Final, Literal
+from typing import TYPE_CHECKING, Annotated, Final, Literal, cast
 
 import numpy as np
 from fastapi import Depends, Query
@@ -21,13 +21,13 @@ from app.api.envelope import Reply, errors
 from app.api.paging import page_of
 from app.api.problems import answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
-from app.features.anomalies.schemas import Anomalies, Findings
+from app.features.anomalies.schemas import Anomalies, Findings, Signal, Verdict
 from app.features.anomalies.schemas import Finding as FindingShape
 from app.features.anomalies.writes import FindingWrites
 from engine.core.clock import rfc3339
 from engine.core.registry import UnknownName
 from engine.model.finding import Finding, FindingState
-from engine.model.jobs.job import Document, Job
+from engine.model.jobs.job import Job
 
 if TYPE_CHECKING:
     from app.node.services import Services
@@ -106,7 +106,7 @@ def _parse_states(text: str | None) -> set[str] | None:
     return names
 
 
-def finding_document(finding: Finding, job: Job | None) -> Document:
+def finding_document(finding: Finding, job: Job | None) -> FindingShape:
     """Return an anomaly's API representation."""
     title, explanation = describe_detector(finding.detector)
     return {
@@ -119,7 +119,7 @@ def finding_document(finding: Finding, job: Job | None) -> Document:
         "detector": finding.detector,
         "title": title,
         "explanation": explanation,
-        "signal": finding.signal,
+        "signal": cast("Signal", finding.signal),
         "state": finding.state.value,
         "first_at": rfc3339(finding.first_us),
         "last_at": rfc3339(finding.last_us),
@@ -142,7 +142,7 @@ async def read_finding(request: Request, finding_id: str) -> Reply[FindingShape]
     return fetched(request, _finding_by_id(request, finding_id))
 
 
-def _finding_by_id(request: Request, finding_id: str) -> Document:
+def _finding_by_id(request: Request, finding_id: str) -> FindingShape:
     view = services_of(request).view
     if (finding := view.finding(finding_id)) is not None:
         return finding_document(finding, view.job(finding.job_id))
@@ -187,24 +187,19 @@ async def job_anomalies(
     The response has each run's value and expected range, which runs were outside it, and the job's
     version changes.
     """
-    services = services_of(request)
-    job = services.view.job(ref)
-    name = None if job else await run_in_threadpool(services.queries.imported_job, ref)
-    if name is None:
+    return fetched(
+        request, await run_in_threadpool(_anomalies, services_of(request), ref, detector, runs)
+    )
+
+
+def _anomalies(services: Services, ref: str, name: str | None, most: int) -> Anomalies:
+    queries, job = services.queries, services.view.job(ref)
+    imported = None if job else queries.imported_job(ref)
+    if imported is None:
         job = find_job(services, ref)
-    subject = job or name
+    subject = job or imported
     assert subject is not None  # find_job raises if the job is unknown
-    zone = job.spec.timezone if job else "UTC"
-    data = await run_in_threadpool(_anomalies, services.queries, subject.id, zone, detector, runs)
-    job_findings = [finding for finding in services.view.findings() if finding.job_id == subject.id]
-    data["job_name"], data["namespace"] = subject.name, subject.namespace
-    data["imported"] = job is None
-    data["timezone"] = job.spec.timezone if job else ""
-    data["findings"] = [finding_document(finding, job) for finding in reversed(job_findings)]
-    return fetched(request, data)
-
-
-def _anomalies(queries: Any, job_id: str, zone: str, name: str | None, most: int) -> Document:
+    job_id, zone = subject.id, job.spec.timezone if job else "UTC"
     past = Runs.of_table(queries.job_runs(job_id, max(most, runs_needed())), zone)
     seed = seed_of(job_id)
     tests = back_test(past, seed)
@@ -221,6 +216,7 @@ def _anomalies(queries: Any, job_id: str, zone: str, name: str | None, most: int
     run_count, judged = len(past), judge_runs(name, past).only(slice(-most, None))
     past = past.only(slice(-most, None))
     flagged = judged.flagged
+    job_findings = [finding for finding in services.view.findings() if finding.job_id == job_id]
     return {
         "job_id": job_id,
         "detector": name,
@@ -263,10 +259,15 @@ def _anomalies(queries: Any, job_id: str, zone: str, name: str | None, most: int
             }
             for index in np.flatnonzero(np.diff(past.version)) + 1
         ],
+        "job_name": subject.name,
+        "namespace": subject.namespace,
+        "imported": job is None,
+        "timezone": job.spec.timezone if job else "",
+        "findings": [finding_document(finding, job) for finding in reversed(job_findings)],
     }
 
 
-def _summarize_flags(flagged: NDArray[np.bool_]) -> Document:
+def _summarize_flags(flagged: NDArray[np.bool_]) -> Verdict:
     """Summarize how many runs were unusual, in total and at the end. Input is oldest first."""
     unusual, latest = int(flagged.sum()), sum(1 for _ in takewhile(bool, flagged[::-1]))
     summary = f"{unusual} of {len(flagged)} runs were outside the expected range"

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Final
+from typing import Annotated, Final, Literal
 
 import typer
 
@@ -40,7 +40,9 @@ def list_findings(
 ) -> None:
     """List anomalies, newest first."""
     with connected(context) as client:
-        findings = client.findings(state=state, job_id=job, limit=limit)["findings"]
+        findings = client.api.findings.list(state=state, job_id=job, limit=limit).first()[
+            "findings"
+        ]
     show(findings, output, rows(findings, COLUMNS))
 
 
@@ -48,7 +50,7 @@ def list_findings(
 def show_finding(context: typer.Context, identity: Id, output: OutputOption = Output.YAML) -> None:
     """Show an anomaly: its evidence, when it started, and how users triaged it."""
     with connected(context) as client:
-        finding = client.finding(identity)
+        finding = client.api.findings.read(identity)
     show(finding, output, (f"{name}: {value}" for name, value in finding.items()))
 
 
@@ -76,8 +78,13 @@ def reopen(context: typer.Context, identity: Id, note: Note = "") -> None:
     _triage(context, identity, "reopen", note)
 
 
-def _triage(context: typer.Context, identity: str, action: str, note: str) -> None:
+def _triage(
+    context: typer.Context,
+    identity: str,
+    action: Literal["acknowledge", "mute", "resolve", "reopen"],
+    note: str,
+) -> None:
     with connected(context) as client:
-        finding = client.judge_finding(identity, action, note)
+        finding = client.api.findings.judge(identity, action, note=note)
     name = f"{finding['namespace']}/{finding['job_name']}"
     write(f"{finding['title']} of {name} is {finding['state']}")

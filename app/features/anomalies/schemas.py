@@ -8,6 +8,8 @@ from pydantic import Field
 
 from app.api.envelope import ResponseModel
 
+Signal = Literal["duration", "failures", "cadence", "mixed"]
+
 
 class Finding(ResponseModel):
     """An anomaly: an episode of unusual runs of a job, found by one detector."""
@@ -28,7 +30,7 @@ class Finding(ResponseModel):
     detector: str
     title: str
     explanation: str
-    signal: Literal["duration", "failures", "cadence", "mixed"]
+    signal: Signal
     state: Literal["open", "acknowledged", "muted", "resolved"]
     first_at: str
     last_at: str
