@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from datetime import datetime, timedelta
 from functools import partial
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 from zoneinfo import ZoneInfo
 
 import pandas as pd
@@ -19,6 +19,9 @@ from app.console.widgets.explore import explore
 from app.console.widgets.format import clock, counted, percent, plain
 from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.row_selection import url_row_selection
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 PAGE = Page(
     "Forecasts",
@@ -55,7 +58,7 @@ def render(console: Console) -> None:
             help="Retrain the forecast models now, on the leader",
         ):
             _train(console, st.query_params.get("job"))
-    models = console.client.models(limit=1000)
+    models = console.client.api.models.list(limit=1000).first()
     if models["training"]:
         since = clock(models["training"][0]["requested_at"], console.zone)
         st.info(f"Training has been in progress since {since}.", icon=":material/hourglass_top:")
@@ -69,14 +72,15 @@ def render(console: Console) -> None:
     _models(console, listed_models)
 
 
-def _names(model: dict[str, Any]) -> tuple[str, str]:
+def _names(model: types.ModelCard) -> tuple[str, str]:
     return model["job_id"], f"{model['namespace']}/{model['job_name']}"
 
 
 def _train(console: Console, job: str | None) -> None:
-    request_training = partial(console.client.train_models, job or None)
     done = console.carry_out(
-        f"train_{job}", lambda key: request_training(idempotency_key=key), "Training requested"
+        f"train_{job}",
+        lambda key: console.client.api.models.train({"job": job or None}, idempotency_key=key),
+        "Training requested",
     )
     if done is not None:
         st.rerun()
@@ -100,7 +104,7 @@ def _load(console: Console) -> None:
             bind="query-params",
             required=True,
         )
-    forecast = console.client.load_forecast(horizon)
+    forecast = console.client.api.forecasts.load(horizon=horizon)
     selected = next(
         candidate for candidate in forecast["measures"] if candidate["kind"] == MEASURES[measure]
     )
@@ -110,16 +114,16 @@ def _load(console: Console) -> None:
         _load_chart(selected, console.zone, f"load_{measure}_{horizon}")
 
 
-def _load_chart(measure: dict[str, Any], zone: str, key: str) -> None:
+def _load_chart(measure: types.Load, zone: str, key: str) -> None:
     if not measure["points"]:
         _no_forecast_notice(measure["card"])
     if measure["points"] or measure["history"]:
         explore(figures.load(measure, zone), key=key, alt=descriptions.load(measure, zone))
-    if measure["points"]:
+    if measure["points"] and measure["card"]:
         st.caption(_accuracy_text(measure["card"]))
 
 
-def _no_forecast_notice(model_card: dict[str, Any] | None) -> None:
+def _no_forecast_notice(model_card: types.ModelCard | None) -> None:
     """Explain why a model provides no forecast."""
     reason = (
         model_card["why"]
@@ -130,7 +134,7 @@ def _no_forecast_notice(model_card: dict[str, Any] | None) -> None:
     st.caption(f":material/hourglass_empty: No forecast yet: {plain(detail)}.")
 
 
-def _accuracy_text(model: dict[str, Any]) -> str:
+def _accuracy_text(model: types.ModelCard) -> str:
     coverage = percent(model["metrics"]["coverage"])
     tested = int(model["metrics"]["tested"])
     text = f"{model['why']}. The 90% interval contained {coverage} of {tested} held-out values."
@@ -162,17 +166,18 @@ def _batch(console: Console) -> None:
             deadline = st.text_input(
                 "Over by", key="batch_by", bind="query-params", placeholder="06:00", width=100
             )
-        span: dict[str, Any] = {
-            "tag": tag or None,
-            "namespace": namespace or None,
-            "since": begin.isoformat(timespec="seconds"),
-            "until": end.isoformat(timespec="seconds"),
-            "by": _deadline(deadline, begin),
-        }
+        forecast_batch = partial(
+            console.client.api.forecasts.batch,
+            tag=[tag] if tag else None,
+            namespace=namespace or None,
+            since=begin.isoformat(timespec="seconds"),
+            until=end.isoformat(timespec="seconds"),
+            by=_deadline(deadline, begin),
+        )
         try:
-            forecast = console.client.batch_forecast(**span)
+            forecast = forecast_batch()
             if not forecast["jobs"] and forecast["switched_off"]:
-                forecast = console.client.batch_forecast(**span, disabled=True)
+                forecast = forecast_batch(disabled=True)
                 st.caption(
                     "These jobs are disabled. The forecast shows the night as if they were enabled."
                 )
@@ -194,7 +199,7 @@ def _deadline(text: str, begin: datetime) -> str | None:
     return (due if due > begin else due + timedelta(days=1)).isoformat()
 
 
-def _finish(console: Console, forecast: dict[str, Any]) -> None:
+def _finish(console: Console, forecast: types.BatchForecast) -> None:
     if forecast["p50"] is None:
         st.caption(plain(f"{forecast['why'][0].upper()}{forecast['why'][1:]}."))
         return
@@ -228,7 +233,7 @@ def _finish(console: Console, forecast: dict[str, Any]) -> None:
 
 
 def _risks(console: Console) -> None:
-    response = console.client.risks(limit=200)
+    response = console.client.api.list_risks(limit=200).first()
     caption = counted(response["total"], "risk") + (" · choose one" if response["risks"] else "")
     with card("Risks of the next runs", caption, key="risks"):
         if not response["risks"]:
@@ -254,7 +259,7 @@ def _risks(console: Console) -> None:
     _risk(console, response["risks"][names.index(chosen) if chosen in names else 0])
 
 
-def _risk_table(console: Console, risks: list[dict[str, Any]]) -> pd.DataFrame:
+def _risk_table(console: Console, risks: list[types.JobRisk]) -> pd.DataFrame:
     return pd.DataFrame(
         {
             "risk": [risk["probability"] for risk in risks],
@@ -267,9 +272,10 @@ def _risk_table(console: Console, risks: list[dict[str, Any]]) -> pd.DataFrame:
     )
 
 
-def _risk(console: Console, risk: dict[str, Any]) -> None:
+def _risk(console: Console, risk: types.JobRisk) -> None:
     """Show one risk, with its reasons on the left and its model's calibration on the right."""
-    numbers = console.client.model(risk["card"]["id"])["numbers"]
+    assert risk["card"] is not None  # only a model makes a prediction
+    numbers = console.client.api.models.read(risk["card"]["id"])["numbers"]
     name = f"{plain(risk['job_name'])}: risk of {OUTCOMES[risk['outcome']]}"
     with st.container(horizontal=True, key="beside_risk"):
         with card(name, f"{percent(risk['probability'])} for the next run", key="reasons"):
@@ -295,7 +301,7 @@ def _risk(console: Console, risk: dict[str, Any]) -> None:
 
 
 def _job(console: Console, identity: str) -> None:
-    forecast = console.client.job_forecast(identity, "48h")
+    forecast = console.client.api.jobs.forecast(identity, horizon="48h")
     with st.container(horizontal=True, vertical_alignment="center"):
         name = f"**{plain(forecast['job_name'])}** :gray[{plain(forecast['namespace'])}]"
         st.markdown(name, width="stretch")
@@ -305,7 +311,7 @@ def _job(console: Console, identity: str) -> None:
             console.go("job", id=forecast["job_id"])
     zone, times = console.zone_of(forecast), console.times_of(forecast)
     with card("How long the coming runs take", f"48 hours · {times}", key="durations"):
-        if forecast["runs"]:
+        if forecast["runs"] and forecast["duration_card"]:
             explore(
                 figures.duration_forecast(forecast["runs"], zone),
                 key="durations",
@@ -316,16 +322,17 @@ def _job(console: Console, identity: str) -> None:
             _no_forecast_notice(forecast["duration_card"])
     with card("Load of the coming hours", f"busy seconds · {times}", key="job_load"):
         _load_chart(forecast["load"], zone, "job_load")
-    for risk in console.client.job_risk(identity)["risks"]:
+    risks = console.client.api.jobs.risk(identity)["risks"]
+    for risk in risks:
         if risk["probability"] is not None:
             _risk(console, risk)
             return
     with card("Risks of the next run", key="job_risks"):
-        for risk in console.client.job_risk(identity)["risks"]:
+        for risk in risks:
             st.caption(plain(f"Risk of {OUTCOMES[risk['outcome']]}: no prediction, {risk['why']}."))
 
 
-def _models(console: Console, models: list[dict[str, Any]]) -> None:
+def _models(console: Console, models: list[types.ModelCard]) -> None:
     if not models:
         empty_state(
             "No models yet",
@@ -373,7 +380,7 @@ def _verdict_label(verdict: str) -> str:
 
 def _model(console: Console, identity: str) -> None:
     try:
-        model = console.client.model(identity)
+        model = console.client.api.models.read(identity)
     except ApiError as error:
         show_error(error)
         return
@@ -381,7 +388,7 @@ def _model(console: Console, identity: str) -> None:
     with card(f"Model card: {plain(name)}", f"`{model['id']}`", key="model_card"):
         st.markdown(plain(f"{model['why'][0].upper()}{model['why'][1:]}."))
         data = " to ".join(
-            clock(model[side], console.zone) for side in ("data_since", "data_until")
+            clock(at, console.zone) for at in (model["data_since"], model["data_until"])
         )
         algorithm = model["algorithm"] or "no algorithm"
         st.caption(plain(f"{algorithm} · {model['rows']:,} rows · data from {data}"))

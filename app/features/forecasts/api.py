@@ -20,13 +20,21 @@ from app.api.paging import page_of
 from app.api.problems import fetched, invalid
 from app.api.routing import ApiRouter
 from app.features.forecasts.models_api import card_document, job_identity
-from app.features.forecasts.schemas import JobForecast, JobRisks, LoadForecast, Risks
+from app.features.forecasts.schemas import (
+    ForecastPoint,
+    JobForecast,
+    JobRisk,
+    JobRisks,
+    Load,
+    LoadForecast,
+    Risks,
+)
 from app.node.services import Services
 from app.node.worker_tasks import established_before_us
 from engine.core.clock import rfc3339
 from engine.core.durations import parse_duration
 from engine.core.ids import Instant
-from engine.model.jobs.job import Document, Job
+from engine.model.jobs.job import Job
 from engine.model.model_card import ModelCard, ModelKind, Verdict
 
 reads = [Depends(confirm_read)]
@@ -57,13 +65,11 @@ Horizon = Annotated[
 @router.get("/forecasts/load", responses=errors(400))
 async def forecast_load(request: Request, horizon: Horizon = "48h") -> Reply[LoadForecast]:
     """Forecast the cluster's hourly load, and show the last seven days for comparison."""
-    services = services_of(request)
+    return fetched(request, await run_in_threadpool(_cluster_load, services_of(request), horizon))
+
+
+def _cluster_load(services: Services, horizon: str) -> LoadForecast:
     ahead_us = _horizon_us(horizon, "14d")
-    data = await run_in_threadpool(_cluster_load, services, ahead_us)
-    return fetched(request, {"horizon": horizon, **data})
-
-
-def _cluster_load(services: Services, ahead_us: int) -> Document:
     now_us = services.clock.now_us()
     since_us, known_by = now_us - HOURS_MAX * HOUR_US, established_before_us(now_us)
     rows = services.queries.load_hours(None, since_us, now_us, known_by)
@@ -73,7 +79,12 @@ def _cluster_load(services: Services, ahead_us: int) -> Document:
         _load_document(services, kind, "", rows, now_us, ahead_us)
         for kind in (ModelKind.LOAD_RUNS, ModelKind.LOAD_BUSY)
     ]
-    return {"jobs": jobs, "young": max(0, len(alive) - jobs), "measures": measures}
+    return {
+        "horizon": horizon,
+        "jobs": jobs,
+        "young": max(0, len(alive) - jobs),
+        "measures": measures,
+    }
 
 
 def _load_document(
@@ -83,7 +94,7 @@ def _load_document(
     rows: Sequence[tuple[int, int, float, int, int]],
     now_us: Instant,
     ahead_us: int,
-) -> Document:
+) -> Load:
     """Combine the hourly load history with the forecast from the stored model."""
     card = services.view.model(kind.value, job_id)
     column = 1 if kind is ModelKind.LOAD_RUNS else 2
@@ -103,7 +114,7 @@ def _load_document(
     }
 
 
-def _point_document(point: PointForecast) -> Document:
+def _point_document(point: PointForecast) -> ForecastPoint:
     return {"at": rfc3339(point.at_us), "mean": point.mean, "low": point.low, "high": point.high}
 
 
@@ -112,12 +123,11 @@ async def job_forecast(request: Request, ref: str, horizon: Horizon = "48h") -> 
     """Forecast a job's hourly load and the duration of its upcoming runs, in milliseconds."""
     services = services_of(request)
     job = find_job(services, ref)
+    return fetched(request, await run_in_threadpool(_job_forecast, services, job, horizon))
+
+
+def _job_forecast(services: Services, job: Job, horizon: str) -> JobForecast:
     ahead_us = _horizon_us(horizon, "7d")
-    data = await run_in_threadpool(_job_forecast, services, job, ahead_us)
-    return fetched(request, {"horizon": horizon, **data})
-
-
-def _job_forecast(services: Services, job: Job, ahead_us: int) -> Document:
     now_us = services.clock.now_us()
     rows = services.queries.load_hours(job.id, now_us - HISTORY_SHOWN_US - HOUR_US, now_us, now_us)
     card = services.view.model(ModelKind.DURATION.value, job.id)
@@ -127,6 +137,7 @@ def _job_forecast(services: Services, job: Job, ahead_us: int) -> Document:
         fires = [fire for fire in coming if services.view.held_at(job, fire) is None]
     expected = [duration_at(card, fire) for fire in fires] if card else []
     return {
+        "horizon": horizon,
         **job_identity(job.id, job),
         "enabled": job.enabled,
         "timezone": job.spec.timezone,
@@ -174,17 +185,20 @@ async def list_risks(
     predicted = [risk for risk in risks if risk["probability"] is not None]
     silent = sum(risk["card"] is not None for risk in risks) - len(predicted)
     page, following = page_of(predicted, _by_risk, limit, cursor, offset)
-    data = {"risks": page, "total": len(predicted), "next_cursor": following, "silent": silent}
+    data: Risks = {
+        "risks": page,
+        "total": len(predicted),
+        "next_cursor": following,
+        "silent": silent,
+    }
     return fetched(request, data)
 
 
-def _by_risk(risk: Document) -> tuple[float, str, str, str]:
-    return -risk["probability"], risk["job_name"], risk["outcome"], risk["job_id"]
+def _by_risk(risk: JobRisk) -> tuple[float, str, str, str]:
+    return -(risk["probability"] or 0.0), risk["job_name"], risk["outcome"], risk["job_id"]
 
 
-def _risks_of(
-    services: Services, jobs: Sequence[Job], kinds: Sequence[ModelKind]
-) -> list[Document]:
+def _risks_of(services: Services, jobs: Sequence[Job], kinds: Sequence[ModelKind]) -> list[JobRisk]:
     """Predict the risks of each job's next run, loading runs only for usable models."""
     view, now_us = services.view, services.clock.now_us()
     cards = {(job.id, kind): view.model(kind.value, job.id) for job in jobs for kind in kinds}
@@ -213,9 +227,9 @@ def _risk_document(
     next_us: Instant | None,
     card: ModelCard | None,
     risk: Risk | None,
-) -> Document:
+) -> JobRisk:
     return {
-        "outcome": kind.value,
+        "outcome": "fails" if kind is ModelKind.FAILS else "slow",
         **job_identity(job.id, job),
         "enabled": job.enabled,
         "timezone": job.spec.timezone,

@@ -22,12 +22,13 @@ from app.api.routing import ApiRouter
 from app.features.forecasts.api import latest_runs_by_job
 from app.features.forecasts.batches import waits_for
 from app.features.forecasts.models_api import job_identity
-from app.features.forecasts.schemas import BatchForecast
+from app.features.forecasts.schemas import BatchForecast, BatchJobEnd
 from app.node.services import Services
 from engine.core.clock import from_datetime, rfc3339, to_datetime
 from engine.core.ids import Instant
-from engine.model.jobs.job import Concurrency, Document, Job
+from engine.model.jobs.job import Concurrency, Job
 from engine.model.jobs.tags import split_tag
+from engine.state.view import View
 from engine.timing.zones import find_zone
 
 router = ApiRouter(
@@ -110,15 +111,28 @@ async def forecast_batch(
     finish, fresh = await run_in_threadpool(
         _forecast_finish, services, included, since_us, until_us, by_us
     )
-    data = {
+    forecast: BatchForecast = {
         "since": rfc3339(since_us),
         "until": rfc3339(until_us),
         "by": rfc3339(by_us),
         "switched_off": sum(not candidate.enabled for candidate in chosen),
         "all_day": [job_identity(excluded.id, excluded) for excluded in left_out],
-        **_document(services, finish, fresh),
+        "p50": None,
+        "p90": None,
+        "by_share": None,
+        "jobs": 0,
+        "fires": 0,
+        "deciders": [],
+        "unknown": [job_identity(never_ran.id, never_ran) for never_ran in fresh],
+        "ends": [],
+        "why": (
+            "not enough data: none of the selected jobs both fires in the window and has "
+            "at least ten runs"
+        ),
     }
-    return fetched(request, data)
+    return fetched(
+        request, forecast if finish is None else _with_finish(forecast, finish, services.view)
+    )
 
 
 def current_or_next_window(hours: str, timezone: str, now_us: Instant) -> tuple[Instant, Instant]:
@@ -201,36 +215,22 @@ def _forecast_finish(
     return batch_finish(drawn, seed=seed, by_us=by_us), fresh
 
 
-def _document(services: Services, found: BatchFinish | None, fresh: Sequence[Job]) -> Document:
-    never_ran = [job_identity(job.id, job) for job in fresh]
-    if found is None:
-        return {
-            "p50": None,
-            "p90": None,
-            "by_share": None,
-            "jobs": 0,
-            "fires": 0,
-            "deciders": [],
-            "unknown": never_ran,
-            "ends": [],
-            "why": (
-                "not enough data: none of the selected jobs both fires in the window and has "
-                "at least ten runs"
-            ),
-        }
-    view = services.view
+def _with_finish(forecast: BatchForecast, finish: BatchFinish, view: View) -> BatchForecast:
+    """Return an empty forecast with the results of its simulation filled in."""
+    unknown = [job_identity(job_id, view.job(job_id)) for job_id in finish.unknown]
     return {
-        "p50": rfc3339(found.p50),
-        "p90": rfc3339(found.p90),
-        "by_share": found.by_share,
-        "jobs": found.jobs,
-        "fires": found.fires,
+        **forecast,
+        "p50": rfc3339(finish.p50),
+        "p90": rfc3339(finish.p90),
+        "by_share": finish.by_share,
+        "jobs": finish.jobs,
+        "fires": finish.fires,
         "deciders": [
             {**job_identity(decider.job_id, view.job(decider.job_id)), "share": decider.share}
-            for decider in found.deciders
+            for decider in finish.deciders
         ],
-        "unknown": [job_identity(job_id, view.job(job_id)) for job_id in found.unknown] + never_ran,
-        "ends": [_job_end_document(job_end, view.job(job_end.job_id)) for job_end in found.ends],
+        "unknown": unknown + forecast["unknown"],
+        "ends": [_job_end_document(job_end, view.job(job_end.job_id)) for job_end in finish.ends],
         "why": (
             "simulated from each job's earlier runs at the same hour, taking dependencies "
             "between jobs into account"
@@ -238,7 +238,7 @@ def _document(services: Services, found: BatchFinish | None, fresh: Sequence[Job
     }
 
 
-def _job_end_document(job_end: JobEnd, job: Job | None) -> Document:
+def _job_end_document(job_end: JobEnd, job: Job | None) -> BatchJobEnd:
     return {
         **job_identity(job_end.job_id, job),
         "begins": rfc3339(job_end.begins),

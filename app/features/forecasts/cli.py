@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from typing import Annotated, Any, Final
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
 from app.cli.output import Output, OutputOption, columns_of, fields, rows, show, write
 from app.cli.session import connected
 from app.cli.times import TIME
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 models = typer.Typer(
     help="Inspect and train the models that produce forecasts and risk predictions.",
@@ -32,49 +35,59 @@ def forecast(
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Forecast the load of the coming hours and, for a JOB, the duration of its next runs."""
+    result: types.LoadForecast | types.JobForecast
     with connected(context) as client:
         if job is None:
-            result = client.load_forecast(horizon)
+            result = client.api.forecasts.load(horizon=horizon)
             lines = [line for measure in result["measures"] for line in _load_lines(measure)]
         else:
-            result = client.job_forecast(job, horizon)
+            result = client.api.jobs.forecast(job, horizon=horizon)
             lines = _load_lines(result["load"]) + _duration_lines(result)
     show(result, output, lines)
 
 
-def _load_lines(measure: Mapping[str, Any]) -> list[str]:
+def _load_lines(measure: types.Load) -> list[str]:
     card = measure["card"]
     reason = card["why"] if card else "no model was trained yet"
     return [f"{measure['unit']}: {reason}", *_points(measure["points"][-48:], 1.0), ""]
 
 
-def _duration_lines(result: Mapping[str, Any]) -> list[str]:
+def _duration_lines(result: types.JobForecast) -> list[str]:
     card = result["duration_card"]
     reason = card["why"] if card else "no model was trained yet"
     return [f"seconds per run: {reason}", *_points(result["runs"], 1000.0)]
 
 
-def _points(points: Sequence[Mapping[str, Any]], unit: float) -> list[str]:
+def _points(points: Sequence[types.ForecastPoint], unit: float) -> list[str]:
     if not points:
         return []
-    names = ("mean", "low", "high")
-    lines = [[point["at"], *(f"{point[name] / unit:.1f}" for name in names)] for point in points]
+    lines = [
+        [
+            point["at"],
+            *(f"{value / unit:.1f}" for value in (point["mean"], point["low"], point["high"])),
+        ]
+        for point in points
+    ]
     return columns_of([["AT", "EXPECTED", "LOW", "HIGH"], *lines])
 
 
 def risk(context: typer.Context, job: Job = None, output: OutputOption = Output.TABLE) -> None:
     """Rank upcoming runs by risk, or explain a JOB's risks of failing and of being slow."""
     with connected(context) as client:
-        result = client.risks() if job is None else client.job_risk(job)
-    lines = columns_of(
-        [["RISK", "BASE", "OF", "JOB", "NEXT RUN", "WHY"], *map(_risk_row, result["risks"])]
-    )
-    if job is None and not result["risks"]:
-        lines = [f"(none: no model beats its base rate; {result['silent']} make no prediction)"]
-    show(result, output, lines)
+        if job is not None:
+            of_job = client.api.jobs.risk(job)
+            show(of_job, output, _risk_lines(of_job["risks"]))
+            return
+        page = client.api.list_risks().first()
+    none = f"(none: no model beats its base rate; {page['silent']} make no prediction)"
+    show(page, output, _risk_lines(page["risks"]) if page["risks"] else [none])
 
 
-def _risk_row(prediction: Mapping[str, Any]) -> list[str]:
+def _risk_lines(risks: Sequence[types.JobRisk]) -> list[str]:
+    return columns_of([["RISK", "BASE", "OF", "JOB", "NEXT RUN", "WHY"], *map(_risk_row, risks)])
+
+
+def _risk_row(prediction: types.JobRisk) -> list[str]:
     has_prediction = prediction["probability"] is not None
     explanation = (
         "; ".join(reason["text"] for reason in prediction["reasons"])
@@ -82,8 +95,8 @@ def _risk_row(prediction: Mapping[str, Any]) -> list[str]:
         else prediction["why"]
     )
     shares = [
-        f"{prediction[name]:.1%}" if has_prediction else "-"
-        for name in ("probability", "base_rate")
+        f"{share:.1%}" if has_prediction else "-"
+        for share in (prediction["probability"], prediction["base_rate"])
     ]
     name = f"{prediction['namespace']}/{prediction['job_name']}" + (
         "" if prediction["enabled"] else " (off)"
@@ -132,7 +145,7 @@ def batch(
 ) -> None:
     """Forecast when the jobs that fire in a period will finish, and which finishes last."""
     with connected(context) as client:
-        result = client.batch_forecast(
+        result = client.api.forecasts.batch(
             tag=tag,
             namespace=namespace,
             job=job,
@@ -161,13 +174,13 @@ def batch(
     show(result, output, lines)
 
 
-def _names(jobs: Sequence[Mapping[str, Any]]) -> str:
+def _names(jobs: Sequence[types.ForecastJob]) -> str:
     suffix = f" and {len(jobs) - NAMED_MAX} more" if len(jobs) > NAMED_MAX else ""
     return ", ".join(job["job_name"] for job in jobs[:NAMED_MAX]) + suffix
 
 
-def _end_row(job: Mapping[str, Any]) -> list[str]:
-    times = [job[name][:19] + "Z" for name in ("begins", "p50", "p90")]
+def _end_row(job: types.BatchJobEnd) -> list[str]:
+    times = [at[:19] + "Z" for at in (job["begins"], job["p50"], job["p90"])]
     return [f"{job['namespace']}/{job['job_name']}", *times]
 
 
@@ -195,7 +208,7 @@ def list_models(
 ) -> None:
     """List the latest forecast model of each kind and job."""
     with connected(context) as client:
-        page = client.models(kind=kind, verdict=verdict, job=job, limit=limit)
+        page = client.api.models.list(kind=kind, verdict=verdict, job=job, limit=limit).first()
     show(page["models"], output, rows(page["models"], COLUMNS))
 
 
@@ -207,7 +220,7 @@ def show_model(
 ) -> None:
     """Show a forecast model's card: how it was tested, and its earlier versions."""
     with connected(context) as client:
-        card = client.model(identity)
+        card = client.api.models.read(identity)
     short = {name: value for name, value in card.items() if name not in ("numbers", "versions")}
     lines = [*fields(short), "", *rows(card["versions"], ("version", "trained_at", "why"))]
     show(card, output, lines)
@@ -217,5 +230,5 @@ def show_model(
 def train(context: typer.Context, job: Job = None) -> None:
     """Ask the leader to train the forecast models of a JOB, or all models, now."""
     with connected(context) as client:
-        request = client.train_models(job)
+        request = client.api.models.train({"job": job})
     write(f"training requested at {request['requested_at']}; see chronosctl model list")

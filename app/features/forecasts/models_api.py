@@ -7,7 +7,7 @@ from typing import Annotated
 from fastapi import Depends, Query
 from starlette.requests import Request
 
-from app.api.body import read_object
+from app.api import body
 from app.api.deps import (
     Cursor,
     Key,
@@ -22,10 +22,11 @@ from app.api.envelope import Reply, errors, json_body
 from app.api.paging import page_of
 from app.api.problems import answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
-from app.features.forecasts.schemas import ModelDetail, Models, Training, TrainingAsked
+from app.features.forecasts.schemas import ForecastJob, ModelDetail, Models, Training, TrainingAsked
+from app.features.forecasts.schemas import ModelCard as ModelCardShape
 from app.features.forecasts.writes import ModelWrites
 from engine.core.clock import rfc3339
-from engine.model.jobs.job import Document, Job
+from engine.model.jobs.job import Job
 from engine.model.model_card import ModelCard, ModelKind, Verdict
 from engine.state.view import View
 
@@ -70,7 +71,7 @@ async def list_models(
         for job_id, requested_us in services.view.trainings().items()
     ]
     page_documents = [card_document(card, services.view) for card in page]
-    data = {
+    data: Models = {
         "models": page_documents,
         "total": len(cards),
         "next_cursor": following,
@@ -97,7 +98,8 @@ async def read_model(request: Request, model_id: str) -> Reply[ModelDetail]:
         for card in versions:
             if card.id == model_id:
                 version_documents = [card_document(version, view) for version in versions]
-                detail = card_document(card, view) | {
+                detail: ModelDetail = {
+                    **card_document(card, view),
                     "numbers": card.numbers,
                     "versions": version_documents,
                 }
@@ -120,15 +122,7 @@ async def train_models(request: Request, key: Key) -> Reply[TrainingAsked]:
     The leader trains them in the background, and the results appear in the model cards.
     """
     services = services_of(request)
-    body = await read_object(request)
-    for name in body:
-        if name != "job":
-            raise invalid(name[:60], "is not a known field", 'send {"job": "namespace/name"} or {}')
-    ref = body.get("job")
-    if ref is not None and not isinstance(ref, str):
-        raise invalid(
-            "job", "is not a string", "use a job id, namespace/name, or null for all jobs"
-        )
+    ref = (await body.read_model(request, Training)).job
     job = find_job(services, ref) if ref else None
     requested_us = await services.gate.writer(ModelWrites).train(
         job, actor=actor_of(request), request_id=key
@@ -136,7 +130,7 @@ async def train_models(request: Request, key: Key) -> Reply[TrainingAsked]:
     return answer({"job_id": job.id if job else "", "requested_at": rfc3339(requested_us)}, 202)
 
 
-def card_document(card: ModelCard, view: View) -> Document:
+def card_document(card: ModelCard, view: View) -> ModelCardShape:
     """Return a model card's API representation, without its numeric parameters."""
     job = view.job(card.job_id) if card.job_id else None
     return {
@@ -155,7 +149,7 @@ def card_document(card: ModelCard, view: View) -> Document:
     }
 
 
-def job_identity(job_id: str, job: Job | None) -> Document:
+def job_identity(job_id: str, job: Job | None) -> ForecastJob:
     """Return a job's ID, name and namespace. The names are empty if there is no such job.
 
     That is the case for a deleted job, and for a model of the whole cluster.

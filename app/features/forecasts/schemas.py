@@ -9,6 +9,14 @@ from pydantic import Field
 from app.api.envelope import ApiModel, ResponseModel
 
 
+class ForecastJob(ResponseModel):
+    """A job that a forecast refers to. The names are empty if the job no longer exists."""
+
+    job_id: str
+    job_name: str
+    namespace: str
+
+
 class ModelCard(ResponseModel):
     """A model card: one training of a forecast model, its test results and its verdict.
 
@@ -141,19 +149,22 @@ class Risks(ResponseModel):
     silent: int
 
 
-class BatchJobEnd(ResponseModel):
+class BatchJobEnd(ForecastJob):
     """The forecast end of one job in a batch of jobs.
 
     The job finishes by `p50` on half of all nights, and by `p90` on nine nights out of ten.
     """
 
-    job_id: str
-    job_name: str
-    namespace: str
     begins: str
     p50: str
     p90: str
     fires: int
+
+
+class BatchDecider(ForecastJob):
+    """A job that finishes last in its batch in the fraction `share` of the simulations."""
+
+    share: float
 
 
 class BatchForecast(ResponseModel):
@@ -171,14 +182,14 @@ class BatchForecast(ResponseModel):
     jobs: int
     fires: int
     switched_off: int
-    deciders: list[dict[str, Any]]
-    unknown: list[dict[str, Any]]
+    deciders: list[BatchDecider]
+    unknown: list[ForecastJob]
     ends: Annotated[
         list[BatchJobEnd],
         Field(description="The forecast for each job in the batch, ordered by start time."),
     ]
     all_day: Annotated[
-        list[dict[str, Any]],
+        list[ForecastJob],
         Field(
             description="Jobs that are excluded from the batch because they run throughout the day."
         ),
