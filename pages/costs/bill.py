@@ -14,7 +14,7 @@ from engine.core.errors import InvalidDocument
 
 def compare_bill(console: Console) -> None:
     """Compare an uploaded bill with a rate's calculated cost, and offer to adjust the rate."""
-    names = [rate_document["name"] for rate_document in console.client.resources("rates")]
+    names = [rate_document["name"] for rate_document in console.client.api.rates.list()]
     if not names:
         return
     with card("Compare with a bill", "FOCUS, or AWS' Cost and Usage Report", key="bill"):
@@ -39,7 +39,12 @@ def compare_bill(console: Console) -> None:
         except InvalidDocument as error:
             show_file_problems(error)
             return
-        calibration = console.client.calibration(rate, charge)
+        calibration = console.client.api.cost.calibrate_rate(
+            rate=rate,
+            billed=float(charge.billed),
+            since=charge.since.isoformat(),
+            until=charge.until.isoformat(),
+        )
         st.markdown(
             f"{charge.since:%Y-%m-%d} to {charge.until:%Y-%m-%d}: {plain(calibration['words'])}."
         )
@@ -47,11 +52,10 @@ def compare_bill(console: Console) -> None:
         if discount is None or not console.may("rate:update"):
             return
         if st.button(f"Set a discount of {discount} %", type="primary", key="bill_use"):
-            changes = {"discount": discount}
             saved = console.carry_out(
                 f"calibrate_{rate}_{discount}",
-                lambda key: console.client.patch_resource(
-                    "rates", rate, changes, idempotency_key=key
+                lambda key: console.client.api.rates.patch(
+                    rate, {"discount": discount}, idempotency_key=key
                 ),
                 "The rate now matches the bill",
             )

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import pandas as pd
 import streamlit as st
 
 from analytics.charts import figures
 from analytics.charts.units import dollars
+from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets import descriptions
@@ -16,6 +17,9 @@ from app.console.widgets.explore import explore
 from app.console.widgets.format import counted, plain
 from app.console.widgets.layout import card, empty_state, header
 from pages.costs.bill import compare_bill
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 PAGE = Page(
     "Costs",
@@ -54,16 +58,16 @@ def render(console: Console) -> None:
             bind="query-params",
         )
         console.link("New rate", "resources", kind="Rates")
-    span = {"period": PERIODS[chosen], "timezone": console.zone}
-    summary = console.client.cost_summary(**span)
+    period = PERIODS[chosen]
+    summary = console.client.api.cost.summary(period=period, timezone=console.zone)
     if not summary["total_cost"] and summary["unpriced_jobs"]:
         _first_rate(console, summary)
         return
     _totals(summary)
-    _change_reasons(console, span, summary)
+    _change_reasons(console, period, summary)
     if summary["trend"]["days"]:
         _days(summary)
-    _groups(console, span)
+    _groups(console, period)
     if console.may("budget:read"):
         _budgets(console)
     _savings(console)
@@ -77,24 +81,30 @@ def render(console: Console) -> None:
         )
 
 
-def _first_rate(console: Console, summary: dict[str, Any]) -> None:
+def _first_rate(console: Console, summary: types.CostSummary) -> None:
     """Ask which service the jobs run on, in order to create the first price."""
     empty_state(
         "No prices are set yet",
         f"Set a price to see the cost of {counted(summary['unpriced_executions'], 'run')}.",
         key="costs",
     )
-    services = {price["title"]: price["name"] for price in console.client.prices()}
+    prices = console.client.api.cost.list_prices()["services"]
+    services = {price["title"]: price["name"] for price in prices}
     with card("What do your jobs run on?", "published prices, without free tiers", key="rate"):
         with st.container(horizontal=True, vertical_alignment="bottom"):
             title = st.selectbox("Service", [*services])
             cpus = st.number_input("Processors", 0.1, 1024.0, 1.0, 0.25)
             memory = st.number_input("Memory, MiB", 64, 1 << 24, 512, 64)
-        document = {"name": "all", "service": services[title], "cpus": cpus, "memory": memory}
+        rate: types.RateRequest = {
+            "name": "all",
+            "service": services[title],
+            "cpus": cpus,
+            "memory": memory,
+        }
         if st.button("Use these prices", type="primary", icon=":material/check:"):
             saved = console.carry_out(
                 "first_rate",
-                lambda key: console.client.save_resource("rates", document, idempotency_key=key),
+                lambda key: _save_rate(console, rate, key),
                 "Prices saved",
             )
             if saved is not None:
@@ -104,7 +114,17 @@ def _first_rate(console: Console, summary: dict[str, Any]) -> None:
         )
 
 
-def _totals(summary: dict[str, Any]) -> None:
+def _save_rate(console: Console, rate: types.RateRequest, key: str) -> types.Rate:
+    """Replace a price, or create it if it does not exist."""
+    try:
+        return console.client.api.rates.update(rate["name"], rate, idempotency_key=key)
+    except ApiError as error:
+        if error.code != "NOT_FOUND":
+            raise
+        return console.client.api.rates.create(rate, idempotency_key=key)
+
+
+def _totals(summary: types.CostSummary) -> None:
     trend, parts = summary["trend"], summary["breakdown"]
     beside = f"the same part of {trend['previous_period']}"
     with st.container(horizontal=True):
@@ -122,18 +142,18 @@ def _totals(summary: dict[str, Any]) -> None:
             st.metric("Machines without work", dollars(parts["idle"]), border=True)
 
 
-def _change_reasons(console: Console, span: dict[str, str], summary: dict[str, Any]) -> None:
-    change, name = summary["trend"]["change"], span["period"]
+def _change_reasons(console: Console, period: str, summary: types.CostSummary) -> None:
+    change = summary["trend"]["change"]
     if not change:
         return
     is_open = st.toggle(
-        f"Why is this {name} {'dearer' if change > 0 else 'cheaper'}?",
+        f"Why is this {period} {'dearer' if change > 0 else 'cheaper'}?",
         key="cost_why",
         bind="query-params",
     )
     if not is_open:
         return
-    causes = console.client.cost_reasons(**span)
+    causes = console.client.api.cost.reasons(period=period, timezone=console.zone)
     caption = (
         f"{dollars(causes['total_cost'])}, compared with {dollars(causes['previous_cost'])} "
         f"in the same part of {causes['previous_period']}"
@@ -155,11 +175,11 @@ def _change_reasons(console: Console, span: dict[str, str], summary: dict[str, A
             st.caption(plain(f"{other_change} from {other_count:,} others"))
 
 
-def _name(entry: dict[str, Any]) -> str:
+def _name(entry: types.CostReason | types.Saving) -> str:
     return f"{entry['namespace']}/{entry['job_name']}" if entry["namespace"] else entry["job_name"]
 
 
-def _days(summary: dict[str, Any]) -> None:
+def _days(summary: types.CostSummary) -> None:
     days = summary["trend"]["days"]
     chart = {
         "title": "Cost by day",
@@ -173,7 +193,7 @@ def _days(summary: dict[str, Any]) -> None:
         explore(figures.report_chart(chart), key="cost_days", alt=descriptions.report_chart(chart))
 
 
-def _groups(console: Console, span: dict[str, str]) -> None:
+def _groups(console: Console, period: str) -> None:
     with card("By whom", "the groups add up to the total cost", key="cost_groups"):
         group = st.segmented_control(
             "Group",
@@ -184,7 +204,9 @@ def _groups(console: Console, span: dict[str, str]) -> None:
             key="cost_group",
             bind="query-params",
         )
-        chargeback = console.client.chargeback(GROUPS[group], **span)
+        chargeback = console.client.api.cost.chargeback(
+            group_by=GROUPS[group], period=period, timezone=console.zone
+        )
         entries = chargeback["entries"][:SHOWN_MAX]
         table = pd.DataFrame(
             {
@@ -211,7 +233,7 @@ def _budgets(console: Console) -> None:
     with card(
         "Budgets", "projected from upcoming fire times and the cost of runs so far", key="budgets"
     ):
-        for budget in console.client.budget_states():
+        for budget in console.client.api.cost.list_budget_states()["budgets"]:
             with st.container(horizontal=True, vertical_alignment="center"):
                 st.badge(budget["state"], color=STATES[budget["state"]])
                 st.markdown(f"**{plain(budget['name'])}** &nbsp; {plain(budget['words'])}")
@@ -222,7 +244,7 @@ def _savings(console: Console) -> None:
     with card("What would save how much", "in the last 28 days", key="savings"):
         if not st.toggle("Look for savings", key="cost_savings", bind="query-params"):
             return
-        savings = console.client.savings()
+        savings = console.client.api.cost.list_savings()["savings"]
         if not savings:
             st.caption("No savings were found that also held up when tested on later runs.")
         for saving in savings:

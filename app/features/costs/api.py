@@ -41,6 +41,7 @@ from app.features.costs.schemas import (
     ExecutionCost,
     JobCost,
     PriceBooks,
+    PricedService,
     Savings,
 )
 from engine.model.kinds import KINDS
@@ -117,7 +118,7 @@ async def cost_chargeback(
 @router.get("/prices")
 async def list_prices(request: Request) -> Reply[PriceBooks]:
     """List the cloud services in the price books, with the source and date of each price."""
-    services = [
+    services: list[PricedService] = [
         {
             "name": latest.name,
             "title": latest.title,

@@ -13,6 +13,17 @@ from analytics.cost.money import DOLLAR, MICRODOLLAR, in_dollars, rounding_unit
 from analytics.cost.periods import Period, format_day, period_of
 from analytics.cost.prices import Rate, price_versions, single_run_charge
 from app.features.costs.price_books import cloud_services
+from app.features.costs.schemas import (
+    ChargebackEntry,
+    ChargebackReport,
+    CostBreakdown,
+    CostReason,
+    CostReasons,
+    CostSpan,
+    CostSummary,
+    ExecutionCost,
+    JobCost,
+)
 from engine.core.clock import from_datetime, rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
@@ -31,8 +42,6 @@ from engine.state.view import View
 from engine.timing.local_days import DAY_US
 
 CURRENCY: Final = "USD"
-PARTS: Final = ("compute", "invocations", "egress", "retries", "waiting")
-IDLE: Final = "idle"
 GROUPS: Final = ("job", "team", "namespace", "target", "rate")
 
 
@@ -108,29 +117,24 @@ def compare_with_previous_period(
     return CostComparison(period, current, costs_between(source, before.since, until, zone))
 
 
-def summary(comparison: CostComparison) -> Document:
+def summary(comparison: CostComparison) -> CostSummary:
     """Return a period's total cost, its breakdown, daily costs and change from the last."""
     now, before = comparison.now, comparison.before
     parts = [*_parts(now.runs), sum(now.idle.values())]
     unit = rounding_unit(now.total)
-    compute, invocations, egress, retries, waiting, idle = in_dollars(parts, unit)
+    *amounts, idle = in_dollars(parts, unit)
+    breakdown = _breakdown(amounts)
     (total,), (earlier,) = in_dollars([now.total], unit), in_dollars([before.total], unit)
     days = sorted(now.days)
     return {
         **_period_fields(comparison.period, now),
         "total_cost": total,
-        "compute_cost": compute,
+        "compute_cost": breakdown["compute"],
         "storage_cost": 0.0,
-        "network_cost": egress,
+        "network_cost": breakdown["egress"],
         "execution_count": now.runs.runs,
         "avg_cost_per_execution": _average(now.runs),
-        "breakdown": dict(
-            zip(
-                (*PARTS, IDLE),
-                (compute, invocations, egress, retries, waiting, idle),
-                strict=True,
-            )
-        ),
+        "breakdown": {**breakdown, "idle": idle},
         "trend": {
             "previous_period": comparison.period.before.name,
             "previous_cost": earlier,
@@ -150,7 +154,7 @@ def summary(comparison: CostComparison) -> Document:
     }
 
 
-def explain_cost_change(comparison: CostComparison, most: int) -> Document:
+def explain_cost_change(comparison: CostComparison, most: int) -> CostReasons:
     """Explain why a period costs more or less than the previous one, largest reason first."""
     all_reasons = explain_cost_changes(comparison.now, comparison.before)
     total_change = comparison.now.total - comparison.before.total
@@ -173,7 +177,7 @@ def explain_cost_change(comparison: CostComparison, most: int) -> Document:
     }
 
 
-def job_cost_report(source: CostSource, job: Job, text: str, zone: str, now: Instant) -> Document:
+def job_cost_report(source: CostSource, job: Job, text: str, zone: str, now: Instant) -> JobCost:
     """Return a job's costs in a period so far. A workflow includes the runs it started."""
     period = period_of(text, zone, now)
     until = max(period.since, min(period.until, now))
@@ -191,11 +195,11 @@ def job_cost_report(source: CostSource, job: Job, text: str, zone: str, now: Ins
         "total_cost": total,
         "execution_count": sums.runs,
         "avg_cost_per_execution": _average(sums),
-        "breakdown": dict(zip(PARTS, in_dollars(_parts(sums), unit, total), strict=True)),
+        "breakdown": _breakdown(in_dollars(_parts(sums), unit, total)),
     }
 
 
-def run_cost_report(source: CostSource, run: Document) -> Document:
+def run_cost_report(source: CostSource, run: Document) -> ExecutionCost:
     """Return the cost breakdown of one run, given its record from the history."""
     completed_us = from_datetime(datetime.fromisoformat(run["completed_at"]))
     ran = [
@@ -222,11 +226,11 @@ def run_cost_report(source: CostSource, run: Document) -> Document:
         "currency": CURRENCY,
         "total_cost": total if prices else None,
         "rate": prices[0].rate.name if prices else "",
-        "breakdown": dict(zip(PARTS, in_dollars(parts, MICRODOLLAR, total), strict=True)),
+        "breakdown": _breakdown(in_dollars(parts, MICRODOLLAR, total)),
     }
 
 
-def _reason(reason: JobCostChange, difference: float, unit: int) -> Document:
+def _reason(reason: JobCostChange, difference: float, unit: int) -> CostReason:
     amounts = in_dollars([cause.amount for cause in reason.causes], unit, difference)
     return {
         "job_id": reason.job_id,
@@ -244,7 +248,7 @@ def _reason(reason: JobCostChange, difference: float, unit: int) -> Document:
     }
 
 
-def chargeback(view: View, period: Period, now: Ledger, group_by: str) -> Document:
+def chargeback(view: View, period: Period, now: Ledger, group_by: str) -> ChargebackReport:
     """Return the cost of each group. The rounded amounts add up exactly to the total.
 
     Raises:
@@ -256,15 +260,13 @@ def chargeback(view: View, period: Period, now: Ledger, group_by: str) -> Docume
     unit = rounding_unit(now.total)
     amounts = [groups[name].total for name in names] + [now.idle[name] for name in idle]
     rounded = in_dollars(amounts, unit)
-    entries: list[Document] = [
+    entries: list[ChargebackEntry] = [
         {
             "name": name,
             "cost": cost,
             "percentage": _percent(groups[name].total, now.total),
             "execution_count": groups[name].runs,
-            "breakdown": dict(
-                zip(PARTS, in_dollars(_parts(groups[name]), unit, cost), strict=True)
-            ),
+            "breakdown": _breakdown(in_dollars(_parts(groups[name]), unit, cost)),
         }
         for name, cost in zip(names, rounded, strict=False)
     ]
@@ -274,7 +276,7 @@ def chargeback(view: View, period: Period, now: Ledger, group_by: str) -> Docume
             "cost": cost,
             "percentage": _percent(now.idle[name], now.total),
             "execution_count": 0,
-            "breakdown": {IDLE: cost},
+            "breakdown": {"idle": cost},
         }
         for name, cost in zip(idle, rounded[len(names) :], strict=True)
     ]
@@ -321,7 +323,19 @@ def teams_of(view: View) -> dict[str, str]:
 
 
 def _parts(sums: CostSums) -> list[int]:
-    return [getattr(sums, name) for name in PARTS]
+    return [sums.compute, sums.invocations, sums.egress, sums.retries, sums.waiting]
+
+
+def _breakdown(amounts: Iterable[float]) -> CostBreakdown:
+    """Name the dollar amounts of a cost's parts, which are in the order of `_parts`."""
+    compute, invocations, egress, retries, waiting = amounts
+    return {
+        "compute": compute,
+        "invocations": invocations,
+        "egress": egress,
+        "retries": retries,
+        "waiting": waiting,
+    }
 
 
 def _average(sums: CostSums) -> float:
@@ -332,7 +346,7 @@ def _percent(part: int, total: int) -> float:
     return round(100 * part / total, 1) if total else 0.0
 
 
-def _period_fields(period: Period, costs: Ledger) -> Document:
+def _period_fields(period: Period, costs: Ledger) -> CostSpan:
     return {
         "period": period.name,
         "timezone": period.zone,

@@ -18,10 +18,10 @@ from app.features.costs.breakdown import (
     teams_of,
     workflow_step_costs,
 )
+from app.features.costs.schemas import AttributionAlert, BudgetState
 from app.features.notifications.alerts import COST_KEY_PREFIX
 from engine.core.clock import rfc3339
 from engine.core.ids import Instant
-from engine.model.jobs.job import Document
 from engine.model.kinds.budget import AMOUNT_MIN, BudgetSpec
 from engine.model.resource import Resource
 from engine.timing.local_days import DAY_US
@@ -151,7 +151,7 @@ def _daily_machine_cost(source: CostSource) -> int:
     return int(sum(hours) * 24 * DOLLAR)
 
 
-def budget_document(status: BudgetStatus) -> Document:
+def budget_document(status: BudgetStatus) -> BudgetState:
     """Return a budget's status in the format of API responses."""
     spec, unit = status.spec, rounding_unit(status.amount)
     used, expected = (in_dollars([cost], unit)[0] for cost in status.outlook[:2])
@@ -178,10 +178,10 @@ def budget_document(status: BudgetStatus) -> Document:
     }
 
 
-def budget_alerts(source: CostSource, now: Instant) -> list[Document]:
+def budget_alerts(source: CostSource, now: Instant) -> list[AttributionAlert]:
     """Return the open budget alerts, newest first, with each budget's current spending."""
     statuses = {status.name: status for status in budget_statuses(source, now)}
-    alerts: dict[str, Document] = {}
+    alerts: dict[str, AttributionAlert] = {}
     for incident in source.view.incidents():
         name = incident.key.rpartition(f":{COST_KEY_PREFIX}")[2]
         if (
@@ -203,4 +203,4 @@ def budget_alerts(source: CostSource, now: Instant) -> list[Document]:
             "triggered_at": rfc3339(incident.opened_us),
             "acknowledged": bool(incident.acknowledged_us),
         }
-    return sorted(alerts.values(), key=lambda alert: str(alert["triggered_at"]), reverse=True)
+    return sorted(alerts.values(), key=lambda alert: alert["triggered_at"], reverse=True)

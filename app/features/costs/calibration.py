@@ -9,10 +9,10 @@ from analytics.charts.units import dollars
 from analytics.cost.ledger import total_of
 from analytics.cost.money import DOLLAR, exact_decimal, in_dollars, rounding_unit
 from app.features.costs.breakdown import CURRENCY, CostSource, costs_between
+from app.features.costs.schemas import Calibration
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
-from engine.model.jobs.job import Document
 from engine.model.kinds.rate import DISCOUNT_MIN, OWN_PRICES
 
 TOLERANCE_PERCENT: Final = 0.5
@@ -21,7 +21,7 @@ TOLERANCE_PERCENT: Final = 0.5
 
 def calibrate_price(
     source: CostSource, name: str, billed: float, since: Instant, until: Instant
-) -> Document:
+) -> Calibration:
     """Compare a billed amount with the computed cost of the runs that use a price.
 
     Args:

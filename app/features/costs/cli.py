@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Annotated, Any, Final
+from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import typer
 
@@ -15,6 +15,9 @@ from app.cli.files import encoding, opened
 from app.cli.output import Output, OutputOption, columns_of, rows, show, write
 from app.cli.session import connected
 from app.formats.cloud_bills import read_bill
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 app = typer.Typer(help="Show what runs cost, and why the cost changed.", no_args_is_help=True)
 
@@ -34,7 +37,7 @@ def show_cost(
 ) -> None:
     """Show the total cost of a period and its breakdown."""
     with connected(context) as client:
-        summary = client.cost_summary(period=period, timezone=timezone)
+        summary = client.api.cost.summary(period=period, timezone=timezone)
     trend, runs = summary["trend"], count_with_noun(summary["execution_count"], "run")
     lines = [
         (
@@ -42,7 +45,7 @@ def show_cost(
             f"{dollars(trend['change'], signed=True)} compared with the same part of "
             f"{trend['previous_period']}"
         ),
-        *columns_of([[name, dollars(cost)] for name, cost in summary["breakdown"].items() if cost]),
+        *columns_of(_breakdown_rows(summary["breakdown"])),
     ]
     if summary["unpriced_jobs"]:
         lines.append(
@@ -61,7 +64,7 @@ def why(
 ) -> None:
     """Explain why a period cost more or less than the same part of the previous period."""
     with connected(context) as client:
-        result = client.cost_reasons(period=period, timezone=timezone)
+        result = client.api.cost.reasons(period=period, timezone=timezone)
     first = (
         f"{result['period']} costs {dollars(result['total_cost'])}; the same part of "
         f"{result['previous_period']} cost {dollars(result['previous_cost'])}"
@@ -89,7 +92,7 @@ def by_group(
 ) -> None:
     """Break down a period's total cost by group of jobs."""
     with connected(context) as client:
-        report = client.chargeback(group, period=period, timezone=timezone)
+        report = client.api.cost.chargeback(group_by=group, period=period, timezone=timezone)
     table = [
         [
             dollars(entry["cost"]),
@@ -107,7 +110,7 @@ def by_group(
 def budgets(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """Show each budget's spending, and the day on which it will be exceeded."""
     with connected(context) as client:
-        states = client.budget_states()
+        states = client.api.cost.list_budget_states()["budgets"]
     columns = ("name", "state", "amount", "current_spend", "forecast_spend", "exceeded_on")
     show(states, output, rows(states, columns))
 
@@ -116,7 +119,7 @@ def budgets(context: typer.Context, output: OutputOption = Output.TABLE) -> None
 def savings(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List recommendations and how much they would have saved in the last 28 days."""
     with connected(context) as client:
-        suggestions = client.savings()
+        suggestions = client.api.cost.list_savings()["savings"]
     table = [
         [dollars(saving["saves"]), job_label(saving), saving["words"], saving["tested"]]
         for saving in suggestions
@@ -137,9 +140,10 @@ def run(
 ) -> None:
     """Show the cost of one run and its breakdown."""
     with connected(context) as client:
-        result = client.execution_cost(execution)
-    parts = [[name, dollars(cost)] for name, cost in result["breakdown"].items() if cost]
-    show(result, output, columns_of([["total", dollars(result["total_cost"])], *parts]))
+        result = client.api.cost.execution(execution)
+    total = "no price applies" if result["total_cost"] is None else dollars(result["total_cost"])
+    parts = _breakdown_rows(result["breakdown"])
+    show(result, output, columns_of([["total", total], *parts]))
 
 
 @app.command("export")
@@ -154,7 +158,8 @@ def export(
 ) -> None:
     """Export a period's costs as a CSV file in FOCUS 1.2 format, for FinOps tools."""
     with connected(context) as client:
-        content = client.export_costs(period=period, timezone=timezone)
+        params = {"period": period, "timezone": timezone}
+        content = client.api.send("GET", "/api/v1/cost/export", params).content
     if file is None:
         sys.stdout.write(content.decode())
     else:
@@ -183,7 +188,12 @@ def calibrate(
     with connected(context) as client:
         with opened(file) as stream:
             charge = read_bill(stream, file.name, where or (), encoding())
-        calibration = client.calibration(rate, charge)
+        calibration = client.api.cost.calibrate_rate(
+            rate=rate,
+            billed=float(charge.billed),
+            since=charge.since.isoformat(),
+            until=charge.until.isoformat(),
+        )
         days = f"{charge.since:%Y-%m-%d %H:%M} to {charge.until:%Y-%m-%d %H:%M} UTC"
         write(f"{days}: {calibration['words']}.")
         discount = calibration["suggested_discount"]
@@ -193,7 +203,7 @@ def calibrate(
             typer.confirm(
                 f"Change the discount from {calibration['discount']} to {discount}?", abort=True
             )
-        client.patch_resource("rates", rate, {"discount": discount})
+        client.api.rates.patch(rate, {"discount": discount})
         write(f"{rate} has a discount of {discount} percent")
 
 
@@ -201,11 +211,15 @@ def calibrate(
 def prices(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List the cloud services whose published prices a `rate` can use."""
     with connected(context) as client:
-        services = client.prices()
+        services = client.api.cost.list_prices()["services"]
     show(services, output, rows(services, ("name", "title", "since")))
 
 
-def job_label(reason: Mapping[str, Any]) -> str:
+def _breakdown_rows(breakdown: Mapping[str, Any]) -> list[list[str]]:
+    return [[name, dollars(cost)] for name, cost in breakdown.items() if cost]
+
+
+def job_label(reason: types.CostReason | types.Saving) -> str:
     """Return the display name of the job in a cost entry."""
     namespace = reason["namespace"]
-    return f"{namespace}/{reason['job_name']}" if namespace else str(reason["job_name"])
+    return f"{namespace}/{reason['job_name']}" if namespace else reason["job_name"]

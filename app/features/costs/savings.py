@@ -25,11 +25,12 @@ from analytics.models.runs import Runs
 from app.features.costs.breakdown import CURRENCY, CostSource, costs_between
 from app.features.costs.budgets import COST_LOOKBACK_US
 from app.features.costs.price_books import cloud_services
+from app.features.costs.schemas import Saving as SavingShape
+from app.features.costs.schemas import Savings
 from engine.core.ids import Instant, JobId
 from engine.history.queries.costs import CostSums
 from engine.history.queries.history import Queries
 from engine.history.storage.sqlfiles import sql
-from engine.model.jobs.job import Document
 from engine.timing.local_days import DAY_US
 
 JOBS_MAX: Final = 30
@@ -38,7 +39,7 @@ RESCHEDULE_JOBS_MAX: Final = 5
 RUNS_MAX: Final = 2_000
 
 
-def recommend_savings(source: CostSource, now: Instant) -> Document:
+def recommend_savings(source: CostSource, now: Instant) -> Savings:
     """Return recommendations, sorted by what they would have saved in the last 28 days."""
     past = costs_between(source, now - COST_LOOKBACK_US, now, "UTC")
     by_job: dict[JobId, list[CostSums]] = defaultdict(list)
@@ -55,7 +56,7 @@ def recommend_savings(source: CostSource, now: Instant) -> Document:
     candidates.sort(key=lambda saving: (-saving.amount, saving.job_id))
     unit = rounding_unit(past.total)
     amounts = in_dollars([saving.amount for saving in candidates], unit)
-    rows = []
+    rows: list[SavingShape] = []
     for saving, amount in zip(candidates, amounts, strict=True):
         job = source.view.job(saving.job_id)
         if job is not None and job.enabled and amount:

@@ -25,6 +25,7 @@ def test_costs_are_shown_explained_exported_and_calibrated(
         served_door.finish(begun["id"])
     assert served_door.history.wait_for(served_door.store.index, 60)
     assert "1 job without a price" in run("cost", "show").output
+    assert "no price applies" in run("cost", "run", begun["id"]).output
 
     rate = "{kind: rate, name: cloud, service: aws/lambda, egress: 1000, discount: %s}"
     run("apply", "-f", "-", stdin=rate % 0)

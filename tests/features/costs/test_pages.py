@@ -2,50 +2,48 @@
 
 from __future__ import annotations
 
-from typing import Any
-
-from tests.app.formats.test_cloud_bills import FOCUS
 from tests.app.pages.test_pages import press, unescaped_texts
-from tests.kit.fixtures.responses.costs import SUMMARY
+from tests.kit.door import Door
+from tests.kit.fixtures.pages import Pages
 
-EMPTY_SUMMARY = SUMMARY | {
-    "total_cost": 0.0,
-    "execution_count": 0,
-    "breakdown": dict.fromkeys(SUMMARY["breakdown"], 0.0),
-    "trend": SUMMARY["trend"] | {"change": 0.0, "days": []},
-}
+BILL = """\
+ChargeCategory,ChargePeriodStart,ChargePeriodEnd,BillingCurrency,BilledCost,EffectiveCost
+Usage,2020-01-01T00:00:00Z,2100-01-01T00:00:00Z,USD,{billed},{billed}
+"""
 
 
-def test_first_price_applies_to_all_jobs(pages: Any, recorder: Any) -> None:
-    recorder.answers["cost_summary"] = EMPTY_SUMMARY
-    at = pages.open("costs.costs")
-    assert "No prices are set yet" in unescaped_texts(at)
-    press(at, "Use these prices")
-    ((kind, document), _), *_ = recorder.called("save_resource")
-    assert (kind, document) == (
-        "rates",
-        {"name": "all", "service": "aws/lambda", "cpus": 1.0, "memory": 512},
+def finish_a_run(pages: Pages, door: Door) -> None:
+    job = pages.client.api.jobs.create(
+        {"name": "orders", "schedule": "@yearly", "webhook": {"url": "http://127.0.0.1:9/"}}
     )
+    run = pages.client.api.jobs.trigger(job["id"])
+    door.begin(run["id"])
+    door.finish(run["id"])
+    assert door.history.wait_for(door.store.index, 60)
 
 
-def test_page_without_runs_offers_no_explanation(pages: Any, recorder: Any) -> None:
-    recorder.answers["cost_summary"] = EMPTY_SUMMARY | {
-        "unpriced_jobs": 0,
-        "unpriced_executions": 0,
-    }
-    recorder.answers["chargeback"] = {"entries": []}
-    recorder.answers["budget_states"] = []
-    at = pages.open("costs.costs")
+def test_first_price_is_requested_once_a_job_has_run(real_pages: Pages, served_door: Door) -> None:
+    at = real_pages.open("costs.costs")
     assert not at.exception
-    assert [toggle.label for toggle in at.toggle] == ["Look for savings"]
+    assert [toggle.label for toggle in at.toggle] == ["Look for savings"], "no change to explain"
+
+    finish_a_run(real_pages, served_door)
+    assert "No prices are set yet" in unescaped_texts(at.run())
+    at.selectbox[0].set_value("Lambda, x86, us-east-1")
+    press(at, "Use these prices")
+    (rate,) = real_pages.client.api.rates.list()
+    assert (rate["name"], rate["service"], rate["jobs"]) == ("all", "aws/lambda", [])
+    assert (rate["cpus"], rate["memory"]) == (1.0, 512)
 
 
-def test_price_is_calibrated_against_an_uploaded_bill(pages: Any, recorder: Any) -> None:
-    at = pages.open("costs.costs")
-    at = at.file_uploader[0].set_value(("bill.csv", b"a,b\n1,2\n", "text/csv")).run(timeout=30)
+def test_price_is_calibrated_against_an_uploaded_bill(real_pages: Pages, served_door: Door) -> None:
+    finish_a_run(real_pages, served_door)
+    real_pages.client.api.rates.create({"name": "cloud", "service": "aws/lambda", "egress": 1000})
+    bill = BILL.format(billed=real_pages.client.api.cost.summary()["total_cost"] * 0.875)
+    at = real_pages.open("costs.costs")
+    at.file_uploader[0].set_value(("bill.csv", b"a,b\n1,2\n", "text/csv")).run()
     assert "does not have the columns of a bill" in at.error[0].value
-    at = at.file_uploader[0].set_value(("bill.csv", FOCUS.encode(), "text/csv")).run(timeout=30)
-    assert "2026-10-01 to 2026-12-01: $7.00 were billed" in unescaped_texts(at).replace("\\", "")
+    at.file_uploader[0].set_value(("bill.csv", bill.encode(), "text/csv")).run()
+    assert "2020-01-01 to 2100-01-01: $0.07875 were billed" in unescaped_texts(at)
     press(at, "Set a discount of 12.5 %")
-    ((kind, name, changes), _), *_ = recorder.called("patch_resource")
-    assert (kind, name, changes) == ("rates", "cloud", {"discount": 12.5})
+    assert real_pages.client.api.rates.read("cloud")["discount"] == 12.5
