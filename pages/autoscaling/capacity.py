@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import pandas as pd
 import streamlit as st
@@ -15,6 +15,9 @@ from app.console.widgets.explore import explore
 from app.console.widgets.format import clock, counted, percent, plain
 from app.console.widgets.layout import card, header
 from app.console.widgets.states import select_from_state_table
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 PAGE = Page(
     "Capacity",
@@ -38,7 +41,7 @@ def render(console: Console) -> None:
             st.rerun()
         console.link("New scaler", "resources", kind="Scalers")
     scaler = _scaler(console)
-    plan = console.client.capacity_plan(scaler=scaler)
+    plan = console.client.api.capacity.plan(scaler=scaler)
     _plan(console, plan)
     _hours(console, plan["hours"])
     _backtest(console, scaler)
@@ -46,14 +49,16 @@ def render(console: Console) -> None:
 
 def _scaler(console: Console) -> str | None:
     """Return the selected autoscaler, or None to plan all jobs with one worker per run."""
-    autoscalers = console.client.scaler_states() if console.may("scaler:read") else []
+    autoscalers = (
+        console.client.api.scalers.list_states()["scalers"] if console.may("scaler:read") else []
+    )
     if not autoscalers:
         st.caption(
             "This plan covers all jobs and assumes one worker per run. Create an autoscaler "
             "to describe your own workers."
         )
         return None
-    columns = {
+    columns: dict[str, list[Any]] = {
         "state": [status["state"] for status in autoscalers],
         "scaler": [status["scaler"] for status in autoscalers],
         "strategy": [status["strategy"].replace("_", " ") for status in autoscalers],
@@ -67,7 +72,7 @@ def _scaler(console: Console) -> str | None:
     )
 
 
-def _plan(console: Console, plan: dict[str, Any]) -> None:
+def _plan(console: Console, plan: types.CapacityPlan) -> None:
     caption = f"{counted(plan['runs'], 'run')} of {counted(plan['jobs'], 'job')}"
     with card("Workers of the next day", caption, key="capacity_plan"):
         with st.container(horizontal=True):
@@ -88,7 +93,7 @@ def _plan(console: Console, plan: dict[str, Any]) -> None:
             )
 
 
-def _hours(console: Console, hours: list[dict[str, Any]]) -> None:
+def _hours(console: Console, hours: list[types.CapacityHour]) -> None:
     with card("What runs then", "by hour, with the busiest jobs first", key="capacity_hours"):
         st.dataframe(
             pd.DataFrame(
@@ -106,7 +111,7 @@ def _hours(console: Console, hours: list[dict[str, Any]]) -> None:
         )
 
 
-def _names(jobs: list[dict[str, Any]]) -> str:
+def _names(jobs: list[types.CapacityJob]) -> str:
     return ", ".join(
         f"{job['job_name']} ({job['busy_minutes']:,.0f} min)" for job in jobs[:NAMES_SHOWN]
     )
@@ -116,7 +121,7 @@ def _backtest(console: Console, scaler: str | None) -> None:
     with card("Would it have paid?", "a simulation of the last seven days", key="capacity_past"):
         if st.button("Play them through", icon=":material/replay:", key="capacity_play"):
             with st.spinner("Simulating the runs of the last seven days"):
-                played = console.client.capacity_backtest(scaler=scaler)
+                played = console.client.api.capacity.backtest(scaler=scaler)
             st.session_state[BACKTEST_RESULT] = scaler, played
         tested_scaler, backtest = st.session_state.get(BACKTEST_RESULT, (scaler, None))
         if backtest is None or tested_scaler != scaler:
@@ -136,7 +141,7 @@ def _backtest(console: Console, scaler: str | None) -> None:
             )
 
 
-def _result(outcome: dict[str, Any]) -> dict[str, str]:
+def _result(outcome: types.CapacityResult) -> dict[str, str]:
     return {
         "worker-hours": f"{outcome['worker_hours']:,.1f}",
         "mean wait": f"{outcome['wait_mean_s']:,.1f} s",

@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import asdict
 from pathlib import Path
-from typing import Annotated, Any, Final
+from typing import Annotated, Final
 
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from analytics.advice.capacity.planning import Strategy
+from analytics.advice.capacity.pool import SimulationResult
 from app.api.deps import confirm_read, services_of
 from app.api.envelope import Reply, errors
 from app.api.problems import fetched
@@ -27,13 +27,18 @@ from app.features.autoscaling.capacity_plan import (
 )
 from app.features.autoscaling.decisions import scope_of
 from app.features.autoscaling.evaluation import BACKTEST_TASK, BacktestResult, backtest_request
-from app.features.autoscaling.schemas import CapacityBacktest, CapacityPlan
+from app.features.autoscaling.schemas import (
+    CapacityBacktest,
+    CapacityHour,
+    CapacityPlan,
+    CapacityPoint,
+    CapacityResult,
+)
 from app.features.forecasts.models_api import job_identity
 from app.node.services import Services
 from app.node.worker_process import WorkerProcess
 from engine.core.clock import MINUTE_US, SECOND_US, rfc3339
 from engine.history.queries.workload import recent_runs_overall as latest_runs
-from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS
 from engine.model.kinds.scaler import ScalerSpec
 from engine.model.resource import SCALER
@@ -116,23 +121,26 @@ async def capacity_plan(
     forecast = await run_in_threadpool(
         forecast_capacity, services.view, services.history, scope, now_us
     )
-    data = {"scaler": asked.scaler, "strategy": scope.spec.strategy}
-    return fetched(request, data | _plan_document(services, scope, forecast, now_us))
+    return fetched(request, _plan_document(services, asked.scaler, scope, forecast, now_us))
 
 
 def _plan_document(
-    services: Services, scope: AutoscalerScope, forecast: CapacityForecast, now_us: int
-) -> Document:
+    services: Services,
+    scaler: str | None,
+    scope: AutoscalerScope,
+    forecast: CapacityForecast,
+    now_us: int,
+) -> CapacityPlan:
     since_us = now_us // HOUR_US * HOUR_US
     first = forecast.minute(since_us)
-    plan = forecast.plan
-    needs = {"mean": plan.mean, "low": plan.low, "high": plan.high}
-    workers = plan.workers[first : first + HOURS * 60]
+    workers = forecast.plan.workers[first : first + HOURS * 60]
     hours = float(workers.sum()) / 60
     begins = [
         _hour_document(services, forecast, since_us + hour * HOUR_US) for hour in range(HOURS)
     ]
     return {
+        "scaler": scaler,
+        "strategy": scope.spec.strategy,
         "since": rfc3339(since_us),
         "step_minutes": STEP_MIN,
         "jobs": len(forecast.jobs),
@@ -142,21 +150,25 @@ def _plan_document(
         "worker_hours": round(hours, 2),
         "cost": round(hours * scope.spec.price, 2) if scope.spec.price else None,
         "points": [
-            {
-                "at": rfc3339(forecast.begin_us + minute * MINUTE_US),
-                "workers": int(plan.workers[minute : minute + STEP_MIN].max()),
-                **{
-                    name: round(float(values[minute : minute + STEP_MIN].max()), 3)
-                    for name, values in needs.items()
-                },
-            }
+            _point_document(forecast, minute)
             for minute in range(first, first + HOURS * 60, STEP_MIN)
         ],
         "hours": begins,
     }
 
 
-def _hour_document(services: Services, forecast: CapacityForecast, at_us: int) -> Document:
+def _point_document(forecast: CapacityForecast, minute: int) -> CapacityPoint:
+    plan, step = forecast.plan, slice(minute, minute + STEP_MIN)
+    return {
+        "at": rfc3339(forecast.begin_us + minute * MINUTE_US),
+        "workers": int(plan.workers[step].max()),
+        "mean": round(float(plan.mean[step].max()), 3),
+        "low": round(float(plan.low[step].max()), 3),
+        "high": round(float(plan.high[step].max()), 3),
+    }
+
+
+def _hour_document(services: Services, forecast: CapacityForecast, at_us: int) -> CapacityHour:
     begins, minute = forecast.hours.get(at_us // HOUR_US), forecast.minute(at_us)
     return {
         "at": rfc3339(at_us),
@@ -197,24 +209,39 @@ async def capacity_backtest(
         WorkerProcess(BACKTEST_TASK, BacktestResult, Path()) as worker,
     ):
         results = [result async for batch in worker.ask(question) for result in batch]
-    return fetched(
-        request, {"scaler": asked.scaler, "strategy": strategy} | _backtest_document(results)
-    )
+    return fetched(request, _backtest_document(asked.scaler, strategy, results))
 
 
-def _backtest_document(results: Sequence[BacktestResult]) -> Document:
+def _backtest_document(
+    scaler: str | None, strategy: Strategy, results: Sequence[BacktestResult]
+) -> CapacityBacktest:
     if not results:
-        return {"days": [], "runs": 0, "reactive": None, "planned": None, "why": NOT_ENOUGH_HISTORY}
+        return {
+            "scaler": scaler,
+            "strategy": strategy,
+            "days": [],
+            "runs": 0,
+            "reactive": None,
+            "planned": None,
+            "why": NOT_ENOUGH_HISTORY,
+        }
     *days, total = results
     saved = 1 - total.planned.worker_hours / max(1e-9, total.reactive.worker_hours)
     return {
+        "scaler": scaler,
+        "strategy": strategy,
         "days": [
-            {"day": str(rfc3339(day.begin_s * SECOND_US))[:10], "runs": day.runs}
-            | _strategy_results(day)
+            {
+                "day": rfc3339(day.begin_s * SECOND_US)[:10],
+                "runs": day.runs,
+                "reactive": _result_document(day.reactive),
+                "planned": _result_document(day.planned),
+            }
             for day in days
         ],
         "runs": total.runs,
-        **_strategy_results(total),
+        "reactive": _result_document(total.reactive),
+        "planned": _result_document(total.planned),
         "why": (
             f"{abs(saved):.0%} {'fewer' if saved >= 0 else 'more'} worker-hours than with "
             f"reactive scaling; {total.planned.late:.1%} of the runs late instead of "
@@ -223,8 +250,11 @@ def _backtest_document(results: Sequence[BacktestResult]) -> Document:
     }
 
 
-def _strategy_results(result: BacktestResult) -> dict[str, Any]:
+def _result_document(result: SimulationResult) -> CapacityResult:
     return {
-        "reactive": {name: round(value, 4) for name, value in asdict(result.reactive).items()},
-        "planned": {name: round(value, 4) for name, value in asdict(result.planned).items()},
+        "worker_hours": round(result.worker_hours, 4),
+        "wait_mean_s": round(result.wait_mean_s, 4),
+        "wait_p95_s": round(result.wait_p95_s, 4),
+        "late": round(result.late, 4),
+        "changes": result.changes,
     }

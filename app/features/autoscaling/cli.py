@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Final
+from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
@@ -10,7 +10,9 @@ from analytics.reports.wording import count_with_noun
 from app.cli.output import Output, OutputOption, columns_of, rows, show
 from app.cli.resources import add_status, commands_of
 from app.cli.session import connected
-from app.client.transport import Json
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 app = typer.Typer(help="Plan how many workers are needed over the next day.", no_args_is_help=True)
 scalers = commands_of(
@@ -63,7 +65,7 @@ def plan(
 ) -> None:
     """Show how many workers are needed in the next 24 hours, and which jobs run when."""
     with connected(context) as client:
-        capacity = client.capacity_plan(
+        capacity = client.api.capacity.plan(
             scaler=scaler, namespace=namespace, tag=tag, runs_per_worker=runs_per_worker
         )
     cost = f", {capacity['cost']:.2f}" if capacity["cost"] is not None else ""
@@ -77,7 +79,7 @@ def plan(
     show(capacity, output, lines)
 
 
-def _hour(hour: Json) -> list[str]:
+def _hour(hour: types.CapacityHour) -> list[str]:
     names = [f"{job['namespace']}/{job['job_name']}" for job in hour["jobs"][:JOBS_SHOWN]]
     return [hour["at"], str(hour["workers"]), str(hour["runs"]), ", ".join(names) or "-"]
 
@@ -96,17 +98,14 @@ def backtest(
 ) -> None:
     """Simulate recent days to compare planned scaling with reactive scaling."""
     with connected(context) as client:
-        result = client.capacity_backtest(
+        result = client.api.capacity.backtest(
             scaler=scaler, namespace=namespace, tag=tag, runs_per_worker=runs_per_worker, days=days
         )
     lines = [result["why"]]
-    if result["planned"]:
-        compared: list[dict[str, Any]] = [
-            {
-                "measure": label,
-                "reactive": result["reactive"][name],
-                "planned": result["planned"][name],
-            }
+    reactive, planned = result["reactive"], result["planned"]
+    if reactive and planned:
+        compared = [
+            {"measure": label, "reactive": reactive.get(name), "planned": planned.get(name)}
             for name, label in RESULTS.items()
         ]
         lines += ["", *rows(compared, ("measure", "reactive", "planned"))]

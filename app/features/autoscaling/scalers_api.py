@@ -20,7 +20,6 @@ from app.features.autoscaling.wiring import applier, decider
 from app.node.services import Services
 from app.writes.refused import suspended
 from engine.core.errors import NotReady
-from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS
 from engine.model.resource import SCALER, Resource
 
@@ -68,7 +67,7 @@ async def _applied_counts(request: Request) -> Mapping[str, Mapping[str, Any]]:
 
 async def _status_document(
     services: Services, scaler: Resource, applied: Mapping[str, Mapping[str, Any]]
-) -> Document:
+) -> ScalerStatus:
     """Return an autoscaler's status, based on the whole cluster whoever the caller is."""
     now_us, spec = services.clock.now_us(), scope_of(scaler).spec
     sent = applied.get(scaler.key, {})
