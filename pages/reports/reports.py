@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from datetime import UTC, date, datetime, time, timedelta
 from functools import partial
-from typing import Any
+from typing import TYPE_CHECKING, Any
 from zoneinfo import ZoneInfo
 
 import orjson
@@ -22,7 +22,11 @@ from app.console.widgets.explore import explore
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card, header
 from app.console.widgets.row_selection import url_row_selection
+from app.features.reports.downloads import generate_report, written_report
 from engine.core.clock import SystemClock, to_datetime
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 PAGE = Page("Reports", ":material/summarize:", 5, "Understand")
 FORMS = {
@@ -57,7 +61,7 @@ def render(console: Console) -> None:
 
 
 def _on_demand_report(console: Console) -> None:
-    kinds = {report["kind"]: report for report in console.client.reports()["reports"]}
+    kinds = {report["kind"]: report for report in console.client.api.reports.list()["reports"]}
     with st.container(horizontal=True, horizontal_alignment="distribute"):
         kind = st.segmented_control(
             "Report",
@@ -73,18 +77,19 @@ def _on_demand_report(console: Console) -> None:
             console.go("editor", writes=kind)
     st.caption(plain(kinds[kind]["explanation"]))
     params = _parameters(console, kind)
+    fetch = partial(generate_report, console.client, kind, params)
     try:
-        document = _document(console, kind, params)
+        document = _cached_report((console.client.url, kind, params), fetch)
     except ApiError as error:
         show_error(error)
         return
-    _downloads(f"chronos-{kind}", lambda form: console.client.report_bytes(kind, params, form))
+    _downloads(f"chronos-{kind}", fetch)
     _preview(document)
 
 
 def _scheduled_reports(console: Console) -> None:
     """List the reports that jobs generated, newest first, and show the selected one."""
-    reports = console.client.written_reports(limit=100)["reports"]
+    reports = console.client.api.reports.list_written(limit=100)["reports"]
     if not reports:
         st.info(
             "No job has generated a report yet. To schedule one, open Write now and "
@@ -113,32 +118,24 @@ def _scheduled_reports(console: Console) -> None:
         st.markdown(f"**{plain(report['title'])}** of {plain(report['job'])}", width="content")
         if st.button("Its execution", icon=":material/open_in_new:", type="tertiary"):
             console.go("execution", id=report["execution_id"])
-    client, identity = console.client, report["execution_id"]
+    fetch = partial(written_report, console.client, report["execution_id"])
     try:
-        document = _cached_report(
-            (client.url, identity),
-            lambda: orjson.loads(client.written_report(identity, "json"))["data"],
-        )
+        document = _cached_report((console.client.url, report["execution_id"]), fetch)
     except ApiError as error:
         show_error(error)
         return
-    _downloads(f"chronos-{report['kind']}", lambda form: client.written_report(identity, form))
+    _downloads(f"chronos-{report['kind']}", fetch)
     _preview(document)
 
 
-def _document(console: Console, kind: str, params: dict[str, Any]) -> dict[str, Any]:
-    cache_key = (console.client.url, kind, params)
-    return _cached_report(cache_key, lambda: console.client.report(kind, params))
-
-
-def _cached_report(cache_key: object, write: Callable[[], dict[str, Any]]) -> dict[str, Any]:
+def _cached_report(cache_key: object, fetch: Callable[[str], bytes]) -> types.ReportDocument:
     """Return the report, cached for the same request because each costs the node a process."""
     cached = st.session_state.get("report_kept")
     if cached is None or cached[0] != cache_key:
         with st.spinner("Generating the report"):
-            cached = (cache_key, write())
+            cached = (cache_key, orjson.loads(fetch("json"))["data"])
         st.session_state["report_kept"] = cached
-    document: dict[str, Any] = cached[1]
+    document: types.ReportDocument = cached[1]
     return document
 
 
@@ -204,10 +201,10 @@ def _downloads(name: str, fetch: Callable[[str], bytes]) -> None:
             )
 
 
-def _preview(document: dict[str, Any]) -> None:
+def _preview(document: types.ReportDocument) -> None:
     zone = document["zone"]
     with card(document["title"], "", key="report"):
-        since, until = (clock(document[name], zone) for name in ("since", "until"))
+        since, until = clock(document["since"], zone), clock(document["until"], zone)
         st.caption(plain(f"{since} to {until}, with days and hours in {zone}"))
         st.markdown(plain(document["summary"]))
         for column, figure in zip(

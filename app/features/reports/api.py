@@ -5,13 +5,12 @@ Reports are generated outside the node's own process.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Annotated, Final
+from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import orjson
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from analytics.reports.parameters import FORMS, SLO_DEFAULT, ReportParameters
 from analytics.reports.registry import kinds
@@ -204,18 +203,20 @@ def _report_summary(report: WrittenReport) -> Document:
     }
 
 
-async def _render_report(services: Services, report_request: ReportRequest) -> Response:
+async def _render_report(
+    services: Services, report_request: ReportRequest
+) -> Reply[ReportDocument]:
     written = await run_in_threadpool(services.reporter.write, report_request)
     if report_request.form == "json":
         return answer(orjson.loads(written.data))
     return report_file(written, report_request.kind, report_request.asked.until_us)
 
 
-def report_file(written: RenderedReport, kind: str, until_us: Instant) -> Response:
+def report_file(written: RenderedReport, kind: str, until_us: Instant) -> Reply[Any]:
     """Return a report as a file download, named after its type and date."""
     name = f"chronos-{kind}-{to_datetime(until_us).date()}.{written.suffix}"
     headers = {"Content-Disposition": f'attachment; filename="{name}"'}
-    return Response(written.data, headers={**headers, **SANDBOX_HEADERS}, media_type=written.media)
+    return Reply(written.data, headers={**headers, **SANDBOX_HEADERS}, media_type=written.media)
 
 
 def _check_format(form: str) -> None:
