@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any, Final
+from functools import partial
+from typing import TYPE_CHECKING, Any, Final
 
 import pandas as pd
 import streamlit as st
@@ -15,6 +16,10 @@ from app.console.widgets import descriptions
 from app.console.widgets.explore import explore
 from app.console.widgets.format import clock, counted
 from app.console.widgets.layout import card
+from app.features.sql.calls import download_result
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 DOWNLOAD_ROWS_MAX: Final = 100_000
 KINDS: Final = ["bar", "line", "area", "point"]
@@ -27,7 +32,7 @@ MARKER_POINTS_MAX: Final = 60
 
 def query_result_card(console: Console, query: dict[str, Any]) -> None:
     """Show the query result in `answer`. Downloads rerun its `sql` with its `parameters`."""
-    result = query["answer"]
+    result: types.SqlRows = query["answer"]
     table = pd.DataFrame(result["rows"], columns=[column["name"] for column in result["columns"]])
     rows = counted(result["row_count"], "row")
     cut = ", truncated (download for all rows)" if result["truncated"] else ""
@@ -158,14 +163,21 @@ def _index_of(names: Sequence[str], preferred: str | None) -> int:
 
 
 def _downloads(console: Console, query: dict[str, Any]) -> None:
-    def fetch(form: str) -> Any:
-        options = {"parameters": query["parameters"]}
-        return lambda: (
-            console.client.sql_bytes(query["sql"], DOWNLOAD_ROWS_MAX, form, **options).data
-        )
+    request: types.SqlQuestion = {
+        "sql": query["sql"],
+        "limit": DOWNLOAD_ROWS_MAX,
+        "parameters": query["parameters"],
+    }
+
+    def fetch(form: str) -> bytes:
+        return download_result(console.client, request, form).data
 
     with st.container(horizontal=True):
         for form, label in (("csv", "CSV"), ("arrow", "Arrow"), ("parquet", "Parquet")):
             st.download_button(
-                label, fetch(form), f"chronos.{form}", icon=":material/download:", key=f"d_{form}"
+                label,
+                partial(fetch, form),
+                f"chronos.{form}",
+                icon=":material/download:",
+                key=f"d_{form}",
             )

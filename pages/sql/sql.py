@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+from functools import partial
 from threading import Thread
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import streamlit as st
 
@@ -12,9 +14,13 @@ from app.console.page import Page
 from app.console.session import Console, show_error
 from app.console.widgets.format import counted, plain
 from app.console.widgets.layout import card, header
+from app.features.sql.calls import translate_question
 from engine.core.ids import new_query_id
 from engine.model.parameter import names_in
 from pages.sql.query_result import query_result_card
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 PAGE = Page("SQL", ":material/database:", 10, "Build")
 ROWS_MAX: Final = 500
@@ -26,14 +32,14 @@ LINK: Final = "sql"
 LINKED: Final = "sql_linked"
 """Session key of the SQL last loaded from the URL, so that it is only loaded once."""
 ASK: Final = "ask"
-QUESTION_RESULT: Final = "sql_asked"
+QUESTION_RESULT: Final = "sql_question"
 """Session key of the latest question and its result."""
 LINK_MAX: Final = 2_000
 """Maximum length, in characters, of a query that is put in the page's URL."""
 
 
 def render(console: Console) -> None:
-    saved = {query["name"]: query for query in console.client.saved_queries()["queries"]}
+    saved = {query["name"]: query for query in console.client.api.queries.list()["queries"]}
     above, question_area = st.container(), st.container()
     with question_area:  # before the saved query selector, which the response may set
         _ask(console)
@@ -65,7 +71,7 @@ def render(console: Console) -> None:
         _schema(console)
 
 
-def _fill(query: dict[str, Any] | None) -> None:
+def _fill(query: types.Query | None) -> None:
     """Fill the editor from a newly chosen saved query, a new link, or else the example query."""
     if query and st.session_state.get("sql_filled_with") != query["name"]:
         st.session_state["sql_filled_with"] = query["name"]
@@ -89,8 +95,10 @@ def _ask(console: Console) -> None:
         return
     translation = st.session_state.get(QUESTION_RESULT, {})
     if translation.get("input") != question:
-        response = console.attempt(lambda: console.client.ask_history(question, console.zone)) or {}
-        translation = st.session_state[QUESTION_RESULT] = {**response, "input": question}
+        response = console.attempt(
+            lambda: translate_question(console.client, question, console.zone)
+        )
+        translation = st.session_state[QUESTION_RESULT] = {**(response or {}), "input": question}
         if translation.get("sql"):
             st.session_state["query"] = translation["query"] or None
             st.session_state["sql_filled_with"] = translation["query"]
@@ -104,7 +112,7 @@ def _ask(console: Console) -> None:
         st.markdown(f":violet-badge[:material/smart_toy: {plain(notice)}]")
 
 
-def _link(sql: str, query: dict[str, Any] | None) -> None:
+def _link(sql: str, query: types.Query | None) -> None:
     """Put the query that was run in the URL, unless it is an unchanged saved query or too long."""
     if (query and query["sql"] == sql) or len(sql) > LINK_MAX:
         _forget_link()
@@ -117,13 +125,13 @@ def _forget_link() -> None:
     st.query_params.pop(LINK, None)
 
 
-def _parameters(sql: str, query: dict[str, Any] | None) -> dict[str, Any]:
+def _parameters(sql: str, query: types.Query | None) -> dict[str, Any]:
     """Show an input for each `$name` in a query, using any saved type and default."""
     names = names_in(sql)
-    declared = {parameter["name"]: parameter for parameter in (query or {}).get("parameters", [])}
+    declared = {parameter["name"]: parameter for parameter in query["parameters"]} if query else {}
     values: dict[str, Any] = {}
     for name in names:
-        parameter = declared.get(name, {})
+        parameter: Mapping[str, Any] = declared.get(name) or {}
         default = "" if parameter.get("default") is None else str(parameter["default"])
         value_side, type_side = st.columns([3, 1], vertical_alignment="bottom")
         text = value_side.text_input(
@@ -150,9 +158,7 @@ def _guess(text: str) -> Any:
     return {"true": True, "false": False}.get(text.lower(), text)
 
 
-def _buttons(
-    console: Console, sql: str, values: dict[str, Any], query: dict[str, Any] | None
-) -> None:
+def _buttons(console: Console, sql: str, values: dict[str, Any], query: types.Query | None) -> None:
     with st.container(horizontal=True, vertical_alignment="center"):
         run = st.button("Run", type="primary", icon=":material/play_arrow:", shortcut="Ctrl+Enter")
         plan = st.button(
@@ -169,15 +175,15 @@ def _buttons(
             _delete(console, query["name"])
     if run or plan or analyze:
         _link(sql, query)
-        options = {"parameters": values, "explain": plan, "analyze": analyze}
+        options: types.QueryRun = {"parameters": values, "explain": plan, "analyze": analyze}
         _start(console, sql, options, query["chart"] if query else None)
 
 
 def _start(
-    console: Console, sql: str, options: dict[str, Any], chart: dict[str, Any] | None
+    console: Console, sql: str, options: types.QueryRun, chart: types.QueryChart | None
 ) -> None:
     """Run a query in a background thread, so that the page can still cancel it."""
-    request = {
+    request: dict[str, Any] = {
         "id": new_query_id(),
         "sql": sql,
         "parameters": options["parameters"],
@@ -189,7 +195,9 @@ def _start(
 
     def ask() -> None:
         try:
-            request["answer"] = client.sql(sql, limit=ROWS_MAX, id=request["id"], **options)
+            request["answer"] = client.api.sql.run(
+                {**options, "sql": sql, "limit": ROWS_MAX, "id": request["id"]}
+            )
         except (ApiError, Unreachable) as error:
             request["error"] = error
 
@@ -217,7 +225,7 @@ def _running(console: Console) -> None:
     with st.container(border=True, horizontal=True, vertical_alignment="center", key="running"):
         st.markdown(":material/hourglass_top: Running", width="stretch")
         if st.button("Cancel", icon=":material/stop:", key="sql_cancel"):
-            console.attempt(lambda: console.client.cancel_sql(request["id"]))
+            console.attempt(lambda: console.client.api.sql.cancel(request["id"]))
 
 
 def _outcome(console: Console) -> None:
@@ -250,7 +258,7 @@ def _show_sql_error(error: ApiError) -> None:
 
 
 @st.dialog("Save the query")
-def _save(console: Console, sql: str, values: dict[str, Any], query: dict[str, Any] | None) -> None:
+def _save(console: Console, sql: str, values: dict[str, Any], query: types.Query | None) -> None:
     editable = query if query and not query["built_in"] else None
     name = st.text_input(
         "Name",
@@ -263,19 +271,24 @@ def _save(console: Console, sql: str, values: dict[str, Any], query: dict[str, A
     )
     if not st.button("Save", type="primary", key="save_it"):
         return
-    parameters = [
+    parameters: list[Any] = [
         {"name": key, "type": value["type"], "default": value["value"] or None}
         if isinstance(value, dict)
         else {"name": key, "default": None if value == "" else value}
         for key, value in values.items()
     ]
-    texts = {"title": title, "description": description}
-    document = {"name": name, "sql": sql, "parameters": parameters, **texts}
+    document: types.QueryRequest = {
+        "name": name,
+        "sql": sql,
+        "parameters": parameters,
+        "title": title,
+        "description": description,
+    }
     if editable and editable["name"] == name:
-        document |= {"version": editable["version"], "chart": editable["chart"]}
-        write = console.client.update_query
+        document["chart"] = editable["chart"]
+        write = partial(console.client.api.queries.update, name, if_match=editable["version"])
     else:
-        write = console.client.create_query
+        write = partial(console.client.api.queries.create)
     saved = console.carry_out(
         "save_query", lambda key: write(document, idempotency_key=key), f"{name} saved"
     )
@@ -291,7 +304,7 @@ def _delete(console: Console, name: str) -> None:
     if st.button("Delete", type="primary", key="delete_it"):
         deleted = console.carry_out(
             "delete_query",
-            lambda key: console.client.delete_query(name, idempotency_key=key),
+            lambda key: console.client.api.queries.delete(name, idempotency_key=key),
             f"{name} deleted",
         )
         if deleted is not None:
@@ -360,6 +373,6 @@ def _describe_column(column: dict[str, Any]) -> str:
 def _table_statistics(console: Console) -> list[dict[str, Any]]:
     """Return the history's tables with their statistics, cached for the session."""
     if "sql_facts" not in st.session_state:
-        st.session_state["sql_facts"] = console.client.sql_schema(facts=True)["tables"]
+        st.session_state["sql_facts"] = console.client.api.sql.describe_tables(facts=True)["tables"]
     tables: list[dict[str, Any]] = st.session_state["sql_facts"]
     return tables

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from pathlib import Path
-from typing import Annotated, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Annotated, Any, Final, TypeVar, cast
 
 import typer
 
@@ -14,12 +14,15 @@ from app.cli.output import Output, OutputOption, cell, columns_of, rows, show, w
 from app.cli.session import connected, print_notice, refuse
 from app.client.client import Client
 from app.client.errors import ApiError
-from app.client.sql import MEDIA
+from app.features.sql.calls import MEDIA, download_result
 from app.formats.document import write_yaml
 from app.formats.text import STDIN
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import new_query_id
 from engine.model.jobs.job import Document
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 app = typer.Typer(
     help="Manage saved SQL queries, and list or cancel running ones.", no_args_is_help=True
@@ -64,7 +67,7 @@ def sql(
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Query the run history with read-only SQL. Ctrl+C cancels the query on the node."""
-    options: Document = {"limit": limit, "explain": explain, "analyze": analyze}
+    options: types.QueryRun = {"limit": limit, "explain": explain, "analyze": analyze}
     with connected(context) as client:
         text = read_text(STDIN) if statement == "-" else text_or_file(statement)
         options["parameters"] = parameters_of(param)
@@ -72,7 +75,10 @@ def sql(
             _write_rows(client, text, options, file)
             return
         show_sql_result(
-            _cancellable(client, lambda key: client.sql(text, id=key, **options)), output
+            _cancellable(
+                client, lambda key: client.api.sql.run({**options, "sql": text, "id": key})
+            ),
+            output,
         )
 
 
@@ -86,7 +92,7 @@ def list_queries(
 ) -> None:
     """List saved queries, with user-defined queries before the built-in ones."""
     with connected(context) as client:
-        queries = client.saved_queries(q)["queries"]
+        queries = client.api.queries.list(q=q)["queries"]
     show(queries, output, rows(queries, COLUMNS))
 
 
@@ -94,7 +100,7 @@ def list_queries(
 def show_query(context: typer.Context, name: Name, output: OutputOption = Output.YAML) -> None:
     """Show a saved query in a form that you can edit and save again."""
     with connected(context) as client:
-        data = client.saved_query(name)
+        data = client.api.queries.read(name)
     show(data, output, write_yaml(data).splitlines())
 
 
@@ -128,14 +134,15 @@ def run(
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Run a saved query; Ctrl+C cancels it on the node."""
-    options: Document = {"limit": limit, "explain": explain, "analyze": analyze}
+    options: types.QueryRun = {"limit": limit, "explain": explain, "analyze": analyze}
     with connected(context) as client:
         options["parameters"] = parameters_of(param)
         if file is not None:
-            _write_rows(client, client.saved_query(name)["sql"], options, file)
+            _write_rows(client, client.api.queries.read(name)["sql"], options, file)
             return
         show_sql_result(
-            _cancellable(client, lambda key: client.run_query(name, id=key, **options)), output
+            _cancellable(client, lambda key: client.api.queries.run(name, {**options, "id": key})),
+            output,
         )
 
 
@@ -143,7 +150,7 @@ def run(
 def delete(context: typer.Context, name: Name) -> None:
     """Delete a saved query."""
     with connected(context) as client:
-        client.delete_query(name)
+        client.api.queries.delete(name)
     write(f"{name} deleted")
 
 
@@ -151,7 +158,7 @@ def delete(context: typer.Context, name: Name) -> None:
 def running(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List the SQL queries that are running on the node."""
     with connected(context) as client:
-        queries = client.sql_running()["queries"]
+        queries = client.api.sql.list_running()["queries"]
     show(queries, output, rows(queries, ("id", "started_at", "sql")))
 
 
@@ -162,7 +169,7 @@ def cancel(
 ) -> None:
     """Cancel a running SQL query."""
     with connected(context) as client:
-        client.cancel_sql(identity)
+        client.api.sql.cancel(identity)
     write(f"{identity} cancelled")
 
 
@@ -198,13 +205,13 @@ def _cancellable(client: Client, run_query: Callable[[str], T]) -> T:
         return run_query(key)
     except KeyboardInterrupt:
         try:
-            client.cancel_sql(key)
+            client.api.sql.cancel(key)
         except ApiError:
             refuse("the query had already finished", INTERRUPTED)
         refuse("cancelled", INTERRUPTED)
 
 
-def _write_rows(client: Client, text: str, options: Document, file: Path) -> None:
+def _write_rows(client: Client, text: str, options: types.QueryRun, file: Path) -> None:
     form = file.suffix.removeprefix(".")
     if form not in MEDIA or options["explain"] or options["analyze"]:
         hint = (
@@ -213,9 +220,8 @@ def _write_rows(client: Client, text: str, options: Document, file: Path) -> Non
         raise InvalidDocument(
             [Problem("--file", f"the result cannot be written to {file.name}", hint)]
         )
-    limit, parameters = options["limit"], options["parameters"]
     result = _cancellable(
-        client, lambda key: client.sql_bytes(text, limit, form, id=key, parameters=parameters)
+        client, lambda key: download_result(client, {**options, "sql": text, "id": key}, form)
     )
     try:
         file.write_bytes(result.data)
@@ -226,10 +232,10 @@ def _write_rows(client: Client, text: str, options: Document, file: Path) -> Non
         ) from None
     print_notice(f"{len(result.data):,} bytes in {file}")
     if result.truncated:
-        _warn_truncated(limit)
+        _warn_truncated(options["limit"])
 
 
-def show_sql_result(data: Document, output: Output) -> None:
+def show_sql_result(data: types.SqlRows, output: Output) -> None:
     """Print the rows of a query result, or its plan."""
     if data["plan"] is not None:
         show(data["plan"], output, data["plan"]["text"].splitlines())
@@ -246,13 +252,13 @@ def _warn_truncated(count: int) -> None:
     print_notice(f"there are more than {count} rows; raise --limit or narrow the query")
 
 
-def _save(client: Client, document: Document) -> Document:
-    if document.get("version"):
-        return client.update_query(document)
-    try:
-        client.saved_query(str(document.get("name", "")) or "?")
-    except ApiError as error:
-        if error.status == HTTP_NOT_FOUND:
-            return client.create_query(document)
-        raise
-    return client.update_query(document)
+def _save(client: Client, document: Document) -> types.Query:
+    query = cast("types.QueryRequest", document)  # the node validates it
+    if not document.get("version"):
+        try:
+            client.api.queries.read(str(document.get("name", "")) or "?")
+        except ApiError as error:
+            if error.status == HTTP_NOT_FOUND:
+                return client.api.queries.create(query)
+            raise
+    return client.api.queries.update(query["name"], query)

@@ -5,11 +5,10 @@ Saved queries are stored in the cluster and can run on any node. Built-in querie
 
 from __future__ import annotations
 
-from typing import Annotated
+from typing import Annotated, cast
 
 from fastapi import Depends, Query
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import (
@@ -64,7 +63,7 @@ async def list_queries(
 ) -> Reply[Queries]:
     """List saved queries, with user-defined queries before the built-in ones."""
     queries = [
-        query_document(query)
+        _document(query)
         for query in all_queries(services_of(request).view)
         if _matches(query, q) and namespace in (None, query.namespace)
     ]
@@ -90,7 +89,7 @@ async def create_query(request: Request, key: Key) -> Reply[QueryShape]:
 async def read_query(request: Request, name: str) -> Reply[QueryShape]:
     """Show a saved query."""
     query = _find(services_of(request), name)
-    return fetched(request, query_document(query), version=query.version)
+    return fetched(request, _document(query), version=query.version)
 
 
 @router.put(
@@ -132,7 +131,7 @@ async def patch_query(
     """Update some fields of a saved query with a JSON merge patch (RFC 7396)."""
     patch = await read_object(request)
 
-    async def edit(attempt: str) -> Response:
+    async def edit(attempt: str) -> Reply[QueryShape]:
         stored = _find(services_of(request), name)
         patched = merged(query_document(stored), patch)
         return await _replace(request, name, patched, if_version or stored.version, attempt)
@@ -142,7 +141,7 @@ async def patch_query(
 
 async def _replace(
     request: Request, name: str, document: Document, version: int | None, key: str
-) -> Response:
+) -> Reply[QueryShape]:
     if document.get("name", name) != name:
         raise invalid(
             "name", "does not match the name in the URL", f"use {name}, or save it as a new query"
@@ -190,13 +189,17 @@ async def run_query(request: Request, name: str) -> Reply[SqlRows]:
 
 async def _save(
     request: Request, query: SavedQuery, expected_version: int | None, key: str
-) -> object:
+) -> QueryShape:
     services = services_of(request)
     _refuse_built_in(query.name, "changed")
     await services.gate.writer(SavedQueryWrites).save(
         query, if_version=expected_version, actor=actor_of(request), request_id=key
     )
-    return query_document(_find(services, query.name))
+    return _document(_find(services, query.name))
+
+
+def _document(query: SavedQuery) -> QueryShape:
+    return cast("QueryShape", query_document(query))
 
 
 def _find(services: Services, name: str) -> SavedQuery:

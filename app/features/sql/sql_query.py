@@ -4,14 +4,15 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass
-from typing import Any, Final
+from typing import Final
 
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.deps import services_of
+from app.api.envelope import Reply
 from app.api.problems import answer
+from app.features.sql.schemas import SqlRows
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import new_query_id
@@ -81,23 +82,20 @@ def parse_sql_query(document: Document) -> SqlQuery:
     return SqlQuery(sql=sql, limit=limit, parameters=parameters, id=identity, explain=explain)
 
 
-async def run_sql_query(request: Request, question: SqlQuery) -> Response:
+async def run_sql_query(request: Request, question: SqlQuery) -> Reply[SqlRows]:
     """Run a SQL query. The `Accept` header selects JSON, CSV, Arrow or Parquet output."""
     sandbox = services_of(request).sandbox
     media = _negotiate_media_type(request.headers.get("accept", ""))
     form: Format = "json" if question.explain else FORMATS.get(media, "json")
-
-    def ask() -> Any:
-        return sandbox.query(
-            question.sql,
-            question.limit,
-            form,
-            parameters=question.parameters,
-            explain=question.explain,
-            query_id=question.id,
-        )
-
-    result = await run_in_threadpool(ask)
+    result = await run_in_threadpool(
+        sandbox.query,
+        question.sql,
+        question.limit,
+        form,
+        parameters=question.parameters,
+        explain=question.explain,
+        query_id=question.id,
+    )
     as_of = rfc3339(result.as_of_us or None)
     if form != "json":
         headers = {
@@ -105,7 +103,7 @@ async def run_sql_query(request: Request, question: SqlQuery) -> Response:
             "X-Chronos-As-Of": as_of or "",
             "X-Chronos-Query": question.id,
         }
-        return Response(result.data, headers=headers, media_type=media)
+        return Reply(result.data, headers=headers, media_type=media)
     return answer(
         {
             "id": question.id,

@@ -1,0 +1,42 @@
+"""Client requests about SQL that need their own headers or timeout."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from app.client.client import Client
+from app.sdk.chronos_client.course import data_of
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
+MEDIA: Final = {
+    "csv": "text/csv",
+    "arrow": "application/vnd.apache.arrow.stream",
+    "parquet": "application/vnd.apache.parquet",
+}
+MODEL_TIMEOUT_S: Final = 150.0
+"""Timeout for requests that may use a language model. It exceeds any `assistant.timeout`."""
+
+
+class ResultFile(NamedTuple):
+    """A query result as file content, and whether it was truncated at the row limit."""
+
+    data: bytes
+    truncated: bool
+
+
+def download_result(client: Client, query: types.SqlQuestion, form: str) -> ResultFile:
+    """Run a query, and return its result as csv, arrow or parquet."""
+    headers = {"Accept": MEDIA[form]}
+    response = client.api.send("POST", "/api/v1/sql", document=query, headers=headers)
+    return ResultFile(response.content, response.headers.get("X-Chronos-Truncated") == "true")
+
+
+def translate_question(client: Client, question: str, timezone: str) -> types.Statement:
+    """Translate a question about past runs into SQL, without running it."""
+    body: types.Question = {"input": question, "timezone": timezone}
+    statement: types.Statement = data_of(
+        client.api.send("POST", "/api/v1/assistant/query", document=body, timeout=MODEL_TIMEOUT_S)
+    )
+    return statement
