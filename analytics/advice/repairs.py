@@ -6,7 +6,7 @@ import math
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, Literal, NamedTuple
 
 import numpy as np
 
@@ -32,6 +32,8 @@ CHANCE_MAX: Final = 0.001
 NEAR_TIMEOUT_FRACTION: Final = 0.6
 """If successful runs use this fraction of the timeout, slower runs are being cut off by it."""
 
+Priority = Literal["high", "medium", "low"]
+
 
 class Repair(NamedTuple):
     """A suggested fix that would help with `seen` out of `of` failures.
@@ -43,7 +45,7 @@ class Repair(NamedTuple):
     title: str
     description: str
     category: str
-    priority: str
+    priority: Priority
     seen: int
     of: int
     change: Mapping[str, Any] = {}
@@ -192,7 +194,7 @@ def _suggest_by_cause(case: FailingJob) -> Iterator[Repair]:
         description = (
             f"{cause.description} {count} of {failure_count} failures point to this cause."
         )
-        priority = "medium" if 2 * count >= failure_count else "low"
+        priority: Priority = "medium" if 2 * count >= failure_count else "low"
         yield Repair(cause.title, description, cause.category, priority, count, failure_count)
 
 

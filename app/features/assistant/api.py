@@ -9,11 +9,9 @@ from app.api.deps import find_job, services_of
 from app.api.envelope import Reply, errors, json_body
 from app.api.problems import answer, invalid
 from app.api.routing import ApiRouter
-from app.features.assistant.drafting import DraftRequest, draft_job_from_sentence
+from app.features.assistant.drafting import DraftRequest, draft_job_from_sentence, job_plan
 from app.features.assistant.schemas import JobPlan, Parsed, ParseResult, Sentence, ToPlan
-from app.features.jobs.job_plans import plan_of
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.jobs.job import Document
 from engine.model.validation.reader import Reader
 
 router = ApiRouter(prefix="/api/v1/assistant", needs="", tags=["assistant"])
@@ -49,7 +47,7 @@ async def parse_simply(request: Request) -> Reply[ParseResult]:
     )
 
 
-async def _draft_from_request(request: Request) -> Document:
+async def _draft_from_request(request: Request) -> Parsed:
     problems: list[Problem] = []
     reader = Reader(await read_object(request), "", problems)
     query = DraftRequest(
@@ -79,4 +77,4 @@ async def plan_job(request: Request) -> Reply[JobPlan]:
     if not isinstance(ref, str):
         raise invalid("job", "is not a string", "use a job id or namespace/name")
     job = find_job(services, ref).id if ref else ""
-    return answer(await plan_of(request, document, job))
+    return answer(await job_plan(request, document, job))

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from typing import Annotated, Any, Final
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
@@ -12,7 +12,12 @@ from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.plans import confirm_and_apply
 from app.cli.session import REFUSED, connected, refuse
 from app.client.client import Client
+from app.features.sql.calls import MODEL_TIMEOUT_S, translate_question
 from app.features.sql.cli import show_sql_result
+from app.sdk.chronos_client.course import data_of
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 SLOTS: Final = ("schedule", "description", "use_case", "starts")
 Yes = Annotated[
@@ -53,41 +58,51 @@ def ask(
     """
     text = " ".join(sentence)
     with connected(context) as client:
-        parsed = client.parse_sentence(text, timezone, namespace)
+        parsed = _parse_sentence(
+            client,
+            {"input": text, "timezone": timezone or "UTC", "namespace": namespace or "default"},
+        )
         if parsed["about"] == "past":
             _answer_question(client, text, timezone, output)
         elif parsed["about"] == "failure":
-            _show_fixes(client.suggest_fix(text), output)
+            _show_fixes(client.api.assistant.suggest_fix({"problem": text}), output)
         elif output is not Output.TABLE:
             show(parsed, output, ())
         else:
-            _refuse_unclear(parsed)
+            _refuse_unclear(parsed["message"], parsed["choices"], parsed["missing"])
             if parsed["provider"] != "grammar":
                 write(f"# interpreted by {parsed['provider']}: review it carefully")
+            assert parsed["plan"] is not None  # a clear and complete sentence has a plan
             confirm_and_apply(client, parsed["plan"], yes=yes)
 
 
-def _refuse_unclear(parsed: dict[str, Any]) -> None:
-    """If a sentence is ambiguous or incomplete, print what to add and exit."""
-    if not (parsed["message"] or parsed["missing"]):
-        return
-    typer.echo(
-        parsed["message"] or f"also specify the job's {' and '.join(parsed['missing'])}", err=True
+def _parse_sentence(client: Client, sentence: types.Sentence) -> types.Parsed:
+    path = "/api/v1/assistant/parse"
+    parsed: types.Parsed = data_of(
+        client.api.send("POST", path, document=sentence, timeout=MODEL_TIMEOUT_S)
     )
-    for choice in parsed.get("choices", ()):
+    return parsed
+
+
+def _refuse_unclear(message: str, choices: Sequence[str], missing: Sequence[str] = ()) -> None:
+    """If a sentence is ambiguous or incomplete, print what to add and exit."""
+    if not (message or missing):
+        return
+    typer.echo(message or f"also specify the job's {' and '.join(missing)}", err=True)
+    for choice in choices:
         typer.echo(f'add "{choice}"', err=True)
     raise typer.Exit(REFUSED)
 
 
 def _answer_question(client: Client, question: str, timezone: str | None, output: Output) -> None:
     """Translate a question into SQL, then print the SQL and its result."""
-    statement = client.ask_history(question, timezone)
-    _refuse_unclear({"missing": (), **statement})
+    statement = translate_question(client, question, timezone or "UTC")
+    _refuse_unclear(statement["message"], statement["choices"])
     typer.echo(statement["sql"], err=True)
     if statement["query"]:
-        show_sql_result(client.run_query(statement["query"]), output)
+        show_sql_result(client.api.queries.run(statement["query"], {}), output)
     else:
-        show_sql_result(client.sql(statement["sql"]), output)
+        show_sql_result(client.api.sql.run({"sql": statement["sql"]}), output)
 
 
 def troubleshoot(
@@ -104,7 +119,7 @@ def troubleshoot(
 ) -> None:
     """Explain why a job is failing and suggest fixes, based on its run history."""
     with connected(context) as client:
-        diagnosis = client.troubleshoot(job_ref(job))
+        diagnosis = client.api.assistant.troubleshoot({"job_id": job_ref(job)})
         if not fix:
             _show_fixes(diagnosis, output)
             return
@@ -117,16 +132,15 @@ def troubleshoot(
             )
         if not chosen[0]["change"]:
             refuse(f"this fix must be applied manually: {chosen[0]['description']}")
-        confirm_and_apply(
-            client, client.plan_job(chosen[0]["change"], diagnosis["job_id"]), yes=yes
-        )
+        change: types.ToPlan = {"document": chosen[0]["change"], "job": diagnosis["job_id"] or ""}
+        confirm_and_apply(client, client.api.assistant.plan_job(change), yes=yes)
 
 
-def _show_fixes(diagnosis: dict[str, Any], output: Output) -> None:
+def _show_fixes(diagnosis: types.Repairs, output: Output) -> None:
     show(diagnosis, output, _fix_lines(diagnosis))
 
 
-def _fix_lines(diagnosis: dict[str, Any]) -> Iterator[str]:
+def _fix_lines(diagnosis: types.Repairs) -> Iterator[str]:
     if diagnosis["job"]:
         yield f"{diagnosis['job']}: {diagnosis['failures']} failures in {diagnosis['days']} days"
     if not diagnosis["suggestions"]:
@@ -150,5 +164,7 @@ def suggest(
 ) -> None:
     """Suggest a schedule for a job, based on its type of work and on quiet times."""
     with connected(context) as client:
-        result = client.suggest_schedule(" ".join(description), timezone)
+        result = client.api.assistant.suggest_schedule(
+            {"description": " ".join(description), "timezone": timezone or "UTC"}
+        )
     show(result, output, rows(result["suggestions"], SLOTS))

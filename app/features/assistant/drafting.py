@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from itertools import count
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, cast
 
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
@@ -17,6 +17,7 @@ from app.features.assistant.parsing import UnclearPhrase
 from app.features.assistant.prompts import JOB_TASK, job_from_response, question_from_response
 from app.features.assistant.questions import QUESTION_START
 from app.features.assistant.quiet_minutes import quiet_slots
+from app.features.assistant.schemas import JobPlan, Parsed
 from app.features.assistant.sentences import (
     Draft,
     draft_from_sentence,
@@ -24,6 +25,7 @@ from app.features.assistant.sentences import (
     missing_job_fields,
 )
 from app.features.jobs.job_plans import FIRES, plan_of
+from app.features.jobs.schemas import Preview
 from app.node.services import Services
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument
@@ -35,18 +37,6 @@ from engine.timing.explain import explain
 GRAMMAR: Final = "grammar"
 _WHY: Final = re.compile(r"\s*why (?:did|does|do|is|are)\b", re.IGNORECASE)
 _NAMES: Final = ("name", "namespace")
-_QUESTION_RESPONSE: Final[Document] = {
-    "provider": GRAMMAR,
-    "confidence": 0.0,
-    "schedule": None,
-    "draft": {},
-    "missing": [],
-    "message": "",
-    "choices": [],
-    "preview": None,
-    "plan": None,
-}
-"""Response for a sentence that is a question. It describes no job and is handled elsewhere."""
 
 
 class DraftRequest(NamedTuple):
@@ -57,7 +47,7 @@ class DraftRequest(NamedTuple):
     namespace: str
 
 
-async def draft_job_from_sentence(request: Request, query: DraftRequest) -> Document:
+async def draft_job_from_sentence(request: Request, query: DraftRequest) -> Parsed:
     """Parse a sentence into a job draft, with its open questions or else its plan.
 
     Raises:
@@ -65,8 +55,7 @@ async def draft_job_from_sentence(request: Request, query: DraftRequest) -> Docu
     """
     services = services_of(request)
     if QUESTION_START.match(query.sentence):
-        about = "failure" if _WHY.match(query.sentence) else "past"
-        return {**_QUESTION_RESPONSE, "about": about, "timezone": query.timezone}
+        return _question_response(query)
     draft, timezone = _parse_with_grammar(services, query)
     provider = GRAMMAR
     if draft.unknown and services.config.assistant.url:
@@ -87,7 +76,10 @@ async def draft_job_from_sentence(request: Request, query: DraftRequest) -> Docu
             document = {name: value for name, value in job.items() if name not in _NAMES}
             if "schedule" in job:
                 document["dialect"] = Dialect.DEBIAN.value  # the grammar only writes this dialect
-        plan = await plan_of(request, document, existing.id if existing else "")
+        plan = await job_plan(request, document, existing.id if existing else "")
+    preview = plan["preview"] if plan else None
+    if not plan and job.get("schedule"):
+        preview = schedule_preview(services, job["schedule"], job["timezone"])
     return {
         "about": "job",
         "provider": provider,
@@ -98,8 +90,25 @@ async def draft_job_from_sentence(request: Request, query: DraftRequest) -> Docu
         "missing": [*draft.missing],
         "message": draft.question,
         "choices": [*draft.choices],
-        "preview": plan["preview"] if plan else _preview(services, job),
+        "preview": preview,
         "plan": plan,
+    }
+
+
+def _question_response(query: DraftRequest) -> Parsed:
+    """Return the response for a question, which describes no job and is handled elsewhere."""
+    return {
+        "provider": GRAMMAR,
+        "confidence": 0.0,
+        "schedule": None,
+        "draft": {},
+        "missing": [],
+        "message": "",
+        "choices": [],
+        "preview": None,
+        "plan": None,
+        "about": "failure" if _WHY.match(query.sentence) else "past",
+        "timezone": query.timezone,
     }
 
 
@@ -158,7 +167,7 @@ async def _complete_with_model(
     the command or the job to update that the grammar found in the sentence.
     """
     settings, now = services.config.assistant, services.clock.now_us()
-    prompt = {"sentence": query.sentence, "timezone": query.timezone, "now": rfc3339(now) or ""}
+    prompt = {"sentence": query.sentence, "timezone": query.timezone, "now": rfc3339(now)}
     try:
         response = await ask_model(settings, services.egress.route(), JOB_TASK, prompt)
     except ModelResponseError as error:
@@ -180,14 +189,16 @@ async def _complete_with_model(
     return settings.model, draft._replace(job=job, missing=missing_job_fields(job), question="")
 
 
-def _preview(services: Services, draft: Document) -> Document | None:
-    """Preview the fire times of a draft from its schedule alone."""
-    if not draft.get("schedule"):
-        return None
+async def job_plan(request: Request, document: Document, job_id: str) -> JobPlan:
+    """Return the plan for creating a job or, with `job_id`, for merge-patching that job."""
+    return cast("JobPlan", await plan_of(request, document, job_id))
+
+
+def schedule_preview(services: Services, schedule: str, timezone: str) -> Preview:
+    """Preview the fire times of a schedule that belongs to no job yet."""
     now = services.clock.now_us()
-    timing = {"schedule": draft["schedule"], "timezone": draft["timezone"]}
-    job = unsaved_job(parse_timing(timing, ""), at=now)
-    return timing_document(job, services.view.fires(job), now, FIRES)
+    job = unsaved_job(parse_timing({"schedule": schedule, "timezone": timezone}, ""), at=now)
+    return cast("Preview", timing_document(job, services.view.fires(job), now, FIRES))
 
 
 def _has_same_target(job: Job, draft: Document) -> bool:

@@ -26,7 +26,6 @@ from app.features.sql.saved_queries import all_queries
 from app.node.services import Services
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.jobs.job import Document
 from engine.model.saved_query import SavedQuery
 from engine.model.validation.reader import Reader
 from engine.timing.zones import find_zone
@@ -72,7 +71,7 @@ async def ask_history(request: Request) -> Reply[Statement]:
 
 def _query_response(
     provider: str, sql: str = "", *, query: str = "", message: str = "", choices: Iterable[str] = ()
-) -> Document:
+) -> Statement:
     return {
         "provider": provider,
         "sql": sql,
@@ -92,7 +91,7 @@ def _matching_saved_query(question: str, queries: Iterable[SavedQuery]) -> Saved
     return None
 
 
-async def _sql_from_model(services: Services, question: str, fallback: Document) -> Document:
+async def _sql_from_model(services: Services, question: str, fallback: Statement) -> Statement:
     """Ask a language model for SQL, and return it only if the sandbox would accept it.
 
     Otherwise, return the grammar's response or the reason for the rejection.
@@ -100,7 +99,7 @@ async def _sql_from_model(services: Services, question: str, fallback: Document)
     settings, sandbox = services.config.assistant, services.sandbox
     task = SQL_TASK + tables_text(await run_in_threadpool(sandbox.schema))
     route, now = services.egress.route(), services.clock.now_us()
-    prompt = {"question": question, "now": rfc3339(now) or ""}
+    prompt = {"question": question, "now": rfc3339(now)}
     try:
         written = await ask_model(settings, route, task, prompt)
     except ModelResponseError as error:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 from urllib.parse import urlsplit
 
 from starlette.concurrency import run_in_threadpool
@@ -18,13 +18,14 @@ from app.api.deps import find_job, services_of
 from app.api.envelope import Reply, errors, json_body
 from app.api.problems import answer
 from app.api.routing import ApiRouter
+from app.features.assistant.schemas import LatestFailure, Repairs, Trouble
 from app.features.assistant.schemas import Problem as ProblemShape
-from app.features.assistant.schemas import Repairs, Trouble
+from app.features.assistant.schemas import Repair as RepairShape
 from app.node.services import Services
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.history.queries.recoveries import FailureRecovery, failures_of
-from engine.model.jobs.job import Document, Job
+from engine.model.jobs.job import Job
 from engine.model.validation.reader import Reader
 
 router = ApiRouter(prefix="/api/v1/assistant", needs="execution:read", tags=["assistant"])
@@ -105,7 +106,7 @@ def _job_in(services: Services, text: str) -> Job | None:
     return None
 
 
-def _repairs(services: Services, job: Job | None, reported: ReportedFailure) -> Document:
+def _repairs(services: Services, job: Job | None, reported: ReportedFailure) -> Repairs:
     suggestions, failures = list[Repair](), list[FailureRecovery]()
     if job is not None:
         since = services.clock.now_us() - DAYS * DAY_US
@@ -150,7 +151,7 @@ def _shared_incident_repairs(services: Services, job: Job) -> list[Repair]:
     ]
 
 
-def _failure_document(failure: FailureRecovery) -> Document:
+def _failure_document(failure: FailureRecovery) -> LatestFailure:
     return {
         "execution_id": failure.id,
         "error": failure.error,
@@ -159,7 +160,7 @@ def _failure_document(failure: FailureRecovery) -> Document:
     }
 
 
-def _repair_document(repair: Repair) -> dict[str, Any]:
+def _repair_document(repair: Repair) -> RepairShape:
     return {
         "title": repair.title,
         "description": repair.description,

@@ -10,9 +10,9 @@ from starlette.requests import Request
 from app.api.body import read_object
 from app.api.deps import services_of
 from app.api.envelope import Reply, errors, json_body
-from app.api.fire_times import timing_document
 from app.api.problems import answer
 from app.api.routing import ApiRouter
+from app.features.assistant.drafting import schedule_preview
 from app.features.assistant.quiet_minutes import DAYS, quiet_slots
 from app.features.assistant.schemas import (
     CheckedSchedule,
@@ -21,11 +21,8 @@ from app.features.assistant.schemas import (
     Suggested,
     WorkToSchedule,
 )
-from app.features.jobs.job_plans import FIRES
 from app.node.services import Services
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.jobs.document import parse_timing
-from engine.model.jobs.job import Document, unsaved_job
 from engine.model.validation.reader import Reader
 from engine.timing.explain import explain
 from engine.timing.parse import Timing, is_reboot
@@ -95,16 +92,12 @@ async def _read_text_and_timezone(request: Request, field: str, example: str) ->
     return query
 
 
-def _explain(services: Services, query: TextWithTimezone) -> Document:
-    now = services.clock.now_us()
-    job = unsaved_job(
-        parse_timing({"schedule": query.text, "timezone": query.timezone}, ""), at=now
-    )
-    preview = timing_document(job, services.view.fires(job), now, FIRES)
+def _explain(services: Services, query: TextWithTimezone) -> ExplainedSchedule:
+    preview = schedule_preview(services, query.text, query.timezone)
     return {"schedule": query.text, "explanation": preview["words"], "preview": preview}
 
 
-def _suggest(services: Services, query: TextWithTimezone) -> Document:
+def _suggest(services: Services, query: TextWithTimezone) -> Suggested:
     quiet = quiet_slots(services, query.text, query.timezone)
     return {
         "kind": quiet.kind,

@@ -2,88 +2,127 @@
 
 from __future__ import annotations
 
+import json
+from collections.abc import Iterator
 from typing import Any
 
+import pytest
+from streamlit.testing.v1 import AppTest
+
+from app.config.load import load_config
+from engine.model.runs.execution import AttemptOutcome
 from tests.app.pages.test_pages import press
-from tests.features.resources.test_pages import field
-from tests.kit.fixtures.responses.assistant import PLAN
+from tests.kit.fixtures.cli import server
+from tests.kit.fixtures.pages import Pages
+from tests.kit.language_model import KEY, language_model
+from tests.kit.served import ServedNode
 
 SENTENCE_LABEL = "What should happen, and when?"
 URL = "https://example.com/run"
+AT_NIGHT = "0 2 * * *"
 
 
-def test_sentence_fills_the_form_and_the_user_saves_it(pages: Any, recorder: Any) -> None:
-    recorder.answers["parse_sentence"] = {
-        "draft": {
-            "name": "run",
-            "schedule": "0 9 * * 1-5",
-            "timezone": "Europe/Berlin",
-            "webhook": {"url": URL, "method": "POST"},
-            "retry_policy": {"max_attempts": 4},
-        },
-        "message": "",
-        "choices": [],
-    }
-    at = pages.open("jobs.editor")
-    field(at, "text_input", SENTENCE_LABEL).set_value("post to it").run(timeout=30)
-    assert field(at, "text_input", "Schedule").value == "0 9 * * 1-5"
-    assert recorder.called("create_job") == []
+@pytest.fixture(scope="module")
+def module_node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ServedNode]:
+    """A node whose language model reads every unknown phrase as 02:00."""
+    folder = tmp_path_factory.mktemp("node")
+    with language_model() as model:
+        model.answers = lambda _system, _prompt: json.dumps({"schedule": AT_NIGHT})
+        assistant = {"api": "openai", "url": model.url, "model": "small-one", "key": KEY}
+        config = load_config(None, {"cluster": {"data_dir": str(folder)}, "assistant": assistant})
+        with server(folder, config) as served:
+            yield served
+
+
+def create_job(pages: Pages, name: str, **fields: Any) -> str:
+    document = {"name": name, "schedule": "0 6 * * *", "webhook": {"url": URL}, **fields}
+    return pages.client.api.jobs.create(document)["id"]
+
+
+def text_input(at: AppTest, label: str) -> Any:
+    (match,) = (widget for widget in at.text_input if widget.label.removesuffix(" ∗") == label)
+    return match
+
+
+def describe_job(pages: Pages, sentence: str) -> AppTest:
+    return text_input(pages.open("jobs.editor"), SENTENCE_LABEL).set_value(sentence).run()
+
+
+def markdown(at: AppTest) -> str:
+    return " ".join(element.value for element in at.markdown)
+
+
+def test_sentence_fills_the_form_and_the_user_saves_it(
+    module_pages: Pages, module_node: ServedNode
+) -> None:
+    at = describe_job(module_pages, f"post to {URL} every weekday at 9am, retry 3 times")
+    assert text_input(at, "Schedule").value == "0 9 * * 1-5"
+    assert module_node.door.store.view.job("default/run") is None
     press(at, "Save")
-    [(args, _)] = recorder.called("create_job")
-    assert (args[0]["name"], args[0]["webhook"]["url"]) == ("run", URL)
-    assert args[0]["retry_policy"]["max_attempts"] == 4
+    job = module_pages.client.api.jobs.read("default/run")
+    assert (job["webhook"]["url"], job["retry_policy"]["max_attempts"]) == (URL, 4)
 
 
-def test_ambiguity_is_resolved_with_a_button(pages: Any, recorder: Any) -> None:
-    responses = [
-        {"draft": {}, "message": "is that the 2nd Tuesday?", "choices": ["the 2nd Tuesday"]},
-        {"draft": {"schedule": "0 9 * * TUE#2"}, "message": "", "choices": []},
-    ]
-    recorder.answers["parse_sentence"] = responses[0]
-    at = pages.open("jobs.editor")
-    field(at, "text_input", SENTENCE_LABEL).set_value("every second Tuesday").run(timeout=30)
-    assert field(at, "text_input", "Schedule").value == "", "the usual one is not what was said"
-    recorder.answers["parse_sentence"] = responses[1]
-    press(at, "the 2nd Tuesday")
-    assert field(at, "text_input", SENTENCE_LABEL).value == "every second Tuesday, the 2nd Tuesday"
-    assert field(at, "text_input", "Schedule").value == "0 9 * * TUE#2"
+def test_ambiguity_is_resolved_with_a_button(module_pages: Pages) -> None:
+    sentence = "call https://example.com/patch at 9am every second Tuesday"
+    at = describe_job(module_pages, sentence)
+    assert text_input(at, "Schedule").value == "", "the default is not what the user wrote"
+    choice = next(button.label for button in at.button if "2nd" in button.label)
+    press(at, choice)
+    assert text_input(at, SENTENCE_LABEL).value == f"{sentence}, {choice}"
+    assert text_input(at, "Schedule").value == "0 9 * * TUE#2"
 
 
-def test_sentence_about_an_existing_job_shows_a_plan_first(pages: Any, recorder: Any) -> None:
-    parsed = {"about": "job", "provider": "grammar", "draft": {"schedule": "0 7 * * *"}}
-    recorder.answers["parse_sentence"] = {**parsed, "message": "", "choices": [], "plan": PLAN}
-    at = pages.open("jobs.editor")
-    field(at, "text_input", SENTENCE_LABEL).set_value("move nightly-backup to 7am").run(timeout=30)
-    assert recorder.called("carry_out_plan") == []
+def test_sentence_about_an_existing_job_shows_a_plan_first(module_pages: Pages) -> None:
+    job_id = create_job(module_pages, "nightly-backup")
+    at = describe_job(module_pages, "move nightly-backup to 7am")
+    assert module_pages.client.api.jobs.read(job_id)["schedule"] == "0 6 * * *"
     press(at, "Change it")
-    [(args, _)] = recorder.called("carry_out_plan")
-    assert args == (PLAN,)
-    assert pages.went[-1][0] == "job"
+    assert module_pages.client.api.jobs.read(job_id)["schedule"] == "0 7 * * *"
+    assert module_pages.went == [("job", {"id": job_id})]
 
 
-def test_a_plan_that_a_policy_forbids_has_no_button(pages: Any, recorder: Any) -> None:
-    broken = {"message": "No [jobs](http://x) at night", "policy_name": "quiet"}
-    parsed = {"about": "job", "provider": "small-one", "draft": {}, "message": "", "choices": []}
-    plan = {**PLAN, "allowed": False, "violations": [broken]}
-    recorder.answers["parse_sentence"] = {**parsed, "plan": plan}
-    at = pages.open("jobs.editor")
-    field(at, "text_input", SENTENCE_LABEL).set_value("move nightly-backup to 2am").run(timeout=30)
+def test_a_plan_that_a_policy_forbids_has_no_button(module_pages: Pages) -> None:
+    create_job(module_pages, "noisy")
+    rule = {
+        "name": "not-at-night",
+        "condition": {"field": "schedule", "operator": "not_equals", "value": AT_NIGHT},
+        "message": "No [jobs](http://x) at night",
+    }
+    module_pages.client.api.policies.create(
+        {"id": "quiet", "name": "quiet", "type": "job", "action": "deny", "rules": [rule]}
+    )
+    at = describe_job(module_pages, "move noisy to zwei Uhr")
     assert all(button.label != "Change it" for button in at.button)
-    page_text = " ".join(element.value for element in at.markdown)
-    assert r"No \[jobs\]" in page_text
-    assert "language model small" in page_text
+    assert r"No \[jobs\]" in markdown(at)
+    assert "language model small" in markdown(at)
 
 
-def test_repair_is_planned_but_not_applied_automatically(pages: Any, recorder: Any) -> None:
-    at = pages.open("jobs.job", id="job_1", job_tab="Repairs")
-    assert "would have saved 14 of 17" in " ".join(element.value for element in at.markdown)
+def test_repair_is_planned_but_not_applied_automatically(
+    module_pages: Pages, module_node: ServedNode
+) -> None:
+    door = module_node.door
+    job_id = create_job(module_pages, "flaky", retry_policy={"max_attempts": 1})
+    for outcome in 4 * (AttemptOutcome.FAILED, AttemptOutcome.SUCCESS):
+        run = module_pages.client.api.jobs.trigger(job_id)
+        door.begin(run["id"])
+        door.finish(run["id"], outcome)
+    assert door.history.wait_for(door.store.index, 60)
+    at = module_pages.open("jobs.job", id=job_id, job_tab="Repairs")
+    assert "would have saved 4 of 4" in markdown(at)
     press(at, "See the plan")
-    assert recorder.called("plan_job")[0][0][0] == {"retry_policy": {"max_attempts": 5}}
-    assert recorder.called("carry_out_plan") == []
+    assert "Change it" in [button.label for button in at.button]
+    assert "max_attempts" in markdown(at)
+    assert module_pages.client.api.jobs.read(job_id)["version"] == 1
 
 
-def test_question_fills_the_sql_editor(pages: Any, recorder: Any) -> None:
-    at = pages.open("sql.sql")
-    field(at, "text_input", "Ask in your own words").set_value("which jobs failed?").run(timeout=30)
-    assert at.text_area[0].value == "SELECT 1"
-    assert recorder.called("sql") == [], "a person runs it"
+def test_question_fills_the_sql_editor_without_running_it(
+    module_pages: Pages, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    # The table browser would start a sandbox process.
+    monkeypatch.setattr("pages.sql.sql._table_statistics", lambda _console: [])
+    at = module_pages.open("sql.sql")
+    text_input(at, "Ask in your own words").set_value("which jobs failed yesterday?").run()
+    assert at.text_area[0].value.startswith("-- which jobs failed yesterday?\nSELECT")
+    assert not at.dataframe
+    assert "Running" not in markdown(at)
