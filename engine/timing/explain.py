@@ -83,7 +83,7 @@ def explain(timing: Timing, key: str = "") -> str:
         assert isinstance(schedule, BoundedSchedule)
         schedule = schedule.schedule
     if isinstance(schedule, Every):
-        sentence = f"Every {_duration(schedule.period_us)}{_phase(schedule, key)}"
+        sentence = f"Every {_period(schedule.period_us)}{_phase(schedule, key)}"
     elif isinstance(schedule, Once):
         moment = to_datetime(schedule.at)
         sentence = f"Once, on {moment:%Y-%m-%d} at {moment:%H:%M:%S} UTC"
@@ -336,6 +336,12 @@ def _ordinal(number: int) -> str:
     return f"{number}{ {1: 'st', 2: 'nd', 3: 'rd'}.get(number % 10, 'th') }"
 
 
+def _period(period_us: int) -> str:
+    """Describe the interval that follows "Every": "hour" rather than "1 hour"."""
+    phrase = _duration(period_us)
+    return phrase if " and " in phrase else phrase.removeprefix("1 ")
+
+
 def _duration(duration_us: int) -> str:
     phrases = []
     for noun, size in (("hour", 3_600_000_000), ("minute", 60_000_000), ("second", 1_000_000)):
@@ -343,6 +349,5 @@ def _duration(duration_us: int) -> str:
         if count:
             phrases.append(f"{count} {noun}{'s' if count > 1 else ''}")
     if duration_us:
-        phrases.append(f"{duration_us / 1000:g} milliseconds")
-    joined = _join(phrases)
-    return joined.removeprefix("1 ") if len(phrases) == 1 else joined
+        phrases.append(f"{duration_us / 1000:g} millisecond{'' if duration_us == 1000 else 's'}")
+    return _join(phrases)

@@ -68,6 +68,12 @@ def test_per_job_offsets_are_described() -> None:
     )
 
 
+def test_an_offset_of_one_unit_keeps_its_number() -> None:
+    timing = Timing(text="@every 2s")
+    descriptions = {explain(timing, f"job_{number}") for number in range(20)}
+    assert descriptions == {"Every 2 seconds", "Every 2 seconds, offset by 1 second"}
+
+
 def test_start_and_end_times_are_described() -> None:
     timing = Timing(text="@daily", starts_us=0, ends_us=1_800_000_000_000_000)
     assert explain(timing) == (
