@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final, Literal
 
 import pandas as pd
 import streamlit as st
@@ -16,15 +17,12 @@ from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.pauses import length_and_note
 from engine.model.jobs.tags import split_tag
 
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 _DONE: Final = "bulk_done"
 _LISTED_MAX: Final = 12
 _NOT_FOUND: Final = 404
-_SINGLE_JOB_METHODS: Final = {
-    "run": "trigger_job",
-    "enable": "enable_job",
-    "disable": "disable_job",
-    "delete": "delete_job",
-}
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,7 +31,7 @@ class Action:
 
     label: str
     icon: str
-    do: str
+    do: Literal["run", "change", "pause", "enable", "disable", "delete"]
     past: str
     effect: str
 
@@ -86,19 +84,18 @@ FIELDS: Final = {
 
 
 @st.dialog("Are these the jobs?", width="large")
-def confirm_bulk_action(console: Console, action: Action, jobs: list[dict[str, Any]]) -> None:
+def confirm_bulk_action(console: Console, action: Action, jobs: Sequence[types.Job]) -> None:
     """Show the dialog that confirms a bulk action. A rejected job does not block others."""
     names = [f"**{plain(job['name'])}** :gray[{plain(job['namespace'])}]" for job in jobs]
     overflow = f" and {len(names) - _LISTED_MAX:,} more" if len(names) > _LISTED_MAX else ""
     st.markdown(f"{counted(len(jobs), 'job')}: {', '.join(names[:_LISTED_MAX])}{overflow}")
-    request: dict[str, Any] | None = {"do": action.do, "jobs": [job["id"] for job in jobs]}
+    request: types.BulkRequest = {"do": action.do, "jobs": [job["id"] for job in jobs]}
     if action.do == "change":
-        change = _change()
-        request = None if change is None else {**(request or {}), "change": change}
+        request["change"] = _change()
+        if request["change"] is None or not _preview(console, request):
+            return
     elif action.do == "pause":
-        request = {**(request or {}), "pause": length_and_note("bulk_pause")}
-    if request is None or (action.do == "change" and not _preview(console, request)):
-        return
+        request["pause"] = length_and_note("bulk_pause")
     st.caption(action.effect)
     label = f"{action.label} · {counted(len(jobs), 'job')}"
     if st.button(label, type="primary", icon=action.icon, key="bulk_really"):
@@ -111,21 +108,27 @@ def confirm_bulk_action(console: Console, action: Action, jobs: list[dict[str, A
             st.rerun()
 
 
-def _apply_bulk_action(client: Client, request: dict[str, Any], key: str) -> dict[str, Any]:
+def _apply_bulk_action(client: Client, request: types.BulkRequest, key: str) -> types.BulkDone:
     """Apply a bulk action, job by job if the node is too old to have the bulk API."""
+    single_job_calls: dict[str, Callable[..., object]] = {
+        "run": client.api.jobs.trigger,
+        "enable": client.api.jobs.enable,
+        "disable": client.api.jobs.disable,
+        "delete": client.api.jobs.delete,
+    }
     try:
-        return client.act_on_jobs(request, idempotency_key=key)
+        return client.api.bulk.act_on_many(request, idempotency_key=key)
     except ApiError as error:
-        if error.status != _NOT_FOUND or request["do"] not in _SINGLE_JOB_METHODS:
+        if error.status != _NOT_FOUND or request["do"] not in single_job_calls:
             raise
-    changed, skipped = [], []
+    done: types.BulkDone = {"changed": [], "skipped": [], "undo": None}
     for job in request["jobs"]:
         try:
-            getattr(client, _SINGLE_JOB_METHODS[request["do"]])(job, idempotency_key=f"{key}:{job}")
-            changed.append({"job": job})
+            single_job_calls[request["do"]](job, idempotency_key=f"{key}:{job}")
+            done["changed"].append({"job_id": job, "job": job, "version": 0, "differences": []})
         except ApiError as error:
-            skipped.append({"job": job, "reason": error.message})
-    return {"changed": changed, "skipped": skipped, "undo": None}
+            done["skipped"].append({"job_id": job, "job": job, "reason": error.message})
+    return done
 
 
 def _change() -> dict[str, Any] | None:
@@ -151,10 +154,10 @@ def _change() -> dict[str, Any] | None:
     return patch if isinstance(patch, dict) else None
 
 
-def _preview(console: Console, request: dict[str, Any]) -> bool:
+def _preview(console: Console, request: types.BulkRequest) -> bool:
     """Show a preview of a bulk change, and return whether any job would change."""
     try:
-        plan = console.client.act_on_jobs(request, dry_run=True)
+        plan = console.client.api.bulk.act_on_many(request, dry_run=True)
     except (ApiError, Unreachable) as error:
         show_failure(error)
         return False
@@ -179,7 +182,7 @@ def _text(value: Any) -> str:
     return value if isinstance(value, str) else json.dumps(value)
 
 
-def _remember(past: str, done: dict[str, Any]) -> None:
+def _remember(past: str, done: types.BulkDone) -> None:
     st.session_state[_DONE] = (past, done)
 
 
@@ -202,10 +205,10 @@ def last_action(console: Console) -> None:
             st.rerun()
 
 
-def _undo(console: Console, request: dict[str, Any]) -> None:
+def _undo(console: Console, request: types.BulkRequest) -> None:
     done = console.carry_out(
         f"bulk_undo_{hash(json.dumps(request, sort_keys=True))}",
-        lambda key: console.client.act_on_jobs(request, idempotency_key=key),
+        lambda key: console.client.api.bulk.act_on_many(request, idempotency_key=key),
     )
     if done is not None:
         _remember("taken back", {**done, "undo": None})
@@ -215,7 +218,7 @@ def _undo(console: Console, request: dict[str, Any]) -> None:
 def undoable_changes(console: Console) -> None:
     """List the bulk changes by any user that can still be undone."""
     try:
-        batches = console.client.bulk_changes()["batches"]
+        batches = console.client.api.bulk.list_batches()["batches"]
     except ApiError as error:
         if error.status != _NOT_FOUND:
             raise

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 import pandas as pd
 import streamlit as st
@@ -13,16 +13,19 @@ from app.console.session import Console
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card
 
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 CONFLICT: Final = 409
 _EXAMPLE: Final = '{"timeout": "2m"}'
 
 
-def canary_card(console: Console, job: dict[str, Any]) -> None:
+def canary_card(console: Console, job: types.Job) -> None:
     """Compare a job's canary version with the previous one, and offer to advance or end it."""
     if not job.get("canary"):
         return
     try:
-        canary = console.client.canary(job["id"])
+        canary = console.client.api.jobs.read_canary(job["id"])
     except ApiError as error:
         if error.status != CONFLICT:
             raise
@@ -46,7 +49,7 @@ def canary_card(console: Console, job: dict[str, Any]) -> None:
             _action_buttons(console, job["id"], canary)
 
 
-def _describe_progress(canary: dict[str, Any], zone: str) -> str:
+def _describe_progress(canary: types.Canary, zone: str) -> str:
     """Describe when a canary rollout started, and when its share increases next."""
     step, steps = canary["step"], canary["steps"]
     next_share = f"{steps[step]} %" if step < len(steps) else "all"
@@ -60,23 +63,23 @@ def _describe_progress(canary: dict[str, Any], zone: str) -> str:
     )
 
 
-def _action_buttons(console: Console, job_id: str, canary: dict[str, Any]) -> None:
+def _action_buttons(console: Console, job_id: str, canary: types.Canary) -> None:
     """Show the buttons that advance, promote or roll back a canary rollout."""
     client, version, step = console.client, canary["new"]["version"], canary["step"]
     actions = {}
     if step < len(canary["steps"]):
         share = f"{canary['steps'][step]} %"
         actions[f"Raise to {share}"] = (
-            client.raise_canary,
+            client.api.jobs.raise_canary,
             ":material/trending_up:",
             f"Now {share}",
         )
     actions["Promote"] = (
-        client.promote_canary,
+        client.api.jobs.promote_canary,
         ":material/check:",
         "The new version now handles all runs",
     )
-    actions["Roll back"] = (client.roll_back_canary, ":material/undo:", "Rolled back")
+    actions["Roll back"] = (client.api.jobs.roll_back_canary, ":material/undo:", "Rolled back")
     with st.container(horizontal=True, vertical_alignment="bottom"):
         reason = st.text_input(
             "Reason",
@@ -94,21 +97,21 @@ def _action_buttons(console: Console, job_id: str, canary: dict[str, Any]) -> No
     act, _, message = actions[clicked[0]]
     done = console.carry_out(
         f"canary_{job_id}_{version}_{step}_{clicked[0]}_{reason}",
-        lambda key: act(job_id, reason, idempotency_key=key),
+        lambda key: act(job_id, {"reason": reason}, idempotency_key=key),
         message,
     )
     if done is not None:
         st.rerun()
 
 
-def _interval(estimate: dict[str, float] | None, times: int, unit: str) -> str:
+def _interval(estimate: types.Interval | None, times: int, unit: str) -> str:
     if estimate is None:
         return "not known"
-    value, low, high = (f"{estimate[name] * times:,.0f}" for name in ("value", "low", "high"))
-    return f"{value} {unit} ({low} to {high})"
+    value, low, high = estimate["value"], estimate["low"], estimate["high"]
+    return f"{value * times:,.0f} {unit} ({low * times:,.0f} to {high * times:,.0f})"
 
 
-def canary_form(console: Console, job: dict[str, Any]) -> None:
+def canary_form(console: Console, job: types.Job) -> None:
     """Show the form that starts a canary rollout, unless one is already in progress."""
     if job.get("canary") or not console.may("job:update", job["namespace"]):
         return
@@ -141,7 +144,7 @@ def canary_form(console: Console, job: dict[str, Any]) -> None:
     except ValueError as error:
         st.error(f"The field contains no JSON document: {plain(str(error))}")
         return
-    request = {
+    request: types.CanaryRequest = {
         "changes": changes,
         "steps": sorted(steps),
         "after_runs": runs,
@@ -149,7 +152,7 @@ def canary_form(console: Console, job: dict[str, Any]) -> None:
     }
     begun = console.carry_out(
         f"canary_{job['id']}_{job['version']}_{json.dumps(request)}",
-        lambda key: console.client.start_canary(job["id"], request, idempotency_key=key),
+        lambda key: console.client.api.jobs.start_canary(job["id"], request, idempotency_key=key),
         "The canary rollout starts at the next fire time",
     )
     if begun is not None:

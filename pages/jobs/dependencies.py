@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import streamlit as st
 
 from app.console.drafts import Draft
 from app.console.session import Console
 from app.console.widgets.target import show_field_error
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 CONDITIONS: Final = {
     "all_success": "all succeeded",
@@ -23,7 +26,7 @@ DEFAULT_DEPENDENCIES: Final[dict[str, Any]] = {
 }
 
 
-def dependency_links(console: Console, job: dict[str, Any]) -> None:
+def dependency_links(console: Console, job: types.Job) -> None:
     """Show links to the jobs that a job depends on, and to the jobs that depend on it."""
     upstream = job.get("dependencies")
     if upstream:

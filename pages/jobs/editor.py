@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any, cast
 
 import streamlit as st
 
@@ -26,6 +26,9 @@ from pages.jobs.job_preview import show_save_plan, show_schedule_preview
 from pages.jobs.job_timing import TIMING
 from pages.jobs.natural_language import describes_existing_job, job_description_input
 from pages.jobs.new_job import new_job_document
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 PAGE = Page("Job editor", ":material/edit:", 0, "Build", hidden=True)
 FIELDS = (
@@ -66,7 +69,9 @@ FIELDS = (
 def render(console: Console) -> None:
     identity = st.query_params.get("id", "")
     report = st.query_params.get("writes", "")
-    stored = console.client.job(identity) if identity else new_job_document(report, console)
+    stored: Mapping[str, Any] = (
+        console.client.api.jobs.read(identity) if identity else new_job_document(report, console)
+    )
     draft = draft_of(f"job_{identity}{report}", stored)
     base = draft.base
     if not identity and not report and describes_existing_job():
@@ -136,7 +141,7 @@ def _general_errors(draft: Draft) -> None:
 
 def _save(
     console: Console,
-    stored: dict[str, Any],
+    stored: Mapping[str, Any],
     document: dict[str, Any],
     draft: Draft,
     notify_channels: list[str] | None,
@@ -147,11 +152,12 @@ def _save(
         if merged is not None:
             document, version = merged, stored["version"]
 
-    def write(key: str) -> dict[str, Any]:
+    def write(key: str) -> types.Job:
+        edited = cast("types.JobDocument", document)
         if not identity:
-            return console.client.create_job(document, idempotency_key=key)
-        return console.client.update_job(
-            identity, document, if_match=f'"{version}"', idempotency_key=key
+            return console.client.api.jobs.create(edited, idempotency_key=key)
+        return console.client.api.jobs.update(
+            identity, edited, if_match=version, idempotency_key=key
         )
 
     intent = f"save_{identity}_{version}_{hash(str(document))}"

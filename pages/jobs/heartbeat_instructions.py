@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 import shlex
-from typing import Any
+from typing import TYPE_CHECKING
 from urllib.parse import urljoin
 
 import streamlit as st
 
 from app.console.session import Console
 
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
-def heartbeat_instructions(console: Console, job: dict[str, Any]) -> None:
+
+def heartbeat_instructions(console: Console, job: types.Job) -> None:
     """Show how to ping a heartbeat job. The section is expanded until the first ping."""
     address = urljoin(console.client.url, job["ping"])
     with st.expander("Where it reports", expanded=not job["last_run"], icon=":material/sensors:"):

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Callable
 from functools import partial
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import pandas as pd
 import streamlit as st
@@ -33,6 +33,9 @@ from pages.jobs.placement import show_placement
 from pages.jobs.repairs import repairs
 from pages.jobs.why import why
 
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 PAGE = Page("Job", ":material/work:", 11, "Operate", hidden=True)
 ANONYMOUS_USER: Final = "anonymous"
 """The name recorded for changes made on a node without authentication."""
@@ -55,9 +58,9 @@ def render(console: Console) -> None:
     if not identity:
         empty_state("No job chosen", "Open one from the Jobs page.", key="job")
         return
-    job = console.client.job(identity)
+    job = console.client.api.jobs.read(identity)
     state = "enabled" if job["enabled"] else "disabled"
-    schedule_text = console.client.job_next(job["id"], count=1)["words"]
+    schedule_text = console.client.api.jobs.next_fires(job["id"], count=1)["words"]
     dialect = "" if job["dialect"] == "debian" else f" ({job['dialect']})"
     caption = f"{schedule_text} · {job['schedule']}{dialect} · in {job['namespace']} · {state}"
     with header(job["name"], caption):
@@ -67,7 +70,7 @@ def render(console: Console) -> None:
     _last_change(console, job)
     dependency_links(console, job)
     show_placement(console, job)
-    if not _is_heartbeat(job):
+    if _protocol(job) != "heartbeat":
         started_by(console, job)
     suspension_notice(job)
     pause_banner(console, job)
@@ -77,11 +80,12 @@ def render(console: Console) -> None:
     comments(console, f"job/{job['id']}", job["namespace"])
 
 
-def _is_heartbeat(job: dict[str, Any]) -> bool:
-    return (job.get("dispatch") or {}).get("type") == "heartbeat"
+def _protocol(job: types.Job) -> str:
+    dispatch = job.get("dispatch")
+    return dispatch["type"] if dispatch else "http"
 
 
-def _last_change(console: Console, job: dict[str, Any]) -> None:
+def _last_change(console: Console, job: types.Job) -> None:
     """Show who last changed the job, unless anonymous, with a link to its audit records."""
     if not console.person and job["updated_by"] == ANONYMOUS_USER:
         return
@@ -95,7 +99,7 @@ def _last_change(console: Console, job: dict[str, Any]) -> None:
 
 
 @st.fragment(key="job_facts")
-def _facts(console: Console, job: dict[str, Any]) -> None:
+def _facts(console: Console, job: types.Job) -> None:
     """Show a job's metrics and tabs. The history tab updates while it is open."""
     canary_card(console, job)
     _metrics(console, job)
@@ -106,27 +110,26 @@ def _facts(console: Console, job: dict[str, Any]) -> None:
                 draw(console, job)
 
 
-def _actions(console: Console, job: dict[str, Any]) -> None:
+def _actions(console: Console, job: types.Job) -> None:
     """Show the job's action buttons that the user has permission for."""
     ref, namespace = job["id"], job["namespace"]
     if console.may("job:update", namespace) and st.button(
         "Edit", icon=":material/edit:", shortcut="E"
     ):
-        is_workflow = (job.get("dispatch") or {}).get("type") == "workflow"
-        console.go("workflow" if is_workflow else "editor", id=ref)
+        console.go("workflow" if _protocol(job) == "workflow" else "editor", id=ref)
     if job["enabled"]:
         if console.may("job:disable", namespace) and st.button(
             "Disable", icon=":material/toggle_off:"
         ):
-            _switch(console, "disable", ref, console.client.disable_job)
+            _switch(console, "disable", ref, console.client.api.jobs.disable)
     elif console.may("job:enable", namespace) and st.button("Enable", icon=":material/toggle_on:"):
-        _switch(console, "enable", ref, console.client.enable_job)
+        _switch(console, "enable", ref, console.client.api.jobs.enable)
     if not job.get("paused") and console.may("pause:create", namespace):
         pause_button(console, job)
     if console.may("job:delete", namespace) and st.button("Delete", icon=":material/delete:"):
         _confirm_delete(console, job)
     if (
-        not _is_heartbeat(job)
+        _protocol(job) != "heartbeat"
         and console.may("job:trigger", namespace)
         and st.button("Run now", type="primary", icon=":material/play_arrow:", shortcut="X")
     ):
@@ -143,13 +146,13 @@ def _switch(console: Console, verb: str, ref: str, act: Callable[..., Any]) -> N
 
 
 @st.dialog("Run this job now?")
-def _confirm_run(console: Console, job: dict[str, Any]) -> None:
+def _confirm_run(console: Console, job: types.Job) -> None:
     st.markdown(f"**{plain(job['name'])}** in {plain(job['namespace'])}")
     st.caption("The job runs once now. Its schedule is not affected.")
     if st.button("Run", type="primary", icon=":material/play_arrow:", key="really_run"):
         started = console.carry_out(
             f"run_{job['id']}",
-            lambda key: console.client.trigger_job(job["id"], idempotency_key=key),
+            lambda key: console.client.api.jobs.trigger(job["id"], idempotency_key=key),
             "Started",
         )
         if started is not None:
@@ -157,21 +160,21 @@ def _confirm_run(console: Console, job: dict[str, Any]) -> None:
 
 
 @st.dialog("Delete this job?")
-def _confirm_delete(console: Console, job: dict[str, Any]) -> None:
+def _confirm_delete(console: Console, job: types.Job) -> None:
     st.markdown(f"**{plain(job['name'])}** in {plain(job['namespace'])}")
     st.caption("The job stops firing and its open runs are cancelled. Its history is retained.")
     if st.button("Delete", type="primary", key="really_delete"):
         deleted = console.carry_out(
             f"delete_{job['id']}",
-            lambda key: console.client.delete_job(job["id"], idempotency_key=key),
+            lambda key: console.client.api.jobs.delete(job["id"], idempotency_key=key),
             "Job deleted",
         )
         if deleted is not None:
             console.go("jobs")
 
 
-def _metrics(console: Console, job: dict[str, Any]) -> None:
-    stats = console.client.job_stats(job["id"], "24h")
+def _metrics(console: Console, job: types.Job) -> None:
+    stats = console.client.api.jobs.stats(job["id"], window="24h")
     row = st.columns(4)
     row[0].metric("Runs, 24 h", stats["runs"], border=True)
     row[1].metric("Success rate", percent(stats["success_rate"]), border=True)
@@ -179,12 +182,12 @@ def _metrics(console: Console, job: dict[str, Any]) -> None:
     row[3].metric("Lateness p95", milliseconds(stats["lateness_ms"]["p95"]), border=True)
 
 
-def _history(console: Console, job: dict[str, Any]) -> None:
+def _history(console: Console, job: types.Job) -> None:
     zone = console.zone_of(job)
     redraw_on_changes(
         "job_changes", pace_s=PACE_S, filters={"q": job["name"], "namespace": job["namespace"]}
     )
-    rows = console.client.job_executions(job["id"], limit=50)["executions"]
+    rows = console.client.api.jobs.list_executions(job["id"], limit=50).first()["executions"]
     if not rows:
         coming = f" Its first run is at {clock(job['next_run'], zone)}." if job["next_run"] else ""
         st.caption(f"It has not run yet.{coming}")
@@ -216,16 +219,16 @@ def _history(console: Console, job: dict[str, Any]) -> None:
     )
 
 
-def _statistics(console: Console, job: dict[str, Any]) -> None:
+def _statistics(console: Console, job: types.Job) -> None:
     """Show statistics of a job's scheduled runs: totals, latest runs and a weekly heatmap."""
-    stats = console.client.job_statistics(job["id"])
+    stats = console.client.api.jobs.read_statistics(job["id"])
     if not stats["runs"]:
         st.caption("No scheduled run has ended yet.")
         return
     st.markdown(_statistics_summary(stats))
     zone, times = console.zone_of(job), console.times_of(job)
     with card("Latest runs", f"{stats['drift_words']} · {times}", key="job_latest"):
-        series = console.client.job_stats(job["id"], "31d")["series"]
+        series = console.client.api.jobs.stats(job["id"], window="31d")["series"]
         if timed := [run for run in series if run["duration_ms"] is not None]:
             explore_runs(
                 console,
@@ -283,7 +286,7 @@ def _runs(series: list[dict[str, Any]], zone: str, ids: list[str]) -> pd.DataFra
     )
 
 
-def _statistics_summary(stats: dict[str, Any]) -> str:
+def _statistics_summary(stats: types.JobStatistics) -> str:
     took = stats["duration_ms"]
     parts = [f"**{stats['runs']:,}** scheduled runs, **{percent(stats['failure_rate'])}** failed"]
     if took["count"]:
@@ -294,8 +297,8 @@ def _statistics_summary(stats: dict[str, Any]) -> str:
     return " · ".join(parts)
 
 
-def _next_runs(console: Console, job: dict[str, Any]) -> None:
-    coming = console.client.job_next(job["id"])
+def _next_runs(console: Console, job: types.Job) -> None:
+    coming = console.client.api.jobs.next_fires(job["id"])
     st.markdown(f"**{coming['words']}**")
     if not job["enabled"]:
         st.caption("The job is disabled. If it were enabled, it would run at these times.")
@@ -306,15 +309,15 @@ def _next_runs(console: Console, job: dict[str, Any]) -> None:
         st.caption(f":material/schedule: {coming['clock_change']['words']}")
 
 
-def _versions(console: Console, job: dict[str, Any]) -> None:
+def _versions(console: Console, job: types.Job) -> None:
     canary_form(console, job)
-    versions = console.client.job_versions(job["id"])["versions"]
+    versions = console.client.api.jobs.list_versions(job["id"])["versions"]
     number = earlier_version(versions, _version_lines, key="job", zone=console.zone_of(job))
     if not number:
         return
     rolled = console.carry_out(
         f"rollback_{job['id']}_{job['version']}_{number}",
-        lambda key: console.client.rollback_job(job["id"], number, idempotency_key=key),
+        lambda key: console.client.api.jobs.roll_back(job["id"], number, idempotency_key=key),
         f"Rolled back to version {number}",
     )
     if rolled is not None:
@@ -327,11 +330,11 @@ def _version_lines(config: dict[str, Any]) -> list[str]:
     return json.dumps(fields, indent=2).splitlines()
 
 
-def _definition(_: Console, job: dict[str, Any]) -> None:
+def _definition(_: Console, job: types.Job) -> None:
     st.code(json.dumps(job, indent=2), language="json")
 
 
-TABS: Final[dict[str, Callable[[Console, dict[str, Any]], None]]] = {
+TABS: Final[dict[str, Callable[[Console, types.Job], None]]] = {
     "History": _history,
     "Statistics": _statistics,
     "Next runs": _next_runs,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from functools import partial
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import streamlit as st
 
@@ -13,14 +13,18 @@ from app.console.drafts import Draft
 from app.console.session import Console
 from app.console.widgets.layout import card
 
-ALERT_EVENTS: Final = ["failed", "missed"]
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 NAME_MAX: Final = 128
 
 
 def alert_channels_card(console: Console, draft: Draft) -> list[str] | None:
     """Show the notification card, and return the selected channels, or None if unavailable."""
     try:
-        channels, rules, rotas = map(console.client.resources, ("channels", "rules", "rotas"))
+        channels = console.client.api.channels.list()
+        rules = console.client.api.rules.list()
+        rotas = console.client.api.rotas.list()
     except ApiError:  # older nodes do not support alert rules
         return None
     with card("When it fails", "or does not run", key="telling"):
@@ -31,15 +35,13 @@ def alert_channels_card(console: Console, draft: Draft) -> list[str] | None:
             )
             return None
         job_rule = _rule_of(rules, draft.base)
-        names = [
-            "/".join((recipient["namespace"], recipient["name"]))
-            for recipient in (*channels, *rotas)
-        ]
-        names[len(channels) :] = [f"@{name}" for name in names[len(channels) :]]
-        chosen: list[str] = st.multiselect(
+        names = [f"{channel['namespace']}/{channel['name']}" for channel in channels]
+        names += [f"@{rota['namespace']}/{rota['name']}" for rota in rotas]
+        notified = job_rule.get("channels", []) if job_rule else []
+        chosen = st.multiselect(
             "Tell",
-            list(dict.fromkeys([*names, *(job_rule or {}).get("channels", [])])),
-            (job_rule or {}).get("channels", []),
+            list(dict.fromkeys([*names, *notified])),
+            notified,
             **draft.field("tell"),
         )
         if all((rule["namespace"], rule["name"]) != ("default", "default") for rule in rules):
@@ -61,23 +63,32 @@ def save_job_alert_rule(
     """
     if chosen is None:
         return
-    job_rule = _rule_of(console.client.resources("rules"), before)
+    job_rule = _rule_of(console.client.api.rules.list(), before)
     is_moved = job_rule is not None and _rule_identity(before) != _rule_identity(job)
     if job_rule is not None and (is_moved or not chosen):
-        console.attempt(
-            partial(console.client.delete_resource, "rules", "/".join(_rule_identity(before)))
-        )
+        console.attempt(partial(console.client.api.rules.delete, "/".join(_rule_identity(before))))
     if chosen and (job_rule is None or is_moved or job_rule["channels"] != chosen):
         namespace, name = _rule_identity(job)
-        about = {
+        rule: types.RuleRequest = {
+            "namespace": namespace,
+            "name": name,
             "jobs": [f"{job['namespace']}/{job['name']}"],
-            "on": ALERT_EVENTS,
+            "on": ["failed", "missed"],
             "channels": chosen,
         }
         if job_rule and job_rule.get("remind_every"):
-            about["remind_every"] = job_rule["remind_every"]
-        rule = {"namespace": namespace, "name": name, **about}
-        console.attempt(partial(console.client.save_resource, "rules", rule))
+            rule["remind_every"] = job_rule["remind_every"]
+        console.attempt(partial(_save_rule, console, rule))
+
+
+def _save_rule(console: Console, rule: types.RuleRequest) -> types.Rule:
+    """Replace an alert rule, or create it if it does not exist."""
+    try:
+        return console.client.api.rules.update(f"{rule['namespace']}/{rule['name']}", rule)
+    except ApiError as error:
+        if error.code != "NOT_FOUND":
+            raise
+        return console.client.api.rules.create(rule)
 
 
 def _rule_identity(job: Mapping[str, Any]) -> tuple[str, str]:
@@ -85,7 +96,7 @@ def _rule_identity(job: Mapping[str, Any]) -> tuple[str, str]:
     return job["namespace"], f"job.{job['name']}"[:NAME_MAX]
 
 
-def _rule_of(rules: list[dict[str, Any]], job: Mapping[str, Any]) -> dict[str, Any] | None:
+def _rule_of(rules: list[types.Rule], job: Mapping[str, Any]) -> types.Rule | None:
     return next(
         (rule for rule in rules if (rule["namespace"], rule["name"]) == _rule_identity(job)), None
     )

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING, cast
 
 import streamlit as st
 
@@ -19,6 +19,9 @@ from app.formats.document import write_yaml
 from engine.core.errors import InvalidDocument
 from pages.jobs.plans import show_plan, show_times
 
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 PAGE = Page("Job as text", ":material/code:", 0, "Build", hidden=True)
 HEIGHT_PX = 620
 
@@ -28,7 +31,7 @@ def render(console: Console) -> None:
     if not identity:
         empty_state("No job chosen", "Open one from the Jobs page.", key="job_text")
         return
-    job = console.client.job(identity)
+    job = console.client.api.jobs.read(identity)
     # Show all fields, because any that are left out get the node's defaults when the job is saved.
     document = {name: value for name, value in job.items() if name not in SET_BY_CHRONOS}
     writing = yaml_draft_for(f"job {job['id']}", write_yaml(document), job["version"])
@@ -72,7 +75,7 @@ def _plan(console: Console, identity: str, writing: YamlDraft) -> None:
         st.caption(f":red[:material/error: {plain(unreadable)}]")
         return
     try:
-        plan = console.client.plan_job(document, identity)
+        plan = console.client.api.assistant.plan_job({"document": document, "job": identity})
     except ApiError as error:
         for detail in error.details:
             st.markdown(f":red[{plain(detail['field'])}] {plain(detail['reason'])}")
@@ -83,17 +86,18 @@ def _plan(console: Console, identity: str, writing: YamlDraft) -> None:
         show_times(plan, console.zone)
 
 
-def _save(console: Console, job: dict[str, Any], writing: YamlDraft) -> None:
+def _save(console: Console, job: types.Job, writing: YamlDraft) -> None:
     writing.faults = []
     try:
-        document = writing.document()
+        document = cast("types.JobDocument", writing.document())
     except InvalidDocument as error:
         writing.faults = [("", str(error.problems[0]))]
         st.rerun()
 
-    def write(key: str) -> dict[str, Any]:
-        tag = f'"{writing.version}"'
-        return console.client.update_job(job["id"], document, if_match=tag, idempotency_key=key)
+    def write(key: str) -> types.Job:
+        return console.client.api.jobs.update(
+            job["id"], document, if_match=writing.version, idempotency_key=key
+        )
 
     intent = f"save_{writing.name}_{writing.version}_{hash(writing.text)}"
     saved, warnings = save_form(console, writing, intent, write)

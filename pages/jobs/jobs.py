@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import pandas as pd
 import streamlit as st
@@ -14,6 +14,9 @@ from app.console.widgets.format import counted, plain
 from app.console.widgets.layout import empty_state, first_job, header, tall
 from pages.jobs.bulk import ACTIONS, confirm_bulk_action, last_action, undoable_changes
 from pages.jobs.run_bars import RUNS, run_bars
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 PAGE = Page("Jobs", ":material/list_alt:", 10, "Operate")
 PAGE_SIZE = 50
@@ -41,16 +44,16 @@ def render(console: Console) -> None:
     if st.session_state.get("jobs_asked") != filter_key:
         st.session_state["jobs_asked"] = filter_key
         st.session_state["jobs_cursors"] = [None]
-    cursors: list[Any] = st.session_state["jobs_cursors"]
+    cursors: list[str | None] = st.session_state["jobs_cursors"]
     try:
-        page = console.client.jobs(
-            **filters, sort=sort, recent=RUNS, limit=PAGE_SIZE, cursor=cursors[-1]
-        )
+        # The SDK's method cannot start at a cursor.
+        paging = {"sort": sort, "recent": RUNS, "limit": PAGE_SIZE, "cursor": cursors[-1]}
+        page: types.Jobs = console.client.api.request("GET", "/api/v1/jobs", filters | paging)
     except ApiError as error:
         show_error(error)
         return
     if not page["jobs"]:
-        if any(filters.values()):
+        if any(value is not None for value in filters.values()):
             empty_state("No job matches", "Change the search or the filters.", key="jobs")
         else:
             first_job(console)
@@ -72,18 +75,17 @@ def render(console: Console) -> None:
 
 def _all_that_match(
     console: Console, filters: dict[str, Any], total: int, filter_key: str
-) -> list[dict[str, Any]]:
+) -> list[types.ListedJob]:
     """Offer to select the matching jobs on all pages, up to the limit for bulk changes."""
     most = min(total, SELECTED_MAX)
     if not st.checkbox(f"all {most:,}", key=f"jobs_all_{hash(filter_key)}"):
         return []
-    jobs: list[dict[str, Any]] = console.client.jobs(**filters, limit=most)["jobs"]
-    return jobs
+    return console.client.api.jobs.list(**filters, limit=most).first()["jobs"]
 
 
 def _offer_to_clear_demo(console: Console) -> None:
     """Show a button that deletes the demo jobs, if there are any."""
-    count = console.client.jobs(tag=DEMO_TAG, limit=1)["total"]
+    count = console.client.api.jobs.list(tag=[DEMO_TAG], limit=1).first()["total"]
     if count and st.button("Clear the demo", icon=":material/delete_sweep:"):
         st.dialog("Clear the demo workspace?")(clear_demo)(console, count)
 
@@ -96,7 +98,7 @@ def clear_demo(console: Console, count: int) -> None:
     if not st.button("Delete the demo jobs", type="primary", icon=":material/delete_sweep:"):
         return
     cleared = console.carry_out(
-        "clear_demo", lambda key: console.client.clear_demo(idempotency_key=key)
+        "clear_demo", lambda key: console.client.api.demo.clear(idempotency_key=key)
     )
     if cleared is not None:
         console.flash(f"{cleared['deleted']} deleted")
@@ -134,17 +136,16 @@ def _filters() -> tuple[dict[str, Any], str]:
                 f":material/info: **Tag:** {plain(part)} has no colon, so any value of it matches. "
                 f"Write {plain(part)}:value for one value."
             )
-    enabled = {"enabled": "true", "disabled": "false"}.get(state or "")
     filters = {
         "q": search or None,
         "namespace": namespace or None,
         "tag": tags or None,
-        "enabled": enabled,
+        "enabled": state == "enabled" if state else None,
     }
     return filters, sort
 
 
-def _table(console: Console, jobs: list[dict[str, Any]], key: str) -> list[dict[str, Any]]:
+def _table(console: Console, jobs: list[types.ListedJob], key: str) -> list[types.ListedJob]:
     """Show the job table and return the selected jobs, matched by position in these rows."""
     table = pd.DataFrame(
         {
@@ -193,7 +194,7 @@ def _table(console: Console, jobs: list[dict[str, Any]], key: str) -> list[dict[
     return [jobs[position] for position in event["selection"]["rows"] if position < len(jobs)]
 
 
-def _latest(job: dict[str, Any]) -> tuple[str, str | None]:
+def _latest(job: types.ListedJob) -> tuple[str, str | None]:
     """Return the status and scheduled time of a job's latest run, or of an imported one."""
     if job["last_run"] or not job.get("recent_runs"):
         return job["last_status"] or "none", job["last_run"]
@@ -201,13 +202,13 @@ def _latest(job: dict[str, Any]) -> tuple[str, str | None]:
     return "failed" if latest["failed"] else "success", latest["scheduled_time"]
 
 
-def _schedule_text(job: dict[str, Any]) -> str:
+def _schedule_text(job: types.ListedJob) -> str:
     """Return a job's schedule description without the time zone, which has its own column."""
-    description: str = job.get("words") or job["schedule"]
+    description = job.get("words") or job["schedule"]
     return description.replace(f", {job['timezone']}", "", 1)
 
 
-def _actions(console: Console, chosen: list[dict[str, Any]]) -> None:
+def _actions(console: Console, chosen: list[types.ListedJob]) -> None:
     none = not chosen
     offered = [action for action in ACTIONS if console.may(action.needs)]
     st.markdown(f"**{len(chosen):,}** selected", width="content")
@@ -226,7 +227,7 @@ def _actions(console: Console, chosen: list[dict[str, Any]]) -> None:
             undoable_changes(console)
 
 
-def _paging(page: dict[str, Any], cursors: list[Any]) -> None:
+def _paging(page: types.Jobs, cursors: list[str | None]) -> None:
     with st.container(horizontal=True, vertical_alignment="center"):
         if st.button("Back", disabled=len(cursors) == 1, icon=":material/chevron_left:"):
             cursors.pop()

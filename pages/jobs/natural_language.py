@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import streamlit as st
 
@@ -10,10 +10,16 @@ from app.console.drafts import Draft
 from app.console.session import Console
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card
+from app.sdk.chronos_client.course import data_of
 from pages.jobs.plans import confirm_plan
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 _SENTENCE_KEY: Final = "said_words"
 _PARSED_KEY: Final = "said_found"
+MODEL_TIMEOUT_S: Final = 150.0
+"""Timeout for parsing a sentence, longer than the largest allowed `assistant.timeout`."""
 
 
 def described_job() -> dict[str, Any]:
@@ -48,9 +54,7 @@ def job_description_input(console: Console, draft: Draft) -> None:
         )
         parsed = st.session_state.get(_PARSED_KEY, {"input": ""})
         if sentence != parsed["input"]:
-            response = (
-                console.client.parse_sentence(sentence, console.zone) if sentence.strip() else {}
-            )
+            response = _parse(console, sentence) if sentence.strip() else {}
             st.session_state[_PARSED_KEY] = {**response, "input": sentence}
             draft.discard()
             st.rerun()
@@ -72,6 +76,14 @@ def job_description_input(console: Console, draft: Draft) -> None:
         if describes_existing_job():
             st.markdown(f"**{plain(parsed['plan']['job'])}** already exists. This would change:")
             confirm_plan(console, parsed["plan"])
+
+
+def _parse(console: Console, sentence: str) -> Any:
+    body: types.Sentence = {"input": sentence, "timezone": console.zone}
+    response = console.client.api.send(
+        "POST", "/api/v1/assistant/parse", document=body, timeout=MODEL_TIMEOUT_S
+    )
+    return data_of(response)
 
 
 def _append_choice(choice: str) -> None:

@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Any
+from typing import TYPE_CHECKING
 
 from app.client.errors import ApiError
 from app.console.session import Console
 from app.console.widgets.format import plain
 
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
-def show_placement(console: Console, job: Mapping[str, Any]) -> None:
+
+def show_placement(console: Console, job: types.Job) -> None:
     """Show where a job runs as a link to the Regions page, if regions share the job."""
     try:
-        placements = console.client.placed_jobs(job=job["id"])["jobs"]
+        placements = console.client.api.regions.placed_jobs(job=job["id"])["jobs"]
     except ApiError:  # older nodes do not support regions
         return
     for placement in placements:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import pandas as pd
 import streamlit as st
@@ -11,17 +11,19 @@ from app.console.session import Console
 from app.console.widgets.differences import differences_table
 from app.console.widgets.format import counted, fire_times, plain
 
-Json = dict[str, Any]
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 _VERBS: Final = {"create": "Create it", "update": "Change it"}
 
 
-def show_plan(plan: Json) -> None:
+def show_plan(plan: types.JobPlan) -> None:
     """Show what a planned job change would alter, and any policy warnings or violations."""
     if plan["differences"]:
         differences_table(plan["differences"])
-    for item in (plan["effect"], plan["cost"]):
-        if item:
-            st.caption(plain(item["words"]))
+    for impact in (plan["effect"], plan["cost"]):
+        if impact:
+            st.caption(plain(impact["words"]))
     for item in plan["warnings"]:
         message = f"{item['message']} ({item['policy_name']})"
         st.markdown(f":orange-badge[:material/warning: {plain(message)}]")
@@ -31,11 +33,11 @@ def show_plan(plan: Json) -> None:
         message = f"{item['message']} ({item['policy_name']})"
         st.markdown(f":red-badge[:material/gavel: {plain(message)}]")
     if not plan["violations"]:
-        for item in plan["against"]:
-            st.caption(plain(f"Still to resolve: {item['field']} {item['reason']}".strip()))
+        for problem in plan["against"]:
+            st.caption(plain(f"Still to resolve: {problem['field']} {problem['reason']}".strip()))
 
 
-def show_times(plan: Json, zone: str) -> None:
+def show_times(plan: types.JobPlan, zone: str) -> None:
     """Show the next fire times of a planned job, if it has a schedule."""
     if preview := plan["preview"]:
         st.markdown(f"**{plain(preview['words'])}**")
@@ -46,7 +48,7 @@ def show_times(plan: Json, zone: str) -> None:
             st.caption(f":material/schedule: {plain(preview['clock_change']['words'])}")
 
 
-def confirm_plan(console: Console, plan: Json) -> None:
+def confirm_plan(console: Console, plan: types.JobPlan) -> None:
     """Show a planned job change with its fire times, and the button that applies it."""
     show_plan(plan)
     show_times(plan, console.zone)
@@ -55,8 +57,18 @@ def confirm_plan(console: Console, plan: Json) -> None:
     if st.button(_VERBS[plan["action"]], type="primary", key="plan_yes"):
         done = console.carry_out(
             f"plan_{plan['job_id']}_{plan['version']}_{plan['document']}",
-            lambda key: console.client.carry_out_plan(plan, idempotency_key=key),
+            lambda key: _apply_plan(console, plan, key),
             "Job saved",
         )
         if done is not None:
             console.go("job", id=done["id"])
+
+
+def _apply_plan(console: Console, plan: types.JobPlan, key: str) -> types.Job:
+    """Save a planned job. This fails if the job has changed since it was planned."""
+    document: Any = plan["document"]  # a whole job if it is new, otherwise a merge patch
+    if plan["job_id"] is None:
+        return console.client.api.jobs.create(document, idempotency_key=key)
+    return console.client.api.jobs.patch(
+        plan["job_id"], document, if_match=plan["version"], idempotency_key=key
+    )

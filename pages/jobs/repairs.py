@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import streamlit as st
 
@@ -11,12 +11,15 @@ from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card
 from pages.jobs.plans import confirm_plan
 
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 COLORS: Final = {"high": "red", "medium": "orange", "low": "gray"}
 
 
-def repairs(console: Console, job: dict[str, Any]) -> None:
+def repairs(console: Console, job: types.Job) -> None:
     """Show suggested fixes for a job's recent failures, most helpful first."""
-    advice = console.client.troubleshoot(job["id"])
+    advice = console.client.api.assistant.troubleshoot({"job_id": job["id"]})
     latest = advice["latest"]
     if latest is None:
         st.caption(f"None of this job's runs failed in the last {advice['days']} days.")
@@ -49,6 +52,8 @@ def repairs(console: Console, job: dict[str, Any]) -> None:
 
 
 @st.dialog("Change this job?")
-def _plan(console: Console, job: dict[str, Any], change: dict[str, Any]) -> None:
+def _plan(console: Console, job: types.Job, change: dict[str, Any]) -> None:
     st.markdown(f"**{plain(job['name'])}** in {plain(job['namespace'])}")
-    confirm_plan(console, console.client.plan_job(change, job["id"]))
+    confirm_plan(
+        console, console.client.api.assistant.plan_job({"document": change, "job": job["id"]})
+    )

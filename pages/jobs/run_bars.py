@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 from urllib.parse import quote
 
 from analytics.charts.colors import STATUS_COLOR
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 RUNS: Final = 20
 WIDTH_PX: Final = 5
@@ -18,7 +21,7 @@ SUCCESS_OPACITY: Final = 0.6
 """Opacity of successful runs, reduced so that failures stand out."""
 
 
-def run_bars(runs: Sequence[dict[str, Any]]) -> str:
+def run_bars(runs: Sequence[types.RecentRun]) -> str:
     """Return a bar chart of run durations, with failures in red and the latest at the right.
 
     Args:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 import streamlit as st
 
@@ -10,6 +10,9 @@ from app.console.session import Console
 from app.console.widgets.format import clock, localize_timestamps, plain
 from app.console.widgets.moments import moment_choice
 from app.console.widgets.reasons import link_reason
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 FIRES_OFFERED: Final = 30
 BADGES: Final = {
@@ -29,14 +32,16 @@ BADGES: Final = {
 }
 
 
-def why(console: Console, job: dict[str, Any]) -> None:
+def why(console: Console, job: types.Job) -> None:
     """Let the user choose a time, by default the latest fire time, and explain what happened."""
     zone = console.zone_of(job)
-    fires = console.client.job_next(job["id"], count=1, past=FIRES_OFFERED).get("past", [])
+    fires = console.client.api.jobs.next_fires(job["id"], count=1, past=FIRES_OFFERED).get(
+        "past", []
+    )
     selected_time = moment_choice("Moment", zone, fires, key="why_at")
     if selected_time is None:
         return
-    explanation = console.client.job_why(job["id"], selected_time)
+    explanation = console.client.api.jobs.explain(job["id"], at=selected_time or None)
     color, label = BADGES[explanation["verdict"]]
     st.markdown(f"**{clock(explanation['at'], zone)}** :{color}-badge[{label}]")
     st.markdown(plain(localize_timestamps(explanation["words"], zone)))
@@ -46,12 +51,12 @@ def why(console: Console, job: dict[str, Any]) -> None:
     for fact in explanation["facts"]:
         st.caption(f"{clock(fact['at'], zone)} · {plain(localize_timestamps(fact['words'], zone))}")
     with st.container(horizontal=True):
-        for label, side in (("Before", "before"), ("After", "after")):
-            if explanation[side]:
+        for label, fire in (("Before", explanation["before"]), ("After", explanation["after"])):
+            if fire:
                 console.link(
-                    f"{label}: {clock(explanation[side], zone)}",
+                    f"{label}: {clock(fire, zone)}",
                     "job",
                     id=job["id"],
                     job_tab="Why",
-                    why_at=explanation[side],
+                    why_at=fire,
                 )

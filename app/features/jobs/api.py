@@ -6,12 +6,11 @@ from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Sequence
 from heapq import nlargest, nsmallest
 from operator import itemgetter
-from typing import Annotated, Any, Final, Literal
+from typing import Annotated, Any, Final, Literal, cast
 
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import (
@@ -25,18 +24,18 @@ from app.api.deps import (
     confirm_read,
     find_job,
     instant,
-    job_response,
     parse_tag_filters,
     services_of,
     window_us,
 )
 from app.api.envelope import Envelope, Reply, documents, errors, json_body
 from app.api.fire_time_explanations import explain_fire_time
-from app.api.fire_times import FIRES_PREVIEWED, past_fires, timing_document, why_document
+from app.api.fire_times import past_fires, timing_document, why_document
 from app.api.paging import decode_cursor, encode_cursor
 from app.api.problems import Refusal, answer, fetched, invalid
 from app.api.routing import ApiRouter, needs
-from app.features.jobs.recent import job_list_extras
+from app.features.jobs.documents import dry_run_job, job_model
+from app.features.jobs.recent import add_recent_runs
 from app.features.jobs.schemas import (
     Batch,
     Created,
@@ -45,6 +44,7 @@ from app.features.jobs.schemas import (
     JobDocument,
     Jobs,
     JobStats,
+    ListedJob,
     NextFires,
 )
 from app.features.jobs.schemas import Why as WhyShape
@@ -116,12 +116,11 @@ async def list_jobs(
     page, total, has_more = await run_in_threadpool(
         _page, services.view, predicate, sort, after, limit, offset
     )
-    job_documents = [job_response(services, job) for _, job in page]
+    job_documents = [cast(ListedJob, job_model(services, job)) for _, job in page]
     if recent:
-        more_of = await run_in_threadpool(
-            job_list_extras, services, [job for _, job in page], recent
+        await run_in_threadpool(
+            add_recent_runs, services, [job for _, job in page], job_documents, recent
         )
-        job_documents = [job | extras for job, extras in zip(job_documents, more_of, strict=True)]
     return fetched(
         request,
         {
@@ -239,7 +238,7 @@ def _sort_keys(view: View, field: str) -> Callable[[StoredJob], SortKey]:
     openapi_extra=json_body(JobDocument),
 )
 @needs("job:create")
-async def create_job(request: Request, key: Key, dry_run: bool = False) -> Response:
+async def create_job(request: Request, key: Key, dry_run: bool = False) -> Reply[Job | EditedJob]:
     """Create a job. With `dry_run`, only validate it and show the result (200)."""
     services = services_of(request)
     document = await read_object(request)
@@ -247,17 +246,10 @@ async def create_job(request: Request, key: Key, dry_run: bool = False) -> Respo
         [document], actor=actor_of(request), request_id=key, dry_run=dry_run
     )
     if dry_run:
-        timing = timing_document(
-            jobs[0],
-            services.view.fires(jobs[0]),
-            services.clock.now_us(),
-            FIRES_PREVIEWED,
-            services.view,
-        )
-        return answer(job_response(services, jobs[0]) | timing)
+        return answer(dry_run_job(services, jobs[0]))
     job = jobs[0]
     headers = {"Location": f"/api/v1/jobs/{job.id}"}
-    return answer(job_response(services, job), 201, headers)
+    return answer(job_model(services, job), 201, headers)
 
 
 @router.post(
@@ -267,7 +259,7 @@ async def create_job(request: Request, key: Key, dry_run: bool = False) -> Respo
     openapi_extra=json_body(Batch),
 )
 @needs("job:create")
-async def create_batch(request: Request, key: Key, dry_run: bool = False) -> Response:
+async def create_batch(request: Request, key: Key, dry_run: bool = False) -> Reply[Created]:
     """Create up to 10,000 jobs atomically. Errors name fields like `jobs[3].schedule`."""
     services = services_of(request)
     document = await read_object(request)
@@ -301,7 +293,7 @@ async def create_batch(request: Request, key: Key, dry_run: bool = False) -> Res
             Problem(f"jobs[0].{problem.field}", problem.reason, problem.hint)
             for problem in error.problems
         ) from None
-    data = {"created": 0 if dry_run else len(created), "ids": [job.id for job in created]}
+    data: Created = {"created": 0 if dry_run else len(created), "ids": [job.id for job in created]}
     return answer(data, 200 if dry_run else 201)
 
 
@@ -321,7 +313,7 @@ async def job_next_fires(
     fires = services.view.fires(job)
     timing = await run_in_threadpool(timing_document, job, fires, now, count, services.view)
     timing["past"] = await run_in_threadpool(past_fires, job, fires, now, past)
-    return fetched(request, {"job_id": job.id, "enabled": job.enabled, **timing})
+    return fetched(request, cast(NextFires, {"job_id": job.id, "enabled": job.enabled, **timing}))
 
 
 @router.get("/{ref:jobref}/why", responses=errors(400, 404))
@@ -343,7 +335,7 @@ async def explain_job(
     explanation = await run_in_threadpool(
         explain_fire_time, services.view, services.history, job.id, moment, now
     )
-    return fetched(request, {"job_id": job.id, **why_document(explanation)})
+    return fetched(request, cast(WhyShape, {"job_id": job.id, **why_document(explanation)}))
 
 
 @router.get("/{ref:jobref}/stats", responses=errors(400, 404))
@@ -355,7 +347,7 @@ async def job_stats(request: Request, ref: str, window: str = "24h") -> Reply[Jo
     job = find_job(services, ref)
     now = services.clock.now_us()
     stats = await run_in_threadpool(services.queries.job_stats, job.id, span, now)
-    return fetched(request, stats)
+    return fetched(request, cast(JobStats, stats))
 
 
 @router.post("/{ref:jobref}/enable", responses=errors(404, 503))
@@ -372,12 +364,12 @@ async def disable_job(request: Request, ref: str, key: Key) -> Reply[Job]:
     return await _set_enabled(request, ref, key, enabled=False)
 
 
-async def _set_enabled(request: Request, ref: str, key: str, *, enabled: bool) -> Response:
+async def _set_enabled(request: Request, ref: str, key: str, *, enabled: bool) -> Reply[Job]:
     services = services_of(request)
     job = await services.gate.jobs.set_enabled(
         find_job(services, ref).id, enabled, actor=actor_of(request), request_id=key
     )
-    return answer(job_response(services, job))
+    return answer(job_model(services, job))
 
 
 @router.get("/{ref:jobref}", responses=errors(404))
@@ -385,7 +377,7 @@ async def read_job(request: Request, ref: str) -> Reply[Job]:
     """Show a job, given by ID or `namespace/name`."""
     services = services_of(request)
     job = find_job(services, ref)
-    return fetched(request, job_response(services, job), version=job.version)
+    return fetched(request, job_model(services, job), version=job.version)
 
 
 @router.delete("/{ref:jobref}", responses=errors(404, 409, 503))
@@ -399,4 +391,4 @@ async def delete_job(request: Request, ref: str, key: Key, if_version: IfVersion
         problem = Problem("If-Match", reason, "read the job again")
         raise Refusal("CONFLICT", f"If-Match {reason}", [problem])
     deleted = await services.gate.jobs.delete(job.id, actor=actor_of(request), request_id=key)
-    return answer(job_response(services, deleted))
+    return answer(job_model(services, deleted))

@@ -5,21 +5,27 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import Any, Final
+from typing import Any, Final, cast
 
 from fastapi import Depends
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from app.api.body import read_object
-from app.api.deps import Key, actor_of, confirm_read, job_response, services_of
+from app.api.deps import Key, actor_of, confirm_read, services_of
 from app.api.envelope import Reply, errors, json_body
-from app.api.fire_times import effect_document
 from app.api.problems import answer, invalid
 from app.api.routing import ApiRouter
 from app.features.costs.inputs import seen_by
 from app.features.costs.planned_costs import PlannedJobChange, planned_costs
-from app.features.jobs.apply_schemas import Applied, ApplyRequest
+from app.features.jobs.apply_schemas import (
+    Applied,
+    AppliedJob,
+    ApplyRequest,
+    ApplyResult,
+    PlannedCost,
+)
+from app.features.jobs.documents import edit_effect, job_model
 from app.node.services import Services
 from app.writes.policies import PolicyViolationError, merge_violations
 from app.writes.refused import Refused
@@ -32,7 +38,6 @@ from engine.model.jobs.dependencies import (
     sort_by_dependencies,
 )
 from engine.model.jobs.job import Document, Job
-from engine.timing.effect import effect_of
 
 router = ApiRouter(
     prefix="/api/v1/jobs", needs="job:read", tags=["jobs"], dependencies=[Depends(confirm_read)]
@@ -62,7 +67,7 @@ async def apply_jobs(
     live, resulting = await plan_job_changes(
         services, job_documents, names, actor_of(request), dry_run=dry_run
     )
-    rows = [
+    rows: list[AppliedJob] = [
         {"job": f"{job.namespace}/{job.name}", "result": result_of(before, job), "id": job.id}
         for before, job in zip(live, resulting, strict=True)
     ]
@@ -77,12 +82,14 @@ async def apply_jobs(
             planned_costs, seen_by(request), plans, services.clock.now_us()
         )
         for (row, plan), cost in zip(changed, costs, strict=True):
-            row.update(await run_in_threadpool(_change_details, services, *plan) | {"cost": cost})
+            await run_in_threadpool(_add_change_details, services, row, *plan)
+            row["cost"] = cast("PlannedCost | None", cost)
     if not dry_run:
         done = await write_job_changes(
             services, job_documents, live, resulting, actor_of(request), key
         )
-        rows = [row | result for row, result in zip(rows, done, strict=True)]
+        for row, written in zip(rows, done, strict=True):
+            row["id"], row["result"] = written["id"], written["result"]
     return answer({"jobs": rows})
 
 
@@ -174,14 +181,14 @@ def _name(document: Document) -> str:
     return f"{document.get('namespace') or 'default'}/{document.get('name')}"
 
 
-def result_of(before: Job | None, after: Job) -> str:
+def result_of(before: Job | None, after: Job) -> ApplyResult:
     """Return whether applying a document leaves a job created, updated or unchanged."""
     if before is None:
         return "created"
     return "unchanged" if after.version == before.version else "updated"
 
 
-def _applied_result(services: Services, key: str, identity: str) -> str:
+def _applied_result(services: Services, key: str, identity: str) -> ApplyResult:
     """Return what a request did to a job. A repeated request gets the same result."""
     created = services.gate.proposer.accepted(sub_request_id(key, "new"))
     if created and identity in created.value:
@@ -228,15 +235,14 @@ async def _dry_run_all(
     return resulting
 
 
-def _change_details(services: Services, before: Job | None, after: Job) -> Document:
+def _add_change_details(
+    services: Services, row: AppliedJob, before: Job | None, after: Job
+) -> None:
     now, view = services.clock.now_us(), services.view
-    fires = view.fires(before) if before and before.enabled else None
-    coming = view.fires(after) if after.enabled else None
-    return {
-        "before": job_response(services, before) if before else None,
-        "after": job_response(services, after),
-        "effect": effect_document(effect_of(fires, coming, now)) if before else None,
-    }
+    fires = view.fires(after) if after.enabled else None
+    row["before"] = job_model(services, before) if before else None
+    row["after"] = job_model(services, after)
+    row["effect"] = edit_effect(view, before, fires, now) if before else None
 
 
 async def _write(

@@ -9,6 +9,8 @@ from pydantic import Field
 from app.api.envelope import ApiModel, ResponseModel
 from app.features.jobs.schemas import EditEffect, Job, JobDocument
 
+ApplyResult = Literal["created", "updated", "unchanged"]
+
 
 class ApplyRequest(ApiModel):
     """The desired state of several jobs, each identified by namespace and name."""
@@ -31,7 +33,7 @@ class AppliedJob(ResponseModel):
     """
 
     job: str
-    result: Literal["created", "updated", "unchanged"]
+    result: ApplyResult
     id: str
     before: NotRequired[Job | None]
     after: NotRequired[Job | None]

@@ -6,6 +6,7 @@ A bulk action can be undone with one request.
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
+from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, Final
 
@@ -19,7 +20,14 @@ from app.api.envelope import Reply, errors, json_body
 from app.api.merge import merged
 from app.api.problems import answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter
-from app.features.jobs.bulk_schemas import BulkBatches, BulkDone, BulkRequest
+from app.features.jobs.bulk_schemas import (
+    BulkBatch,
+    BulkBatches,
+    BulkChanged,
+    BulkDone,
+    BulkRequest,
+    BulkSkipped,
+)
 from app.features.jobs.rescheduling import batch_name, batches_of, undo_moves
 from app.features.pauses.writes import PauseWrites
 from app.node.services import Services
@@ -46,7 +54,18 @@ INVERSE: Final = {"enable": "disable", "disable": "enable"}
 _SET_BY_CHRONOS: Final = ("version", "updated_at", "updated_by", "next_run")
 _EXAMPLE: Final = '{"do": "change", "jobs": ["job_..."], "change": {"timezone": "Europe/Berlin"}}'
 
-BulkAction = Callable[[Job, str], Awaitable[Document]]
+
+@dataclass(frozen=True, slots=True)
+class ActionResult:
+    """What a bulk action did to one job. `version` is set if the job got a new one."""
+
+    version: int | None = None
+    differences: list[Document] = field(default_factory=list)
+    pause_id: str = ""
+
+
+BulkAction = Callable[[Job, str], Awaitable[ActionResult | None]]
+"""Applies an action to one job, and returns None if the job is already in that state."""
 
 
 @router.get("")
@@ -58,7 +77,7 @@ async def list_batches(request: Request) -> Reply[BulkBatches]:
     notes = {
         version.comment.split(": ")[0]: version.comment.partition(": ")[2] for version in noted
     }
-    batches = [
+    batches: list[BulkBatch] = [
         {
             "batch": batch.name,
             "at": rfc3339(batch.at_us),
@@ -102,6 +121,7 @@ async def act_on_many(request: Request, key: Key, dry_run: bool = False) -> Repl
     changed = await _previously_deleted(services, skipped, key) if do == "delete" else []
     if do == "delete":
         jobs = _in_deletion_order(jobs)
+    pause_ids = []
     for ref, job in jobs:
         name, part = f"{job.namespace}/{job.name}", sub_request_id(key, ref)
         was_left = is_repeat and services.view.result_of_request(part) is None
@@ -110,19 +130,25 @@ async def act_on_many(request: Request, key: Key, dry_run: bool = False) -> Repl
         except (Refused, InvalidDocument) as error:
             skipped.append({"job_id": job.id, "job": name, "reason": str(error)})
             continue
-        if result.pop("is_same", False):
+        if result is None:
             skipped.append({"job_id": job.id, "job": name, "reason": "is already in that state"})
         elif was_left:
             reason = "was skipped when this request was first sent"
             skipped.append({"job_id": job.id, "job": name, "reason": reason})
         else:
-            row = {"job_id": job.id, "job": name, "version": job.version, "differences": []}
-            changed.append(row | result)
+            changed.append(
+                {
+                    "job_id": job.id,
+                    "job": name,
+                    "version": result.version or job.version,
+                    "differences": result.differences,
+                }
+            )
+            pause_ids.append(result.pause_id)
     if not dry_run:
         await proposer.close(actor, key)
-    undo = None if dry_run or not changed else _undo_request(str(do), changed, key)
-    rows = [{name: row[name] for name in row if name != "pause"} for row in changed]
-    return answer({"changed": rows, "skipped": skipped, "undo": undo})
+    undo = None if dry_run or not changed else _undo_request(str(do), changed, pause_ids, key)
+    return answer({"changed": changed, "skipped": skipped, "undo": undo})
 
 
 def _bulk_action(
@@ -135,12 +161,12 @@ def _bulk_action(
     """
     write_service, do = services.gate, body.get("do")
 
-    async def change(job: Job, request_id: str) -> Document:
+    async def change(job: Job, request_id: str) -> ActionResult | None:
         if done := write_service.proposer.accepted(request_id):
             await _catch_up(services)
             versions = done.value - 1, done.value
             differences = await run_in_threadpool(_version_differences, services, job.id, *versions)
-            return {"version": done.value, "differences": differences}
+            return ActionResult(done.value, differences)
         before = job_document(job)
         note = f"{NOTE}{batch_name(key, KIND)}: {body.get('note') or ', '.join(body['change'])}"
         edit = partial(
@@ -154,42 +180,41 @@ def _bulk_action(
         )
         edited = await edit(dry_run=True)
         if edited.version == job.version:
-            return {"is_same": True}
+            return None
         if not dry_run:
             edited = await edit()
-        return {
-            "version": edited.version,
-            "differences": _field_differences(before, job_document(edited)),
-        }
+        return ActionResult(edited.version, _field_differences(before, job_document(edited)))
 
-    async def switch(job: Job, request_id: str) -> Document:
+    async def switch(job: Job, request_id: str) -> ActionResult | None:
         enabled = do == "enable"
         if job.enabled is enabled and not write_service.proposer.accepted(request_id):
-            return {"is_same": True}
+            return None
         if not dry_run:
             await write_service.jobs.set_enabled(
                 job.id, enabled, actor=actor, request_id=request_id
             )
-        return {"differences": [{"field": "enabled", "before": not enabled, "after": enabled}]}
+        return ActionResult(
+            differences=[{"field": "enabled", "before": not enabled, "after": enabled}]
+        )
 
-    async def run(job: Job, request_id: str) -> Document:
+    async def run(job: Job, request_id: str) -> ActionResult:
         if not dry_run:
             await write_service.executions.trigger(job.id, actor=actor, request_id=request_id)
-        return {}
+        return ActionResult()
 
-    async def pause(job: Job, request_id: str) -> Document:
+    async def pause(job: Job, request_id: str) -> ActionResult:
         if dry_run:
-            return {}
+            return ActionResult()
         document = {**_pause_options(body), "scope": f"job:{job.id}"}
         created = await write_service.writer(PauseWrites).pause(
             document, actor=actor, request_id=request_id
         )
-        return {"pause": created.id}
+        return ActionResult(pause_id=created.id)
 
-    async def delete(job: Job, request_id: str) -> Document:
+    async def delete(job: Job, request_id: str) -> ActionResult:
         if not dry_run:
             await write_service.jobs.delete(job.id, actor=actor, request_id=request_id)
-        return {}
+        return ActionResult()
 
     acts: dict[Any, BulkAction] = {
         "change": change,
@@ -244,10 +269,10 @@ def _refs(value: object) -> list[Any]:
 
 def _resolve_jobs(
     services: Services, refs: list[Any]
-) -> tuple[list[tuple[str, Job]], list[Document]]:
+) -> tuple[list[tuple[str, Job]], list[BulkSkipped]]:
     """Resolve job references to unique (reference, job) pairs, and list the unknown ones."""
     by_id: dict[JobId, tuple[str, Job]] = {}
-    skipped: list[Document] = []
+    skipped: list[BulkSkipped] = []
     for ref in refs:
         job = services.view.job(ref) if isinstance(ref, str) else None
         if job is None:
@@ -265,10 +290,10 @@ def _in_deletion_order(jobs: list[tuple[str, Job]]) -> list[tuple[str, Job]]:
 
 
 async def _previously_deleted(
-    services: Services, skipped: list[Document], key: str
-) -> list[Document]:
+    services: Services, skipped: list[BulkSkipped], key: str
+) -> list[BulkChanged]:
     """For a repeated request, move the jobs that it already deleted out of `skipped`."""
-    deleted = []
+    deleted: list[BulkChanged] = []
     for row in list(skipped):
         if done := services.gate.proposer.accepted(sub_request_id(key, row["job_id"])):
             await _catch_up(services)
@@ -282,20 +307,22 @@ async def _previously_deleted(
     return deleted
 
 
-def _undo_request(do: str, changed: list[Document], key: str) -> Document | None:
+def _undo_request(
+    do: str, changed: list[BulkChanged], pause_ids: list[str], key: str
+) -> Document | None:
     """Return the request that undoes a bulk action, or None if it cannot be undone."""
     if do == "change":
         return {"do": "undo", "batch": batch_name(key, KIND)}
     if do in INVERSE:
         return {"do": INVERSE[do], "jobs": [row["job_id"] for row in changed]}
     if do == "pause":
-        return {"do": "undo", "batch": ",".join(row["pause"] for row in changed)}
+        return {"do": "undo", "batch": ",".join(pause_ids)}
     return None
 
 
 async def _undo(
     services: Services, batch: object, actor: str, key: str, *, dry_run: bool
-) -> Document:
+) -> BulkDone:
     """Undo a bulk change or pause. Jobs that were edited since then are skipped."""
     if not dry_run:
         await services.gate.proposer.claim(actor, key)
@@ -315,15 +342,19 @@ async def _undo(
         request_id=key,
         dry_run=dry_run,
     )
-    differences: dict[object, list[Document]] = {}
+    differences: dict[str, list[Document]] = {}
     for entry in noted if dry_run else ():
         versions = entry.version, entry.version - 1
         differences[entry.job_id] = await run_in_threadpool(
             _version_differences, services, entry.job_id, *versions
         )
-    changed = [
-        {name: row[name] for name in ("job_id", "job", "version")}
-        | {"differences": differences.get(row["job_id"], [])}
+    changed: list[BulkChanged] = [
+        {
+            "job_id": row["job_id"],
+            "job": row["job"],
+            "version": row["version"],
+            "differences": differences.get(row["job_id"], []),
+        }
         for row in done.changed
     ]
     return {"changed": changed, "skipped": done.skipped, "undo": None}
@@ -331,8 +362,9 @@ async def _undo(
 
 async def _resume(
     services: Services, pauses: list[str], actor: str, key: str, *, dry_run: bool
-) -> Document:
-    changed, skipped = [], []
+) -> BulkDone:
+    changed: list[BulkChanged] = []
+    skipped: list[BulkSkipped] = []
     for identity in pauses[:JOBS_MAX]:
         try:
             ended = await services.gate.writer(PauseWrites).resume(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Final
+from typing import TYPE_CHECKING, Annotated, Any, Final, cast
 
 import typer
 
@@ -10,6 +10,9 @@ from app.cli.assignments import patch_of
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import WRONG_USAGE, connected, refuse
 from engine.core.errors import InvalidDocument
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 app = typer.Typer(
     help="Apply one action to many jobs, or undo such an action.", no_args_is_help=True
@@ -60,7 +63,7 @@ def change(
 ) -> None:
     """Change fields of many jobs. The value null resets a field."""
     try:
-        request = {"do": "change", "change": patch_of(fields), "note": note}
+        request: types.BulkRequest = {"do": "change", "change": patch_of(fields), "note": note}
     except InvalidDocument as error:
         refuse(f"--set {error.problems[0]}", WRONG_USAGE)
     _act(context, request, jobs, {"namespace": namespace, "tag": tag, "q": q}, dry_run, output)
@@ -80,7 +83,7 @@ def act(
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Run, enable, disable, pause or delete many jobs."""
-    request: dict[str, Any] = {"do": what}
+    request = cast("types.BulkRequest", {"do": what})  # the node validates the action
     if what == "pause":
         request["pause"] = {name: text for name, text in (("for", length), ("note", note)) if text}
     _act(context, request, jobs, {"namespace": namespace, "tag": tag, "q": q}, dry_run, output)
@@ -90,7 +93,7 @@ def act(
 def list_batches(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List the bulk changes that can be undone, newest first."""
     with connected(context) as client:
-        batches = client.bulk_changes()["batches"]
+        batches = client.api.bulk.list_batches()["batches"]
     show(batches, output, rows(batches, ("batch", "at", "by", "note", "changed", "undoable")))
 
 
@@ -103,13 +106,13 @@ def undo(
 ) -> None:
     """Undo a bulk change. Jobs that have been edited since are skipped."""
     with connected(context) as client:
-        done = client.act_on_jobs({"do": "undo", "batch": batch}, dry_run=dry_run)
+        done = client.api.bulk.act_on_many({"do": "undo", "batch": batch}, dry_run=dry_run)
     show(done, output, _result_lines(done, "would be taken back" if dry_run else "taken back"))
 
 
 def _act(
     context: typer.Context,
-    request: dict[str, Any],
+    request: types.BulkRequest,
     jobs: list[str] | None,
     filters: dict[str, Any],
     dry_run: bool,
@@ -120,7 +123,7 @@ def _act(
     with connected(context) as client:
         chosen = list(jobs or [])
         if any(filters.values()):
-            page = client.jobs(limit=JOBS_MAX, **filters)
+            page = client.api.jobs.list(limit=JOBS_MAX, **filters).first()
             if page["next_cursor"]:
                 refuse(
                     f"{page['total']:,} jobs match, but at most {JOBS_MAX:,} can be changed at once"
@@ -128,15 +131,15 @@ def _act(
             chosen += [job["id"] for job in page["jobs"]]
         if not chosen:
             refuse("no job matches")
-        done = client.act_on_jobs({**request, "jobs": chosen}, dry_run=dry_run)
+        done = client.api.bulk.act_on_many({**request, "jobs": chosen}, dry_run=dry_run)
     show(done, output, _result_lines(done, f"would {request['do']}" if dry_run else request["do"]))
 
 
-def _result_lines(done: dict[str, Any], action: str) -> list[str]:
+def _result_lines(done: types.BulkDone, action: str) -> list[str]:
     apart = [{"job": job["job"], **row} for job in done["changed"] for row in job["differences"]]
     lines = list(rows(apart, COLUMNS)) if apart else [job["job"] for job in done["changed"]]
     lines += [f"{job['job']} skipped: {job['reason']}" for job in done["skipped"]]
     lines.append(f"{action}: {len(done['changed'])} jobs, {len(done['skipped'])} skipped")
-    if (done["undo"] or {}).get("batch"):
-        lines.append(f"undo it with: chronosctl bulk undo {done['undo']['batch']}")
+    if batch := (done["undo"] or {}).get("batch"):
+        lines.append(f"undo it with: chronosctl bulk undo {batch}")
     return lines

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import islice
 from pathlib import Path
-from typing import Annotated, Any, Final
+from typing import TYPE_CHECKING, Annotated, Any, Final, cast
 
 import typer
 
@@ -23,9 +24,9 @@ from app.cli.documents import read_jobs, reference
 from app.cli.output import Output, OutputOption, fields, rows, show, write
 from app.cli.session import REFUSED, connected, refuse
 from app.cli.times import TIME
-from app.client.client import Client
-from engine.core.durations import parse_duration
-from engine.core.errors import InvalidDocument
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 app = typer.Typer(help="Create, inspect, change and run jobs.", no_args_is_help=True)
 
@@ -33,6 +34,7 @@ COLUMNS: Final = (
     *("namespace", "name", "enabled", "schedule", "timezone"),
     *("next_run", "last_run", "last_status", "id"),
 )
+PAGE_SIZE: Final = 1_000
 WEEKDAYS: Final = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
 WEEK_COLUMNS: Final = (
     *("at", "runs", "failed", "duration_mean_ms", "duration_deviation_ms", "duration_max_ms"),
@@ -70,32 +72,26 @@ def list_jobs(
     output: OutputOption = Output.TABLE,
 ) -> None:
     """List jobs."""
+    filters: dict[str, Any] = {
+        "namespace": namespace,
+        "enabled": enabled,
+        "tag": tag,
+        "q": q,
+        "sort": sort,
+    }
     with connected(context) as client:
-        jobs = _all_jobs(
-            client, limit, namespace=namespace, enabled=enabled, tag=tag, q=q, sort=sort
-        )
+        listing = client.api.jobs.list(limit=min(limit, PAGE_SIZE) or PAGE_SIZE, **filters)
+        jobs = list(islice(listing, limit if limit > 0 else None))
     show(jobs, output, rows(jobs, COLUMNS))
-
-
-def _all_jobs(client: Client, limit: int, **filters: Any) -> list[dict[str, Any]]:
-    jobs: list[dict[str, Any]] = []
-    cursor: str | None = None
-    while True:
-        page = client.jobs(
-            limit=min(limit - len(jobs), 1000) if limit else 1000, cursor=cursor, **filters
-        )
-        jobs += page["jobs"]
-        cursor = page["next_cursor"]
-        if cursor is None or (limit and len(jobs) >= limit):
-            return jobs
 
 
 @app.command()
 def groups(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List the namespaces and tags in use by jobs, largest group first."""
     with connected(context) as client:
-        by_kind = client.groups()
-    table = [{"kind": kind[:-1], **group} for kind, entries in by_kind.items() for group in entries]
+        by_kind = client.api.list_groups()
+    table = [{"kind": "namespace", **group} for group in by_kind["namespaces"]]
+    table += [{"kind": "tag", **group} for group in by_kind["tags"]]
     show(by_kind, output, rows(table, ("kind", "name", "jobs")))
 
 
@@ -103,7 +99,7 @@ def groups(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
 def get(context: typer.Context, ref: Ref, output: OutputOption = Output.YAML) -> None:
     """Show a job as a document that you can edit and apply."""
     with connected(context) as client:
-        job = client.job(ref)
+        job = client.api.jobs.read(ref)
     show(job, output, fields(job))
 
 
@@ -118,10 +114,12 @@ def create(
             checked = check_new(client, documents)
             show(checked, output, (f"{reference(job)} would be created" for job in checked))
             return
-        if len(documents) == 1:
-            jobs = [client.create_job(documents[0])]
+        new_jobs = cast("list[types.JobDocument]", documents)
+        jobs: Sequence[Mapping[str, Any]]
+        if len(new_jobs) == 1:
+            jobs = [client.api.jobs.create(new_jobs[0])]
         else:
-            ids = client.create_jobs(documents)["ids"]
+            ids = client.api.jobs.create_batch({"jobs": new_jobs})["ids"]
             jobs = jobs_of(client, ids)
     show(jobs, output, (f"{reference(job)} created ({job['id']})" for job in jobs))
 
@@ -163,8 +161,9 @@ def set_fields(
     For example: timeout=2m tags.team=data calendar=null
     """
     with connected(context) as client:
-        before = client.job(ref)
-        after = client.patch_job(ref, patch_of(assignments), comment=comment, dry_run=dry_run)
+        before = client.api.jobs.read(ref)
+        patch = cast("types.JobDocumentPatch", patch_of(assignments))
+        after = client.api.jobs.patch(ref, patch, comment=comment or None, dry_run=dry_run)
     if after["version"] == before["version"]:
         write(f"{reference(after)} unchanged")
         return
@@ -198,7 +197,7 @@ def diff(context: typer.Context, file: File) -> None:
 def delete(context: typer.Context, ref: Ref) -> None:
     """Delete a job and cancel its unfinished runs. Its history is retained."""
     with connected(context) as client:
-        job = client.delete_job(ref)
+        job = client.api.jobs.delete(ref)
     write(f"{reference(job)} deleted")
 
 
@@ -206,7 +205,7 @@ def delete(context: typer.Context, ref: Ref) -> None:
 def enable(context: typer.Context, ref: Ref) -> None:
     """Enable a job, so that it runs on its schedule."""
     with connected(context) as client:
-        job = client.enable_job(ref)
+        job = client.api.jobs.enable(ref)
     write(f"{reference(job)} enabled, next run {job['next_run'] or 'never'}")
 
 
@@ -214,7 +213,7 @@ def enable(context: typer.Context, ref: Ref) -> None:
 def disable(context: typer.Context, ref: Ref) -> None:
     """Disable a job. Running attempts finish, and pending retries are cancelled."""
     with connected(context) as client:
-        job = client.disable_job(ref)
+        job = client.api.jobs.disable(ref)
     write(f"{reference(job)} disabled")
 
 
@@ -237,21 +236,12 @@ def trigger(
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Run a job now. With --wait, exits with code 1 unless the run succeeds in time."""
-    with connected(context, patience_s=_wait_seconds(wait)) as client:
-        execution = client.trigger_job(
-            ref, wait=wait, inputs=patch_of(inputs or ()), version=version
-        )
+    with connected(context) as client:
+        body: types.RunInputs | None = {"inputs": patch_of(inputs)} if inputs else None
+        execution = client.api.jobs.trigger(ref, body, wait=wait or None, version=version or None)
     show(execution, output, [f"{execution['id']} {execution['status']}"])
     if wait is not None and execution["status"] != "success":
         refuse(f"the run is {execution['status']}: {execution['error'] or execution['reason']}")
-
-
-def _wait_seconds(wait: str | None) -> float:
-    """Return the extra seconds to allow for a response. The node validates `wait` itself."""
-    try:
-        return parse_duration(wait) / 1e6 if wait else 0.0
-    except InvalidDocument:
-        return 0.0
 
 
 @app.command("next")
@@ -264,7 +254,7 @@ def next_runs(
 ) -> None:
     """Show a job's upcoming fire times, in UTC and in the job's time zone."""
     with connected(context) as client:
-        data = client.job_next(ref, count, past)
+        data = client.api.jobs.next_fires(ref, count=count, past=past or None)
     show(data, output, [*_timing(data), *(f"passed: {fire}" for fire in data.get("past", []))])
 
 
@@ -313,24 +303,28 @@ def explain(
 
     Also shows how the next daylight saving time change affects it.
     """
-    timing = {
-        "schedule": schedule,
-        "timezone": timezone,
-        "dialect": dialect,
-        "dst": dst,
-        "starts_at": starts_at,
-        "ends_at": ends_at,
-        "calendar": calendar,
-        "on_closed": on_closed,
-        "window": window,
-        "window_start": window_start,
-    }
     with connected(context) as client:
-        data = client.preview_schedule(timing, count, job)
-    show(data, output, _timing(data))
+        data = client.api.preview_schedule(
+            schedule=schedule,
+            timezone=timezone or None,
+            dialect=dialect or None,
+            dst=dst or None,
+            starts_at=starts_at or None,
+            ends_at=ends_at or None,
+            calendar=calendar or None,
+            on_closed=on_closed or None,
+            window=window or None,
+            window_start=window_start or None,
+            job=job or None,
+            count=count,
+        )
+    lines = list(_timing(data))
+    if effect := data.get("effect"):
+        lines.append(f"{effect['words']}.")
+    show(data, output, lines)
 
 
-def _timing(data: Mapping[str, Any]) -> Iterator[str]:
+def _timing(data: types.NextFires | types.Preview) -> Iterator[str]:
     yield data["words"]
     columns = ["utc", "local"]
     columns += ["start"] * any(fire["start"] not in (None, fire["utc"]) for fire in data["next"])
@@ -338,18 +332,16 @@ def _timing(data: Mapping[str, Any]) -> Iterator[str]:
     yield from rows(data["next"], columns)
     if change := data["clock_change"]:
         yield change["words"]
-    if effect := data.get("effect"):
-        yield f"{effect['words']}."
 
 
 @app.command()
 def statistics(context: typer.Context, ref: Ref, output: OutputOption = Output.TABLE) -> None:
     """Show statistics of a job's runs: totals, by hour of the week, and trend."""
     with connected(context) as client:
-        data = client.job_statistics(ref)
+        data = client.api.jobs.read_statistics(ref)
     quantiles = [
-        {"of": name, **data[field]}
-        for name, field in (("duration, ms", "duration_ms"), ("lateness, ms", "lateness_ms"))
+        {"of": "duration, ms", **data["duration_ms"]},
+        {"of": "lateness, ms", **data["lateness_ms"]},
     ]
     week = [
         {"at": f"{WEEKDAYS[hour['weekday']]} {hour['hour']:02}", **hour} for hour in data["week"]
@@ -383,7 +375,7 @@ def anomalies(
 ) -> None:
     """Check a job's latest runs for anomalies, and list those outside the expected range."""
     with connected(context) as client:
-        data = client.anomalies(ref, detector, runs)
+        data = client.api.jobs.anomalies(ref, detector=detector, runs=runs)
     title = next(
         candidate["title"]
         for candidate in data["detectors"]
@@ -409,7 +401,7 @@ def _rounded(run: Mapping[str, Any]) -> dict[str, Any]:
 def history(context: typer.Context, ref: Ref, output: OutputOption = Output.TABLE) -> None:
     """List the versions of a job. To list its runs, use `execution list --job`."""
     with connected(context) as client:
-        versions = client.job_versions(ref)["versions"]
+        versions = client.api.jobs.list_versions(ref)["versions"]
     columns = ("version", "created_at", "created_by", "comment")
     show(versions, output, rows(versions, columns))
 
@@ -418,7 +410,7 @@ def history(context: typer.Context, ref: Ref, output: OutputOption = Output.TABL
 def rollback(context: typer.Context, ref: Ref, version: int) -> None:
     """Restore an earlier version of a job as its newest version."""
     with connected(context) as client:
-        data = client.rollback_job(ref, version)
+        data = client.api.jobs.roll_back(ref, version)
     write(
         f"{reference(data['job'])} is now version {data['new_version']}, as version {version} was"
     )
@@ -435,5 +427,6 @@ def export(
 ) -> None:
     """Export jobs in another scheduler's format. Unsupported features become comments."""
     with connected(context) as client:
-        text = client.export_jobs(form, namespace, tag or [])
-    sys.stdout.write(text.decode())
+        filters = {"tag": tag, "namespace": namespace or None}
+        response = client.api.send("GET", f"/api/v1/exports/{form}", filters)
+    sys.stdout.write(response.content.decode())

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from typing import Annotated, NamedTuple
+from typing import Annotated, NamedTuple, cast
 
 from fastapi import Depends, Query
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import (
@@ -15,7 +14,6 @@ from app.api.deps import (
     actor_of,
     confirm_read,
     find_job,
-    job_response,
     services_of,
 )
 from app.api.envelope import (
@@ -24,15 +22,14 @@ from app.api.envelope import (
     json_body,
     patch_body,
 )
-from app.api.fire_times import FIRES_PREVIEWED, effect_document, timing_document
 from app.api.merge import merged, retry_on_version_conflict
 from app.api.problems import answer
 from app.api.routing import ApiRouter
+from app.features.jobs.documents import dry_run_job, edit_effect, job_model
 from app.features.jobs.schemas import EditedJob, JobDocument
 from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Document
 from engine.model.jobs.job import Job as StoredJob
-from engine.timing.effect import effect_of
 
 router = ApiRouter(
     prefix="/api/v1/jobs", needs="job:update", tags=["jobs"], dependencies=[Depends(confirm_read)]
@@ -88,7 +85,7 @@ async def patch_job(
     services = services_of(request)
     patch = await read_object(request)
 
-    async def edit(name: str) -> Response:
+    async def edit(name: str) -> Reply[EditedJob]:
         job = find_job(services, ref)
         patched = merged(job_document(job), patch)
         update = JobEdit(patched, if_version or job.version, comment, dry_run, patch)
@@ -124,15 +121,12 @@ async def replace_job(request: Request, job: StoredJob, edit: JobEdit, key: str)
     )
 
 
-async def _edit_response(request: Request, job: StoredJob, edit: JobEdit, key: str) -> Response:
+async def _edit_response(
+    request: Request, job: StoredJob, edit: JobEdit, key: str
+) -> Reply[EditedJob]:
     services, changed = services_of(request), await replace_job(request, job, edit, key)
-    response = job_response(services, changed)
-    if edit.dry_run:
-        now = services.clock.now_us()
-        view = services.view
-        before, after = (
-            view.fires(version) if version.enabled else None for version in (job, changed)
-        )
-        response |= timing_document(changed, view.fires(changed), now, FIRES_PREVIEWED, view)
-        response["effect"] = effect_document(effect_of(before, after, now))
-    return answer(response)
+    if not edit.dry_run:
+        return answer(cast(EditedJob, job_model(services, changed)))
+    fires = services.view.fires(changed) if changed.enabled else None
+    effect = edit_effect(services.view, job, fires, services.clock.now_us())
+    return answer({**dry_run_job(services, changed), "effect": effect})

@@ -13,8 +13,7 @@ from app.api.deps import confirm_read, services_of
 from app.api.envelope import Reply, errors
 from app.api.problems import fetched
 from app.api.routing import ApiRouter
-from app.features.jobs.groups_schemas import Groups
-from engine.model.jobs.job import Document
+from app.features.jobs.groups_schemas import Group, Groups
 from engine.state.view import View
 
 router = ApiRouter(
@@ -35,15 +34,14 @@ async def list_groups(
     return fetched(request, groups)
 
 
-def _groups(view: View, limit: int) -> Document:
+def _groups(view: View, limit: int) -> Groups:
     namespaces, tags = Counter[str](), Counter[str]()
     for job in view.jobs():
         namespaces[job.namespace] += 1
         tags.update(f"{key}:{value}" for key, value in job.spec.tags.items())
-    return {
-        kind: [
-            {"name": name, "jobs": count}
-            for name, count in sorted(counted.items(), key=lambda item: (-item[1], item[0]))[:limit]
-        ]
-        for kind, counted in (("namespaces", namespaces), ("tags", tags))
-    }
+    return {"namespaces": _largest(namespaces, limit), "tags": _largest(tags, limit)}
+
+
+def _largest(sizes: Counter[str], limit: int) -> list[Group]:
+    ranked = sorted(sizes.items(), key=lambda item: (-item[1], item[0]))
+    return [{"name": name, "jobs": count} for name, count in ranked[:limit]]

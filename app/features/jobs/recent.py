@@ -5,15 +5,18 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Sequence
 
+from app.features.jobs.schemas import ListedJob, RecentRun
 from app.node.services import Services
 from engine.core.clock import rfc3339
-from engine.model.jobs.job import Document, Job
+from engine.model.jobs.job import Job
 from engine.timing.explain import explain
 
 
-def job_list_extras(services: Services, jobs: Sequence[Job], most: int) -> list[Document]:
-    """Return each job's schedule description and latest `most` scheduled runs, oldest first."""
-    runs: dict[str, list[Document]] = defaultdict(list)
+def add_recent_runs(
+    services: Services, jobs: Sequence[Job], listed: Sequence[ListedJob], most: int
+) -> None:
+    """Add each job's schedule description and latest `most` scheduled runs to its list entry."""
+    runs: dict[str, list[RecentRun]] = defaultdict(list)
     table = services.queries.runs_of_jobs([job.id for job in jobs], most, with_injected=True)
     for row in table.to_pylist():
         runs[row["job_id"]].append(
@@ -24,7 +27,6 @@ def job_list_extras(services: Services, jobs: Sequence[Job], most: int) -> list[
                 "failed": row["failed"],
             }
         )
-    return [
-        {"words": explain(job.spec.timing, job.id), "recent_runs": runs.get(job.id, [])}
-        for job in jobs
-    ]
+    for job, entry in zip(jobs, listed, strict=True):
+        entry["words"] = explain(job.spec.timing, job.id)
+        entry["recent_runs"] = runs[job.id]

@@ -9,9 +9,10 @@ import hashlib
 import re
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
-from typing import Final
+from typing import Final, NotRequired, TypedDict
 
 from analytics.advice.balance import Move
+from app.features.jobs.bulk_schemas import BulkSkipped
 from app.writes.gate import Gate
 from app.writes.refused import Refused
 from engine.core.durations import format_duration
@@ -25,13 +26,22 @@ COMMENT_PREFIX: Final = "balance "
 _BATCH_COMMENT: Final = re.compile(r"[a-z]+ ([a-z]+_[0-9a-f]{12}): ")
 
 
+class ChangedJob(TypedDict):
+    """A job that a batch changed, with its new version."""
+
+    job_id: str
+    job: str
+    version: int
+    schedule: NotRequired[str]
+
+
 @dataclass(slots=True)
 class BatchResult:
     """The result of a batch: changed jobs with their new versions, and skipped jobs with why."""
 
     batch: str
-    changed: list[dict[str, object]] = field(default_factory=list)
-    skipped: list[dict[str, object]] = field(default_factory=list)
+    changed: list[ChangedJob] = field(default_factory=list)
+    skipped: list[BulkSkipped] = field(default_factory=list)
 
 
 @dataclass(slots=True)

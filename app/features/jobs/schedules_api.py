@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated
+from typing import Annotated, cast
 
 from fastapi import Query
 from starlette.concurrency import run_in_threadpool
@@ -10,14 +10,14 @@ from starlette.requests import Request
 
 from app.api.deps import find_job, services_of
 from app.api.envelope import Reply, errors
-from app.api.fire_times import effect_document, timing_document
+from app.api.fire_times import timing_document
 from app.api.problems import fetched, invalid
 from app.api.routing import ApiRouter
+from app.features.jobs.documents import edit_effect
 from app.features.jobs.schemas import Preview
 from engine.model.jobs.document import parse_timing
 from engine.model.jobs.job import unsaved_job
 from engine.model.validation.reader import one_of
-from engine.timing.effect import effect_of
 
 router = ApiRouter(prefix="/api/v1/schedules", needs="", tags=["schedules"])
 
@@ -69,8 +69,7 @@ async def preview_schedule(
         names = [existing.name for existing in services.view.calendars()]
         raise invalid("calendar", f"there is no calendar {calendar}", one_of(calendar, names))
     fires = services.view.fires(draft_job)
-    data = await run_in_threadpool(timing_document, draft_job, fires, now, count)
+    preview = cast(Preview, await run_in_threadpool(timing_document, draft_job, fires, now, count))
     if stored:
-        before = services.view.fires(stored) if stored.enabled else None
-        data["effect"] = effect_document(effect_of(before, fires, now))
-    return fetched(request, data)
+        preview["effect"] = edit_effect(services.view, stored, fires, now)
+    return fetched(request, preview)

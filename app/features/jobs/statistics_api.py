@@ -16,11 +16,11 @@ from app.api.deps import confirm_read, find_job, services_of
 from app.api.envelope import Reply, errors
 from app.api.problems import fetched
 from app.api.routing import ApiRouter
-from app.features.jobs.statistics_schemas import JobStatistics
+from app.features.jobs.statistics_schemas import Drift, JobStatistics, Summary, WeekHour
 from engine.core.clock import rfc3339
 from engine.history.queries.history import Queries
 from engine.history.storage.profile import HourOfWeek, SampleMoments
-from engine.model.jobs.job import Document, Job
+from engine.model.jobs.job import Job
 
 router = ApiRouter(
     prefix="/api/v1", needs="execution:read", tags=["jobs"], dependencies=[Depends(confirm_read)]
@@ -37,7 +37,7 @@ async def read_statistics(request: Request, ref: str) -> Reply[JobStatistics]:
     return fetched(request, document)
 
 
-def _statistics(queries: Queries, job: Job) -> Document:
+def _statistics(queries: Queries, job: Job) -> JobStatistics:
     week = queries.week_profile(job.id)
     latest = Runs.of_table(queries.job_runs(job.id, LATEST_RUNS), job.spec.timezone)
     durations, latenesses = queries.job_quantiles(job.id)
@@ -59,7 +59,7 @@ def _statistics(queries: Queries, job: Job) -> Document:
     }
 
 
-def _drift(drift: Trend | None) -> Document | None:
+def _drift(drift: Trend | None) -> Drift | None:
     if drift is None:
         return None
     return {
@@ -73,7 +73,7 @@ def _drift(drift: Trend | None) -> Document | None:
 
 def _summary(
     moments: Moments, quantiles: list[float] | None, parts: list[SampleMoments]
-) -> Document:
+) -> Summary:
     p50, p90, p95, p99 = quantiles or (None,) * 4
     return {
         "count": moments.count,
@@ -87,7 +87,7 @@ def _summary(
     }
 
 
-def _hour(hour: HourOfWeek) -> Document:
+def _hour(hour: HourOfWeek) -> WeekHour:
     duration = moments_of(hour.duration)
     return {
         "weekday": hour.hour // 24,

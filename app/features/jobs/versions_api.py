@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Final
+from typing import Annotated, Final, cast
 
 from fastapi import Depends, Path
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
-from app.api.deps import Key, actor_of, confirm_read, find_job, job_response, services_of
+from app.api.deps import Key, actor_of, confirm_read, find_job, services_of
 from app.api.envelope import Reply, errors
 from app.api.problems import answer, fetched, not_found
 from app.api.routing import ApiRouter, needs
+from app.features.jobs.documents import job_model
 from app.features.jobs.schemas import JobVersion, JobVersions, RolledBack
 
 router = ApiRouter(
@@ -34,7 +35,7 @@ async def list_versions(request: Request, ref: str) -> Reply[JobVersions]:
     versions = await run_in_threadpool(services.queries.versions, job.id if job else ref)
     if not versions:
         find_job(services, ref)
-    return fetched(request, {"versions": versions, "total": len(versions)})
+    return fetched(request, {"versions": cast(list[JobVersion], versions), "total": len(versions)})
 
 
 @router.get("/{ref:jobref}/versions/{number}", responses=errors(400, 404))
@@ -49,7 +50,7 @@ async def read_version(request: Request, ref: str, number: Number) -> Reply[JobV
         raise not_found(
             "version", str(number), f"use a version number from GET /api/v1/jobs/{ref}/versions"
         )
-    return fetched(request, version)
+    return fetched(request, cast(JobVersion, version))
 
 
 @router.post(
@@ -74,7 +75,7 @@ async def roll_back(request: Request, ref: str, number: Number, key: Key) -> Rep
     )
     return answer(
         {
-            "job": job_response(services, changed),
+            "job": job_model(services, changed),
             "rolled_back_from": before,
             "new_version": changed.version,
         }

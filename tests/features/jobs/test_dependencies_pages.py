@@ -4,10 +4,15 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
+
+from engine.state.messages.executions import Fire, StartExecutions
 from tests.app.pages.test_pages import press, texts
 from tests.features.resources.test_pages import field
-from tests.kit.fixtures.responses.jobs import EXECUTION, JOB
+from tests.kit.fixtures.pages import Pages, pages_of
+from tests.kit.served import ServedNode
 
+JOB = {"schedule": "0 2 * * *", "enabled": True, "webhook": {"url": "http://127.0.0.1:9/run"}}
 DEPENDENCIES = {
     "depends_on": ["extract", "billing/close"],
     "condition": "any_success",
@@ -15,33 +20,48 @@ DEPENDENCIES = {
 }
 
 
-def test_a_job_links_to_its_dependencies_and_dependents(pages: Any, recorder: Any) -> None:
-    job = JOB | {"dependencies": DEPENDENCIES, "waited_for_by": ["etl/report"]}
-    recorder.answers["job"] = job
-    at = pages.open("jobs.job", id="job_a")
+@pytest.fixture(scope="module", autouse=True)
+def upstream_jobs(module_node: ServedNode) -> None:
+    with pages_of(module_node.url) as pages:
+        create(pages, "extract")
+        create(pages, "close", namespace="billing")
+
+
+def create(pages: Pages, name: str, **fields: Any) -> str:
+    return pages.client.api.jobs.create({**JOB, "name": name, **fields})["id"]
+
+
+def test_a_job_links_to_its_dependencies_and_dependents(module_pages: Pages) -> None:
+    job_id = create(module_pages, "load", dependencies=DEPENDENCIES)
+    create(module_pages, "report", namespace="etl", dependencies=["default/load"])
+    at = module_pages.open("jobs.job", id=job_id)
     assert "Begins once one succeeded" in texts(at)
-    for name in ("default/extract", "billing/close", "etl/report"):
-        press(pages.open("jobs.job", id="job_a"), name)
-    assert pages.went == [
-        ("job", {"id": "default/extract"}),
-        ("job", {"id": "billing/close"}),
-        ("job", {"id": "etl/report"}),
-    ]
+    names = ("default/extract", "billing/close", "etl/report")
+    for name in names:
+        module_pages.come_back(press(at, name))
+    assert module_pages.went == [("job", {"id": name}) for name in names]
 
 
-def test_a_pending_run_links_to_its_dependency(pages: Any, recorder: Any) -> None:
-    reason = "waits for etl/extract of 2026-12-23T02:00:00Z"
-    recorder.answers["execution"] = EXECUTION | {"status": "pending", "reason": reason}
-    press(pages.open("executions.execution", id="exe_a"), "The job etl/extract")
-    assert pages.went == [("job", {"id": "etl/extract"})]
+def test_a_pending_run_links_to_its_dependency(
+    module_pages: Pages, module_node: ServedNode
+) -> None:
+    job_id = create(module_pages, "waiting", dependencies=["billing/close"])
+    store = module_node.door.store
+    fire = Fire(job_id, 1, store.view.next_us(job_id), None)
+    store.apply(StartExecutions(epoch=store.view.epoch, fires=(fire,)))
+    (run,) = store.view.open_executions(job_id)
+    press(module_pages.open("executions.execution", id=run.id), "The job billing/close")
+    assert module_pages.went == [("job", {"id": "billing/close"})]
 
 
-def test_the_editor_loads_and_saves_dependencies(pages: Any, recorder: Any) -> None:
-    recorder.answers["job"] = JOB | {"dependencies": DEPENDENCIES}
-    for label, value in (("Waits at most", "3h"), ("Waits for jobs", "")):
-        at = pages.open("jobs.editor", id="job_a")
+def test_the_editor_loads_and_saves_dependencies(module_pages: Pages) -> None:
+    job_id = create(module_pages, "edited", dependencies=DEPENDENCIES)
+    for label, value, saved in (
+        ("Waits at most", "3h", DEPENDENCIES | {"timeout": "3h"}),
+        ("Waits for jobs", "", None),
+    ):
+        at = module_pages.open("jobs.editor", id=job_id)
         assert field(at, "text_input", "Waits for jobs").value == "extract, billing/close"
-        field(at, "text_input", label).set_value(value).run(timeout=30)
+        field(at, "text_input", label).set_value(value)
         press(at, "Save")
-    saved = [args[1]["dependencies"] for args, _ in recorder.called("update_job")]
-    assert saved == [DEPENDENCIES | {"timeout": "3h"}, None]
+        assert module_pages.client.api.jobs.read(job_id)["dependencies"] == saved
