@@ -16,7 +16,7 @@ from app.api.envelope import Reply, errors
 from app.api.problems import Refusal, answer, invalid
 from app.api.routing import ApiRouter, needs
 from app.config.load import HttpServerSettings, split_address
-from app.features.imports.history_schemas import DemoCleared, DemoLoaded
+from app.features.imports.history_schemas import DemoCleared, DemoHistory, DemoLoaded
 from app.features.imports.writes import ImportWrites
 from app.formats.document import parse
 from engine.core.durations import parse_duration
@@ -58,7 +58,7 @@ async def load_demo(
     ]
     if missing:
         await services.gate.jobs.create(missing, actor=actor_of(request), request_id=key)
-    loaded = {"created": len(missing), "namespace": NAMESPACE, "history": None}
+    loaded: DemoLoaded = {"created": len(missing), "namespace": NAMESPACE, "history": None}
     if days:
         loaded["history"] = await _load_history(services, days, actor_of(request), key)
     return answer(loaded, 201)
@@ -78,7 +78,7 @@ async def clear_demo(request: Request, key: Key) -> Reply[DemoCleared]:
     return answer({"deleted": len(jobs), "history": "stays"})
 
 
-async def _load_history(services: Services, days: int, actor: str, key: str) -> Document:
+async def _load_history(services: Services, days: int, actor: str, key: str) -> DemoHistory:
     """Import synthetic history that ends before the demo jobs were created.
 
     Existing runs are left unchanged. The import's label and end time are derived from a demo job,
