@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from datetime import UTC, date, datetime, time, timedelta
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 import streamlit as st
@@ -14,6 +14,9 @@ from app.console.widgets.format import plain
 from app.console.widgets.groups import job_choice
 from app.console.widgets.heatmaps import MEASURES, format_peak_value, picked_day, week_map, year_map
 from app.console.widgets.layout import card, empty_state, header
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 PAGE = Page("Calendar", ":material/calendar_month:", 24, "Operate")
 YEARS: Final = 5
@@ -41,7 +44,7 @@ def render(console: Console) -> None:
             icon=":material/schedule:",
         )
         return
-    year = console.client.calendar(**filters)
+    year = console.client.api.read_year(**filters)
     if not year["days"]:
         empty_state(
             f"Nothing ran in {year['year']}",
@@ -96,7 +99,7 @@ def _is_zone(name: str) -> bool:
     return True
 
 
-def _year(console: Console, year: dict[str, Any], label: str) -> None:
+def _year(console: Console, year: types.Calendar, label: str) -> None:
     measure, title = MEASURES[label], f"{_name(label)} by day"
     counts = f"{year['runs']:,} runs · {year['failed']:,} failed in {year['year']}, {year['zone']}"
     most = format_peak_value(year["days"], measure)
@@ -115,7 +118,7 @@ def _year(console: Console, year: dict[str, Any], label: str) -> None:
         _day(console, year)
 
 
-def _day(console: Console, year: dict[str, Any]) -> None:
+def _day(console: Console, year: types.Calendar) -> None:
     """Show the day that was clicked or entered, with links to its timeline and runs."""
     first, last = date(year["year"], 1, 1), date(year["year"], 12, 31)
     if (selected_day := st.session_state.get(DAY)) and not first <= selected_day <= last:
@@ -155,7 +158,7 @@ def _bounds(day: date, zone: str) -> tuple[str, str]:
     return since, until
 
 
-def _week(year: dict[str, Any], label: str) -> None:
+def _week(year: types.Calendar, label: str) -> None:
     measure, title = MEASURES[label], f"{_name(label)} by hour of the week"
     most = format_peak_value(year["hours"], measure)
     caption = f"all weeks of {year['year']} together, {year['zone']} · at most {most} an hour"

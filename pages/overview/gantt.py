@@ -7,13 +7,16 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from itertools import pairwise
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from analytics.charts.clock import format_in_zone, moment
 from analytics.charts.colors import STATUS_COLOR
 from analytics.charts.units import milliseconds
 from pages.overview.charts import SUCCESS_OPACITY, Spec
 from pages.overview.time_axis import TimeAxis
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 LANE_PX: Final = 30
 LEVELS_MAX: Final = 4
@@ -46,16 +49,16 @@ class Frame(TimeAxis):
     now: datetime
 
 
-def frame_of(board: Json, zone: str) -> Frame:
+def frame_of(board: types.Timeline, zone: str) -> Frame:
     """Return the time window of a timeline response."""
-    since, until, now = (moment(board[name]) for name in ("since", "until", "now"))
+    since, until, now = map(moment, (board["since"], board["until"], board["now"]))
     assert since is not None
     assert until is not None
     assert now is not None
     return Frame(since, until, zone, now)
 
 
-def gantt(board: Json, zone: str) -> Spec:
+def gantt(board: types.Timeline, zone: str) -> Spec:
     """Return a Gantt chart. A click sets `go` in `chosen`; a drag sets `begin` in `zoom`.
 
     `go` is `run:<execution>`, `job:<id>` or, on a merged bar, `zoom:<from>:<to>` in milliseconds.
@@ -112,7 +115,7 @@ def gantt(board: Json, zone: str) -> Spec:
 # ---- marks --------------------------------------------------------------------------------------
 
 
-def _extent(mark: Json, frame: Frame) -> tuple[float, float]:
+def _extent(mark: types.Mark, frame: Frame) -> tuple[float, float]:
     """Return a mark's start and end. A running one extends to now; a waiting one is a point."""
     now = frame.x(frame.now.isoformat()) or 0.0
     begin = frame.x(mark["from"])
@@ -122,12 +125,14 @@ def _extent(mark: Json, frame: Frame) -> tuple[float, float]:
     return max(0.0, begin), min(frame.span_ms, max(begin, end))
 
 
-def _levels(marks: list[Json], lane: Json, frame: Frame) -> list[tuple[Json, int, int]]:
+def _levels(
+    marks: list[types.Mark], lane: types.Lane, frame: Frame
+) -> list[tuple[types.Mark, int, int]]:
     """Stack a lane's overlapping marks, and return (mark, level, number of levels) for each."""
     if lane["cell_s"]:  # merged bars represent many overlapping runs, so they are not stacked
         return [(mark, 0, 1) for mark in marks]
     ends: list[float] = []
-    placed: list[tuple[Json, int]] = []
+    placed: list[tuple[types.Mark, int]] = []
     for mark in sorted(marks, key=lambda mark: _extent(mark, frame)):
         begin, end = _extent(mark, frame)
         free = next(
@@ -147,7 +152,9 @@ def _bar_position(row: int, level: int, levels: int) -> tuple[float, float]:
     return row + INSET + level * height, height * (0.86 if levels > 1 else 1)
 
 
-def _bars(mark: Json, lane: Json, top: float, height: float, frame: Frame) -> Iterator[Json]:
+def _bars(
+    mark: types.Mark, lane: types.Lane, top: float, height: float, frame: Frame
+) -> Iterator[Json]:
     """Yield a mark's rectangle, or one per outcome if merged, with the worst at the bottom."""
     begin, end = _extent(mark, frame)
     if mark["runs"] > 1 and lane["cell_s"]:
@@ -167,7 +174,7 @@ def _bars(mark: Json, lane: Json, top: float, height: float, frame: Frame) -> It
         bottom -= share * height
 
 
-def _shares(mark: Json) -> list[tuple[str, float]]:
+def _shares(mark: types.Mark) -> list[tuple[str, float]]:
     if mark["runs"] == 1:
         return [(mark["status"], 1.0)]
     counts = mark["counts"]
@@ -179,7 +186,7 @@ def _shares(mark: Json) -> list[tuple[str, float]]:
     ]
 
 
-def _tooltip_fields(mark: Json, frame: Frame) -> Json:
+def _tooltip_fields(mark: types.Mark, frame: Frame) -> Json:
     """Return a bar's tooltip fields and the destination of a click on it."""
     begin, end = moment(mark["from"]), moment(mark["to"]) or frame.now
     took = (end - begin) / timedelta(milliseconds=1) if begin else None
@@ -202,7 +209,7 @@ def _tooltip_fields(mark: Json, frame: Frame) -> Json:
     }
 
 
-def _lateness_line(mark: Json, y: float, frame: Frame) -> Json | None:
+def _lateness_line(mark: types.Mark, y: float, frame: Frame) -> Json | None:
     """Return the line from a run's fire time to its start, or to now if it is waiting."""
     fire = frame.x(mark["fire"])
     if fire is None or mark["runs"] > 1:
@@ -221,7 +228,7 @@ def _lateness_line(mark: Json, y: float, frame: Frame) -> Json | None:
     }
 
 
-def _planned(mark: Json, row: int, frame: Frame) -> Json:
+def _planned(mark: types.Mark, row: int, frame: Frame) -> Json:
     return {
         "begin": frame.x(mark["fire"]),
         "y": row + 0.5,
@@ -307,14 +314,14 @@ def _planned_layer(planned: list[Json]) -> Json:
     }
 
 
-def _rules(rows: list[Json], mark: Json, *, colored: bool = False) -> Json:
+def _rules(rows: list[Json], style: Json, *, colored: bool = False) -> Json:
     encoding: Json = {"x2": {"field": "end"}}
     if colored:
         encoding["color"] = {"field": "color", "type": "nominal", "scale": None}
         encoding["tooltip"] = _tooltip("job", "what", "from", "late")
     return {
         "data": {"values": rows},
-        "mark": {"type": "rule", "clip": True, **mark},
+        "mark": {"type": "rule", "clip": True, **style},
         "encoding": encoding,
     }
 
@@ -330,7 +337,7 @@ def _now_layer(x: float) -> Json:
 # ---- axes ---------------------------------------------------------------------------------------
 
 
-def _lane_axis(lanes: list[Json]) -> Json:
+def _lane_axis(lanes: list[types.Lane]) -> Json:
     names = json.dumps([lane["label"] or "none" for lane in lanes])
     return {
         "values": [row + 0.5 for row in range(len(lanes))],

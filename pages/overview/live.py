@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import pandas as pd
 import streamlit as st
@@ -14,6 +14,9 @@ from app.console.session import Console
 from app.console.widgets.changes import redraw_on_changes
 from app.console.widgets.format import clock, counted, without_ids
 from app.console.widgets.layout import empty_state, header, tall, unreachable
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 PAGE = Page("Live", ":material/bolt:", 26, "Operate")
 SHOWN: Final = 200
@@ -51,9 +54,9 @@ class Feed:
     filters: dict[str, Any]
     newest: str | None = None
     missed: bool = False
-    events: list[dict[str, Any]] = field(default_factory=list)
+    events: list[types.EventDocument] = field(default_factory=list)
 
-    def hear(self, page: dict[str, Any]) -> None:
+    def hear(self, page: types.Events) -> None:
         """Add a page of newer events to the feed."""
         self.missed = self.missed or page["missed"]
         self.newest = page["newest"]
@@ -100,7 +103,9 @@ def _feed(console: Console, feed: Feed, paused: bool) -> None:
         redraw_on_changes("live_changes", pace_s=PACE_S, filters=feed.filters)
     if feed.newest is None or not paused:
         try:
-            feed.hear(console.client.recent_events(feed.newest, limit=SHOWN, **feed.filters))
+            feed.hear(
+                console.client.api.events.recent(after=feed.newest, limit=SHOWN, **feed.filters)
+            )
         except Unreachable as error:
             unreachable(error)
             return

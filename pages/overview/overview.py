@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from datetime import UTC, datetime, timedelta
-from typing import Any, Final, Literal
+from typing import TYPE_CHECKING, Any, Final, Literal
 
 import streamlit as st
 
@@ -17,6 +17,9 @@ from app.console.widgets.format import ago, clock, counted, percent, plain, stat
 from app.console.widgets.layout import card, first_job, header, unreachable
 from pages.overview import charts
 from pages.overview.gantt import frame_of, gantt
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 PAGE = Page("Overview", ":material/space_dashboard:", 0, "")
 SPANS: Final = {
@@ -33,7 +36,7 @@ PACE_S = 5.0
 
 
 def render(console: Console) -> None:
-    status = console.client.cluster_status()
+    status = console.client.api.cluster.status()
     if not status["jobs_total"]:
         with header("Welcome", "no jobs yet: three ways to get started"):
             pass
@@ -62,8 +65,8 @@ def _live(console: Console, window: str) -> None:
     # the viewer's clock, only used for display, as in "2 min ago"
     now = datetime.now(UTC)  # noqa: TID251
     try:
-        data = console.client.overview(window, timeline=False)
-        board = console.client.timeline(
+        data = console.client.api.overview(window=window, timeline=False)
+        board = console.client.api.timeline(
             since=(now - SPANS[window]).isoformat(), until=now.isoformat(), lanes=LANES_MAX
         )
     except Unreachable as error:
@@ -85,7 +88,7 @@ def _live(console: Console, window: str) -> None:
     st.caption(f"updated {clock(now.isoformat(), console.zone)[11:]}")
 
 
-def _executions(console: Console, board: dict[str, Any], window: str) -> None:
+def _executions(console: Console, board: types.Timeline, window: str) -> None:
     """Show recent runs with one lane per job. A bar for many runs opens the timeline."""
     lanes, total = len(board["lanes"]), board["lanes_total"]
     lanes_note = f"{lanes} of {total} jobs, those with failures first · " if total > lanes else ""
@@ -113,7 +116,7 @@ def _executions(console: Console, board: dict[str, Any], window: str) -> None:
             )
 
 
-def _cards(console: Console, data: dict[str, Any], window: str) -> None:
+def _cards(console: Console, data: types.Overview, window: str) -> None:
     """Show the five key metrics, each with a link to its details."""
     series = charts.trim_leading_empty_buckets(data["series"])
     counts, lateness = data["counts"], data["lateness_ms"]
@@ -177,7 +180,7 @@ def _metric(
     )
 
 
-def _attention(console: Console, data: dict[str, Any], now: datetime) -> None:
+def _attention(console: Console, data: types.Overview, now: datetime) -> None:
     with card("Needs attention", key="attention"):
         if not data["attention"]:
             st.caption(":material/check: Nothing failed or is late in this window.")
@@ -196,7 +199,7 @@ def _attention(console: Console, data: dict[str, Any], now: datetime) -> None:
 
 def _anomalies(console: Console) -> None:
     """Show the latest open anomalies, such as slowdowns or failures at a particular hour."""
-    response = console.client.findings(state="open", limit=UNUSUAL_MAX)
+    response = console.client.api.findings.list(state="open", limit=UNUSUAL_MAX).first()
     if not response["findings"]:
         return
     more = response["total"] - len(response["findings"])
@@ -219,7 +222,7 @@ def _questions(console: Console) -> None:
         console.link("When is tonight's batch over?", "forecasts")
 
 
-def _up_next(data: dict[str, Any], now: datetime) -> None:
+def _up_next(data: types.Overview, now: datetime) -> None:
     with card("Up next", key="up_next"):
         if not data["up_next"]:
             st.caption("No enabled job has an upcoming fire time.")

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from datetime import UTC, datetime, timedelta
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import pandas as pd
 import streamlit as st
@@ -17,6 +17,9 @@ from app.console.widgets import descriptions
 from app.console.widgets.format import clock, counted, format_time_range
 from app.console.widgets.layout import card, empty_state, header, unreachable
 from pages.overview.gantt import frame_of, gantt
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 PAGE = Page("Timeline", ":material/view_timeline:", 22, "Operate")
 WINDOWS: Final = {
@@ -124,7 +127,9 @@ def _board(
     since, until = chosen or (now - length, now + length / LOOKAHEAD_DIVISOR)
     _navigation(since, until, follow=chosen is None)
     try:
-        board = console.client.timeline(since=since.isoformat(), until=until.isoformat(), **filters)
+        board = console.client.api.timeline(
+            since=since.isoformat(), until=until.isoformat(), **filters
+        )
     except Unreachable as error:
         unreachable(error)
         return
@@ -180,7 +185,7 @@ def _navigation(since: datetime, until: datetime, *, follow: bool) -> None:
             st.caption("follows now")
 
 
-def _handle_selection(console: Console, board: dict[str, Any], selection: Any) -> None:
+def _handle_selection(console: Console, board: types.Timeline, selection: Any) -> None:
     """Open the run or job that was clicked, or zoom in on the range that was dragged."""
     frame = frame_of(board, console.zone)
     if stretch := (selection.get("zoom") or {}).get("begin"):
@@ -199,7 +204,7 @@ def _handle_selection(console: Console, board: dict[str, Any], selection: Any) -
         _show_window(frame.at(begin - margin), frame.at(end + margin))
 
 
-def _table(console: Console, board: dict[str, Any]) -> None:
+def _table(console: Console, board: types.Timeline) -> None:
     """Show the timeline's bars as a table, for users who cannot use a pointer."""
     rows = [
         (lane["label"], mark)
@@ -214,7 +219,7 @@ def _table(console: Console, board: dict[str, Any]) -> None:
         _rows(console, rows)
 
 
-def _rows(console: Console, rows: list[tuple[str, dict[str, Any]]]) -> None:
+def _rows(console: Console, rows: list[tuple[str, types.Mark]]) -> None:
     table = pd.DataFrame(
         {
             "lane": [label for label, _ in rows],
@@ -238,5 +243,6 @@ def _rows(console: Console, rows: list[tuple[str, dict[str, Any]]]) -> None:
             "status": st.column_config.MultiselectColumn(options=STATUSES, color=COLORS)
         },
     )
-    if picked := event["selection"]["rows"]:
-        console.go("execution", id=rows[picked[0]][1]["execution_id"])
+    picked = event["selection"]["rows"]
+    if picked and (execution_id := rows[picked[0]][1]["execution_id"]):
+        console.go("execution", id=execution_id)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Final
+from typing import Annotated, Final, cast
 
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
@@ -55,4 +55,4 @@ async def overview(
         "jobs_total": total,
         "jobs_enabled": enabled,
     }
-    return fetched(request, data)
+    return fetched(request, cast(Overview, data))

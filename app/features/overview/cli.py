@@ -46,12 +46,14 @@ def timeline(
     The JSON output includes every mark of the timeline.
     """
     with connected(context) as client:
-        board = client.timeline(
+        board = client.api.timeline(
             since=since, until=until, by=by, namespace=namespace, tag=tag, q=text, status=status
         )
     table = []
     for lane in board["lanes"]:
-        coming = [mark["fire"] for mark in lane["marks"] if mark["kind"] == "planned"]
+        coming = [
+            mark["fire"] for mark in lane["marks"] if mark["kind"] == "planned" and mark["fire"]
+        ]
         table.append(
             {
                 **lane,
@@ -79,5 +81,5 @@ def calendar(
 ) -> None:
     """Show a year's runs by day. The JSON output also groups them by hour of the week."""
     with connected(context) as client:
-        heatmap = client.calendar(year=year, zone=zone, job_id=job, namespace=namespace)
+        heatmap = client.api.read_year(year=year, zone=zone, job_id=job, namespace=namespace)
     show(heatmap, output, rows(heatmap["days"], DAYS))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator, Callable
-from typing import Annotated, Final
+from typing import Annotated, Final, cast
 
 import orjson
 from fastapi import Depends, Header, Query
@@ -16,7 +16,7 @@ from app.api.middleware.timeouts import STALLED
 from app.api.problems import Refusal, answer, invalid
 from app.api.routing import ApiRouter
 from app.auth.scoped.events import is_visible
-from app.features.overview.schemas import Events
+from app.features.overview.schemas import EventDocument, Events
 from app.node.event_stream import KINDS, EventPosition, LiveEvent, LiveHub
 from engine.core.errors import InvalidDocument, Problem
 from engine.guard.caller import access_of
@@ -158,7 +158,7 @@ async def recent_events(
     )
     return answer(
         {
-            "events": matching[: -limit - 1 : -1],
+            "events": cast(list[EventDocument], matching[: -limit - 1 : -1]),
             "newest": str(newest),
             "missed": position is not None and (missed or len(matching) > limit),
         }

@@ -4,15 +4,17 @@ from __future__ import annotations
 
 import json
 import sys
-from collections.abc import Mapping
 from contextlib import suppress
 from itertools import chain
-from typing import Annotated, Any, Final
+from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
 from app.cli.output import Output, OutputOption, cell, columns_of, show, write
 from app.cli.session import connected
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 WIDTHS: Final = (27, 12, 28, 9)
 _HEAD: Final = ("AT", "KIND", "JOB", "STATUS", "WHAT")
@@ -42,18 +44,18 @@ def events(
     """Show the latest cluster events, oldest first. With --follow, also stream new ones."""
     filters = {"kind": kind, "namespace": namespace, "q": text}
     with connected(context) as client:
-        page = client.recent_events(after, limit=limit, **filters)
+        page = client.api.events.recent(after=after, limit=limit, **filters)
         recent = list(reversed(page["events"]))
         if not follow:
             show(recent, output, columns_of([_HEAD, *(_cells(event) for event in recent)]))
             return
         with suppress(KeyboardInterrupt):
-            for event in chain(recent, client.follow_events(page["newest"], **filters)):
+            for event in chain(recent, client.api.follow_events(after=page["newest"], **filters)):
                 write(_line(event, output))
                 sys.stdout.flush()  # the next event may not arrive for a long time
 
 
-def _line(event: Mapping[str, Any], output: Output) -> str:
+def _line(event: types.EventDocument, output: Output) -> str:
     """Format an event as one line: table cells, or JSON (which is also valid YAML)."""
     if output is not Output.TABLE:
         return json.dumps(event, ensure_ascii=False)
@@ -62,7 +64,7 @@ def _line(event: Mapping[str, Any], output: Output) -> str:
     return "  ".join([*padded, description]).rstrip()
 
 
-def _cells(event: Mapping[str, Any]) -> tuple[str, ...]:
+def _cells(event: types.EventDocument) -> tuple[str, ...]:
     namespace, name = event.get("namespace"), event.get("job_name") or event.get("job_id")
     job = f"{namespace}/{name}" if namespace else name
     values = (event.get("at"), event["kind"], job, event.get("status"), event.get("text"))

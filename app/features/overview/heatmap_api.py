@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from datetime import datetime
-from typing import Annotated
+from typing import Annotated, cast
 from zoneinfo import ZoneInfo
 
 from fastapi import Depends, Query
@@ -54,4 +54,4 @@ async def read_year(
         namespace=namespace,
     )
     counts = await run_in_threadpool(services.queries.calendar, selection)
-    return fetched(request, {"year": selection.year, "zone": zone, **counts})
+    return fetched(request, cast(Calendar, {"year": selection.year, "zone": zone, **counts}))

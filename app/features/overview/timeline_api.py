@@ -8,7 +8,7 @@ from __future__ import annotations
 import heapq
 from collections.abc import Iterator
 from itertools import takewhile
-from typing import TYPE_CHECKING, Annotated, Any, Final
+from typing import TYPE_CHECKING, Annotated, Final, cast
 
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
@@ -18,7 +18,7 @@ from app.api.deps import confirm_read, instant, parse_tag_filters, services_of
 from app.api.envelope import Reply, errors
 from app.api.problems import fetched, invalid
 from app.api.routing import ApiRouter
-from app.features.overview.schemas import Timeline
+from app.features.overview.schemas import Lane, Mark, Timeline
 from engine.core.clock import rfc3339
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument, Problem
@@ -142,10 +142,12 @@ class _TimelineBuilder:
         self.most = most
         self.total = total
         self.open_more = 0
-        self.lanes = {lane["key"]: lane | {"planned_more": False} for lane in lanes}
+        self.lanes: dict[str, Lane] = {
+            lane["key"]: cast(Lane, lane | {"planned_more": False}) for lane in lanes
+        }
 
-    def document(self, now: Instant) -> Document:
-        lanes = sorted(self.lanes.values(), key=lambda lane: str(lane["label"]).casefold())
+    def document(self, now: Instant) -> Timeline:
+        lanes = sorted(self.lanes.values(), key=lambda lane: lane["label"].casefold())
         return {
             "since": rfc3339(self.window.since_us),
             "until": rfc3339(self.window.until_us),
@@ -202,7 +204,7 @@ class _TimelineBuilder:
         for at_us in takewhile(lambda fire_us: fire_us < self.window.until_us, runs):
             yield at_us, job.id, job.name
 
-    def _lane(self, job: Job) -> Document | None:
+    def _lane(self, job: Job) -> Lane | None:
         """Return a job's lane, creating it if needed, or None if the lane limit is reached."""
         group_by, _, tag = self.window.by.partition(":")
         if group_by == "job":
@@ -213,8 +215,15 @@ class _TimelineBuilder:
         if lane is None:
             if len(self.lanes) >= self.most:
                 return None
-            blank = {"runs": 0, "failed": 0, "cell_s": 0.0, "marks": [], "planned_more": False}
-            lane = self.lanes[key] = {"key": key, "label": label, **blank}
+            lane = self.lanes[key] = {
+                "key": key,
+                "label": label,
+                "runs": 0,
+                "failed": 0,
+                "cell_s": 0.0,
+                "marks": [],
+                "planned_more": False,
+            }
             self.total = max(self.total, len(self.lanes))
         return lane
 
@@ -250,11 +259,17 @@ def _start_time(execution: Execution) -> Instant:
     return execution.started_us or execution.scheduled_us
 
 
-def _open_mark(execution: Execution, job: Job) -> Document:
+def _open_mark(execution: Execution, job: Job) -> Mark:
     begun = execution.started_us or None
     late = None if begun is None else (begun - execution.scheduled_us) / 1000
+    status = execution.status.value
     return {
-        **_mark("open", execution.status.value, job.id, job.name),
+        "kind": "open",
+        "runs": 1,
+        "status": status,
+        "job_id": job.id,
+        "job_name": job.name,
+        "counts": {status: 1},
         "from": rfc3339(begun),
         "to": None,
         "execution_id": execution.id,
@@ -263,25 +278,19 @@ def _open_mark(execution: Execution, job: Job) -> Document:
     }
 
 
-def _planned_mark(at_us: Instant, job_id: str, job_name: str) -> Document:
+def _planned_mark(at_us: Instant, job_id: str, job_name: str) -> Mark:
     return {
-        **_mark(PLANNED, PLANNED, job_id, job_name),
+        "kind": PLANNED,
+        "runs": 1,
+        "status": PLANNED,
+        "job_id": job_id,
+        "job_name": job_name,
+        "counts": {PLANNED: 1},
         "from": rfc3339(at_us),
         "to": rfc3339(at_us),
         "execution_id": None,
         "fire": rfc3339(at_us),
         "lateness_ms": None,
-    }
-
-
-def _mark(kind: str, status: str, job_id: str, job_name: str) -> dict[str, Any]:
-    return {
-        "kind": kind,
-        "runs": 1,
-        "status": status,
-        "job_id": job_id,
-        "job_name": job_name,
-        "counts": {status: 1},
     }
 
 

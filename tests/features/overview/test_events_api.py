@@ -102,14 +102,14 @@ def test_a_stream_delivers_events_and_resumes_from_an_id(served: ServedNode) -> 
     client = Client(served.url)
     create(served, "first")
     wait_for(lambda: served.door.live.newest.entry == served.door.store.index)
-    newest = client.recent_events()["newest"]
-    following = client.follow_events(newest)
+    newest = client.api.events.recent()["newest"]
+    following = client.api.follow_events(after=newest)
     create(served, "second")
     event = next(following)
     assert (event["kind"], event["job_name"]) == ("job_created", "second")
     following.close()
     create(served, "third")
-    resumed = client.follow_events(event["id"])
+    resumed = client.api.follow_events(after=event["id"])
     assert next(resumed)["job_name"] == "third"
     resumed.close()
     client.close()
@@ -122,7 +122,7 @@ def test_resuming_from_an_expired_position_reports_a_gap(served: ServedNode) -> 
     assert response.status_code == 201
     wait_for(lambda: served.door.live.newest.entry == served.door.store.index)
     client = Client(served.url)
-    following = client.follow_events("1-0", q="job-2099")
+    following = client.api.follow_events(after="1-0", q="job-2099")
     assert next(following)["kind"] == "gap"
     assert next(following)["job_name"] == "job-2099"
     following.close()

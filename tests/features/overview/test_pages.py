@@ -1,22 +1,67 @@
-"""Tests for the requests and navigation of the Timeline, Calendar and Live pages."""
+"""Tests for the filters and navigation of the Timeline, Calendar and Live pages."""
 
 from __future__ import annotations
 
-from datetime import date, datetime, timedelta
+import socket
+from datetime import date, timedelta
 from typing import Any
 
 import pytest
 from streamlit.testing.v1 import AppTest
 
+from app.console.widgets.format import format_time_range
+from engine.core.clock import SystemClock, to_datetime
 from tests.app.pages.test_pages import press, texts
+from tests.kit.fixtures.pages import Pages, pages_of
+from tests.kit.served import ServedNode
 
-SINCE, UNTIL = "2026-11-25T14:00:00+00:00", "2026-11-25T15:00:00+00:00"
-DAY = {"timeline_from": "2026-11-25T00:00:00+00:00", "timeline_to": "2026-11-26T00:00:00+00:00"}
+YEAR = to_datetime(SystemClock().now_us()).year - 1
+DAY = f"{YEAR}-11-25"
+JOB = {"schedule": "0 2 * * *", "webhook": {"url": "http://127.0.0.1:9/run"}}
+JOBS = {
+    "default/nightly": {"team": "data", "owner": "ann"},
+    "untagged/nightly": {"team": "data"},
+    "other/weekly": {"team": "data", "owner": "ann"},
+}
+RUNS = (
+    ("default/nightly", "14:12", "failed"),
+    ("default/nightly", "14:35", "success"),
+    ("default/nightly", "16:00", "success"),
+    ("untagged/nightly", "14:40", "failed"),
+    ("other/weekly", "14:40", "failed"),
+)
 
 
-def last_call_kwargs(client: Any, method: str) -> dict[str, Any]:
-    kwargs: dict[str, Any] = client.called(method)[-1][1]
-    return kwargs
+def moment(time: str) -> str:
+    return f"{DAY}T{time}:00+00:00"
+
+
+WINDOW = {"timeline_from": moment("14:00"), "timeline_to": moment("15:00")}
+
+
+@pytest.fixture(scope="module", autouse=True)
+def past_runs(module_node: ServedNode) -> None:
+    with pages_of(module_node.url) as pages:
+        ids = {ref: create(pages, ref, tags=tags) for ref, tags in JOBS.items()}
+        runs = [
+            {
+                "job_id": ids[ref],
+                "started_at": moment(time),
+                "completed_at": moment(time),
+                "status": status,
+            }
+            for ref, time, status in RUNS
+        ]
+        imported = pages.client.api.import_history({"label": "old", "executions": runs})
+    assert imported["imported"] == len(RUNS)
+    assert module_node.door.history.wait_for(module_node.door.store.index, 120)
+
+
+def create(pages: Pages, ref: str, **fields: Any) -> str:
+    namespace, name = ref.split("/")
+    return pages.client.api.jobs.create({**JOB, "namespace": namespace, "name": name, **fields})[
+        "id"
+    ]
 
 
 def named(elements: Any, label: str) -> Any:
@@ -24,219 +69,197 @@ def named(elements: Any, label: str) -> Any:
     return match
 
 
-def pick(at: AppTest, selection: dict[str, Any]) -> AppTest:
-    """Make a selection in the chart for the window from SINCE to UNTIL."""
-    at.session_state[f"timeline_chart_{SINCE}_{UNTIL}_1:00:00"] = {"selection": selection}
-    return at.run(timeout=30)
+def column(at: AppTest, name: str) -> list[Any]:
+    (table,) = at.dataframe
+    return list(table.value[name])
 
 
 # ---- timeline -----------------------------------------------------------------------------------
 
 
-def test_a_window_follows_the_current_time_and_extends_a_sixth_ahead(
-    pages: Any, recorder: Any
-) -> None:
-    pages.open("overview.timeline", timeline_window="6h")
-    window = last_call_kwargs(recorder, "timeline")
-    length = datetime.fromisoformat(window["until"]) - datetime.fromisoformat(window["since"])
-    assert length == timedelta(hours=7)
+def pick(pages: Pages, selection: dict[str, Any]) -> AppTest:
+    """Open the timeline at `WINDOW`, and make a selection in its chart."""
+    at = pages.open("overview.timeline", **WINDOW)
+    at.session_state[f"timeline_chart_{'_'.join(WINDOW.values())}_1:00:00"] = {
+        "selection": selection
+    }
+    return at.run(timeout=30)
 
 
-def test_url_parameters_set_the_window_and_filters(pages: Any, recorder: Any) -> None:
-    pages.open(
+def shows_window(at: AppTest, since: str, until: str) -> bool:
+    return format_time_range(moment(since), moment(until), "UTC") in texts(at).replace("\\", "")
+
+
+def test_a_window_follows_the_current_time_and_extends_a_sixth_ahead(module_pages: Pages) -> None:
+    now = to_datetime(SystemClock().now_us())
+    for name, hours in (("near", 3.5), ("far", 4.5)):
+        fire = now + timedelta(hours=hours)
+        create(
+            module_pages, f"{name}/once", schedule=f"@at {fire:%Y-%m-%dT%H:%M:%SZ}", enabled=True
+        )
+    at = module_pages.open("overview.timeline", timeline_window="24h")
+    assert "follows now" in texts(at)
+    (chart,) = at.get("vega_lite_chart")
+    assert "near/once" in chart.proto.spec
+    assert "far/once" not in chart.proto.spec
+
+
+def test_url_parameters_set_the_window_and_filters(module_pages: Pages) -> None:
+    at = module_pages.open(
         "overview.timeline",
-        timeline_from=SINCE,
-        timeline_to=UNTIL,
+        **WINDOW,
         timeline_q="nightly",
         timeline_tag="team:data, owner",
         timeline_by="namespace",
         timeline_status="failed",
     )
-    assert last_call_kwargs(recorder, "timeline") == {
-        "since": SINCE,
-        "until": UNTIL,
-        "q": "nightly",
-        "namespace": None,
-        "tag": ["team:data", "owner"],
-        "by": "namespace",
-        "status": "failed",
-    }
+    assert shows_window(at, "14:00", "15:00")
+    assert column(at, "lane") == ["default"]
+    assert column(at, "from") == [f"{DAY} 14:12:00"]
 
 
 @pytest.mark.parametrize(
-    ("since", "until"), [("yesterday", UNTIL), (UNTIL, SINCE), (SINCE, ""), ("2026-11-25", UNTIL)]
+    ("since", "until"),
+    [
+        ("yesterday", moment("15:00")),
+        (moment("15:00"), moment("14:00")),
+        (moment("14:00"), ""),
+        (DAY, moment("15:00")),
+    ],
+    ids=["not a time", "reversed", "no end", "no zone"],
 )
 def test_an_invalid_window_falls_back_to_the_current_time(
-    pages: Any, recorder: Any, since: str, until: str
+    module_pages: Pages, since: str, until: str
 ) -> None:
-    at = pages.open("overview.timeline", timeline_from=since, timeline_to=until)
+    at = module_pages.open("overview.timeline", timeline_from=since, timeline_to=until)
     assert not at.exception
-    assert last_call_kwargs(recorder, "timeline")["until"] != UNTIL
+    assert "follows now" in texts(at)
 
 
-@pytest.mark.parametrize(
-    ("label", "since", "until"),
-    [
-        ("Earlier", "2026-11-25T13:30:00+00:00", "2026-11-25T14:30:00+00:00"),
-        ("Later", "2026-11-25T14:30:00+00:00", "2026-11-25T15:30:00+00:00"),
-        ("Closer", "2026-11-25T14:15:00+00:00", "2026-11-25T14:45:00+00:00"),
-        ("Wider", "2026-11-25T13:30:00+00:00", "2026-11-25T15:30:00+00:00"),
-    ],
-)
-def test_buttons_pan_and_zoom_the_window(
-    pages: Any, recorder: Any, label: str, since: str, until: str
-) -> None:
-    press(pages.open("overview.timeline", timeline_from=SINCE, timeline_to=UNTIL), label)
-    window = last_call_kwargs(recorder, "timeline")
-    assert (window["since"], window["until"]) == (since, until)
-
-
-def test_the_now_button_returns_to_the_current_time(pages: Any, recorder: Any) -> None:
-    at = press(pages.open("overview.timeline", timeline_from=SINCE, timeline_to=UNTIL), "Now")
+def test_buttons_pan_zoom_and_return_to_the_current_time(module_pages: Pages) -> None:
+    at = module_pages.open("overview.timeline", **WINDOW, timeline_namespace="default")
+    for label, since, until in (
+        ("Earlier", "13:30", "14:30"),
+        ("Later", "14:00", "15:00"),
+        ("Closer", "14:15", "14:45"),
+        ("Wider", "14:00", "15:00"),
+    ):
+        assert shows_window(press(at, label), since, until)
+    assert "follows now" in texts(press(at, "Now"))
     assert "timeline_from" not in at.query_params
-    assert last_call_kwargs(recorder, "timeline")["until"] != UNTIL
+    assert "Nothing in this window" in texts(at)
 
 
-@pytest.mark.parametrize(
-    ("go", "page", "params"),
-    [
-        ("run:exe_a", "execution", {"id": "exe_a"}),
-        ("job:job_a", "job", {"id": "job_a"}),
-    ],
-)
-def test_clicking_a_mark_opens_its_run_or_job(
-    pages: Any, go: str, page: str, params: dict[str, str]
-) -> None:
-    at = pages.open("overview.timeline", timeline_from=SINCE, timeline_to=UNTIL)
-    pick(at, {"chosen": [{"go": go}], "zoom": {}})
-    assert pages.went == [(page, params)]
+@pytest.mark.parametrize(("kind", "page"), [("run", "execution"), ("job", "job")])
+def test_clicking_a_mark_opens_its_run_or_job(module_pages: Pages, kind: str, page: str) -> None:
+    pick(module_pages, {"chosen": [{"go": f"{kind}:some_id"}], "zoom": {}})
+    assert module_pages.went == [(page, {"id": "some_id"})]
 
 
 @pytest.mark.parametrize(
     "selection",
-    [
-        {"zoom": {"begin": [600_000, 1_200_000]}},
-        {"chosen": [{"go": "zoom:650000:1150000"}]},
-    ],
+    [{"zoom": {"begin": [600_000, 1_200_000]}}, {"chosen": [{"go": "zoom:650000:1150000"}]}],
 )
 def test_dragging_or_clicking_a_group_of_runs_zooms_in(
-    pages: Any, recorder: Any, selection: dict[str, Any]
+    module_pages: Pages, selection: dict[str, Any]
 ) -> None:
-    at = pages.open("overview.timeline", timeline_from=SINCE, timeline_to=UNTIL)
-    pick(at, selection)
-    window = last_call_kwargs(recorder, "timeline")
-    assert window["since"] == "2026-11-25T14:10:00+00:00"
-    assert window["until"] == "2026-11-25T14:20:00+00:00"
-
-
-def test_an_empty_window_shows_a_notice(pages: Any, recorder: Any) -> None:
-    recorder.answers["timeline"] = {**recorder.answers["timeline"], "lanes": [], "lanes_total": 0}
-    assert "Nothing in this window" in texts(pages.open("overview.timeline"))
+    assert shows_window(pick(module_pages, selection), "14:10", "14:20")
 
 
 # ---- calendar -----------------------------------------------------------------------------------
 
 
-def test_the_calendar_request_includes_the_zone_and_job(pages: Any, recorder: Any) -> None:
-    pages.open("overview.calendar", calendar_zone="Asia/Tokyo", calendar_job="default/x")
-    year = last_call_kwargs(recorder, "calendar")
-    assert (year["zone"], year["job_id"], year["namespace"]) == ("Asia/Tokyo", "default/x", None)
+def open_calendar(pages: Pages, **params: str) -> AppTest:
+    return pages.open("overview.calendar", calendar_year=str(YEAR), **params)
 
 
-def test_an_unknown_time_zone_shows_a_warning(pages: Any, recorder: Any) -> None:
-    at = pages.open("overview.calendar", calendar_zone="Mars/Base")
+def test_the_zone_job_and_day_are_read_from_the_url(module_pages: Pages) -> None:
+    at = open_calendar(
+        module_pages, calendar_zone="Asia/Tokyo", calendar_job="default/nightly", calendar_day=DAY
+    )
+    assert "2 runs, 1 failed" in texts(at)  # the third run is on the next day in Tokyo
+
+
+def test_an_unknown_time_zone_shows_a_warning(module_pages: Pages) -> None:
+    at = open_calendar(module_pages, calendar_zone="Mars/Base")
     assert "Mars/Base" in at.warning[0].value
-    assert not recorder.called("calendar")
+    assert not at.exception
 
 
-def test_a_selected_day_links_to_its_timeline_and_runs(pages: Any) -> None:
-    at = pages.open("overview.calendar")
-    at = named(at.date_input, "Day").set_value(date(2026, 11, 25)).run(timeout=30)
-    assert "3 runs, 1 failed" in texts(at)
+def test_a_selected_day_links_to_its_timeline_and_runs(module_pages: Pages) -> None:
+    at = open_calendar(module_pages, calendar_day=f"{YEAR - 1}-11-25")
+    assert named(at.date_input, "Day").value is None
+    named(at.date_input, "Day").set_value(date.fromisoformat(DAY)).run(timeout=30)
+    assert "5 runs, 3 failed" in texts(at)
     press(at, "Timeline of that day")
-    at = pages.open("overview.calendar")
-    at = named(at.date_input, "Day").set_value(date(2026, 11, 25)).run(timeout=30)
-    press(at, "Executions that ended")
-    ends = {key.replace("timeline_from", "since"): value for key, value in DAY.items()}
-    assert pages.went == [
-        ("timeline", DAY),
-        (
-            "executions",
-            {
-                "executions_since": ends["since"],
-                "executions_until": ends["timeline_to"],
-            },
-        ),
+    press(open_calendar(module_pages, calendar_day=DAY), "Executions that ended")
+    since, until = moment("00:00"), f"{YEAR}-11-26T00:00:00+00:00"
+    assert module_pages.went == [
+        ("timeline", {"timeline_from": since, "timeline_to": until}),
+        ("executions", {"executions_since": since, "executions_until": until}),
     ]
 
 
-def test_the_selected_day_is_read_from_the_url(pages: Any) -> None:
-    assert "3 runs, 1 failed" in texts(pages.open("overview.calendar", calendar_day="2026-11-25"))
-    elsewhere = pages.open("overview.calendar", calendar_day="2025-11-25")
-    assert not elsewhere.exception
-    assert named(elsewhere.date_input, "Day").value is None
-
-
-def test_the_time_range_filter_of_runs_is_set_cleared_and_validated(
-    pages: Any, recorder: Any
-) -> None:
-    at = pages.open("executions.executions", executions_since=SINCE, executions_until=UNTIL)
-    assert last_call_kwargs(recorder, "executions")["until"] == UNTIL.replace("+00:00", "Z")
+def test_the_time_range_filter_of_runs_is_set_cleared_and_validated(module_pages: Pages) -> None:
+    at = module_pages.open(
+        "executions.executions", executions_since=moment("14:30"), executions_until=moment("15:00")
+    )
+    assert len(column(at, "job")) == 3
     at.text_input(key="executions_until").set_value("").run(timeout=30)
-    assert last_call_kwargs(recorder, "executions")["until"] is None
+    assert len(column(at, "job")) == 4
     at.text_input(key="executions_since").set_value("at noon").run(timeout=30)
     assert "is not a time" in texts(at)
 
 
-def test_a_year_without_runs_shows_a_notice(pages: Any, recorder: Any) -> None:
-    recorder.answers["calendar"] = {**recorder.answers["calendar"], "days": [], "hours": []}
-    assert "Nothing ran in 2026" in texts(pages.open("overview.calendar"))
+def test_a_year_without_runs_shows_a_notice(module_pages: Pages) -> None:
+    assert f"Nothing ran in {YEAR + 1}" in texts(module_pages.open("overview.calendar"))
 
 
 # ---- live ---------------------------------------------------------------------------------------
 
 
-def test_polling_continues_from_the_last_event(pages: Any, recorder: Any) -> None:
-    at = pages.open("overview.live", live_kind="ended", live_q="night")
-    ((args, kwargs),) = recorder.called("recent_events")
-    assert args == (None,)
-    assert (kwargs["kind"], kwargs["q"]) == ("ended", "night")
-    at.run(timeout=30)
-    assert recorder.called("recent_events")[-1][0] == ("7-0",)
-    (table,) = at.dataframe
-    assert len(table.value) == 2
+def test_polling_adds_new_matching_events_until_a_filter_changes(module_pages: Pages) -> None:
+    module_pages.client.api.jobs.trigger(create(module_pages, "polled/first"))
+    at = module_pages.open(
+        "overview.live", live_kind="jobs", live_namespace="polled", live_q="first"
+    )
+    for ref in ("polled/unrelated", "polled/first-copy", "elsewhere/first"):
+        create(module_pages, ref)
+    assert column(at.run(timeout=30), "job") == ["first-copy", "first"]
+    named(at.text_input, "Namespace").set_value("elsewhere").run(timeout=30)
+    assert column(at, "namespace") == ["elsewhere"]
 
 
-def test_pausing_stops_polling_and_keeps_the_table(pages: Any, recorder: Any) -> None:
-    at = pages.open("overview.live", live_pause="true")
-    at.run(timeout=30)
-    assert len(recorder.called("recent_events")) == 1
-    assert len(at.dataframe) == 1
+def test_pausing_stops_polling_and_keeps_the_table(module_pages: Pages) -> None:
+    create(module_pages, "paused/first")
+    at = module_pages.open("overview.live", live_pause="true", live_namespace="paused")
+    create(module_pages, "paused/second")
+    assert column(at.run(timeout=30), "job") == ["first"]
 
 
-def test_changing_a_filter_resets_the_position(pages: Any, recorder: Any) -> None:
-    at = pages.open("overview.live")
-    at = named(at.text_input, "Namespace").set_value("ops").run(timeout=30)
-    args, kwargs = recorder.called("recent_events")[-1]
-    assert (args, kwargs["namespace"]) == ((None,), "ops")
-
-
-def test_the_selected_row_is_opened_even_if_new_events_arrived(pages: Any, recorder: Any) -> None:
-    at = pages.open("overview.live")
-    event = recorder.answers["recent_events"]["events"][0]
-    newer = {**event, "id": "8-0", "execution_id": "exe_b"}
-    recorder.answers["recent_events"] = {"events": [newer], "newest": "8-0", "missed": False}
+def test_the_selected_row_is_opened_even_if_new_events_arrived(module_pages: Pages) -> None:
+    job_id = create(module_pages, "selected/job")
+    run = module_pages.client.api.jobs.trigger(job_id)
+    at = module_pages.open("overview.live", live_namespace="selected")
+    create(module_pages, "selected/newer")
     at.session_state["live_table"] = {"selection": {"rows": [0], "columns": [], "cells": []}}
     at.run(timeout=30)
-    assert pages.went == [("execution", {"id": "exe_a"})]
+    assert module_pages.went == [("execution", {"id": run["id"]})]
 
 
-def test_missed_events_and_connection_errors_are_shown(
-    pages: Any, recorder: Any, silence: Exception
+def test_missed_events_are_reported_until_the_feed_is_cleared(
+    module_pages: Pages, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    recorder.answers["recent_events"] = {"events": [], "newest": "9-0", "missed": True}
-    at = pages.open("overview.live")
-    assert "arrived too quickly" in at.warning[0].value
-    press(at, "Clear")
-    recorder.refuse("recent_events", silence)
-    assert "The node is not responding" in texts(pages.open("overview.live"))
+    monkeypatch.setattr("pages.overview.live.SHOWN", 1)
+    at = module_pages.open("overview.live", live_namespace="missed")
+    create(module_pages, "missed/first")
+    create(module_pages, "missed/second")
+    assert "arrived too quickly" in at.run(timeout=30).warning[0].value
+    assert not press(at, "Clear").warning
+
+
+def test_a_connection_error_is_shown() -> None:
+    with socket.socket() as not_listening:
+        not_listening.bind(("127.0.0.1", 0))
+        with pages_of(f"http://127.0.0.1:{not_listening.getsockname()[1]}") as pages:
+            assert "The node is not responding" in texts(pages.open("overview.live"))
