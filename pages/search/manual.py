@@ -5,6 +5,7 @@ from __future__ import annotations
 import posixpath
 import re
 from typing import Final
+from urllib.parse import quote
 
 import streamlit as st
 
@@ -21,7 +22,7 @@ _LINK: Final = re.compile(r"\[([^\]]+)\]\((?!https?://)([^)#]*)(#[^)]*)?\)")
 
 def render(console: Console) -> None:
     name = st.query_params.get("topic", DEFAULT_TOPIC)
-    title, _, text = console.client.manual(name)["text"].partition("\n")
+    title, _, text = console.client.api.read_manual(quote(name))["text"].partition("\n")
     with header(title.removeprefix("# "), ""):
         pass
     st.markdown(rewrite_links(text, name))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from typing import Annotated, Final
+from urllib.parse import quote
 
 import typer
 
@@ -27,7 +28,7 @@ def search(
 ) -> None:
     """Search jobs, runs, anomalies, templates, pages and actions, best match first."""
     with connected(context) as client:
-        response = client.search(" ".join(words), limit)
+        response = client.api.search(q=" ".join(words), limit=limit)
     results = response["results"]
     table = [{**result, "id": result["params"].get("id", "")} for result in results]
     show(results, output, rows(table, COLUMNS))
@@ -49,4 +50,4 @@ def manual(
 ) -> None:
     """Print a page of the manual as Markdown."""
     with connected(context) as client:
-        write(client.manual(name)["text"])
+        write(client.api.read_manual(quote(name))["text"])

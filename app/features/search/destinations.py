@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from functools import cache
 from pathlib import Path
-from typing import Final
+from typing import Final, Literal
 
 PAGES: Final = Path(__file__).resolve().parents[3] / "pages"
 
@@ -21,7 +21,6 @@ class PaletteDestination:
     """A console page or action that the command palette can open.
 
     Attributes:
-        kind: "page" or "action".
         title: the displayed title, which ranks highest in searches.
         detail: a one-line description, which is also searched.
         page: the URL path in the console.
@@ -30,7 +29,7 @@ class PaletteDestination:
         needs: the permission required to see anything on the page.
     """
 
-    kind: str
+    kind: Literal["page", "action"]
     title: str
     detail: str
     page: str

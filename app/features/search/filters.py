@@ -10,9 +10,10 @@ from __future__ import annotations
 import re
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Final
+from typing import Final, cast
 
 from app.features.search.moments import SINCE_PATTERN, parse_since
+from app.features.search.schemas import FilterKey
 from engine.core.clock import rfc3339
 from engine.core.ids import Instant
 
@@ -30,7 +31,7 @@ _CHOICES: Final = {
     "state": ("failing", "failed", "paused", "enabled", "running"),
     "rhythm": ("nightly", "hourly", "daily", "weekly", "monthly", "quarterly", "yearly"),
 }
-FILTER_PHRASES: Final = (
+FILTER_PHRASES: Final[tuple[tuple[FilterKey, str, str], ...]] = (
     ("kind", "manual", r"how (?:do|can|should|does|to)\b(?: i| we| one)?|manual|documentation"),
     ("kind", "template", "templates?"),
     ("kind", "workflow", "workflows"),
@@ -75,12 +76,12 @@ class Filter:
     """One filter in a search query.
 
     Attributes:
-        key: kind, state, rhythm, namespace, team, tag, target or since.
+        key: what the filter restricts.
         value: the required value, as it would be written in `key:value`.
         said: the filter's start and end offsets in the query.
     """
 
-    key: str
+    key: FilterKey
     value: str
     said: tuple[int, int]
 
@@ -133,7 +134,7 @@ def parse_search_query(question: str, known: NameExists, now_us: Instant) -> Sea
     by_key: dict[str, Filter] = {}
     text = question
     for match in _EXPLICIT_FILTER.finditer(question):
-        key = match[1].lower()
+        key = cast(FilterKey, match[1].lower())
         value = _normalize_value(key, match[2].strip('"').lower(), now_us)
         if value and key not in by_key:
             by_key[key] = Filter(key, value, match.span())

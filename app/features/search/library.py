@@ -10,6 +10,7 @@ from app.features.search.destinations import PaletteDestination, palette_destina
 from app.features.search.embeddings import EmbeddingStore
 from app.features.search.index import TextIndex
 from app.features.search.manual import Section, sections
+from app.features.search.schemas import ResultKind
 from app.features.templates.marketplace import BUILT_IN, CatalogEntry, catalogue
 from engine.model.templates.template import PublishedTemplate
 from engine.state.view import View
@@ -21,7 +22,7 @@ class LibraryEntry(NamedTuple):
     A caller must have the permission `needs` and access to `namespace` to see it.
     """
 
-    kind: str
+    kind: ResultKind
     title: str
     detail: str
     page: str

@@ -6,12 +6,13 @@ Results that the caller may not see, or that fail a filter, are removed before r
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
 from typing import Final
 
 import numpy as np
 
 from analytics.anomaly_detection import describe_detector as finding_words
+from app.features.search import schemas
 from app.features.search.embeddings import Floats
 from app.features.search.filters import SearchQuery
 from app.features.search.index import Flags, top_indexes
@@ -57,7 +58,7 @@ CONFIRMED: Final = "confirm on the next page"
 class SearchResult:
     """A search result, which opens the console page `page` with `params`."""
 
-    kind: str
+    kind: schemas.ResultKind
     title: str
     detail: str
     page: str
@@ -70,9 +71,16 @@ class SearchResult:
         return self.kind, self.title * (self.kind != "manual"), self.page, *self.params.values()
 
     @property
-    def document(self) -> Document:
+    def document(self) -> schemas.SearchResult:
         """The search result in the format of API responses."""
-        return {**asdict(self), "score": round(self.score, 3)}
+        return {
+            "kind": self.kind,
+            "title": self.title,
+            "detail": self.detail,
+            "page": self.page,
+            "params": self.params,
+            "score": round(self.score, 3),
+        }
 
 
 @dataclass(frozen=True, slots=True)
@@ -201,7 +209,7 @@ class Search:
         spec, last = job.spec, self._scope.view.last_run(job.id)
         state = "paused" if not job.enabled else "failing" if last and last.failures else ""
         detail = " · ".join(filter(None, (spec.namespace, spec.schedule, state)))
-        kind = "workflow" if spec.is_workflow else "job"
+        kind: schemas.ResultKind = "workflow" if spec.is_workflow else "job"
         return SearchResult(kind, spec.name, detail, kind, {"id": job.id}, value)
 
     def _actions(self, table: JobTable, visible: Flags) -> Iterator[SearchResult]:

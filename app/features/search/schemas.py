@@ -8,11 +8,16 @@ from pydantic import Field
 
 from app.api.envelope import ResponseModel
 
+ResultKind = Literal[
+    "job", "workflow", "execution", "finding", "template", "manual", "page", "action"
+]
+FilterKey = Literal["kind", "state", "rhythm", "namespace", "team", "tag", "target", "since"]
+
 
 class SearchResult(ResponseModel):
     """One search result, which opens the console page `page` with `params`."""
 
-    kind: Literal["job", "workflow", "execution", "finding", "template", "manual", "page", "action"]
+    kind: ResultKind
     title: str
     detail: str
     page: str
@@ -23,7 +28,7 @@ class SearchResult(ResponseModel):
 class SearchFilter(ResponseModel):
     """A filter that was recognized in the search query."""
 
-    key: Literal["kind", "state", "rhythm", "namespace", "team", "tag", "target", "since"]
+    key: FilterKey
     value: str
     text: Annotated[str, Field(description="The filter in human-readable form.")]
     without: Annotated[str, Field(description="The search query with this filter removed.")]

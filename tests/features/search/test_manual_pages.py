@@ -2,22 +2,22 @@
 
 from __future__ import annotations
 
-from typing import Any
-
+from pages.search.manual import rewrite_links
 from tests.app.pages.test_pages import texts
+from tests.kit.fixtures.pages import Pages
 
-TEXT = """# Pause jobs
-
-![Pauses](../images/pauses-light.png)
-
-See [disks](install.md#disk), [why](../adr/0001-four-floors.md) and [more](https://example.com/a).
-"""
+TEXT = (
+    "See [disks](install.md#disk), [why](../adr/0001-layers.md) and [more](https://example.com/a)."
+)
 
 
-def test_a_page_is_shown_with_its_links(pages: Any, recorder: Any) -> None:
-    recorder.answers["manual"] = lambda name: {"name": name, "text": TEXT}
-    text = texts(pages.open("search.manual", topic="how-to/pause-jobs"))
-    assert recorder.called("manual") == [(("how-to/pause-jobs",), {})]
+def test_a_page_is_shown_without_its_images(module_pages: Pages) -> None:
+    text = texts(module_pages.open("search.manual", topic="how-to/pause-jobs"))
     assert "Pause jobs" in text
-    assert "[disks](manual?topic=how-to/install), why and [more](https://example.com/a)" in text
-    assert "images" not in text
+    assert "images/" not in text
+
+
+def test_links_lead_to_the_console_or_become_text() -> None:
+    assert rewrite_links(TEXT, "how-to/pause-jobs") == (
+        "See [disks](manual?topic=how-to/install), why and [more](https://example.com/a)."
+    )
