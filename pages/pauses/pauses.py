@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 import pandas as pd
 import streamlit as st
@@ -21,6 +21,9 @@ from app.console.widgets.pauses import (
     pause_jobs,
 )
 
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 PAGE = Page(
     "Pauses", ":material/pause_circle:", 13, "Operate", keywords="freeze blackout maintenance hold"
 )
@@ -31,7 +34,7 @@ COLORS: Final = {"active": "orange", "planned": "blue", "over": "gray"}
 def render(console: Console) -> None:
     with header("Pauses", f"what is paused, and why · {console.times}"):
         past = st.toggle("Include past pauses", key="pauses_past", bind="query-params")
-    pauses = console.client.pauses(past=past)["pauses"]
+    pauses = console.client.api.pauses.list(past=past)["pauses"]
     left, right = st.columns([2, 1])
     with left:
         if not pauses:
@@ -51,7 +54,7 @@ def render(console: Console) -> None:
             _form(console)
 
 
-def _table(console: Console, pauses: list[dict[str, Any]]) -> None:
+def _table(console: Console, pauses: list[types.Pause]) -> None:
     states = list(COLORS)
     table = pd.DataFrame(
         {
@@ -80,7 +83,7 @@ def _table(console: Console, pauses: list[dict[str, Any]]) -> None:
     )
 
 
-def _end_button(console: Console, pause: dict[str, Any]) -> None:
+def _end_button(console: Console, pause: types.Pause) -> None:
     scope = plain(describe_pause_scope(pause))
     verb = "Resume" if pause["state"] == "active" else "Cancel"
 

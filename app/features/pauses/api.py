@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import cast
+
 from fastapi import Depends
 from starlette.requests import Request
 
@@ -12,6 +14,8 @@ from app.api.problems import answer, fetched
 from app.api.routing import ApiRouter, needs
 from app.features.pauses.schemas import Pause, PauseRequest, Pauses
 from app.features.pauses.writes import PauseWrites
+from app.node.services import Services
+from engine.model.pause import Pause as StoredPause
 
 router = ApiRouter(
     prefix="/api/v1/pauses",
@@ -28,7 +32,7 @@ async def list_pauses(request: Request, past: bool = False) -> Reply[Pauses]:
     Set `past` to include pauses that have ended.
     """
     services = services_of(request)
-    pauses = [pause_response(services, pause) for pause in reversed(services.view.pauses())]
+    pauses = [_pause_model(services, pause) for pause in reversed(services.view.pauses())]
     listed = [pause for pause in pauses if past or pause["state"] != "over"]
     return fetched(request, {"pauses": listed, "total": len(listed)})
 
@@ -50,7 +54,7 @@ async def pause_jobs(request: Request, key: Key) -> Reply[Pause]:
     pause = await services.gate.writer(PauseWrites).pause(
         document, actor=actor_of(request), request_id=key
     )
-    return answer(pause_response(services, pause), 201)
+    return answer(_pause_model(services, pause), 201)
 
 
 @router.delete("/{identity}", responses=errors(404, 503))
@@ -64,4 +68,8 @@ async def end_pause(request: Request, identity: str, key: Key) -> Reply[Pause]:
     ended = await services.gate.writer(PauseWrites).resume(
         identity, actor=actor_of(request), request_id=key
     )
-    return answer(pause_response(services, ended))
+    return answer(_pause_model(services, ended))
+
+
+def _pause_model(services: Services, pause: StoredPause) -> Pause:
+    return cast(Pause, pause_response(services, pause))

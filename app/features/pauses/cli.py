@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Final
+from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
 from app.cli.times import TIME
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 COLUMNS: Final = ("id", "state", "scope", "job_name", "from", "until", "by", "note")
 _SCOPE_PREFIXES: Final = ("job:", "tag:", "namespace:", "all")
@@ -34,11 +37,15 @@ def pause(
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Pause jobs. Their fire times during the pause are recorded as skipped."""
-    written = {"for": length, "until": until, "from": start, "note": note}
-    document: dict[str, Any] = {name: text for name, text in written.items() if text}
-    document["scope"] = scope if scope.startswith(_SCOPE_PREFIXES) else f"job:{scope}"
+    document: types.PauseRequest = {
+        "scope": scope if scope.startswith(_SCOPE_PREFIXES) else f"job:{scope}",
+        "from": start or None,
+        "until": until or None,
+        "for": length or None,
+        "note": note,
+    }
     with connected(context) as client:
-        data = client.pause_jobs(document)
+        data = client.api.pauses.jobs(document)
     show(data, output, rows([data], COLUMNS))
 
 
@@ -49,7 +56,7 @@ def resume(
 ) -> None:
     """End a pause now, or cancel it if it has not started yet."""
     with connected(context) as client:
-        data = client.resume_jobs(identity)
+        data = client.api.pauses.end(identity)
     show(data, output, [f"{data['id']} ({data['scope']}) is over"])
 
 
@@ -60,7 +67,7 @@ def pauses(
 ) -> None:
     """List pauses, newest first."""
     with connected(context) as client:
-        data = client.pauses(past=past)
+        data = client.api.pauses.list(past=past)
     show(data, output, rows(data["pauses"], COLUMNS))
 
 
@@ -78,7 +85,7 @@ def why(
     The explanation is based on recorded events.
     """
     with connected(context) as client:
-        data = client.job_why(ref, at)
+        data = client.api.jobs.explain(ref, at=at or None)
     lines = [f"{data['at']}: {data['words']}"]
     lines += [f"  {fact['at']}  {fact['words']}" for fact in data["facts"]]
     around = [data["before"] or "none", data["after"] or "none"]
