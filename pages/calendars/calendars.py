@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 import pandas as pd
 import streamlit as st
@@ -16,11 +16,14 @@ from app.console.widgets.upload import uploaded_text
 from app.formats.text import declared_charset
 from engine.core.clock import SystemClock, to_datetime
 
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 PAGE = Page(
     "Business days", ":material/event_busy:", 4, "Build", keywords="calendars holidays weekend ics"
 )
 WEEKDAYS: Final = ("MON", "TUE", "WED", "THU", "FRI", "SAT", "SUN")
-BLANK: Final[dict[str, Any]] = {
+BLANK: Final[types.CalendarRequest] = {
     "name": "",
     "description": "",
     "weekend": ["SAT", "SUN"],
@@ -35,7 +38,7 @@ _SAVED: Final = "_calendar_saved"
 
 
 def render(console: Console) -> None:
-    calendars = console.client.business_calendars()["calendars"]
+    calendars = console.client.api.calendars.list()["calendars"]
     names = [calendar["name"] for calendar in calendars]
     if saved := st.session_state.pop(_SAVED, None):
         st.session_state["calendar_name"] = saved  # must be set before the select box is drawn
@@ -47,7 +50,7 @@ def render(console: Console) -> None:
             bind="query-params",
             label_visibility="collapsed",
         )
-    stored = None if chosen == NEW else console.client.business_calendar(chosen)
+    stored = None if chosen == NEW else console.client.api.calendars.read(chosen)
     left, right = st.columns([1, 1])
     with left:
         _form(console, stored)
@@ -65,11 +68,12 @@ def render(console: Console) -> None:
             )
 
 
-def _closures(console: Console, calendar: dict[str, Any]) -> None:
+def _closures(console: Console, calendar: types.BusinessCalendar) -> None:
     description = f"in addition to {', '.join(calendar['weekend']) or 'no weekend'}, known through "
     with card("Closed", f"{description}{calendar['through']}", key="closed"):
-        years = sorted({closure["from"][:4] for closure in calendar["closed"] + calendar["spans"]})
-        years = sorted({*years, *(text[:4] for text in calendar["dates"])})
+        starts = [day["from"] for day in calendar["closed"]]
+        starts += [span["from"] for span in calendar["spans"]]
+        years = sorted({text[:4] for text in starts + calendar["dates"]})
         if not years:
             st.caption("No other closures.")
             return
@@ -98,7 +102,7 @@ def _today() -> str:
     return f"{to_datetime(SystemClock().now_us()):%Y-%m-%d}"
 
 
-def _using_jobs(console: Console, calendar: dict[str, Any]) -> None:
+def _using_jobs(console: Console, calendar: types.BusinessCalendar) -> None:
     with card("Observed by", key="observers"):
         if not calendar["jobs"]:
             st.caption(
@@ -109,7 +113,7 @@ def _using_jobs(console: Console, calendar: dict[str, Any]) -> None:
             def delete() -> None:
                 done = console.carry_out(
                     f"delete_calendar_{calendar['name']}",
-                    lambda key: console.client.delete_business_calendar(
+                    lambda key: console.client.api.calendars.delete(
                         calendar["name"], idempotency_key=key
                     ),
                     "Deleted",
@@ -126,22 +130,29 @@ def _using_jobs(console: Console, calendar: dict[str, Any]) -> None:
         st.markdown(" · ".join(plain(name) for name in calendar["jobs"][:50]))
 
 
-def _form(console: Console, stored: dict[str, Any] | None) -> None:
-    base = stored or BLANK
-    version = f"{base['name']}_{base.get('version', 0)}"
+def _form(console: Console, stored: types.BusinessCalendar | None) -> None:
+    base: types.CalendarRequest = stored or BLANK
+    version = f"{base['name']}_{stored['version'] if stored else 0}"
     with card("What is closed", key="calendar_form"):
         document = _fields(console, base, version)
         save, check = st.columns(2)
-        unread = document["ics"] is None
-        if check.button("Preview", icon=":material/visibility:", width="stretch", disabled=unread):
+        unread = document is None
+        previewed = check.button(
+            "Preview", icon=":material/visibility:", width="stretch", disabled=unread
+        )
+        if previewed and document:
             _preview(console, document)
-        if save.button(
+        saved = save.button(
             "Save", type="primary", icon=":material/check:", width="stretch", disabled=unread
-        ):
+        )
+        if saved and document:
             _save(console, stored, document)
 
 
-def _fields(console: Console, base: dict[str, Any], version: str) -> dict[str, Any]:
+def _fields(
+    console: Console, base: types.CalendarRequest, version: str
+) -> types.CalendarRequest | None:
+    """Show the fields of a calendar, and return it, or None if the uploaded file is unreadable."""
     name = base["name"] or st.text_input("Name", placeholder="munich", key=f"cal_name_{version}")
     description = st.text_input("Description", base["description"], key=f"cal_about_{version}")
     weekend = st.pills(
@@ -151,7 +162,10 @@ def _fields(console: Console, base: dict[str, Any], version: str) -> dict[str, A
         selection_mode="multi",
         key=f"cal_week_{version}",
     )
-    countries = {country["code"]: country for country in console.client.countries()["countries"]}
+    countries = {
+        country["code"]: country
+        for country in console.client.api.calendars.list_countries()["countries"]
+    }
     row = st.columns(2)
     codes = ["", *countries]
     country = row[0].selectbox(
@@ -180,7 +194,7 @@ def _fields(console: Console, base: dict[str, Any], version: str) -> dict[str, A
         key=f"cal_o_{version}",
     )
     file = st.file_uploader("Events in iCalendar", type=["ics"], key=f"cal_ics_{version}")
-    ics = base["ics"]
+    ics: str | None = base["ics"]
     if file:
         ics = uploaded_text(file, declared_charset(file.getvalue()))
     if (
@@ -189,6 +203,8 @@ def _fields(console: Console, base: dict[str, Any], version: str) -> dict[str, A
         and st.checkbox("Without the events that it has", key=f"cal_no_ics_{version}")
     ):
         ics = ""
+    if ics is None:
+        return None
     return {
         "name": name,
         "description": description,
@@ -201,9 +217,9 @@ def _fields(console: Console, base: dict[str, Any], version: str) -> dict[str, A
     }
 
 
-def _preview(console: Console, document: dict[str, Any]) -> None:
+def _preview(console: Console, document: types.CalendarRequest) -> None:
     try:
-        preview = console.client.create_business_calendar(document, dry_run=True)
+        preview = console.client.api.calendars.create(document, dry_run=True)
     except ApiError as error:
         show_failure(error)
         return
@@ -212,18 +228,15 @@ def _preview(console: Console, document: dict[str, Any]) -> None:
     st.markdown("\n".join(["Upcoming closures:", "", *lines]) if lines else "No upcoming closures.")
 
 
-def _save(console: Console, stored: dict[str, Any] | None, document: dict[str, Any]) -> None:
-    def write(key: str) -> dict[str, Any]:
+def _save(
+    console: Console, stored: types.BusinessCalendar | None, document: types.CalendarRequest
+) -> None:
+    def write(key: str) -> types.BusinessCalendar:
         if stored is None:
-            saved: dict[str, Any] = console.client.create_business_calendar(
-                document, idempotency_key=key
-            )
-            return saved
-        version = f'"{stored["version"]}"'
-        changed: dict[str, Any] = console.client.update_business_calendar(
-            stored["name"], document, if_match=version, idempotency_key=key
+            return console.client.api.calendars.create(document, idempotency_key=key)
+        return console.client.api.calendars.update(
+            stored["name"], document, if_match=stored["version"], idempotency_key=key
         )
-        return changed
 
     saved = console.carry_out(f"calendar_{sorted(map(str, document.items()))}", write, "Saved")
     if saved is not None:

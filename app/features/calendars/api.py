@@ -5,10 +5,11 @@ Not to be confused with the `/calendar` route, which is a heatmap of past runs.
 
 from __future__ import annotations
 
+from typing import cast
+
 from fastapi import Depends
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import IfVersion, Key, actor_of, confirm_read, services_of
@@ -28,6 +29,7 @@ from app.features.calendars.schemas import (
     BusinessCalendars,
     CalendarRequest,
     Countries,
+    Country,
 )
 from app.features.calendars.writes import CalendarWrites
 from app.node.services import Services
@@ -66,7 +68,7 @@ async def list_countries(request: Request) -> Reply[Countries]:
     from app.features.calendars.closures import countries
 
     available = await run_in_threadpool(countries)
-    rows = [
+    rows: list[Country] = [
         {"code": country.code, "name": country.name, "subdivisions": list(country.subdivisions)}
         for country in available
     ]
@@ -82,7 +84,9 @@ async def list_countries(request: Request) -> Reply[Countries]:
     openapi_extra=json_body(CalendarRequest),
 )
 @needs("calendar:update")
-async def create_calendar(request: Request, key: Key, dry_run: bool = False) -> Response:
+async def create_calendar(
+    request: Request, key: Key, dry_run: bool = False
+) -> Reply[BusinessCalendar]:
     """Create a business calendar. With `dry_run`, only show its closed periods (200)."""
     calendar = await _parse_and_resolve(request, await read_object(request))
     if dry_run:
@@ -125,7 +129,7 @@ async def patch_calendar(
     """Update some fields of a business calendar with a merge patch (RFC 7396)."""
     patch = await read_object(request)
 
-    async def edit(attempt: str) -> Response:
+    async def edit(attempt: str) -> Reply[BusinessCalendar]:
         stored = _find(services_of(request), name)
         patched = merged(calendar_document(stored), patch)
         return await _replace(request, name, patched, if_version or stored.version, attempt)
@@ -135,7 +139,7 @@ async def patch_calendar(
 
 async def _replace(
     request: Request, name: str, document: Document, version: int | None, key: str
-) -> Response:
+) -> Reply[BusinessCalendar]:
     calendar = await _parse_and_resolve(request, document)
     if calendar.name != name:
         reason = f"is {calendar.name}, but the path says {name}"
@@ -162,7 +166,9 @@ async def _parse_and_resolve(request: Request, document: Document) -> Calendar:
     return await run_in_threadpool(resolve, calendar, year - YEARS_BEHIND, year + YEARS_AHEAD)
 
 
-async def _save(request: Request, calendar: Calendar, version: int | None, key: str) -> Document:
+async def _save(
+    request: Request, calendar: Calendar, version: int | None, key: str
+) -> BusinessCalendar:
     services = services_of(request)
     await services.gate.writer(CalendarWrites).save(
         calendar, if_version=version, actor=actor_of(request), request_id=key
@@ -177,7 +183,9 @@ def _find(services: Services, name: str) -> Calendar:
     return calendar
 
 
-def _calendar_response(services: Services, calendar: Calendar, *, whole: bool = True) -> Document:
+def _calendar_response(
+    services: Services, calendar: Calendar, *, whole: bool = True
+) -> BusinessCalendar:
     document = calendar_document(calendar)
     if not whole:
         document = {name: value for name, value in document.items() if name not in _DETAIL_FIELDS}
@@ -186,7 +194,7 @@ def _calendar_response(services: Services, calendar: Calendar, *, whole: bool = 
         for job in services.view.jobs()
         if job.spec.calendar == calendar.name
     ]
-    return document
+    return cast(BusinessCalendar, document)
 
 
 _DETAIL_FIELDS = ("ics", "closed", "spans")

@@ -6,7 +6,7 @@ They are unrelated to `chronosctl heatmap`, which shows a year of past runs.
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Annotated, Final
+from typing import TYPE_CHECKING, Annotated, Final, cast
 
 import typer
 
@@ -15,6 +15,9 @@ from app.cli.files import read_events
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import connected
 from app.client.errors import ApiError
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 app = typer.Typer(
     help="Manage business calendars, which define when jobs must not run.", no_args_is_help=True
@@ -28,9 +31,9 @@ Name = Annotated[str, typer.Argument(metavar="CALENDAR")]
 def list_calendars(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List business calendars and the number of jobs that use each one."""
     with connected(context) as client:
-        data = client.business_calendars()
+        data = client.api.calendars.list()
     lines = [
-        calendar | {"weekend": " ".join(calendar["weekend"]), "jobs": len(calendar["jobs"])}
+        {**calendar, "weekend": " ".join(calendar["weekend"]), "jobs": len(calendar["jobs"])}
         for calendar in data["calendars"]
     ]
     show(data, output, rows(lines, COLUMNS))
@@ -45,15 +48,16 @@ def get(
 ) -> None:
     """Show a business calendar and its closed days and times."""
     with connected(context) as client:
-        data = client.business_calendar(name)
+        data = client.api.calendars.read(name)
+    closures = [
+        {"from": day["from"], "to": day["to"], "label": day["label"]} for day in data["closed"]
+    ]
+    closures += [
+        {"from": span["from"], "to": span["until"], "label": span["label"]}
+        for span in data["spans"]
+    ]
     closed = [
-        {
-            "from": closure["from"],
-            "to": closure.get("to") or closure["until"],
-            "label": closure["label"],
-        }
-        for closure in [*data["closed"], *data["spans"]]
-        if year is None or closure["from"].startswith(f"{year:04}-")
+        closure for closure in closures if year is None or closure["from"].startswith(f"{year:04}-")
     ]
     weekend = " ".join(data["weekend"]) or "none"
     head = f"{data['name']}: weekend {weekend}, known through {data['through']}"
@@ -80,24 +84,25 @@ def apply(
     with connected(context) as client:
         documents = read_documents(file, "calendar", "name:, weekend:, country:, dates:")
         text = read_events(ics) if ics is not None else None
-        for document in documents:
+        for document in cast("list[types.CalendarRequest]", documents):
             if text is not None:
                 document["ics"] = text
             if dry_run:
-                preview = client.create_business_calendar(document, dry_run=True)
+                preview = client.api.calendars.create(document, dry_run=True)
                 days, hours = len(preview["closed"]), len(preview["spans"])
                 write(f"{preview['name']} would close {days} date ranges and {hours} time ranges")
                 continue
             try:
-                existing = client.business_calendar(str(document.get("name", "")) or "-")
+                existing = client.api.calendars.read(str(document.get("name", "")) or "-")
             except ApiError as error:
                 if error.code != "NOT_FOUND":
                     raise
-                client.create_business_calendar(document)
+                client.api.calendars.create(document)
                 write(f"{document['name']} created")
             else:
-                version = f'"{existing["version"]}"'
-                client.update_business_calendar(existing["name"], document, if_match=version)
+                client.api.calendars.update(
+                    existing["name"], document, if_match=existing["version"]
+                )
                 write(f"{document['name']} updated; {len(existing['jobs'])} jobs observe it")
 
 
@@ -105,7 +110,7 @@ def apply(
 def delete(context: typer.Context, name: Name) -> None:
     """Delete a business calendar that no job uses."""
     with connected(context) as client:
-        client.delete_business_calendar(name)
+        client.api.calendars.delete(name)
     write(f"{name} deleted")
 
 
@@ -119,10 +124,10 @@ def countries(
 ) -> None:
     """List the countries whose public holidays are available, with their subdivision codes."""
     with connected(context) as client:
-        data = client.countries()
+        data = client.api.calendars.list_countries()
     term = q.casefold()
     matches = [
-        country | {"subdivisions": " ".join(country["subdivisions"])}
+        {**country, "subdivisions": " ".join(country["subdivisions"])}
         for country in data["countries"]
         if term in country["name"].casefold() or term == country["code"].casefold()
     ]
