@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Any, Final
 
 import streamlit as st
 
@@ -28,6 +29,9 @@ from engine.core.errors import InvalidDocument
 from engine.model.kinds import KINDS
 from engine.model.resource import CONNECTION, VAULT
 
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 Json = dict[str, Any]
 PAGE: Final = "resources"
 """Name of the console page that shows resources."""
@@ -43,14 +47,19 @@ def ref_of(resource: Json) -> str:
     return "/".join(filter(None, (resource.get("namespace"), name_of(resource))))
 
 
-def title_of(kind: Json) -> str:
+def path_of(kind: types.KindOfThing, *segments: str) -> str:
+    """Return the API path of a resource kind, or of something below it."""
+    return "/".join(("/api/v1", kind["plural"], *segments))
+
+
+def title_of(kind: types.KindOfThing) -> str:
     """Return the plural title of a resource kind, which is also used in its list's URL."""
-    return str(kind["plural"]).capitalize()
+    return kind["plural"].capitalize()
 
 
-def describe_kind(kind: Json) -> str:
+def describe_kind(kind: types.KindOfThing) -> str:
     """Return a resource kind's description without its Markdown backticks."""
-    return str(kind["about"]).replace("`", "")
+    return kind["about"].replace("`", "")
 
 
 def id_of(resource: Json) -> str:
@@ -58,7 +67,7 @@ def id_of(resource: Json) -> str:
     return f"{resource['kind']}/{resource.get('namespace', '')}/{name_of(resource)}"
 
 
-def resource_editor(console: Console, kind: Json, key: str) -> None:
+def resource_editor(console: Console, kind: types.KindOfThing, key: str) -> None:
     """Show the editor for an existing resource, or for a new one if `key` is empty.
 
     Args:
@@ -67,7 +76,7 @@ def resource_editor(console: Console, kind: Json, key: str) -> None:
         key: the resource's key, or "" for a new resource.
     """
     ref = key.partition("/")[2].strip("/")
-    stored = console.client.resource(kind["plural"], ref) if ref else None
+    stored = console.client.api.request("GET", path_of(kind, ref)) if ref else None
     if stored:
         writing = yaml_draft_for(key, write_yaml(as_written(stored)), stored["version"])
         changed = f"{clock(stored['updated_at'], console.zone)} by {stored['updated_by']}"
@@ -109,7 +118,7 @@ def resource_editor(console: Console, kind: Json, key: str) -> None:
             _versions(console, kind, stored)
 
 
-def _initial_yaml(kind: Json, zone: str, prefilled: dict[str, str]) -> str:
+def _initial_yaml(kind: types.KindOfThing, zone: str, prefilled: dict[str, str]) -> str:
     """Return the initial YAML of a new resource: its required fields and the user's zone.
 
     `prefilled` holds the values that the link to this page prefilled.
@@ -127,7 +136,7 @@ def _initial_yaml(kind: Json, zone: str, prefilled: dict[str, str]) -> str:
     )
 
 
-def _notes(writing: YamlDraft, stored: Json | None, kind: Json) -> None:
+def _notes(writing: YamlDraft, stored: Json | None, kind: types.KindOfThing) -> None:
     """Show the unsaved-changes notice, and any errors that belong to no visible field."""
     newest = stored["version"] if stored else 0
     if writing.is_changed:
@@ -148,7 +157,7 @@ def _notes(writing: YamlDraft, stored: Json | None, kind: Json) -> None:
             st.error(plain(f"{field} {text}".strip()), icon=":material/error:")
 
 
-def _identity_fields(writing: YamlDraft, kind: Json) -> None:
+def _identity_fields(writing: YamlDraft, kind: types.KindOfThing) -> None:
     """Show the name and namespace fields, which cannot change once the resource is saved."""
     document, unreadable = writing.read()
     names = ("name",) if kind["is_global"] else ("name", "namespace")
@@ -170,7 +179,7 @@ def _identity_fields(writing: YamlDraft, kind: Json) -> None:
             show_field_errors(writing, name)
 
 
-def _room(kind: Json, writing: YamlDraft, stored: Json | None) -> str:
+def _room(kind: types.KindOfThing, writing: YamlDraft, stored: Json | None) -> str:
     """Return the resource's collaboration room, or "" if its kind has secret fields.
 
     Each user edits resources with secrets alone.
@@ -205,8 +214,10 @@ def _private_text_area(writing: YamlDraft) -> None:
     st.text_area("YAML", key=key, on_change=take, height=height, label_visibility="collapsed")
 
 
-def _save(console: Console, kind: Json, writing: YamlDraft, stored: Json | None) -> None:
-    client, plural = console.client, kind["plural"]
+def _save(
+    console: Console, kind: types.KindOfThing, writing: YamlDraft, stored: Json | None
+) -> None:
+    client = console.client
     writing.faults = []
     try:
         document = writing.document()
@@ -214,12 +225,11 @@ def _save(console: Console, kind: Json, writing: YamlDraft, stored: Json | None)
         writing.faults = [("", str(error.problems[0]))]
         st.rerun()
 
-    def write(key: str) -> Json:
+    def write(key: str) -> Any:
         if not stored:
-            return client.create_resource(plural, document, idempotency_key=key)
-        return client.replace_resource(
-            plural, ref_of(stored), document, version=writing.version, idempotency_key=key
-        )
+            return client.api.request("POST", path_of(kind), document=document, key=key)
+        path = path_of(kind, ref_of(stored))
+        return client.api.request("PUT", path, document=document, key=key, if_match=writing.version)
 
     intent = f"save_{writing.name}_{writing.version}_{hash((writing.text, str(writing.secrets)))}"
     saved, warnings = save_form(console, writing, intent, write)
@@ -233,12 +243,14 @@ def _save(console: Console, kind: Json, writing: YamlDraft, stored: Json | None)
 
 def _test(console: Console, kind: str, ref: str) -> None:
     """Test a saved connection or vault by logging in from the node, and show the result."""
-    client = console.client
-    with st.spinner("Connecting"):
+
+    def log_in() -> Mapping[str, Any]:
         if kind == VAULT:
-            tried = console.attempt(lambda: client.vault_answers(ref)[0])
-        else:
-            tried = console.attempt(lambda: client.test_connection(ref))
+            return console.client.api.vaults.ask(name=ref)["vaults"][0]
+        return console.client.api.connections.test(ref)
+
+    with st.spinner("Connecting"):
+        tried = console.attempt(log_in)
     if tried is not None and tried.get("fault"):
         st.error(f"**The test failed.** {plain(tried['fault'])}", icon=":material/error:")
     elif tried is not None and tried.get("warning"):
@@ -256,13 +268,13 @@ def _references(console: Console, users: list[str]) -> None:
             console.link(plain(user), page[0], id=page[1])
 
 
-def _deletion(console: Console, kind: Json, stored: Json) -> None:
+def _deletion(console: Console, kind: types.KindOfThing, stored: Json) -> None:
     ref = ref_of(stored)
 
     def delete() -> None:
         done = console.carry_out(
             f"delete_{id_of(stored)}",
-            lambda key: console.client.delete_resource(kind["plural"], ref, idempotency_key=key),
+            lambda key: console.client.api.request("DELETE", path_of(kind, ref), key=key),
             "Deleted",
         )
         if done is not None:
@@ -275,9 +287,9 @@ def _deletion(console: Console, kind: Json, stored: Json) -> None:
     confirm_button("Delete", "resource", effect, delete, ":material/delete:")
 
 
-def _versions(console: Console, kind: Json, stored: Json) -> None:
-    ref, plural = ref_of(stored), kind["plural"]
-    versions = console.client.resource_versions(plural, ref)["versions"]
+def _versions(console: Console, kind: types.KindOfThing, stored: Json) -> None:
+    path = path_of(kind, ref_of(stored), "-")
+    versions = console.client.api.request("GET", f"{path}/versions")["versions"]
     number = earlier_version(
         versions,
         lambda config: write_yaml(config).splitlines(),
@@ -289,7 +301,7 @@ def _versions(console: Console, kind: Json, stored: Json) -> None:
         return
     done = console.carry_out(
         f"rollback_{id_of(stored)}_{stored['version']}_{number}",
-        lambda key: console.client.roll_back_resource(plural, ref, number, idempotency_key=key),
+        lambda key: console.client.api.request("POST", f"{path}/rollback/{number}", key=key),
         f"Rolled back to version {number}. Secrets are unchanged",
     )
     if done is not None:

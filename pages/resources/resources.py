@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import pandas as pd
 import streamlit as st
@@ -19,10 +19,14 @@ from pages.resources.resource_editor import (
     IDENTITY_FIELDS,
     describe_kind,
     id_of,
+    path_of,
     ref_of,
     resource_editor,
     title_of,
 )
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 PAGE = Page(
     "Resources",
@@ -36,7 +40,7 @@ Json = dict[str, Any]
 
 
 def render(console: Console) -> None:
-    response = console.client.kinds()
+    response = console.client.api.list_kinds()
     kinds = {kind["name"]: kind for kind in response["kinds"]}
     new, key = st.query_params.get("new", ""), st.query_params.get("id", "")
     name = new or key.partition("/")[0]
@@ -52,7 +56,9 @@ def render(console: Console) -> None:
         _list(console, kinds, response["unknown"])
 
 
-def _list(console: Console, kinds: dict[str, Json], unknown: list[Json]) -> None:
+def _list(
+    console: Console, kinds: dict[str, types.KindOfThing], unknown: list[types.UnknownKind]
+) -> None:
     with header("Resources", "everything that you can define besides jobs"):
         add = st.button("New", type="primary", icon=":material/add:")
     titles = {
@@ -89,8 +95,8 @@ def _list(console: Console, kinds: dict[str, Json], unknown: list[Json]) -> None
         st.caption(f"Resources of kinds that only newer nodes can show: {summary}.")
 
 
-def _table(console: Console, kind: Json) -> None:
-    resources = console.client.resources(kind["plural"])
+def _table(console: Console, kind: types.KindOfThing) -> None:
+    resources = console.client.api.request("GET", path_of(kind))[kind["plural"]]
     if not resources:
         text = "Create one here, or with `chronosctl apply -f FILE`."
         empty_state(f"No {plain(kind['name'])} yet", text, key="resources")

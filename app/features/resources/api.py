@@ -10,11 +10,10 @@ from typing import Annotated, Final, NamedTuple
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import IfVersion, Key, actor_of, confirm_read, services_of
-from app.api.envelope import documents, json_body, patch_body
+from app.api.envelope import Reply, documents, json_body, patch_body
 from app.api.merge import merged, retry_on_version_conflict
 from app.api.problems import answer, fetched, invalid
 from app.api.resource_schemas import shapes_of
@@ -41,7 +40,7 @@ def routes_of(kind: Kind) -> ApiRouter:
 
     async def list_all(
         request: Request, namespace: Annotated[str | None, Query()] = None
-    ) -> Response:
+    ) -> Reply[Document]:
         services = services_of(request)
         resources = [
             resource
@@ -52,14 +51,14 @@ def routes_of(kind: Kind) -> ApiRouter:
         return fetched(request, {kind.plural: listed, "total": len(listed)})
 
     @needs(kind.asked("create"))
-    async def create(request: Request, key: Key, comment: Comment = "") -> Response:
+    async def create(request: Request, key: Key, comment: Comment = "") -> Reply[Document]:
         saved = await _save(request, kind, await read_object(request), Edit(key, 0, comment))
         location = "/".join(
             filter(None, (kind.plural, saved.get("namespace"), saved[kind.identity]))
         )
         return answer(saved, 201, {"Location": f"/api/v1/{location}"})
 
-    async def read(request: Request, ref: str) -> Response:
+    async def read(request: Request, ref: str) -> Reply[Document]:
         services = services_of(request)
         resource = find_resource(services, kind, ref)
         (document,) = await run_in_threadpool(resource_responses, services, kind, [resource])
@@ -68,17 +67,17 @@ def routes_of(kind: Kind) -> ApiRouter:
     @needs(kind.asked("update"))
     async def replace(
         request: Request, ref: str, key: Key, if_version: IfVersion, comment: Comment = ""
-    ) -> Response:
+    ) -> Reply[Document]:
         document = await read_object(request)
         return await _replace(request, kind, ref, document, Edit(key, if_version, comment))
 
     @needs(kind.asked("update"))
     async def patch(
         request: Request, ref: str, key: Key, if_version: IfVersion, comment: Comment = ""
-    ) -> Response:
+    ) -> Reply[Document]:
         changes = await read_object(request)
 
-        async def attempted(attempt: str) -> Response:
+        async def attempted(attempt: str) -> Reply[Document]:
             stored = find_resource(services_of(request), kind, ref)
             patched = merged(kind.document(stored), changes)
             edit = Edit(attempt, if_version or stored.version, comment)
@@ -87,7 +86,9 @@ def routes_of(kind: Kind) -> ApiRouter:
         return await retry_on_version_conflict(attempted, key, if_version)
 
     @needs(kind.asked("delete"))
-    async def delete(request: Request, ref: str, key: Key, comment: Comment = "") -> Response:
+    async def delete(
+        request: Request, ref: str, key: Key, comment: Comment = ""
+    ) -> Reply[Document]:
         services = services_of(request)
         resource = find_resource(services, kind, ref)
         (deleted,) = await run_in_threadpool(resource_responses, services, kind, [resource])
@@ -165,7 +166,7 @@ class Edit(NamedTuple):
 
 async def _replace(
     request: Request, kind: Kind, ref: str, document: Document, edit: Edit
-) -> Response:
+) -> Reply[Document]:
     stored = find_resource(services_of(request), kind, ref)
     for field, value in ((kind.identity, stored.name), ("namespace", stored.namespace or None)):
         if document.get(field, value) != value:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Any, Final
+from typing import Any, Final, cast
 
 from fastapi import Depends
 from starlette.requests import Request
@@ -15,7 +15,12 @@ from app.api.problems import answer, invalid
 from app.api.resources import planned_change
 from app.api.routing import ApiRouter
 from app.features.jobs.apply_api import plan_job_changes, result_of, write_job_changes
-from app.features.resources.apply_schemas import AppliedDocuments, DocumentsToApply
+from app.features.resources.apply_schemas import (
+    AppliedDocument,
+    AppliedDocuments,
+    ApplyResult,
+    DocumentsToApply,
+)
 from app.writes.policies import PolicyViolationError, merge_violations
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import sub_request_id
@@ -97,14 +102,7 @@ async def apply_documents(
         if jobs:
             done = await write_job_changes(services, job_documents, live, after, actor, key)
             results |= zip(jobs, (outcome["result"] for outcome in done), strict=True)
-    rows = [
-        {
-            "kind": document.get("kind", JOB),
-            "name": _qualified_name(document),
-            "result": results[index],
-        }
-        for index, document in enumerate(submitted)
-    ]
+    rows = [_result_row(document, results[index]) for index, document in enumerate(submitted)]
     if dry_run and detail:
         changes = {index: planned_change(services, submitted[index]) for index in resource_indexes}
         for index, before, job in zip(jobs, live, after, strict=True):
@@ -114,8 +112,16 @@ async def apply_documents(
             }
         for index, row in enumerate(rows):
             if row["result"] != "unchanged":
-                row.update(changes[index])
+                row["before"], row["after"] = changes[index]["before"], changes[index]["after"]
     return answer({"documents": rows})
+
+
+def _result_row(document: Document, result: str) -> AppliedDocument:
+    return {
+        "kind": document.get("kind", JOB),
+        "name": _qualified_name(document),
+        "result": cast(ApplyResult, result),
+    }
 
 
 def _as_job(document: Document) -> Document:

@@ -8,6 +8,8 @@ from pydantic import Field
 
 from app.api.envelope import ApiModel, ResponseModel
 
+ApplyResult = Literal["created", "updated", "unchanged"]
+
 
 class DocumentsToApply(ApiModel):
     """The desired state of jobs and resources, each identified by kind, namespace and name."""
@@ -27,7 +29,7 @@ class AppliedDocument(ResponseModel):
 
     kind: str
     name: str
-    result: Literal["created", "updated", "unchanged"]
+    result: ApplyResult
     before: NotRequired[dict[str, Any] | None]
     after: NotRequired[dict[str, Any] | None]
 

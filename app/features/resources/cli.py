@@ -6,18 +6,19 @@ They work on jobs and on all kinds of resources.
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Annotated, Any, Final
 
 import typer
-from pydantic import BaseModel
+from pydantic import TypeAdapter
 
 from app.cli.differences import difference
 from app.cli.documents import job_ref, read_documents
 from app.cli.field_help import UnknownKindOrField, describe_field_path
 from app.cli.output import Output, OutputOption, columns_of, fields, rows, show, write
 from app.cli.session import REFUSED, WRONG_USAGE, connected, refuse
+from app.client.client import Client
 from app.features.calendars.schemas import CalendarRequest
 from app.features.jobs.schemas import JobDocument
 from app.features.sql.schemas import QueryRequest
@@ -33,7 +34,7 @@ SUFFIXES: Final = (".yaml", ".yml", ".json")
 BATCH_SIZE: Final = 500
 JOB: Final = ("job", "jobs")
 WORKFLOW: Final = ("workflow", "workflows")
-DOCUMENT_MODELS: Final[dict[str, type[BaseModel]]] = {
+DOCUMENT_MODELS: Final[dict[str, type]] = {
     "job": JobDocument,
     "calendar": CalendarRequest,
     "query": QueryRequest,
@@ -73,7 +74,9 @@ def apply(
         done = [
             result
             for batch in _batches(file)
-            for result in client.apply_documents(batch, dry_run=dry_run)
+            for result in client.api.apply_documents({"documents": batch}, dry_run=dry_run)[
+                "documents"
+            ]
         ]
     show(done, output, rows(done, ("kind", "name", "result")))
     if dry_run and any(result["result"] != "unchanged" for result in done):
@@ -85,12 +88,13 @@ def diff(context: typer.Context, file: Files) -> None:
     differs = False
     with connected(context) as client:
         for batch in _batches(file):
-            for result in client.apply_documents(batch, dry_run=True, detail=True):
+            plan = client.api.apply_documents({"documents": batch}, dry_run=True, detail=True)
+            for result in plan["documents"]:
                 if result["result"] == "unchanged":
                     continue
                 differs = True
                 name = f"{result['kind']} {result['name']}"
-                write("\n".join(difference(name, result["before"], result["after"])))
+                write("\n".join(difference(name, result["before"], result["after"] or {})))
     if differs:
         raise typer.Exit(REFUSED)
 
@@ -140,12 +144,13 @@ def get(
     with connected(context) as client:
         if ref is None:
             columns = ["namespace", "name", "version", "updated_by"]
+            items: Sequence[Mapping[str, Any]]
             if plural in JOB:
-                items = client.jobs()["jobs"]
+                items = list(client.api.jobs.list())
             elif plural in WORKFLOW:
-                items = client.workflows(limit=1000)["workflows"]
+                items = client.api.workflows.list(limit=1000)["workflows"]
             else:
-                items = client.resources(plural)
+                items = client.api.request("GET", f"/api/v1/{plural}")[plural]
                 about = next(
                     candidate for candidate in KINDS.values() if candidate.plural == plural
                 )
@@ -154,14 +159,19 @@ def get(
                 columns = [*scope, *identity, *columns[1:]]
             show(items, output or Output.TABLE, rows(items, columns))
             return
-        if plural in WORKFLOW:
-            item = client.workflow(job_ref(ref))
-            if output is None:
-                sys.stdout.write(workflow_source_text(item))
-                return
-        else:
-            item = client.job(job_ref(ref)) if plural in JOB else client.resource(plural, ref)
+        item = read_document(client, plural, ref)
+    if plural in WORKFLOW and output is None:
+        sys.stdout.write(workflow_source_text(item))
+        return
     show(item, output or Output.YAML, fields(item))
+
+
+def read_document(client: Client, plural: str, ref: str) -> dict[str, Any]:
+    """Fetch a job, a workflow or a resource, given the plural of its kind."""
+    if plural in (*JOB, *WORKFLOW):
+        ref = job_ref(ref)
+    document: dict[str, Any] = client.api.request("GET", f"/api/v1/{plural}/{ref}")
+    return document
 
 
 def delete(context: typer.Context, kind: Kind, ref: Ref) -> None:
@@ -169,9 +179,9 @@ def delete(context: typer.Context, kind: Kind, ref: Ref) -> None:
     plural = plural_of(kind)
     with connected(context) as client:
         if plural in (*JOB, *WORKFLOW):
-            client.delete_job(job_ref(ref))
+            client.api.jobs.delete(job_ref(ref))
         else:
-            client.delete_resource(plural, ref)
+            client.api.request("DELETE", f"/api/v1/{plural}/{ref}")
     write(f"{ref} deleted")
 
 
@@ -199,13 +209,11 @@ def explanation(kind: str | None) -> list[str]:
         lines = [[name, (models[name].__doc__ or "").partition("\n")[0]] for name in sorted(models)]
         return columns_of(lines)
     name, *path = kind.split(".")
-    plurals: dict[str, type[BaseModel]] = {
-        declared.plural: declared.spec for declared in KINDS.values()
-    }
+    plurals: dict[str, type] = {declared.plural: declared.spec for declared in KINDS.values()}
     plurals |= {"jobs": JobDocument, "workflows": WorkflowDocument}
     if (spec := (models | plurals).get(name)) is None:
         raise UnknownKindOrField(f"{name} is not a kind: {one_of(name, models)}")
-    return describe_field_path(spec.model_json_schema(), name, path)
+    return describe_field_path(TypeAdapter(spec).json_schema(), name, path)
 
 
 def plural_of(kind: str) -> str:

@@ -11,7 +11,6 @@ from typing import Any, Final
 
 import typer
 
-from app.cli.documents import job_ref
 from app.cli.output import write
 from app.cli.session import connected, print_notice, refuse
 from app.client.client import Client
@@ -19,7 +18,7 @@ from app.client.errors import ApiError, Unreachable
 from app.client.jobs import SET_BY_CHRONOS
 from app.client.resources import as_written
 from app.config.environment import editor_command
-from app.features.resources.cli import JOB, WORKFLOW, Kind, Ref, plural_of
+from app.features.resources.cli import JOB, WORKFLOW, Kind, Ref, plural_of, read_document
 from app.formats.document import parse, write_yaml
 from app.formats.workflow_text import SOURCE, workflow_source_text
 from engine.core.errors import InvalidDocument, Problem
@@ -56,20 +55,14 @@ def edit(context: typer.Context, kind: Kind, ref: Ref) -> None:
 
 def _load_for_editing(client: Client, plural: str, ref: str) -> tuple[Json, Callable[[Json], Json]]:
     """Return an editable document, and a function that saves it if its version is unchanged."""
-    if plural in JOB:
-        job = client.job(job_ref(ref))
-        tag = f'"{job["version"]}"'
-        return job, lambda document: client.update_job(job["id"], document, if_match=tag)
-    if plural in WORKFLOW:
-        workflow = client.workflow(job_ref(ref))
-        tag = f'"{workflow["version"]}"'
-        return workflow, lambda document: client.update_workflow(
-            workflow["id"], document, if_match=tag
-        )
-    resource = client.resource(plural, ref)
-    version = resource["version"]
-    return as_written(resource) | {"version": version}, lambda document: client.replace_resource(
-        plural, ref, document, version=version
+    stored = read_document(client, plural, ref)
+    version = stored["version"]
+    if plural in (*JOB, *WORKFLOW):
+        ref = stored["id"]
+    else:
+        stored = as_written(stored) | {"version": version}
+    return stored, lambda document: client.api.request(
+        "PUT", f"/api/v1/{plural}/{ref}", document=document, if_match=version
     )
 
 

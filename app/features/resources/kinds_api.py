@@ -10,7 +10,7 @@ from starlette.requests import Request
 from app.api.deps import confirm_read, services_of
 from app.api.envelope import Reply
 from app.api.problems import fetched
-from app.api.resource_schemas import Kinds
+from app.api.resource_schemas import KindOfThing, Kinds, UnknownKind
 from app.api.routing import ApiRouter
 from engine.model.kinds import KINDS
 
@@ -25,7 +25,7 @@ async def list_kinds(request: Request) -> Reply[Kinds]:
     can be viewed on those nodes.
     """
     totals = Counter(resource.kind for resource in services_of(request).view.resources())
-    kinds = [
+    kinds: list[KindOfThing] = [
         {
             "name": kind.name,
             "plural": kind.plural,
@@ -36,5 +36,7 @@ async def list_kinds(request: Request) -> Reply[Kinds]:
         }
         for kind in sorted(KINDS.values(), key=lambda kind: kind.plural)
     ]
-    unknown = [{"name": name, "total": total} for name, total in sorted(totals.items())]
+    unknown: list[UnknownKind] = [
+        {"name": name, "total": total} for name, total in sorted(totals.items())
+    ]
     return fetched(request, {"kinds": kinds, "unknown": unknown})

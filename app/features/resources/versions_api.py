@@ -2,20 +2,20 @@
 
 from __future__ import annotations
 
+from typing import cast
+
 from fastapi import Depends
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.deps import Key, actor_of, confirm_read, services_of
-from app.api.envelope import Envelope, documents
+from app.api.envelope import Reply, errors
 from app.api.problems import answer, fetched, not_found
 from app.api.resource_schemas import ResourceVersion, ResourceVersions, RolledBackResource
 from app.api.resources import find_resource, resource_responses
 from app.api.routing import ApiRouter, needs
 from app.features.jobs.versions_api import Number, catch_up
 from engine.history.queries.resource_versions import ResourceHistory, resource_history
-from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS, Kind
 
 
@@ -29,17 +29,17 @@ def routes_of(kind: Kind) -> ApiRouter:
     )
     version = "/versions/{number}"
 
-    async def list_versions(request: Request, ref: str) -> Response:
-        past = await _version_history(request, kind, ref)
-        total = len(past.versions)
-        return fetched(request, {**past._asdict(), "total": total})
+    async def list_versions(request: Request, ref: str) -> Reply[ResourceVersions]:
+        return fetched(request, _versions_document(await _version_history(request, kind, ref)))
 
-    async def read_version(request: Request, ref: str, number: Number) -> Response:
+    async def read_version(request: Request, ref: str, number: Number) -> Reply[ResourceVersion]:
         past = await _version_history(request, kind, ref)
         return fetched(request, _version(kind, ref, past, number))
 
     @needs(kind.permission("update"))
-    async def roll_back(request: Request, ref: str, number: Number, key: Key) -> Response:
+    async def roll_back(
+        request: Request, ref: str, number: Number, key: Key
+    ) -> Reply[RolledBackResource]:
         services = services_of(request)
         past = await _version_history(request, kind, ref)
         _version(kind, ref, past, number)
@@ -62,7 +62,7 @@ def routes_of(kind: Kind) -> ApiRouter:
             }
         )
 
-    for function, method, path, title, about, shape, codes in (
+    for function, method, path, title, about, codes in (
         (
             list_versions,
             "GET",
@@ -72,7 +72,6 @@ def routes_of(kind: Kind) -> ApiRouter:
                 "List the versions of a resource since it was last created, newest first. "
                 "This also works for a deleted resource."
             ),
-            ResourceVersions,
             (404,),
         ),
         (
@@ -81,7 +80,6 @@ def routes_of(kind: Kind) -> ApiRouter:
             version,
             f"Read {kind.name} version",
             "Show an earlier version of a resource, with its secrets redacted.",
-            ResourceVersion,
             (400, 404),
         ),
         (
@@ -93,7 +91,6 @@ def routes_of(kind: Kind) -> ApiRouter:
                 "Restore an earlier version of a resource as its newest version. Secrets "
                 "keep their current values."
             ),
-            RolledBackResource,
             (400, 404, 409, 503),
         ),
     ):
@@ -104,8 +101,7 @@ def routes_of(kind: Kind) -> ApiRouter:
             name=title.lower().replace(" ", "_"),
             summary=title,
             description=about,
-            # the model is one of three, chosen at run time
-            responses=documents(200, Envelope[shape], *codes),  # type: ignore[valid-type]
+            responses=errors(*codes),
         )
     return router
 
@@ -119,8 +115,12 @@ async def _version_history(request: Request, kind: Kind, ref: str) -> ResourceHi
     return past
 
 
-def _version(kind: Kind, ref: str, past: ResourceHistory, number: int) -> Document:
-    for version in past.versions:
+def _versions_document(past: ResourceHistory) -> ResourceVersions:
+    return cast(ResourceVersions, {**past._asdict(), "total": len(past.versions)})
+
+
+def _version(kind: Kind, ref: str, past: ResourceHistory, number: int) -> ResourceVersion:
+    for version in _versions_document(past)["versions"]:
         if version["version"] == number:
             return version
     hint = f"use a version number from GET /api/v1/{kind.plural}/{ref}/-/versions"

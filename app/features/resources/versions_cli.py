@@ -29,10 +29,7 @@ def history(
     """
     plural = plural_of(kind)
     with connected(context) as client:
-        if plural in JOB:
-            data = client.job_versions(job_ref(ref))
-        else:
-            data = client.resource_versions(plural, ref)
+        data = client.api.request("GET", f"{_versions_root(plural, ref)}/versions")
     columns = ["version", "created_at", "created_by", "comment"]
     if patch:
         show(data, output, _patches(f"{kind} {ref}", data["versions"]))
@@ -47,6 +44,11 @@ def history(
         write(
             f"deleted by {deletion['by']} at {deletion['at']}" + f" {deletion['comment']}".rstrip()
         )
+
+
+def _versions_root(plural: str, ref: str) -> str:
+    """Return the API path below which a job or resource has its versions and rollback routes."""
+    return f"/api/v1/jobs/{job_ref(ref)}" if plural in JOB else f"/api/v1/{plural}/{ref}/-"
 
 
 def _patches(name: str, versions: Sequence[dict[str, Any]]) -> Iterator[str]:
@@ -70,10 +72,7 @@ def rollback(context: typer.Context, kind: Kind, ref: Ref, version: int) -> None
     """
     plural = plural_of(kind)
     with connected(context) as client:
-        if plural in JOB:
-            done = client.rollback_job(job_ref(ref), version)
-        else:
-            done = client.roll_back_resource(plural, ref, version)
+        done = client.api.request("POST", f"{_versions_root(plural, ref)}/rollback/{version}")
     write(f"{kind} {ref} is now version {done['new_version']}, as version {version} was")
     if secrets := done.get("kept"):
         write(f"{', '.join(secrets)} not rolled back: earlier secret values are not stored")

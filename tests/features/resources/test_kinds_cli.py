@@ -5,12 +5,17 @@ These are `apply`, `diff`, `get`, `edit`, `history`, `rollback`, `delete` and `e
 
 from __future__ import annotations
 
+import json
 import tempfile
+from contextlib import closing
 from pathlib import Path
 
 import pytest
 
+from app.api.deps import LIMIT_MAX
+from app.client.client import Client
 from tests.kit.fixtures.cli import Run
+from tests.kit.served import ServedNode
 
 
 def test_a_directory_of_resources_is_applied_listed_and_deleted(run: Run, tmp_path: Path) -> None:
@@ -30,6 +35,14 @@ def test_a_directory_of_resources_is_applied_listed_and_deleted(run: Run, tmp_pa
     assert run("delete", "channel", "ops").exit_code == 1
     assert run("delete", "rule", "night").exit_code == 0
     assert run("delete", "job", "a").exit_code == 0
+
+
+def test_get_lists_the_jobs_of_all_pages(run: Run, served: ServedNode) -> None:
+    job = {"schedule": "@daily", "webhook": {"url": served.url}}
+    jobs = [job | {"name": f"job{number}"} for number in range(LIMIT_MAX + 1)]
+    with closing(Client(served.url)) as client:
+        client.api.jobs.create_batch({"jobs": jobs})
+    assert len(json.loads(run("get", "job", "-o", "json").output)) == len(jobs)
 
 
 def test_explain_describes_kinds_and_fields(run: Run) -> None:
