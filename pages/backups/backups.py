@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import shlex
-from collections.abc import Mapping
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 import streamlit as st
 
@@ -13,6 +12,9 @@ from app.console.session import Console
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.states import select_from_state_table
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 PAGE = Page(
     "Backups",
@@ -31,7 +33,7 @@ def render(console: Console) -> None:
         if st.button("Refresh", icon=":material/refresh:"):
             st.rerun()
         console.link("New backup", "resources", kind="Backups")
-    backups = console.client.backup_states()
+    backups = console.client.api.backups.list_states()["backups"]
     if not backups:
         empty_state(
             "No backup yet",
@@ -55,7 +57,7 @@ def render(console: Console) -> None:
     _backup_details(console, next(backup for backup in backups if backup["backup"] == chosen))
 
 
-def _backup_details(console: Console, backup: Mapping[str, Any]) -> None:
+def _backup_details(console: Console, backup: types.BackupStatus) -> None:
     name = backup["backup"]
     with card(plain(name), "", key="backup"):
         if backup["fault"]:
@@ -65,7 +67,7 @@ def _backup_details(console: Console, backup: Mapping[str, Any]) -> None:
                 "To restore the cluster to any point in this period, run this on a new machine:"
             )
             st.code(
-                _restore_command(console.client.resource("backups", name), backup["through"]),
+                _restore_command(console.client.api.backups.read(name), backup["through"]),
                 "bash",
             )
         elif backup["state"] == "new":
@@ -73,14 +75,14 @@ def _backup_details(console: Console, backup: Mapping[str, Any]) -> None:
         if st.button("Back up now", icon=":material/backup:", key="backup_now"):
             done = console.carry_out(
                 f"backup_{name}",
-                lambda key: console.client.run_backup(name, idempotency_key=key),
+                lambda key: console.client.api.backups.run(name, idempotency_key=key),
                 "The state is being backed up and verified",
             )
             if done is not None:
                 st.rerun()
 
 
-def _restore_command(backup: Mapping[str, Any], at: str) -> str:
+def _restore_command(backup: types.Backup, at: str | None) -> str:
     """Return the shell command that restores a backup to the time `at`."""
-    source = f"s3://{backup['place']}" if backup["connection"] else backup["place"]
+    source = f"s3://{backup['place']}" if backup.get("connection") else backup["place"]
     return f"chronos restore {shlex.quote(source)} --at {at} --data-dir /var/lib/chronos"

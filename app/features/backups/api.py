@@ -14,7 +14,6 @@ from app.features.backups.schemas import BackupStates, BackupStatus
 from app.features.backups.writes import BackupWrites
 from app.node.services import Services
 from engine.core.clock import rfc3339
-from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS
 from engine.model.resource import BACKUP, Resource
 
@@ -57,7 +56,7 @@ async def run_backup(request: Request, ref: str, key: Key) -> Reply[BackupStatus
     return answer(_status_document(services, backup), 202)
 
 
-def _status_document(services: Services, backup: Resource) -> Document:
+def _status_document(services: Services, backup: Resource) -> BackupStatus:
     archived = services.view.archived(backup.name)
     if not backup.body.get("enabled", True):
         state = "off"

@@ -13,7 +13,6 @@ from app.api.routing import ApiRouter
 from app.features.cold_storage.schemas import DepotStates, DepotStatus
 from app.node.services import Services
 from engine.history.storage.schema import ATTEMPTS
-from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS
 from engine.model.resource import DEPOT, Resource
 
@@ -40,7 +39,7 @@ async def depot_status(request: Request, ref: str) -> Reply[DepotStatus]:
     return fetched(request, _status_document(services, find_resource(services, KINDS[DEPOT], ref)))
 
 
-def _status_document(services: Services, depot: Resource) -> Document:
+def _status_document(services: Services, depot: Resource) -> DepotStatus:
     elsewhere = services.history.elsewhere
     days = [day for day in elsewhere.days().values() if day.depot == depot.name and day.pieces]
     error = elsewhere.faults.get(depot.name, "")
