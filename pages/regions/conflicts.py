@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping
 from functools import partial
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final, Literal
 
 import pandas as pd
 import streamlit as st
@@ -15,6 +15,9 @@ from app.console.session import Console
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.states import select_from_state_table
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 PAGE = Page(
     "Conflicts",
@@ -29,7 +32,7 @@ SHOWN: Final = 200
 
 
 def render(console: Console) -> None:
-    response = console.client.region_conflicts(limit=SHOWN)
+    response = console.client.api.regions.conflicts(limit=SHOWN)
     with header("Conflicts", f"concurrent edits in different regions · {console.times}"):
         if st.button("Refresh", icon=":material/refresh:"):
             st.rerun()
@@ -70,7 +73,7 @@ def _sync_errors(errors: Mapping[str, str]) -> None:
             )
 
 
-def _conflict_details(console: Console, conflict: Mapping[str, Any]) -> None:
+def _conflict_details(console: Console, conflict: types.RegionConflict) -> None:
     kind, namespace, name = conflict["thing"].split("/", 2)
     ref = f"{namespace}/{name}" if namespace else name
     edit = f"edit in {conflict['region']}"
@@ -104,15 +107,17 @@ def _edit_verb(edit: Any) -> str:
     return "deleted" if edit is None else "kept"
 
 
-def _state(conflict: Mapping[str, Any]) -> str:
+def _state(conflict: types.RegionConflict) -> str:
     return "is deleted" if conflict["present"] is None else "is there"
 
 
-def _button(console: Console, conflict: Mapping[str, Any], label: str, take: str) -> None:
+def _button(
+    console: Console, conflict: types.RegionConflict, label: str, take: Literal["present", "edit"]
+) -> None:
     name = conflict["conflict"]
     if not st.button(plain(label), key=f"{take}_{name}", width="stretch"):
         return
-    act = partial(console.client.decide_conflict, name, take)
+    act = partial(console.client.api.regions.decide_conflict, {"conflict": name, "take": take})
     done = console.carry_out(
         f"{take}_{name}", lambda key: act(idempotency_key=key), "Conflict resolved for all regions"
     )

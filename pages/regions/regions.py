@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from typing import Any, Final
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Final
 
 import pandas as pd
 import streamlit as st
@@ -15,6 +15,9 @@ from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card, empty_state, header, unreachable
 from app.console.widgets.rows import linked_table
 from pages.regions.world import world
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 PAGE = Page(
     "Regions",
@@ -63,7 +66,7 @@ def _live(console: Console) -> None:
 def _regions(console: Console) -> list[str]:
     """Show the state of all regions, and return their names."""
     try:
-        response = console.client.region_states()
+        response = console.client.api.regions.states()
     except Unreachable as error:
         unreachable(error)
         return []
@@ -71,19 +74,25 @@ def _regions(console: Console) -> list[str]:
         show_error(error)
         return []
     regions = response["regions"]
-    for region in regions:  # without a majority, the regions cannot agree that one is away
-        if region["state"] in ("active", "returned") and region.get("is_responding") is False:
-            region["state"] = "silent"
     if not regions:
         _how_to_join()
         return []
     _notices(console, response)
-    spec = world(regions)
+    spec = world([{**region, "state": _state(region)} for region in regions])
     if spec:
-        summary = ", ".join(f"{region['region']} is {region['state']}" for region in regions)
+        summary = ", ".join(f"{region['region']} is {_state(region)}" for region in regions)
         st.vega_lite_chart(spec, key="regions_map", width="stretch", alt=f"Map: {summary}")
     _table(console, regions)
     return [region["region"] for region in regions]
+
+
+def _state(region: types.RegionStatus) -> str:
+    """Return a region's agreed state, or `silent` if it does not respond despite that state.
+
+    Without a majority, the regions cannot agree that one is away.
+    """
+    is_silent = region["state"] in ("active", "returned") and region.get("is_responding") is False
+    return "silent" if is_silent else region["state"]
 
 
 def _how_to_join() -> None:
@@ -98,7 +107,7 @@ def _how_to_join() -> None:
         st.code(JOIN, language="bash")
 
 
-def _notices(console: Console, response: Mapping[str, Any]) -> None:
+def _notices(console: Console, response: types.RegionStates) -> None:
     """Show warnings about unavailable regions, and about jobs that no region can run."""
     if not response["runs_jobs"]:
         st.error(
@@ -107,11 +116,7 @@ def _notices(console: Console, response: Mapping[str, Any]) -> None:
             icon=":material/link_off:",
         )
     for region in response["regions"]:
-        if (
-            region["state"] in ("away", "silent", "returned")
-            or region["elsewhere"]
-            or region["why"]
-        ):
+        if _state(region) in ("away", "silent", "returned") or region["elsewhere"] or region["why"]:
             _notice(console, region)
     if jobs := response["unplaced_jobs"]:
         st.markdown(
@@ -119,9 +124,10 @@ def _notices(console: Console, response: Mapping[str, Any]) -> None:
         )
 
 
-def _notice(console: Console, region: Mapping[str, Any]) -> None:
+def _notice(console: Console, region: types.RegionStatus) -> None:
     """Show what happened to a region, with a button that lists its jobs."""
-    badge, name = f":{STATES[region['state']]}-badge[{region['state']}]", region["region"]
+    state, name = _state(region), region["region"]
+    badge = f":{STATES[state]}-badge[{state}]"
     with st.container(horizontal=True, vertical_alignment="center", key=f"region_{name}"):
         st.markdown(f"{badge} **{plain(name)}** {_status_text(console, region)}", width="content")
         if region["elsewhere"]:
@@ -133,19 +139,19 @@ def _filter_by_owner(owner: str) -> None:
     st.session_state.update(regions_q="", regions_in=None, regions_of=owner)
 
 
-def _status_text(console: Console, region: Mapping[str, Any]) -> str:
+def _status_text(console: Console, region: types.RegionStatus) -> str:
     """Describe what happened to a region and its jobs."""
-    parts = []
-    if region["state"] == "away":
+    parts, state = [], _state(region)
+    if state == "away":
         last_seen = region["heard_at"]
         parts.append(
             f"last responded at {clock(last_seen, console.zone)}"
             if last_seen
             else "is not responding"
         )
-    elif region["state"] == "silent":
+    elif state == "silent":
         parts.append("is not responding, and the jobs that it ran have not been taken over")
-    elif region["state"] == "returned":
+    elif state == "returned":
         parts.append("is back, and will take back all its jobs within 5 minutes")
     takeovers = [f"{plain(name)} runs {jobs:,}" for name, jobs in region["elsewhere"].items()]
     if takeovers:
@@ -155,11 +161,11 @@ def _status_text(console: Console, region: Mapping[str, Any]) -> str:
     return " · ".join(parts)
 
 
-def _table(console: Console, regions: Sequence[Mapping[str, Any]]) -> None:
+def _table(console: Console, regions: Sequence[types.RegionStatus]) -> None:
     suffixes = {region["region"]: " (this one)" if region["is_own"] else "" for region in regions}
     table = pd.DataFrame(
         {
-            "state": [[region["state"]] for region in regions],
+            "state": [[_state(region)] for region in regions],
             "region": [region["region"] + suffixes[region["region"]] for region in regions],
             "country": [region["country"] for region in regions],
             "jobs": [region["jobs"] for region in regions],
@@ -196,8 +202,9 @@ def _jobs(console: Console, regions: Sequence[str]) -> None:
         filters = _filters(regions)
         key = f"regions_page_{hash(str(filters))}"
         page = st.session_state.get(key, 1)
-        response = console.client.placed_jobs(
-            **filters, limit=PAGE_SIZE, offset=(page - 1) * PAGE_SIZE
+        paging = {"limit": PAGE_SIZE, "offset": (page - 1) * PAGE_SIZE}
+        response: types.PlacedJobs = console.client.api.request(
+            "GET", "/api/v1/regions/-/jobs", filters | paging
         )
         jobs, total = response["jobs"], response["total"]
         if not total:

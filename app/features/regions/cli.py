@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Final
+from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import typer
 
@@ -10,6 +10,10 @@ from app.cli.kind_options import fields_from_options, with_fields_of
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.resources import commands_of
 from app.cli.session import connected
+from app.cli.upsert import set_resource
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 app = commands_of(
     "region",
@@ -32,7 +36,7 @@ JOB_COLUMNS: Final = ("job", "regions", "why", "owner", "placement")
 def status(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """Show each region's status, its number of jobs, and which regions took over its jobs."""
     with connected(context) as client:
-        states = client.region_states()
+        states = client.api.regions.states()
     notes = []
     if not states["runs_jobs"]:
         notes.append(
@@ -71,11 +75,12 @@ def jobs(
 ) -> None:
     """Show the region in which each job runs, and the reason."""
     with connected(context) as client:
-        page = client.placed_jobs(
-            job=job, q=words, region=region, owner=owner, limit=limit, offset=offset
+        filters = {"job": job, "q": words, "region": region, "owner": owner}
+        page: types.PlacedJobs = client.api.request(
+            "GET", "/api/v1/regions/-/jobs", {**filters, "limit": limit, "offset": offset}
         )
     lines = [
-        placed | {"regions": ", ".join(placed["regions"]) or "nowhere"} for placed in page["jobs"]
+        {**placed, "regions": ", ".join(placed["regions"]) or "nowhere"} for placed in page["jobs"]
     ]
     show(page, output, rows(lines, JOB_COLUMNS, whole=["why"]))
     if output is Output.TABLE and page["total"] > offset + len(lines):
@@ -90,9 +95,9 @@ def conflicts(
 ) -> None:
     """List conflicts between concurrent edits, and what differs between regions."""
     with connected(context) as client:
-        page = client.region_conflicts(limit=limit)
+        page = client.api.regions.conflicts(limit=limit)
     lines = [
-        conflict | {"fields": ", ".join(field["field"] for field in conflict["fields"])}
+        {**conflict, "fields": ", ".join(field["field"] for field in conflict["fields"])}
         for conflict in page["conflicts"]
     ]
     errors = [{"thing": key, "fault": error} for key, error in page["faults"].items()]
@@ -117,7 +122,9 @@ def resolve(
 ) -> None:
     """Resolve an edit conflict in all regions."""
     with connected(context) as client:
-        response = client.decide_conflict(conflict, take)
+        # The node validates `take`, and reports the accepted values.
+        decision = {"conflict": conflict, "take": take}
+        response = client.api.request("POST", "/api/v1/regions/-/conflicts", document=decision)
     show(response, output, [f"{conflict} is decided"])
 
 
@@ -126,7 +133,7 @@ def resolve(
 def set_region(context: typer.Context, name: str, **given: Any) -> None:
     """Add a region to this cluster, or update the given fields of an existing one."""
     with connected(context) as client:
-        saved = client.set_resource("regions", name, fields_from_options("region", given))
+        saved = set_resource(client, "regions", name, fields_from_options("region", given))
     write(f"{saved['name']} saved; check it with: chronosctl region status")
 
 
@@ -135,5 +142,5 @@ def set_region(context: typer.Context, name: str, **given: Any) -> None:
 def set_placement(context: typer.Context, name: str, **given: Any) -> None:
     """Create a placement, which shares jobs between regions, or update the given fields."""
     with connected(context) as client:
-        saved = client.set_resource("placements", name, fields_from_options("placement", given))
+        saved = set_resource(client, "placements", name, fields_from_options("placement", given))
     write(f"{saved['name']} saved; where jobs run: chronosctl region jobs")

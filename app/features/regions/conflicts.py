@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from app.features.calendars.writes import CalendarWrites
+from app.features.regions.edits_schemas import DifferingField, RegionConflict
 from app.features.regions.sharing import (
     HoldsSecret,
     body_of,
@@ -26,7 +27,7 @@ from engine.state.replicas import CALENDAR, JOB, OPEN, Conflict
 from engine.state.view import View
 
 
-def conflicts_of(view: View) -> list[Document]:
+def conflicts_of(view: View) -> list[RegionConflict]:
     """Return all replication conflicts, unresolved ones first and then the most recent."""
     conflicts = sorted(
         view.replicated.conflicts(), key=lambda conflict: (conflict.state != OPEN, -conflict.at)
@@ -34,7 +35,7 @@ def conflicts_of(view: View) -> list[Document]:
     return [_conflict_document(view, conflict) for conflict in conflicts]
 
 
-def _conflict_document(view: View, conflict: Conflict) -> Document:
+def _conflict_document(view: View, conflict: Conflict) -> RegionConflict:
     resource = view.replicated.thing(conflict.thing)
     try:
         now = without_internal_fields(body_of(resource)) if resource is not None else None
@@ -53,7 +54,7 @@ def _conflict_document(view: View, conflict: Conflict) -> Document:
     }
 
 
-def _differences(now: Document, edit: Document) -> Iterator[Document]:
+def _differences(now: Document, edit: Document) -> Iterator[DifferingField]:
     """Yield the fields in which the current document and an overruled edit differ."""
     current, edited = dict(leaf_fields(now)), dict(leaf_fields(edit))
     for path in sorted({*current, *edited}):

@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable
 from itertools import groupby
 from operator import itemgetter
-from typing import Any, Final
+from typing import Any, Final, Literal, TypedDict
 
 import msgspec
 
+from app.features.regions.edits_schemas import SharedDocuments
 from app.features.regions.sharing import HoldsSecret, body_of, generation_of
 from engine.model.jobs.job import Document
 from engine.state.replicas import edit_fingerprint
@@ -20,10 +21,19 @@ BYTES_MAX: Final = 3 << 20
 """Soft limit on a response's size. It ends with the entry or document that exceeds it."""
 
 
-def edits_after(view: View, after: int) -> Document:
+class EditPage(TypedDict):
+    """The fields of `RegionEdits` that come from the cluster state."""
+
+    edits: list[list[Any]]
+    conflicts: list[Document]
+    upto: int
+    more: bool
+
+
+def edits_after(view: View, after: int) -> EditPage:
     """Return the document stamps and conflicts recorded after the log entry `after`."""
     upto, replicated = view.applied_index, view.replicated
-    noted: list[tuple[int, str, Any]] = [
+    noted: list[tuple[int, Literal["edits", "conflicts"], Any]] = [
         (
             replica.entry,
             "edits",
@@ -37,21 +47,21 @@ def edits_after(view: View, after: int) -> Document:
         if conflict.entry > after
     ]
     noted.sort(key=itemgetter(0))
-    page: dict[str, list[Any]] = {"edits": [], "conflicts": []}
-    size, last = 0, after
+    page: EditPage = {"edits": [], "conflicts": [], "upto": after, "more": True}
+    size = 0
     for entry, group in groupby(noted, itemgetter(0)):
         if size > BYTES_MAX:
-            return {**page, "upto": last, "more": True}
+            return page
         for _, section, item in group:
             if section == "edits":
                 item.append(generation_of(replicated.thing(item[0])))
             size += len(msgspec.json.encode(item))
             page[section].append(msgspec.to_builtins(item))
-        last = entry
-    return {**page, "upto": max(upto, last), "more": False}
+        page["upto"] = entry
+    return {**page, "upto": max(upto, page["upto"]), "more": False}
 
 
-def documents_of(view: View, keys: Iterable[str]) -> Document:
+def documents_of(view: View, keys: Iterable[str]) -> SharedDocuments:
     """Return the documents for these keys with their edit stamps, up to the size limit.
 
     Keys that have no replication record, or that changed since it was written, are listed as

@@ -77,7 +77,7 @@ async def region_conflicts(
     """List conflicts between concurrent edits in different regions, with their outcomes."""
     view = node_services(request).view
     conflicts = await run_in_threadpool(conflicts_of, view)
-    body = {
+    body: RegionConflicts = {
         "conflicts": conflicts[offset : offset + limit],
         "total": len(conflicts),
         "open": sum(conflict["state"] == OPEN for conflict in conflicts),

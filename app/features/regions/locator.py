@@ -6,9 +6,10 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
+from app.features.regions.schemas import PlacedJob
 from engine.core.ids import JobId
 from engine.federation.region_choice import RegionChoice
-from engine.model.jobs.job import Document, Job, JobSpec
+from engine.model.jobs.job import Job, JobSpec
 from engine.state.view import View
 
 NOWHERE: Final = "-"
@@ -22,7 +23,7 @@ class JobLocation(NamedTuple):
     placement: str
     choice: RegionChoice
 
-    def document(self) -> Document:
+    def document(self) -> PlacedJob:
         """Return the job's location in the form that the API returns."""
         return {
             "job": f"{self.job.namespace}/{self.job.name}",

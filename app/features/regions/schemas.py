@@ -8,6 +8,8 @@ from pydantic import Field
 
 from app.api.envelope import ResponseModel
 
+RegionState = Literal["active", "returned", "away", "new"]
+
 
 class RegionStatus(ResponseModel):
     """The status of one region, as agreed between the regions."""
@@ -17,7 +19,7 @@ class RegionStatus(ResponseModel):
         bool, Field(description="Whether this region is the cluster that is responding.")
     ]
     state: Annotated[
-        Literal["active", "returned", "away", "new"],
+        RegionState,
         Field(
             description=(
                 "`away` means that the region is unreachable and others run its jobs. `returned` "

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import Any, Final, cast
 
-from app.features.regions.locator import JobLocator
+from app.features.regions.locator import JobLocator, RegionJobCounts
+from app.features.regions.schemas import RegionState, RegionStates, RegionStatus
 from engine.core.clock import Clock, rfc3339
 from engine.federation.members import AWAY, Member
 from engine.federation.peer import LOST_US
-from engine.model.jobs.job import Document
 from engine.model.resource import REGION
 from engine.state.view import View
 
@@ -19,7 +19,7 @@ NEW: Final = "new"
 
 def status_of(
     view: View, atlas: JobLocator, peer_status: Mapping[str, Any], clock: Clock
-) -> Document:
+) -> RegionStates:
     """Return the status of all known regions, counting only the jobs that `view` shows."""
     own_name, members = view.whereabouts.region, view.register.value.members
     members_by_name = {member.name: member for member in members}
@@ -36,11 +36,10 @@ def status_of(
                 name,
                 members_by_name.get(name),
                 peer_status,
-                counts.runs[name],
+                counts,
                 now,
                 is_own=name == own_name,
             )
-            | {"elsewhere": dict(sorted(counts.elsewhere.get(name, {}).items()))}
             for name in sorted(names)
         ],
     }
@@ -50,17 +49,17 @@ def _region(
     name: str,
     member: Member | None,
     peer_status: Mapping[str, Any],
-    jobs: int,
+    counts: RegionJobCounts,
     now: int,
     *,
     is_own: bool,
-) -> Document:
+) -> RegionStatus:
     silent_us = None if is_own else peer_status["silent_us"].get(name)
     heartbeat = peer_status["said"].get(name, {})
     return {
         "region": name,
         "is_own": is_own,
-        "state": member.state if member else NEW,
+        "state": cast(RegionState, member.state) if member else NEW,
         "is_responding": is_own or (None if silent_us is None else silent_us < LOST_US),
         "country": member.country if member else "",
         "latitude": member.latitude if member else None,
@@ -68,7 +67,8 @@ def _region(
         "capacity": member.capacity if member else None,
         "priority": member.priority if member else None,
         "load": heartbeat.get("load", member.load if member else None),
-        "jobs": 0 if member is None or member.state == AWAY else jobs,
+        "jobs": 0 if member is None or member.state == AWAY else counts.runs[name],
         "heard_at": rfc3339(None if silent_us is None else now - silent_us),
         "why": peer_status["faults"].get(name, ""),
+        "elsewhere": dict(sorted(counts.elsewhere.get(name, {}).items())),
     }

@@ -1,36 +1,129 @@
-"""Tests for a job's region settings in the editor."""
+"""Tests for the Regions and Conflicts pages, and for the region settings of a job."""
 
 from __future__ import annotations
 
 from typing import Any
 
-from tests.app.pages.test_pages import press
+import pytest
+
+from app.features.regions.sharing import body_of
+from app.features.regions.wiring import coordinator
+from engine.state.messages.replicas import NoteReplicas
+from engine.state.replicas import OPEN, Conflict, ReplicationUpdate
+from pages.regions import regions
+from tests.app.pages.test_pages import press, texts, unescaped_texts
 from tests.features.resources.test_pages import field
-from tests.kit.fixtures.responses.jobs import JOB
+from tests.kit.door import Door
+from tests.kit.fixtures.pages import Pages, pages_of
+from tests.kit.lost_region import lose_region
+from tests.kit.served import ServedNode
 
-REGION_CONFIG = {"data_residency": ["DE", "FR"], "latitude": 50.1, "longitude": 8.7}
+JOB = {"schedule": "@hourly", "webhook": {"url": "http://127.0.0.1:9/"}, "enabled": True}
 
 
-def test_the_editor_loads_and_saves_region_config(pages: Any, recorder: Any) -> None:
-    recorder.answers["job"] = JOB | {"region_config": REGION_CONFIG}
-    at = pages.open("jobs.editor", id="job_a")
+@pytest.fixture(scope="module", autouse=True)
+def region_eu(module_node: ServedNode) -> None:
+    """Make the node the region `eu`, which runs four jobs of the lost region `us`."""
+    documents = [
+        {"kind": "region", "name": "eu"},
+        {"kind": "placement", "name": "all", "mode": "failover", "regions": ["us", "eu"]},
+        *(JOB | {"name": name} for name in ("load", "night-a", "night-b", "night-c")),
+    ]
+    with pages_of(module_node.url) as pages:
+        pages.client.api.apply_documents({"documents": documents})
+    lose_region(module_node.door)
+
+
+def record_conflict(door: Door, body: dict[str, Any] | None) -> str:
+    """Record that an edit of the job `load` in the region `ap` was overruled."""
+    store = door.store
+    conflict = Conflict(
+        thing="job/default/load", region="ap", at=store.now_us(), body=body, state=OPEN
+    )
+    store.apply(
+        NoteReplicas(epoch=store.view.epoch, notes=ReplicationUpdate(conflicts=(conflict,)))
+    )
+    return conflict.id
+
+
+def test_the_page_shows_takeovers_and_isolation(
+    module_pages: Pages, module_node: ServedNode, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def isolated() -> dict[str, Any]:
+        silence = {"ap": 75_000_000}
+        return {"holds": False, "silent_us": silence, "said": {}, "faults": {"us": "no *answer*"}}
+
+    monkeypatch.setattr(module_node.door.context.get(coordinator), "told", isolated)
+    at = module_pages.open("regions.regions")
+    assert "eu runs no shared jobs now" in at.error[0].value
+    assert "of its jobs, eu runs 4" in unescaped_texts(at)
+    assert "[silent] **ap** is not responding" in texts(at)
+    assert r"no \*answer\*" in texts(at), "errors from other regions are not Markdown"
+    press(at, "Its jobs")
+    assert at.selectbox(key="regions_of").value == "us"
+
+
+def test_jobs_are_filtered_and_paginated(
+    module_pages: Pages, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(regions, "PAGE_SIZE", 2)
+    at = module_pages.open("regions.regions", regions_of="us", regions_q="night")
+    table = at.dataframe[1].value
+    assert table["job"].tolist() == ["default/night-a", "default/night-b"]
+    assert set(table["why"]) == {"us is away"}
+    (page_key,) = (key for key in at.session_state if key.startswith("regions_page_"))
+    at.session_state[page_key] = 2
+    assert at.run().dataframe[1].value["job"].tolist() == ["default/night-c"]
+    at.selectbox(key="regions_of").set_value("ap").run()
+    assert "No shared job matches" in texts(at)
+
+
+def test_without_regions_the_page_shows_setup_instructions(real_pages: Pages) -> None:
+    at = real_pages.open("regions.regions")
+    assert "chronosctl region set" in texts(at)
+    assert not at.selectbox, "there is no job list to filter"
+
+
+def test_the_job_page_shows_its_region_and_the_reason(module_pages: Pages) -> None:
+    at = module_pages.open("jobs.job", id="default/load")
+    assert "Runs in eu: us is away" in [button.label.replace("\\", "") for button in at.button]
+
+
+def test_a_conflict_is_resolved_with_one_click(
+    module_pages: Pages, module_node: ServedNode
+) -> None:
+    view = module_node.door.store.view
+    edit = body_of(view.job("default/load")) | {"schedule": "@daily"}
+    conflict = record_conflict(module_node.door, edit)
+    at = module_pages.open("regions.conflicts", conflict=conflict)
+    (table,) = (frame.value for frame in at.dataframe if "as it is" in frame.value)
+    assert table.loc["schedule"].tolist() == ["@hourly", "@daily"]
+    press(at, "Take the edit in ap")
+    assert module_pages.client.api.jobs.read("default/load")["schedule"] == "@daily"
+    assert view.replicated.conflict(conflict).state == "decided"
+
+
+def test_an_overruled_deletion_is_explained(module_pages: Pages, module_node: ServedNode) -> None:
+    at = module_pages.open("regions.conflicts", conflict=record_conflict(module_node.door, None))
+    assert "deleted it. Now it is there" in unescaped_texts(at)
+
+
+def test_the_editor_loads_and_saves_region_config(module_pages: Pages) -> None:
+    config = {"data_residency": ["DE", "FR"], "latitude": 50.1, "longitude": 8.7}
+    job = module_pages.client.api.jobs.create(
+        JOB | {"name": "close", "enabled": False, "region_config": config}
+    )
+    at = module_pages.open("jobs.editor", id=job["id"])
     assert field(at, "text_input", "Runs only in the countries").value == "DE, FR"
     field(at, "selectbox", "Its region is chosen").set_value("nearest").run(timeout=30)
-    field(at, "number_input", "Latitude").set_value(48.9).run(timeout=30)
-    field(at, "text_input", "Runs only in the regions").set_value("paris").run(timeout=30)
+    field(at, "number_input", "Latitude").set_value(48.9)
+    field(at, "text_input", "Runs only in the regions").set_value("eu")
     press(at, "Save")
-    [(args, _)] = recorder.called("update_job")
-    assert args[1]["region_config"] == {
-        "data_residency": "DE, FR",
-        "regions": "paris",
-        "routing": "nearest",
-        "latitude": 48.9,
-        "longitude": 8.7,
-    }
+    stored = module_pages.client.api.jobs.read(job["id"])["region_config"]
+    assert stored == config | {"regions": ["eu"], "routing": "nearest", "latitude": 48.9}
 
 
-def test_saving_a_job_without_region_config_adds_none(pages: Any, recorder: Any) -> None:
-    recorder.answers["job"] = JOB
-    press(pages.open("jobs.editor", id="job_a"), "Save")
-    [(args, _)] = recorder.called("update_job")
-    assert args[1]["region_config"] is None
+def test_saving_a_job_without_region_config_adds_none(module_pages: Pages) -> None:
+    press(module_pages.open("jobs.editor", id="default/night-a"), "Save")
+    assert module_pages.went, "the job was saved"
+    assert not module_pages.client.api.jobs.read("default/night-a").get("region_config")
