@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 import pandas as pd
 import streamlit as st
@@ -10,6 +10,9 @@ import streamlit as st
 from app.console.session import Console
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card, confirm_button, empty_state
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 PLAN: Final = "baseline_planned"
 COLORS: Final = {
@@ -24,7 +27,7 @@ COLORS: Final = {
 
 def baselines(console: Console) -> None:
     """Show the selected baseline with its clusters and, on request, its push plan."""
-    names = [baseline["name"] for baseline in console.client.resources("baselines")]
+    names = [baseline["name"] for baseline in console.client.api.baselines.list()]
     if not names:
         empty_state(
             "No baselines yet",
@@ -34,19 +37,19 @@ def baselines(console: Console) -> None:
         )
         return
     name = st.selectbox("Baseline", names, key="baseline", bind="query-params")
-    status = console.client.baseline_status(name)
+    status = console.client.api.baselines.status(name)
     st.caption(_summary(status))
     _clusters(console, status)
     with st.container(horizontal=True):
         if st.button("Plan", icon=":material/difference:"):
             with st.spinner("Querying each cluster"):
-                st.session_state[PLAN] = console.client.baseline_plan(name)
+                st.session_state[PLAN] = console.client.api.baselines.plan(name)
         console.link("Edit it", "resources", id=f"baseline/{name}")
     if st.session_state.get(PLAN, {}).get("baseline") == name:
         _plan(console, name)
 
 
-def _summary(status: dict[str, Any]) -> str:
+def _summary(status: types.BaselineStatus) -> str:
     version = status.get("pushed_version")  # an older node does not report it
     if version is None:
         return (
@@ -56,7 +59,7 @@ def _summary(status: dict[str, Any]) -> str:
     return f"The last pushed version is {version}.{pending}"
 
 
-def _clusters(console: Console, status: dict[str, Any]) -> None:
+def _clusters(console: Console, status: types.BaselineStatus) -> None:
     clusters = status["clusters"]
     if not clusters:
         st.caption("No cluster has the labels that this baseline selects.")
@@ -90,14 +93,14 @@ def _clusters(console: Console, status: dict[str, Any]) -> None:
 def _plan(console: Console, name: str) -> None:
     """Show what pushing a baseline would change on each cluster, and the Push button."""
     # A click reruns the page. It must push the plan that was shown, not a newer one.
-    plan = st.session_state[PLAN]
+    plan: types.BaselinePlan = st.session_state[PLAN]
 
     def push() -> None:
         version, plan_id = plan["version"], plan.get("plan_id")
         done = console.carry_out(
             f"push_{name}_{version}_{plan_id}",
-            lambda key: console.client.push_baseline(
-                name, version, plan_id=plan_id, idempotency_key=key
+            lambda key: console.client.api.baselines.push(
+                name, {"version": version, "plan_id": plan_id}, idempotency_key=key
             ),
             "Pushed",
         )

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from typing import Any, Final
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Final
 from urllib.parse import quote
 
 import pandas as pd
@@ -15,6 +15,9 @@ from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card, empty_state, unreachable
 from app.console.widgets.row_selection import url_row_selection
 
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 CHOSEN: Final = "cluster"
 REFRESH_INTERVAL: Final = "5s"
 COLORS: Final = {"unreachable": "red", "ailing": "orange", "new": "blue", "healthy": "green"}
@@ -25,7 +28,7 @@ NOTICES_MAX: Final = 10
 def clusters(console: Console) -> None:
     """Show all clusters, unhealthy ones first, and the details of the selected cluster."""
     try:
-        fleet = console.client.fleet()
+        fleet = console.client.api.fleet.show()["clusters"]
     except Unreachable as error:
         unreachable(error)
         return
@@ -50,7 +53,7 @@ def clusters(console: Console) -> None:
         _cluster_details(console, fleet[names.index(chosen)])
 
 
-def _notice(console: Console, cluster: Mapping[str, Any]) -> None:
+def _notice(console: Console, cluster: types.FleetCluster) -> None:
     """Show what is wrong with a cluster, and since when."""
     badge = f":{COLORS[cluster['state']]}-badge[{cluster['state']}]"
     since = f"since {clock(cluster['since'], console.zone)}"
@@ -59,7 +62,7 @@ def _notice(console: Console, cluster: Mapping[str, Any]) -> None:
     )
 
 
-def _table(console: Console, fleet: Sequence[Mapping[str, Any]]) -> list[str]:
+def _table(console: Console, fleet: Sequence[types.FleetCluster]) -> list[str]:
     """Show a table with one row per cluster, and return the cluster names."""
     names = [cluster["cluster"] for cluster in fleet]
     table = pd.DataFrame(
@@ -96,11 +99,11 @@ def _table(console: Console, fleet: Sequence[Mapping[str, Any]]) -> list[str]:
     return names
 
 
-def _nodes(cluster: Mapping[str, Any]) -> str | None:
+def _nodes(cluster: types.FleetCluster) -> str | None:
     return f"{cluster['nodes_up']} of {cluster['nodes']}" if cluster["nodes"] else None
 
 
-def _cluster_details(console: Console, cluster: Mapping[str, Any]) -> None:
+def _cluster_details(console: Console, cluster: types.FleetCluster) -> None:
     """Show a cluster's details, with links to its own console."""
     url, name = cluster["console"].rstrip("/"), cluster["cluster"]
     with card(plain(name), cluster["version"] or "", key="fleet_cluster"):

@@ -12,11 +12,10 @@ from app.api.envelope import Reply, errors
 from app.api.problems import fetched, invalid
 from app.api.routing import ApiRouter
 from app.features.fleet.health import parse_version
-from app.features.fleet.schemas import Fleet, UpgradeOrder
+from app.features.fleet.schemas import Fleet, FleetCluster, UpgradeOrder
 from app.features.fleet.states import polled_states
 from app.features.fleet.status import fleet_status
 from engine.core.version import VERSION
-from engine.model.jobs.job import Document
 
 router = ApiRouter(
     prefix="/api/v1/fleet",
@@ -60,6 +59,6 @@ async def upgrade_order(
     )
 
 
-async def _clusters(request: Request) -> list[Document]:
+async def _clusters(request: Request) -> list[FleetCluster]:
     states = await polled_states(node_of(request))
     return fleet_status(services_of(request).view, states)

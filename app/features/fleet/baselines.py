@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, cast
 
 import msgspec
 
 from app.features.fleet.pushes import DELIVERIES_KEY, Push, delivery_of, enforced_push
+from app.features.fleet.schemas import Change, ChangeResult
 from app.node.remote_clusters import ClusterClient, ClusterRequestError
 from engine.core.ids import new_request_id
 from engine.model.document_keys import JOB
@@ -28,6 +29,13 @@ class Plan(NamedTuple):
 
     differing: dict[str, str]
     obsolete: list[str]
+
+    def changes(self) -> list[Change]:
+        """Return what enforcing the push would do to each document on the member."""
+        results = self.differing | dict.fromkeys(self.obsolete, "deleted")
+        return [
+            {"thing": key, "result": cast(ChangeResult, result)} for key, result in results.items()
+        ]
 
 
 class _Result(msgspec.Struct):

@@ -16,12 +16,11 @@ from app.api.resources import find_resource
 from app.api.routing import ApiRouter, needs
 from app.features.fleet.baselines import plan
 from app.features.fleet.pushes import last_push, next_push
-from app.features.fleet.schemas import BaselinePlan, BaselineStatus, Push
+from app.features.fleet.schemas import BaselinePlan, BaselineStatus, Change, ClusterPlan, Push
 from app.features.fleet.states import polled_states
 from app.features.fleet.status import baseline_status_of
 from app.node.remote_clusters import ClusterRequestError, cluster_connector
 from engine.core.errors import ChronosError
-from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS
 from engine.model.resource import BASELINE, CLUSTER, Resource
 
@@ -49,16 +48,16 @@ async def plan_baseline(request: Request, ref: str) -> Reply[BaselinePlan]:
         )
     at_once = asyncio.Semaphore(MAX_CONCURRENT_CLUSTERS)
 
-    async def ask(cluster: Resource) -> Document:
-        results, error_text, is_refused = dict[str, str](), "", False
+    async def ask(cluster: Resource) -> ClusterPlan:
+        changes, error_text, is_refused = list[Change](), "", False
         try:
             async with (
                 at_once,
                 asyncio.timeout(PLAN_TIMEOUT_S),
                 await node_of(request).get(cluster_connector).calls(cluster) as calls,
             ):
-                changes_found = await plan(calls, view, cluster, push)
-            results = changes_found.differing | dict.fromkeys(changes_found.obsolete, "deleted")
+                planned = await plan(calls, view, cluster, push)
+            changes = planned.changes()
         except TimeoutError:
             error_text = f"no answer within {PLAN_TIMEOUT_S:g} s"
         except (ChronosError, ValueError) as error:
@@ -66,7 +65,6 @@ async def plan_baseline(request: Request, ref: str) -> Reply[BaselinePlan]:
                 str(error),
                 isinstance(error, ClusterRequestError) and error.is_refusal,
             )
-        changes = [{"thing": resource, "result": result} for resource, result in results.items()]
         return {
             "cluster": cluster.name,
             "changes": changes,
@@ -74,8 +72,15 @@ async def plan_baseline(request: Request, ref: str) -> Reply[BaselinePlan]:
             "refused": is_refused,
         }
 
-    summary = {"baseline": push.baseline, "version": push.version, "plan_id": push.plan_id}
-    return fetched(request, summary | {"clusters": await asyncio.gather(*map(ask, clusters))})
+    return fetched(
+        request,
+        {
+            "baseline": push.baseline,
+            "version": push.version,
+            "plan_id": push.plan_id,
+            "clusters": await asyncio.gather(*map(ask, clusters)),
+        },
+    )
 
 
 @router.post(
@@ -121,7 +126,7 @@ async def baseline_status(request: Request, ref: str) -> Reply[BaselineStatus]:
     return fetched(request, await _status(request, baseline))
 
 
-async def _status(request: Request, baseline: Resource) -> Document:
+async def _status(request: Request, baseline: Resource) -> BaselineStatus:
     node = node_of(request)
     states = await polled_states(node)
     visible = services_of(request).view.resources(CLUSTER)

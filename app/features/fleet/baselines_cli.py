@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Final
+from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.resources import commands_of
 from app.cli.session import connected, refuse
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 app = commands_of(
     "baseline",
@@ -28,7 +31,7 @@ def plan(context: typer.Context, name: Name, output: OutputOption = Output.TABLE
     Exits with code 1 if any cluster would refuse it.
     """
     with connected(context) as client:
-        planned = client.baseline_plan(name)
+        planned = client.api.baselines.plan(name)
     show(planned, output, _table(planned))
     if refusing := _refusing_clusters(planned):
         refuse(f"{name} would be refused by {refusing}")
@@ -45,14 +48,16 @@ def push(
 ) -> None:
     """Show a baseline's plan and, after confirmation, enforce it on the planned clusters."""
     with connected(context) as client:
-        planned = client.baseline_plan(name)
+        planned = client.api.baselines.plan(name)
         for line in _table(planned):
             write(line)
         if (refusing := _refusing_clusters(planned)) and not force:
             refuse(f"{name} was not pushed: {refusing} would refuse it. Fix that, or use --force")
         if not yes:
             typer.confirm(f"Push {name} to {len(planned['clusters'])} clusters?", abort=True)
-        client.push_baseline(name, planned["version"], plan_id=planned.get("plan_id"))
+        client.api.baselines.push(
+            name, {"version": planned["version"], "plan_id": planned.get("plan_id")}
+        )
     write(f"{name} pushed; check its progress with: chronosctl baseline status {name}")
 
 
@@ -60,12 +65,14 @@ def push(
 def status(context: typer.Context, name: Name, output: OutputOption = Output.TABLE) -> None:
     """Show whether each cluster matches the last push of a baseline."""
     with connected(context) as client:
-        report = client.baseline_status(name)
-    lines = [cluster | {"drifted": ", ".join(cluster["drifted"])} for cluster in report["clusters"]]
+        report = client.api.baselines.status(name)
+    lines = [
+        {**cluster, "drifted": ", ".join(cluster["drifted"])} for cluster in report["clusters"]
+    ]
     show(report, output, rows(lines, STATUS_COLUMNS, whole=["why", "drifted"]))
 
 
-def _refusing_clusters(planned: dict[str, Any]) -> str:
+def _refusing_clusters(planned: types.BaselinePlan) -> str:
     """Return the names of the clusters that would refuse a baseline's plan.
 
     Nodes on older releases do not report refusals.
@@ -75,9 +82,9 @@ def _refusing_clusters(planned: dict[str, Any]) -> str:
     )
 
 
-def _table(planned: dict[str, Any]) -> list[str]:
+def _table(planned: types.BaselinePlan) -> list[str]:
     """Format a plan with one line per change, and one for each cluster without changes."""
-    lines = []
+    lines: list[dict[str, object]] = []
     for cluster in planned["clusters"]:
         if cluster["fault"]:
             result = "refused" if cluster.get("refused") else "unknown"

@@ -10,6 +10,7 @@ from app.cli.kind_options import fields_from_options, with_fields_of
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.resources import commands_of
 from app.cli.session import REFUSED, connected
+from app.cli.upsert import set_resource
 
 app = commands_of(
     "cluster",
@@ -35,11 +36,13 @@ Version = Annotated[
 def status(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """Show the health of each cluster in the fleet, unhealthy ones first."""
     with connected(context) as client:
-        clusters = client.fleet()
+        clusters = client.api.fleet.show()["clusters"]
     lines = [
-        cluster
-        | {"nodes": cluster["nodes"] and f"{cluster['nodes_up']}/{cluster['nodes']}"}
-        | {"why": "; ".join(cluster["why"])}
+        {
+            **cluster,
+            "nodes": cluster["nodes"] and f"{cluster['nodes_up']}/{cluster['nodes']}",
+            "why": "; ".join(cluster["why"]),
+        }
         for cluster in clusters
     ]
     show(clusters, output, rows(lines, COLUMNS, whole=["why"]))
@@ -51,7 +54,7 @@ def order(
 ) -> None:
     """Show the fleet's upgrade order: which clusters are next, and what the others wait for."""
     with connected(context) as client:
-        upgrade = client.upgrade_order(version)
+        upgrade = client.api.fleet.upgrade_order(version=version)
     show(upgrade, output, rows(upgrade["clusters"], UPGRADE_COLUMNS, whole=["why"]))
 
 
@@ -62,7 +65,7 @@ def next_clusters(context: typer.Context, version: Version = None) -> None:
     Exits with code 1 if all remaining clusters must wait.
     """
     with connected(context) as client:
-        upgrade = client.upgrade_order(version)
+        upgrade = client.api.fleet.upgrade_order(version=version)
     for name in upgrade["next"]:
         write(name)
     if not upgrade["next"] and not upgrade["done"]:
@@ -77,5 +80,5 @@ def next_clusters(context: typer.Context, version: Version = None) -> None:
 def set_cluster(context: typer.Context, name: str, **given: Any) -> None:
     """Add a cluster to the fleet, or update the given fields and leave the others unchanged."""
     with connected(context) as client:
-        saved = client.set_resource("clusters", name, fields_from_options("cluster", given))
+        saved = set_resource(client, "clusters", name, fields_from_options("cluster", given))
     write(f"{saved['name']} is part of the fleet")

@@ -11,11 +11,11 @@ from typing import Final
 from packaging.version import Version
 
 from app.features.fleet.health import parse_version
+from app.features.fleet.schemas import ClusterPart, FleetCluster, UpgradeState
 from app.features.fleet.states import HEALTHY
 from engine.core.clock import SECOND_US, from_datetime
 from engine.core.durations import format_duration, parse_duration
 from engine.core.ids import Instant
-from engine.model.jobs.job import Document
 
 DONE: Final = "done"
 PROVING: Final = "proving"
@@ -25,8 +25,8 @@ NAMED_MAX: Final = 5
 
 
 def plan_upgrade_order(
-    clusters: Iterable[Document], version: Version, now: Instant
-) -> list[Document]:
+    clusters: Iterable[FleetCluster], version: Version, now: Instant
+) -> list[ClusterPart]:
     """List the clusters by wave, each with its state in the upgrade to a version and why.
 
     Args:
@@ -34,7 +34,7 @@ def plan_upgrade_order(
         version: the target version. A cluster with a later version counts as upgraded.
         now: the current time.
     """
-    ordered, before = list[Document](), list[str]()
+    ordered, before = list[ClusterPart](), list[str]()
     for _, wave in groupby(sorted(clusters, key=itemgetter("wave", "cluster")), itemgetter("wave")):
         parts = [_upgrade_state(cluster, version, now, before) for cluster in wave]
         before = before or [part["cluster"] for part in parts if part["state"] != DONE]
@@ -43,14 +43,15 @@ def plan_upgrade_order(
 
 
 def _upgrade_state(
-    cluster: Document, version: Version, now: Instant, before: Sequence[str]
-) -> Document:
+    cluster: FleetCluster, version: Version, now: Instant, before: Sequence[str]
+) -> ClusterPart:
     """Return one cluster's upgrade state. `before` lists an earlier wave's unfinished ones."""
     current = parse_version(cluster["version"])
     is_well, has_it = cluster["state"] == HEALTHY, current is not None and current >= version
     left_us = parse_duration(cluster["proof"] or "0s")
     if cluster["well_since"]:
         left_us -= now - from_datetime(datetime.fromisoformat(cluster["well_since"]))
+    state: UpgradeState
     if current is None:
         reported = f": it reports {cluster['version']!r}" if cluster["version"] else ""
         state, reason = WAITS, f"its version is unknown{reported}"
@@ -66,5 +67,10 @@ def _upgrade_state(
         state, reason = NEXT if is_well else WAITS, ""
     if not is_well:
         reason = "; ".join(filter(None, [f"it is {cluster['state']}", *cluster["why"], reason]))
-    summary = {name: cluster[name] for name in ("cluster", "wave", "version")}
-    return summary | {"state": state, "why": reason}
+    return {
+        "cluster": cluster["cluster"],
+        "wave": cluster["wave"],
+        "version": cluster["version"],
+        "state": state,
+        "why": reason,
+    }

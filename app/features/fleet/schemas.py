@@ -8,6 +8,10 @@ from pydantic import Field
 
 from app.api.envelope import ApiModel, ResponseModel
 
+UpgradeState = Literal["done", "proving", "next", "waits"]
+ChangeResult = Literal["created", "updated", "deleted"]
+SyncState = Literal["synced", "drifted", "failing", "waiting", "unpushed", "unknown"]
+
 
 class FleetCluster(ResponseModel):
     """The status of a cluster in the fleet.
@@ -76,7 +80,7 @@ class ClusterPart(ResponseModel):
     wave: int
     version: str | None
     state: Annotated[
-        Literal["done", "proving", "next", "waits"],
+        UpgradeState,
         Field(
             description=(
                 "`next` means that the cluster can be upgraded now. `proving` means that it has "
@@ -107,7 +111,7 @@ class Change(ResponseModel):
     """The change that a baseline would make to one job or resource."""
 
     thing: Annotated[str, Field(description="The job or resource, as kind/namespace/name.")]
-    result: Literal["created", "updated", "deleted"]
+    result: ChangeResult
 
 
 class ClusterPlan(ResponseModel):
@@ -156,7 +160,7 @@ class ClusterKeeps(ResponseModel):
 
     cluster: str
     state: Annotated[
-        Literal["synced", "drifted", "failing", "waiting", "unpushed", "unknown"],
+        SyncState,
         Field(
             description=(
                 "`waiting` means that the cluster has not received the push yet, `unpushed` that "

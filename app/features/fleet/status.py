@@ -6,9 +6,9 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final
 
 from app.features.fleet.pushes import PUSHED, Push, delivery_of, last_push, next_push
+from app.features.fleet.schemas import BaselineStatus, ClusterKeeps, FleetCluster, SyncState
 from app.features.fleet.states import AILING, HEALTHY, NEW, UNREACHABLE
 from engine.core.clock import rfc3339
-from engine.model.jobs.job import Document
 from engine.model.kinds.cluster import ClusterSpec
 from engine.model.resource import CLUSTER, Resource
 from engine.state.view import View
@@ -26,7 +26,7 @@ _NO_HEALTH_DATA: Final[dict[str, Any]] = {
 }
 
 
-def fleet_status(view: View, states: Mapping[str, Mapping[str, Any]]) -> list[Document]:
+def fleet_status(view: View, states: Mapping[str, Mapping[str, Any]]) -> list[FleetCluster]:
     """Return each fleet cluster with its known state, unhealthy clusters first."""
     clusters = list(_clusters(view, states))
     return sorted(
@@ -34,7 +34,7 @@ def fleet_status(view: View, states: Mapping[str, Mapping[str, Any]]) -> list[Do
     )
 
 
-def _clusters(view: View, states: Mapping[str, Mapping[str, Any]]) -> Iterator[Document]:
+def _clusters(view: View, states: Mapping[str, Mapping[str, Any]]) -> Iterator[FleetCluster]:
     for cluster in view.resources(CLUSTER):
         spec = ClusterSpec.model_construct(None, **cluster.body)
         state = states.get(cluster.name, _UNKNOWN)
@@ -50,7 +50,14 @@ def _clusters(view: View, states: Mapping[str, Mapping[str, Any]]) -> Iterator[D
             "wave": spec.wave,
             "proof": spec.proof,
             "console": spec.console,
-            **{name: health[name] for name in _NO_HEALTH_DATA if name != "troubles"},
+            "version": health["version"],
+            "nodes": health["nodes"],
+            "nodes_up": health["nodes_up"],
+            "jobs": health["jobs"],
+            "running": health["running"],
+            "failed": health["failed"],
+            "success_rate": health["success_rate"],
+            "failing": health["failing"],
         }
 
 
@@ -59,7 +66,7 @@ def baseline_status_of(
     baseline: Resource,
     clusters: Iterable[Resource],
     states: Mapping[str, Mapping[str, Any]],
-) -> Document:
+) -> BaselineStatus:
     """Return a baseline's status on those of `clusters` that its last or next push includes."""
     last, upcoming = last_push(view, baseline), next_push(view, baseline)
     rows = []
@@ -68,9 +75,9 @@ def baseline_status_of(
             continue
         if last is None:
             lost = "an earlier release did not store the pushed documents; push again"
-            row = _row("unpushed", lost if PUSHED in baseline.own else "")
+            row = _row(cluster, "unpushed", lost if PUSHED in baseline.own else "")
         elif reason := last.exclusion(view, cluster):
-            row = _row("unpushed", f"not enforced: {reason}")
+            row = _row(cluster, "unpushed", f"not enforced: {reason}")
         else:
             row = _observed(cluster, last, states.get(cluster.name, _UNKNOWN))
             if row["state"] == "synced" and last.settings != upcoming.settings:
@@ -78,7 +85,7 @@ def baseline_status_of(
                     f"it matches the pushed version {last.version}; later edits are not pushed"
                 )
                 row |= {"state": "unpushed", "why": explanation}
-        rows.append({"cluster": cluster.name} | row)
+        rows.append(row)
     return {
         "baseline": baseline.name,
         "is_pushed": last is not None and last.plan_id == upcoming.plan_id,
@@ -87,22 +94,30 @@ def baseline_status_of(
     }
 
 
-def _observed(cluster: Resource, push: Push, state: Mapping[str, Any]) -> Document:
+def _observed(cluster: Resource, push: Push, state: Mapping[str, Any]) -> ClusterKeeps:
     """Return a member's sync status, from what the current leader has seen since a push."""
     if state["state"] == UNREACHABLE:
-        return _row("unknown", f"it is unreachable: {state['fault']}")
+        return _row(cluster, "unknown", f"it is unreachable: {state['fault']}")
     check = state.get("baselines", {}).get(push.baseline, {})
     if check.get("push") != push.id:
         if delivery_of(cluster, push).is_of(push):
-            return _row("unknown", "the current leader has not checked it yet")
-        return _row("waiting", "it has not received the last push yet")
+            return _row(cluster, "unknown", "the current leader has not checked it yet")
+        return _row(cluster, "waiting", "it has not received the last push yet")
+    name: SyncState
     if check["fault"]:
         name = "failing" if check["is_conclusive"] else "unknown"
     else:
         name = "drifted" if check["drifted"] else "synced"
-    observed = {"drifted": check["drifted"], "checked_at": rfc3339(check["at_us"])}
-    return _row(name, check["fault"]) | observed
+    row = _row(cluster, name, check["fault"])
+    row["drifted"], row["checked_at"] = check["drifted"], rfc3339(check["at_us"])
+    return row
 
 
-def _row(state: str, reason: str) -> Document:
-    return {"state": state, "why": reason, "drifted": [], "checked_at": None}
+def _row(cluster: Resource, state: SyncState, reason: str) -> ClusterKeeps:
+    return {
+        "cluster": cluster.name,
+        "state": state,
+        "why": reason,
+        "drifted": [],
+        "checked_at": None,
+    }

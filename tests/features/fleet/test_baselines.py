@@ -19,6 +19,7 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 from typer.testing import CliRunner, Result
 
 from app.cli.main import app
+from app.cli.upsert import set_resource
 from app.client.client import Client
 from app.client.errors import ApiError
 from app.features.fleet import enforcer as keeper
@@ -57,7 +58,7 @@ class Member:
         return semaphore and semaphore.body["permits"]
 
     def set_permits(self, name: str, permits: int) -> None:
-        self.client.set_resource("semaphores", name, {"permits": permits})
+        set_resource(self.client, "semaphores", name, {"permits": permits})
 
     def close(self) -> None:
         self.client.close()
@@ -72,23 +73,24 @@ class Fleet:
         self.name = f"house{next(NUMBERS)}"
 
     def join(self, name: str, url: str, **fields: Any) -> None:
-        self.client.set_resource("connections", name, {"url": url})
-        self.client.set_resource("clusters", name, {"connection": name} | fields)
+        set_resource(self.client, "connections", name, {"url": url})
+        set_resource(self.client, "clusters", name, {"connection": name} | fields)
 
     def semaphore(self, permits: int, suffix: str = "") -> Json:
         return {"kind": "semaphore", "name": self.name + suffix, "permits": permits}
 
     def edit(self, *documents: Json, **fields: Any) -> None:
         fields |= {"documents": list(documents)} if documents else {}
-        self.client.set_resource("baselines", self.name, fields)
+        set_resource(self.client, "baselines", self.name, fields)
 
     def push(self, *documents: Json, **fields: Any) -> None:
         self.edit(*documents, **fields)
-        self.client.push_baseline(self.name)
+        self.client.api.baselines.push(self.name, {})
 
     def status(self) -> dict[str, Json]:
         return {
-            entry["cluster"]: entry for entry in self.client.baseline_status(self.name)["clusters"]
+            entry["cluster"]: entry
+            for entry in self.client.api.baselines.status(self.name)["clusters"]
         }
 
     def states(self) -> dict[str, str]:
@@ -139,7 +141,7 @@ class Fleet:
 
     async def push_as_first_release(self, *received: str) -> None:
         """Store what release 0.1.0 stored for a push, and for the members that received it."""
-        documents = self.client.resource("baselines", self.name)["documents"]
+        documents = self.client.api.baselines.read(self.name)["documents"]
         digest = sha256(msgspec.json.encode(documents, order="sorted")).hexdigest()
         await self.store(f"baseline//{self.name}", {"pushed": digest})
         record = {"digest": digest, "things": [f"semaphore/default/{self.name}"]}
@@ -180,8 +182,8 @@ async def fleet(
         fleet.join("eu", members[0].url, labels={"region": "eu"})
         yield fleet
         for plural in ("baselines", "clusters", "connections"):
-            for resource in client.resources(plural):
-                client.delete_resource(plural, resource["name"])
+            for resource in client.api.request("GET", f"/api/v1/{plural}")[plural]:
+                client.api.request("DELETE", f"/api/v1/{plural}/{resource['name']}")
     for member in members:
         member.hook = lambda _: None
 
@@ -205,7 +207,7 @@ async def test_edits_have_no_effect_until_they_are_pushed(
     states = await fleet.poll()
     assert (eu.permits(fleet.name), us.permits(fleet.name)) == (7, None)
     assert states == {"eu": "drifted", "us": "unpushed"}
-    assert not fleet.client.baseline_status(fleet.name)["is_pushed"]
+    assert not fleet.client.api.baselines.status(fleet.name)["is_pushed"]
     fleet.push()
     assert await fleet.poll() == {"eu": "synced", "us": "synced"}
     assert (eu.permits(fleet.name), us.permits(fleet.name)) == (2, 2)
@@ -264,9 +266,9 @@ async def test_disabling_a_job_is_drift_if_its_document_enables_it(
     job = {"kind": "job", "name": fleet.name, "schedule": "@daily", "webhook": {"url": eu.url}}
     fleet.push(job | {"enabled": True}, job | {"name": "unstated"}, drift="report")
     await fleet.poll()
-    eu.client.enable_job("default/unstated")
+    eu.client.api.jobs.enable("default/unstated")
     for name in (fleet.name, "unstated"):
-        eu.client.disable_job(f"default/{name}")
+        eu.client.api.jobs.disable(f"default/{name}")
     await fleet.poll()
     assert fleet.status()["eu"]["drifted"] == [f"job/default/{fleet.name}"]
 
@@ -274,23 +276,23 @@ async def test_disabling_a_job_is_drift_if_its_document_enables_it(
 @pytest.mark.parametrize("change", ["selector", "members", "identity"])
 def test_only_what_was_planned_is_pushed(fleet: Fleet, us: Member, change: str) -> None:
     fleet.push(fleet.semaphore(2))
-    plan = fleet.client.baseline_plan(fleet.name)
+    plan = fleet.client.api.baselines.plan(fleet.name)
     if change == "selector":
         fleet.edit(clusters={"region": "us"})
     elif change == "members":
         fleet.join("us", us.url)
     else:
-        fleet.client.delete_resource("baselines", fleet.name)
+        fleet.client.api.baselines.delete(fleet.name)
         fleet.push(fleet.semaphore(3))
     plan_id = {} if change == "selector" else {"plan_id": plan["plan_id"]}
     with pytest.raises(ApiError, match="plan again"):
-        fleet.client.push_baseline(fleet.name, plan["version"], **plan_id)
+        fleet.client.api.baselines.push(fleet.name, {"version": plan["version"], **plan_id})
 
 
 def test_a_repeated_push_takes_effect_once(fleet: Fleet) -> None:
     fleet.edit(fleet.semaphore(2))
     for _ in range(2):
-        assert fleet.client.push_baseline(fleet.name, 1)["pushed_version"] == 1
+        assert fleet.client.api.baselines.push(fleet.name, {"version": 1})["pushed_version"] == 1
 
 
 async def test_a_deleted_baseline_leaves_its_documents_to_others(fleet: Fleet, eu: Member) -> None:
@@ -302,7 +304,7 @@ async def test_a_deleted_baseline_leaves_its_documents_to_others(fleet: Fleet, e
     fleet.push(shared | {"permits": 3})
     assert await fleet.poll() == {"eu": "failing"}
     assert f"baseline {first}" in fleet.status()["eu"]["why"]
-    fleet.client.delete_resource("baselines", first)
+    fleet.client.api.baselines.delete(first)
     second, fleet.name = fleet.name, first
     fleet.push(fleet.semaphore(2, "-new"))
     await fleet.poll()
@@ -316,7 +318,7 @@ async def test_a_baseline_deleted_during_a_check_is_not_applied(fleet: Fleet, eu
 
     def delete(scope: Scope) -> None:
         if is_dry_run(scope):
-            fleet.client.delete_resource("baselines", fleet.name)
+            fleet.client.api.baselines.delete(fleet.name)
 
     eu.hook = delete
     await fleet.poll()
@@ -330,17 +332,17 @@ async def test_removed_documents_are_deleted_once_nothing_uses_them(
     connection = {"kind": "connection", "name": name, "url": eu.url}
     job = {"kind": "job", "name": name, "schedule": "@daily"}
     job |= {"webhook": {"connection": name, "url": "/run"}}
-    eu.client.save_resource("connections", connection)
+    eu.client.api.connections.create(connection)
     fleet.push(connection, job, fleet.semaphore(2, "-used"), drift="report")
     assert await fleet.poll() == {"eu": "synced"}
     local = {"name": f"{name}-local", "schedule": "@daily", "webhook": {"url": eu.url}}
-    created = eu.client.create_job(local | {"semaphores": [f"{name}-used"]})
+    created = eu.client.api.jobs.create(local | {"semaphores": [f"{name}-used"]})
     fleet.push(fleet.semaphore(2))
     assert await fleet.poll() == {"eu": "failing"}
     assert fleet.status()["eu"]["why"].startswith(f"semaphore/default/{name}-used was not deleted")
-    assert not eu.client.resources("connections")
+    assert not eu.client.api.connections.list()
     eu.set_permits(name, 7)
-    eu.client.delete_job(created["id"])
+    eu.client.api.jobs.delete(created["id"])
     assert await fleet.poll() == {"eu": "drifted"}
     assert (eu.permits(name), eu.permits(f"{name}-used")) == (7, None)
 
@@ -453,7 +455,7 @@ async def test_the_guide_works_as_written(
 ) -> None:
     guide = (ROOT / "docs" / "how-to" / "look-after-a-fleet.md").read_text()
     blocks = re.findall(r"^```(\w*)\n(.*?)^```", guide, re.DOTALL | re.MULTILINE)
-    fleet.client.delete_resource("clusters", "eu")
+    fleet.client.api.clusters.delete("eu")
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("CHRONOS_API_KEY", ADMIN)
     member, key, output = (

@@ -2,39 +2,61 @@
 
 from __future__ import annotations
 
-from typing import Any
+import pytest
 
+from app.features.fleet.states import ClusterState, fleet_states
 from tests.app.pages.test_pages import press, texts, unescaped_texts
-from tests.kit.fixtures.pages import RecordingClient
-from tests.kit.fixtures.responses.operation import BASELINE_PLAN
+from tests.features.fleet.test_cli import HEALTH
+from tests.kit.fixtures.pages import Pages, pages_of
+from tests.kit.served import ServedNode
+
+CONSOLE = "https://chronos.eu.example.com"
 
 
-def test_problems_come_first_and_links_lead_to_the_cluster(pages: Any) -> None:
-    at = pages.open("fleet.fleet", cluster="eu")
+@pytest.fixture(scope="module", autouse=True)
+def members(module_node: ServedNode) -> None:
+    """Add a healthy member `eu` and an unreachable member `us`. Both are really the node itself."""
+    cluster = {"kind": "cluster", "connection": "self"}
+    documents = [
+        {"kind": "connection", "name": "self", "url": module_node.url},
+        cluster | {"name": "eu", "labels": {"region": "eu"}, "console": CONSOLE},
+        cluster | {"name": "us"},
+    ]
+    with pages_of(module_node.url) as pages:
+        pages.client.api.apply_documents({"documents": documents})
+    states = module_node.door.context.get(fleet_states)
+    states.known |= {"eu": ClusterState(0, 0), "us": ClusterState(0, 0)}
+    states.answered("eu", HEALTH)
+    states.failed("us", "no *answer*")
+
+
+def test_problems_come_first_and_links_lead_to_the_cluster(module_pages: Pages) -> None:
+    at = module_pages.open("fleet.fleet", cluster="eu")
     first = next(block.value for block in at.markdown if "badge" in block.value)
     assert "unreachable" in first
-    assert r"no \*answer\*" in first, "what others say is text"
-    link = "https://chronos.eu.example.com/job?id=default%2Forders"
-    assert link in texts(at)
+    assert r"no \*answer\*" in first, "errors from other clusters are not Markdown"
+    assert f"{CONSOLE}/job?id=default%2Fa" in texts(at)
 
 
-def test_empty_fleet_shows_an_empty_state(pages: Any, recorder: RecordingClient) -> None:
-    recorder.answers["fleet"] = []
-    assert "manages no other clusters" in unescaped_texts(pages.open("fleet.fleet"))
+def test_empty_fleet_shows_an_empty_state(real_pages: Pages) -> None:
+    assert "manages no other clusters" in unescaped_texts(real_pages.open("fleet.fleet"))
 
 
-def test_a_baseline_is_pushed_as_it_was_planned(pages: Any, recorder: RecordingClient) -> None:
-    at = pages.open("fleet.fleet", fleet_view="Baselines")
-    assert not recorder.called("baseline_plan"), "clusters are asked once somebody wants to know"
-    at = press(at, "Plan")
-    assert "created policy//no-nights" in unescaped_texts(at)
-    recorder.answers["baseline_plan"] = BASELINE_PLAN | {"version": 4, "plan_id": "edited"}
-    press(at, "Push now")
-    (((name, version), options),) = recorder.called("push_baseline")
-    assert (name, version, options["plan_id"]) == ("house", 3, "planned")
+def test_a_baseline_is_pushed_as_it_was_planned(module_pages: Pages) -> None:
+    baselines = module_pages.client.api.baselines
+    disk = {"kind": "semaphore", "name": "disk", "permits": 2}
+    baselines.create({"name": "house", "clusters": {"region": "eu"}, "documents": [disk]})
+    change = "created semaphore/default/disk"
+    at = module_pages.open("fleet.fleet", fleet_view="Baselines")
+    assert change not in unescaped_texts(at), "the clusters are only queried on request"
+    assert change in unescaped_texts(press(at, "Plan"))
+    baselines.patch("house", {"documents": [disk | {"permits": 3}]})
+    assert "plan again" in unescaped_texts(press(at, "Push now"))
+    assert baselines.status("house")["pushed_version"] is None
+    press(press(at, "Plan"), "Push now")
+    assert baselines.status("house")["pushed_version"] == 2
 
 
-def test_page_shows_the_next_cluster_to_upgrade(pages: Any, recorder: RecordingClient) -> None:
-    at = pages.open("fleet.fleet", fleet_view="Upgrades", version="0.2.0")
-    assert "next: **eu**" in unescaped_texts(at)
-    assert recorder.called("upgrade_order") == [(("0.2.0",), {})]
+def test_page_shows_the_next_cluster_to_upgrade(module_pages: Pages) -> None:
+    at = module_pages.open("fleet.fleet", fleet_view="Upgrades", version="99")
+    assert "to **99** next: **eu**" in unescaped_texts(at)
