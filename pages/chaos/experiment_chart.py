@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 from zoneinfo import ZoneInfo
 
 from analytics.charts.clock import moment
@@ -12,7 +12,9 @@ from analytics.charts.colors import BAND, GREY, GRID, STATUS_COLOR
 from analytics.charts.units import milliseconds
 from app.console.widgets.format import counted
 
-Json = Mapping[str, Any]
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 LATE: Final = "latest start"
 BARS: Final = {
     "failed": STATUS_COLOR["failed"],
@@ -22,7 +24,7 @@ BARS: Final = {
 AXIS: Final = {"axisLabel": {"color": GREY}, "nameTextStyle": {"color": GREY}}
 
 
-def experiment_chart(timeline: Json, zone: str) -> dict[str, Any]:
+def experiment_chart(timeline: types.ExperimentTimeline, zone: str) -> dict[str, Any]:
     """Return ECharts options for run lateness, unsuccessful runs and the injected faults."""
     since, until = _moment(timeline["since"]), _moment(timeline["until"])
     step = timedelta(seconds=timeline["step_seconds"])
@@ -33,7 +35,7 @@ def experiment_chart(timeline: Json, zone: str) -> dict[str, Any]:
     def of(name: str) -> list[Any]:
         return [points[index].get(name) if index in points else None for index in range(count)]
 
-    def place(text: str) -> int:
+    def place(text: str | None) -> int:
         return max(0, min(count - 1, round((_moment(text) - since) / step)))
 
     bars = [
@@ -84,19 +86,20 @@ def experiment_chart(timeline: Json, zone: str) -> dict[str, Any]:
     }
 
 
-def describe_experiment_chart(timeline: Json) -> str:
+def describe_experiment_chart(timeline: types.ExperimentTimeline) -> str:
     """Describe the chaos experiment chart in one sentence, for screen readers."""
+    points: Sequence[Mapping[str, Any]] = timeline["points"]
     runs, failed, missed, skipped = (
-        sum(point.get(name, 0) for point in timeline["points"]) for name in ("runs", *BARS)
+        sum(point.get(name, 0) for point in points) for name in ("runs", *BARS)
     )
-    late = max((point["late_ms"] for point in timeline["points"]), default=0.0)
+    late = max((point["late_ms"] for point in points), default=0.0)
     return (
         f"{counted(runs, 'run')} before and during the experiment, {failed:,} failed, "
         f"{missed:,} missed, {skipped:,} skipped; the latest began {milliseconds(late)} late"
     )
 
 
-def _moment(text: str) -> datetime:
+def _moment(text: str | None) -> datetime:
     instant = moment(text)
     assert instant is not None
     return instant

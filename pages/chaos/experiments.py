@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Any, Final
 
 import pandas as pd
@@ -50,14 +51,19 @@ MEASURES: Final[dict[str, Any]] = {
 
 
 def render(console: Console) -> None:
-    experiments = console.client.experiment_states()
+    experiments = console.client.api.experiments.list_states()["experiments"]
     with header(
         "Experiments", f"chaos experiments: injected faults and their results · {console.times}"
     ):
         if any(status["state"] in ACTIVE_STATES for status in experiments) and console.may(
             "experiment:run"
         ):
-            _button(console, "", "Stop all", console.client.stop_experiment)
+            _stop_button(
+                console,
+                "",
+                "Stop all",
+                lambda key: console.client.api.experiments.stop_all(idempotency_key=key),
+            )
         if st.button("Refresh", icon=":material/refresh:"):
             st.rerun()
         console.link("New experiment", "resources", kind="Experiments")
@@ -69,7 +75,7 @@ def render(console: Console) -> None:
             key="experiments",
         )
         return
-    columns = {
+    columns: dict[str, list[Any]] = {
         "state": [status["state"] for status in experiments],
         "experiment": [status["experiment"] for status in experiments],
         "begun": [clock(status["begun_at"], console.zone) for status in experiments],
@@ -96,8 +102,8 @@ def render(console: Console) -> None:
 def _report(console: Console, name: str, runs: bool) -> None:
     """Show a chaos experiment's verdict and measurements, updating while it runs."""
     try:
-        status = console.client.experiment_status(name)
-        over_time = console.client.experiment_timeline(name)
+        status = console.client.api.experiments.status(name)
+        over_time = console.client.api.experiments.timeline(name)
     except Unreachable as error:  # the experiment may be disrupting this very node
         unreachable(error)
         return
@@ -123,14 +129,19 @@ def _report(console: Console, name: str, runs: bool) -> None:
     for note in status["notes"]:
         st.caption(f"{clock(note['at'], console.zone)} · {plain(note['text'])}")
     if runs and console.may("experiment:run"):
-        _button(console, name, "Stop", console.client.stop_experiment)
+        _stop_button(
+            console,
+            name,
+            "Stop",
+            lambda key: console.client.api.experiments.stop(name, idempotency_key=key),
+        )
 
 
 def _begin(console: Console, name: str) -> None:
     """Describe what a chaos experiment will do, and start it after confirmation."""
     if not console.may("experiment:run"):
         return
-    spec = console.client.resource("experiments", name)
+    spec = console.client.api.experiments.read(name)
     effect = FAULTS[spec["fault"]].words.format(
         jobs=plain(", ".join(spec["jobs"][:SHOWN])),
         node=plain(NODES.get(spec["node"], spec["node"])),
@@ -138,19 +149,22 @@ def _begin(console: Console, name: str) -> None:
     )
 
     def begin() -> None:
-        _carry_out(console, name, "Begin", console.client.run_experiment)
+        _carry_out(
+            console,
+            name,
+            "Begin",
+            lambda key: console.client.api.experiments.run(name, idempotency_key=key),
+        )
 
     confirm_button("Begin", "begin", f"For {spec['duration']}, {effect}.", begin)
 
 
-def _button(console: Console, name: str, label: str, act: Any) -> None:
+def _stop_button(console: Console, name: str, label: str, act: Callable[[str], object]) -> None:
     if st.button(label, icon=":material/stop_circle:", key=f"{label}_{name}"):
         _carry_out(console, name, label, act)
 
 
-def _carry_out(console: Console, name: str, label: str, act: Any) -> None:
-    done = console.carry_out(
-        f"{label}_{name}", lambda key: act(name, idempotency_key=key), "Request sent to the leader"
-    )
+def _carry_out(console: Console, name: str, label: str, act: Callable[[str], object]) -> None:
+    done = console.carry_out(f"{label}_{name}", act, "Request sent to the leader")
     if done is not None:
         st.rerun()

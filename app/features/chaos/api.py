@@ -15,14 +15,18 @@ from app.api.resources import find_resource
 from app.api.routing import ApiRouter, needs
 from app.features.chaos.experiments import is_start_requested, spec_of
 from app.features.chaos.queries import DueRuns
-from app.features.chaos.schemas import ExperimentStates, ExperimentStatus, ExperimentTimeline
+from app.features.chaos.schemas import (
+    ExperimentStates,
+    ExperimentStatus,
+    ExperimentTimeline,
+    TrialRuns,
+)
 from app.features.chaos.writes import ExperimentWrites
 from app.node.services import Services
 from engine.core.clock import SECOND_US, rfc3339
 from engine.core.durations import parse_duration
 from engine.core.ids import Instant
 from engine.model.faults import FAULTS
-from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS
 from engine.model.resource import EXPERIMENT, Resource
 from engine.model.trial import RUNS, Measured, Trial
@@ -109,14 +113,14 @@ def _name(experiment: Resource) -> str:
     return experiment.key.partition("/")[2]
 
 
-def _all_statuses(services: Services) -> Document:
+def _all_statuses(services: Services) -> ExperimentStates:
     statuses = [
         _status_document(services, experiment) for experiment in services.view.resources(EXPERIMENT)
     ]
     return {"experiments": statuses, "total": len(statuses)}
 
 
-def _status_document(services: Services, experiment: Resource) -> Document:
+def _status_document(services: Services, experiment: Resource) -> ExperimentStatus:
     trial = services.view.trial(_name(experiment))
     state = trial.verdict or ("new" if experiment.body.get("enabled", True) else "off")
     return {
@@ -152,7 +156,7 @@ def _due_runs(services: Services, experiment: Resource, since: Instant, until: I
     )
 
 
-def _timeline(services: Services, experiment: Resource) -> Document:
+def _timeline(services: Services, experiment: Resource) -> ExperimentTimeline:
     trial, spec = services.view.trial(_name(experiment)), spec_of(experiment)
     length_us, now = parse_duration(spec.duration), services.clock.now_us()
     since = trial.begun_us - length_us
@@ -187,7 +191,7 @@ def _timeline(services: Services, experiment: Resource) -> Document:
     }
 
 
-def _counts_document(counts: Measured) -> Document:
+def _counts_document(counts: Measured) -> TrialRuns:
     return {
         "runs": counts.runs,
         "failed": counts.failed,

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import time
-from typing import Annotated, Final
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import typer
 
@@ -12,7 +13,9 @@ from app.cli.resources import add_status, commands_of
 from app.cli.session import REFUSED, connected, refuse
 from app.client.client import Client
 from app.client.errors import ApiError, Unreachable
-from app.client.transport import Json
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 app = commands_of(
     "experiment",
@@ -27,7 +30,7 @@ OUTAGE_S: Final = 3_900.0
 Name = Annotated[str, typer.Argument(help="Name of the chaos experiment.")]
 
 
-def _lines(status: Json) -> list[str]:
+def _lines(status: Mapping[str, Any]) -> list[str]:
     """Format the status of one chaos experiment for display."""
     summary = {
         **{column: status[column] for column in (*COLUMNS[:3], "ends_at", *COLUMNS[3:])},
@@ -56,14 +59,14 @@ def run(
     """Start a chaos experiment."""
     if not wait:
         with connected(context) as client:
-            response = client.run_experiment(name)
+            response = client.api.experiments.run(name)
         show(response, output, [f"{name} is starting; to end it, run: chronosctl experiment stop"])
         return
     # Use linearizable reads, because a node that the experiment isolates or restarts may still have
     # an earlier result.
     with connected(context, confirmed=True) as client:
-        previous = client.experiment_status(name)["begun_at"]
-        client.run_experiment(name)
+        previous = client.api.experiments.status(name)["begun_at"]
+        client.api.experiments.run(name)
         result = _wait_for_result(client, name)
     if result["begun_at"] == previous:
         refuse(f"{name} did not start: it was stopped first")
@@ -72,12 +75,12 @@ def run(
         raise typer.Exit(REFUSED)
 
 
-def _wait_for_result(client: Client, name: str) -> Json:
+def _wait_for_result(client: Client, name: str) -> types.ExperimentStatus:
     """Poll until an experiment ends, tolerating faults that affect the polled node."""
     last_response = time.monotonic()
     while True:
         try:
-            status = client.experiment_status(name)
+            status = client.api.experiments.status(name)
         except (Unreachable, ApiError) as error:
             is_refused = isinstance(error, ApiError) and error.status < 500
             if is_refused or time.monotonic() - last_response > OUTAGE_S:
@@ -99,7 +102,7 @@ def stop(
 ) -> None:
     """Stop one chaos experiment, or all of them, immediately."""
     with connected(context) as client:
-        response = client.stop_experiment(name)
+        response = client.api.experiments.stop(name) if name else client.api.experiments.stop_all()
     show(response, output, [f"{name or 'every experiment'} ends"])
 
 

@@ -1,20 +1,40 @@
-"""The Experiments page shows each result with its reason, and only `held` in green."""
+"""Tests for the Experiments page: results with their reasons, and starting and stopping."""
 
 from __future__ import annotations
 
-from typing import Any
-
 import pytest
 
-from tests.kit.fixtures.responses.operation import EXPERIMENT_STATE
+from engine.model.trial import Note, Trial
+from engine.state.messages.experiments import NoteTrial
+from tests.app.pages.test_pages import press
+from tests.kit.fixtures.pages import Pages
+from tests.kit.served import ServedNode
+
+
+def create_experiment(pages: Pages, name: str) -> None:
+    pages.client.api.experiments.create({"name": name, "fault": "slow", "jobs": ["load"]})
 
 
 @pytest.mark.parametrize(
     ("state", "color"), [("held", "green"), ("broken", "red"), ("unknown", "orange")]
 )
-def test_a_result_is_shown_with_its_reason(pages: Any, state: str, color: str) -> None:
-    notes = [{"at": EXPERIMENT_STATE["begun_at"], "text": "the reason"}]
-    status = EXPERIMENT_STATE | {"state": state, "notes": notes}
-    pages.client.answers |= {"experiment_states": [status], "experiment_status": status}
-    at = pages.open("chaos.experiments")
+def test_a_result_is_shown_with_its_reason(
+    module_pages: Pages, module_node: ServedNode, state: str, color: str
+) -> None:
+    create_experiment(module_pages, state)
+    store, name = module_node.door.store, f"default/{state}"
+    now = store.now_us()
+    trial = Trial(
+        begun_us=now, until_us=now, ended_us=now, verdict=state, notes=(Note(now, "the reason"),)
+    )
+    store.apply(NoteTrial(epoch=store.view.epoch, experiment=name, trial=trial))
+    at = module_pages.open("chaos.experiments", experiment=name)
     assert f":{color}-badge[{state}] the reason" in [element.value for element in at.markdown]
+
+
+def test_an_experiment_is_started_and_stopped(module_pages: Pages) -> None:
+    create_experiment(module_pages, "drill")
+    at = press(module_pages.open("chaos.experiments", experiment="default/drill"), "Begin now")
+    assert module_pages.client.api.experiments.status("drill")["state"] == "begins"
+    press(at, "Stop all")
+    assert module_pages.client.api.experiments.status("drill")["state"] == "new"
