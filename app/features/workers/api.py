@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 from itertools import islice
-from typing import Annotated, Any, Final, TypeVar
+from typing import Annotated, Final, TypeVar
 
 import msgspec
 from fastapi import Query
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import body_of
 from app.api.deps import Key, actor_of, node_services, services_of
@@ -22,21 +21,22 @@ from app.features.workers.exchange import (
     Claim,
     Register,
     Report,
-    ReportResponse,
 )
 from app.features.workers.schemas import (
     ClaimDocument,
     Dismissed,
     HandedOver,
+    MissingWorker,
     Registered,
     ReportTaken,
     WorkerDocument,
     WorkerReport,
+    WorkerRun,
     Workers,
 )
+from app.features.workers.schemas import Worker as WorkerStatus
 from app.features.workers.writes import WorkerWrites
 from engine.core.clock import rfc3339
-from engine.model.jobs.job import Document
 from engine.model.runs.execution import Execution
 from engine.state.view import View
 from engine.state.worker_registry import SILENCE_US, Worker
@@ -61,14 +61,16 @@ async def list_workers(request: Request) -> Reply[Workers]:
         _worker_document(view, worker, len(everyones[worker.name]), visible_runs[worker.name])
         for worker in view.workers()
     ]
-    missing = [
+    missing: list[MissingWorker] = [
         {"labels": demand.labels, "runs": demand.runs, "since": rfc3339(demand.since_us)}
         for demand in view.missed_workers(now)
     ]
     return fetched(request, {"workers": rows, "missing": missing})
 
 
-def _worker_document(view: View, worker: Worker, running: int, runs: list[Execution]) -> Document:
+def _worker_document(
+    view: View, worker: Worker, running: int, runs: list[Execution]
+) -> WorkerStatus:
     return {
         "name": worker.name,
         "labels": dict(label.split("=", 1) for label in worker.labels),
@@ -82,7 +84,7 @@ def _worker_document(view: View, worker: Worker, running: int, runs: list[Execut
     }
 
 
-def _run_document(view: View, execution: Execution) -> Document:
+def _run_document(view: View, execution: Execution) -> WorkerRun:
     job = view.job(execution.job_id)
     return {
         "execution_id": execution.id,
@@ -132,9 +134,9 @@ async def claim_runs(request: Request, name: str) -> Reply[HandedOver]:
         hint = f"request at most {CLAIM_MAX} runs, and wait at most {WAIT_S_MAX:g} seconds"
         raise invalid("most", "or wait_s is out of range", hint)
     desk = node_services(request).desk
-    return _typed_response(
-        await desk.claim(name, claim, actor_of(request), request.is_disconnected)
-    )
+    claimed = await desk.claim(name, claim, actor_of(request), request.is_disconnected)
+    body = msgspec.json.encode({"success": True, "data": claimed, "error": None})
+    return Reply(body, media_type="application/json")
 
 
 @router.post(
@@ -151,7 +153,7 @@ async def report_runs(request: Request, name: str) -> Reply[ReportTaken]:
     if len(report.ended) > REPORT_MAX or len(report.wrote) > REPORT_MAX:
         raise invalid("ended", "has too many entries", f"send at most {REPORT_MAX} per report")
     late = await node_services(request).desk.report(name, report, actor_of(request))
-    return _typed_response(ReportResponse(late))
+    return answer({"late": late})
 
 
 @router.delete("/{name}", responses=errors(400, 404, 409, 503))
@@ -172,10 +174,3 @@ async def _read(request: Request, kind: type[T]) -> T:
         return msgspec.json.decode(await body_of(request, BODY_MAX), type=kind)
     except (msgspec.DecodeError, UnicodeDecodeError) as error:
         raise invalid("body", f"cannot be parsed: {error}", "see /openapi.json") from error
-
-
-def _typed_response(data: Any) -> Response:
-    """Encode a typed worker message and wrap it in the standard response envelope."""
-    text = msgspec.json.encode(data)
-    body = b'{"success":true,"data":' + text + b',"error":null}'
-    return Response(body, media_type="application/json")

@@ -5,15 +5,14 @@ Each request to a target includes a token that is valid for that attempt, so no 
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import Final
 
 from starlette.datastructures import Headers
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import body_of, content_type, read_object, text_of
 from app.api.deps import node_services
-from app.api.envelope import Reply, errors, json_body
+from app.api.envelope import Reply, errors, json_body, optional_body
 from app.api.middleware.authenticate import presented_credential
 from app.api.problems import Refusal, answer, invalid
 from app.api.routing import ApiRouter
@@ -26,7 +25,6 @@ from app.node.services import Services
 from engine.core.errors import Problem
 from engine.dispatch.http.async_targets import TOKEN_HEADER
 from engine.dispatch.step_outputs import reply_output, with_output
-from engine.model.jobs.job import Document
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.state.messages.workers import Said
 from engine.state.rules.pings import RUN_OUTPUT_MAX
@@ -37,16 +35,10 @@ READ_MAX: Final = 1 << 20
 _OUTCOMES: Final = {"success": AttemptOutcome.SUCCESS, "failed": AttemptOutcome.FAILED}
 
 
-def _optional_body(model: Any) -> dict[str, Any]:
-    extra = json_body(model)
-    extra["requestBody"]["required"] = False
-    return extra
-
-
 @router.post(
     "/{execution_id}/complete",
     responses=errors(400, 401, 409, 503),
-    openapi_extra=_optional_body(Completion),
+    openapi_extra=optional_body(Completion),
 )
 async def complete_execution(request: Request, execution_id: str) -> Reply[Noted]:
     """Report that an asynchronous attempt has finished. An empty body means success."""
@@ -93,7 +85,7 @@ async def log_execution(request: Request, execution_id: str) -> Reply[Noted]:
     return await _report_progress(request, execution_id, report.get("text", "")[-RUN_OUTPUT_MAX:])
 
 
-async def _report_progress(request: Request, execution_id: str, text: str) -> Response:
+async def _report_progress(request: Request, execution_id: str, text: str) -> Reply[Noted]:
     services, attempt = node_services(request), _authenticate_attempt(request, execution_id)
     if await services.context.get(target_reports).take(
         Said(execution_id, attempt.number, text), _token(request)
@@ -141,7 +133,7 @@ async def _read_report(request: Request, alone: str, allowed: tuple[str, ...]) -
     return report
 
 
-def _report_response(attempt: AttemptRef, status: str, *, repeated: bool = False) -> Response:
+def _report_response(attempt: AttemptRef, status: str, *, repeated: bool = False) -> Reply[Noted]:
     return answer(
         {
             "execution_id": attempt.execution_id,
@@ -152,7 +144,9 @@ def _report_response(attempt: AttemptRef, status: str, *, repeated: bool = False
     )
 
 
-async def _late_report_response(services: Services, attempt: AttemptRef, status: str) -> Response:
+async def _late_report_response(
+    services: Services, attempt: AttemptRef, status: str
+) -> Reply[Noted]:
     """Handle a report for an attempt that has already ended. Repeating its result is allowed.
 
     Raises:
@@ -160,7 +154,7 @@ async def _late_report_response(services: Services, attempt: AttemptRef, status:
     """
     await catch_up(services)
     execution = await find_execution(services, attempt.execution_id)
-    ended: Document | None = next(
+    ended = next(
         (detail for detail in execution["attempts_detail"] if detail["attempt"] == attempt.number),
         None,
     )

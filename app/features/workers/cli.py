@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from typing import Any, Final
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Final
 
 import typer
 
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 app = typer.Typer(
     help="Inspect workers, the machines that run commands. Start one with `chronos worker`.",
@@ -27,21 +30,24 @@ def workers() -> None:
 def list_workers(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List workers, and the runs that are waiting because no worker matches them."""
     with connected(context) as client:
-        result = client.workers()
+        result = client.api.list_workers()
     table = [
-        worker
-        | {"labels": labels_text(worker), "running": f"{worker['running']} of {worker['places']}"}
+        {
+            **worker,
+            "labels": labels_text(worker),
+            "running": f"{worker['running']} of {worker['places']}",
+        }
         for worker in result["workers"]
     ]
     show(result, output, [*rows(table, COLUMNS), *_missing(result["missing"])])
 
 
-def labels_text(worker: Mapping[str, Any]) -> str:
+def labels_text(worker: types.Worker) -> str:
     """Format a worker's labels on one line, in the syntax that `--labels` accepts."""
     return ",".join(f"{name}={value}" for name, value in worker["labels"].items())
 
 
-def _missing(missing: list[dict[str, Any]]) -> Iterator[str]:
+def _missing(missing: list[types.MissingWorker]) -> Iterator[str]:
     for demand in missing:
         runs = "1 run waits" if demand["runs"] == 1 else f"{demand['runs']:,} runs wait"
         yield (

@@ -12,7 +12,7 @@ from app.node.health import silent_worker_alarms
 from engine.state.messages.cluster import Barrier
 from engine.state.messages.workers import EndLeases, NoteWorkers
 from engine.state.worker_registry import SILENCE_US
-from tests.kit.access import bearer, config_with_auth, issue_key
+from tests.kit.access import config_with_auth, issue_key
 from tests.kit.cluster import wait_for
 from tests.kit.door import Door, open_door
 
@@ -209,7 +209,6 @@ async def test_a_worker_claims_only_runs_of_its_keys_namespaces(tmp_path: Path) 
         assert (await join(client, headers=other)).status_code == 409
         assert (await client.post(f"{W1}/claim", json={}, headers=reader)).status_code == 403
         assert blue != red
-        assert bearer("x")
 
 
 async def test_another_key_cannot_keep_a_worker_alive(tmp_path: Path) -> None:
