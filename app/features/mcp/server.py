@@ -109,7 +109,7 @@ class Assistant:
     ) -> types.ListToolsResult:
         available = list(self.tools.values())
         with suppress(ApiError, Unreachable, ValueError):  # each tool call will report the error
-            caller, _ = await self._run(context, Client.whoami)
+            caller, _ = await self._run(context, lambda client: client.api.auth.whoami())
             available = [tool for tool in available if tool.is_for(caller["permissions"])]
         return types.ListToolsResult(tools=[describe_tool(tool) for tool in available])
 

@@ -38,7 +38,7 @@ class Change:
     """
 
     words: str
-    carry_out: Callable[[Client, str], Json] | None
+    carry_out: Callable[[Client, str], object] | None
     details: str = ""
     basis: object = None
 

@@ -117,16 +117,16 @@ def served(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ServedNode]:
 
 
 @pytest.fixture(scope="module")
-def api(served: ServedNode) -> Iterator[rest.Client]:
+def rest_client(served: ServedNode) -> Iterator[rest.Client]:
     with closing(rest.Client(served.url)) as client:
-        client.create_job(JOB)
-        client.pause_jobs({"scope": "namespace:other"})
+        client.api.jobs.create(JOB)
+        client.api.pauses.jobs({"scope": "namespace:other"})
         yield client
 
 
 @pytest.fixture(scope="module")
-def run_id(api: rest.Client, served: ServedNode) -> str:
-    identity = str(api.trigger_job("default/nightly")["id"])
+def run_id(rest_client: rest.Client, served: ServedNode) -> str:
+    identity = str(rest_client.api.jobs.trigger("default/nightly")["id"])
     served.door.begin(identity)
     served.door.finish(identity)
     return identity
@@ -138,7 +138,9 @@ def person() -> ScriptedUser:
 
 
 @pytest.fixture(scope="module")
-def talk(served: ServedNode, api: rest.Client, person: ScriptedUser) -> Iterator[McpSession]:
+def talk(
+    served: ServedNode, rest_client: rest.Client, person: ScriptedUser
+) -> Iterator[McpSession]:
     """Session with the server as a subprocess, from a client that supports elicitation."""
     command = ["-m", "app.cli.main", "--url", served.url, "mcp"]
     program = StdioServerParameters(command=sys.executable, args=command, cwd=ROOT)
@@ -147,7 +149,7 @@ def talk(served: ServedNode, api: rest.Client, person: ScriptedUser) -> Iterator
 
 
 @pytest.fixture
-def by_code(served: ServedNode, api: rest.Client) -> Iterator[McpSession]:
+def by_code(served: ServedNode, rest_client: rest.Client) -> Iterator[McpSession]:
     """Session without elicitation, in which changes need a confirmation code."""
     with mcp_session(Assistant(lambda _: rest.Client(served.url)).server()) as talk:
         yield talk
@@ -185,7 +187,7 @@ def test_tool_descriptions_stay_under_the_size_limit() -> None:
 
 
 def test_a_confirmed_change_is_applied(
-    talk: McpSession, api: rest.Client, person: ScriptedUser
+    talk: McpSession, rest_client: rest.Client, person: ScriptedUser
 ) -> None:
     person.says(True)
     job = JOB | {"name": "hourly", "schedule": "@hourly"}
@@ -194,16 +196,16 @@ def test_a_confirmed_change_is_applied(
     assert "Next: 20" in person.questions[0]
     assert talk.call("apply_documents", documents=[job])["status"] == "unchanged"
     started = talk.call("run_job", job="hourly")
-    assert api.execution(started["result"]["id"])["trigger"] == "manual"
+    assert rest_client.api.executions.read(started["result"]["id"])["trigger"] == "manual"
     assert talk.call("pause_jobs", scope="hourly", note="holidays")["status"] == "done"
-    assert api.job("default/hourly")["paused"]["note"] == "holidays"
+    assert rest_client.api.jobs.read("default/hourly")["paused"]["note"] == "holidays"
     assert talk.call("resume_jobs", pause="hourly")["status"] == "done"
     assert talk.call("delete_document", kind="job", name="hourly")["status"] == "done"
     assert "NOT_FOUND" in talk.call("next_runs", job="hourly")
 
 
 def test_legacy_protocol_clients_are_asked_for_confirmation(
-    served: ServedNode, api: rest.Client
+    served: ServedNode, rest_client: rest.Client
 ) -> None:
     person = ScriptedUser()
     program = Assistant(lambda _: rest.Client(served.url)).server()
@@ -216,23 +218,23 @@ def test_legacy_protocol_clients_are_asked_for_confirmation(
 
 @pytest.mark.parametrize("mode", ["legacy", "auto"])
 def test_a_confirmation_is_void_if_the_job_changed_meanwhile(
-    served: ServedNode, api: rest.Client, mode: Any
+    served: ServedNode, rest_client: rest.Client, mode: Any
 ) -> None:
     name = f"moving-{mode}"
-    api.create_job(JOB | {"name": name})
+    rest_client.api.jobs.create(JOB | {"name": name})
 
     async def edits_and_says_yes(context: Any, params: Any) -> types.ElicitResult:
-        api.patch_job(f"default/{name}", {"timeout": "3s"})
+        rest_client.api.jobs.patch(f"default/{name}", {"timeout": "3s"})
         return types.ElicitResult(action="accept", content={"yes": True})
 
     program = Assistant(lambda _: rest.Client(served.url)).server()
     with mcp_session(program, elicitation_callback=edits_and_says_yes, mode=mode) as talk:
         assert "changed since" in talk.call("delete_document", kind="job", name=name)
-    assert api.job(f"default/{name}")["timeout"] == "3s"
+    assert rest_client.api.jobs.read(f"default/{name}")["timeout"] == "3s"
 
 
 def test_a_client_without_elicitation_confirms_with_a_code(
-    by_code: McpSession, api: rest.Client
+    by_code: McpSession, rest_client: rest.Client
 ) -> None:
     job = JOB | {"name": "weekly", "schedule": "@weekly"}
     plan = by_code.call("apply_documents", documents=[job])
@@ -253,20 +255,20 @@ def test_a_client_without_elicitation_confirms_with_a_code(
     assert runs[0]["result"]["id"] == runs[1]["result"]["id"], "one yes started two runs"
 
     code = by_code.call("delete_document", kind="job", name="weekly")["confirm"]
-    api.patch_job("default/weekly", {"timeout": "7s"})
+    rest_client.api.jobs.patch("default/weekly", {"timeout": "7s"})
     changed = by_code.call("delete_document", kind="job", name="weekly", confirm=code)
     assert "changed since" in changed
 
 
 def test_a_plan_reports_policy_warnings_and_violations(
-    by_code: McpSession, api: rest.Client
+    by_code: McpSession, rest_client: rest.Client
 ) -> None:
     short = {"field": "timeout", "operator": "less_than", "value": "1m"}
     for action in ("warn", "deny"):
         free = {"field": f"tags.{action}", "operator": "not_exists"}
         rule = {"name": "short", "condition": {"any": [free, short]}, "message": "Hurry."}
-        api.create_resource("policies", {"id": f"{action}s", "action": action, "rules": [rule]})
-    api.create_job(JOB | {"name": "slow", "tags": {"warn": "yes"}, "timeout": "10s"})
+        rest_client.api.policies.create({"id": f"{action}s", "action": action, "rules": [rule]})
+    rest_client.api.jobs.create(JOB | {"name": "slow", "tags": {"warn": "yes"}, "timeout": "10s"})
     document = by_code.call("get_document", kind="job", name="slow")["document"]
     longer = [document | {"timeout": "9m"}]
     call = by_code.client.call_tool
@@ -280,10 +282,12 @@ def test_a_plan_reports_policy_warnings_and_violations(
 
 
 def test_prompt_injection_in_stored_text_is_returned_as_data(
-    by_code: McpSession, api: rest.Client, served: ServedNode
+    by_code: McpSession, rest_client: rest.Client, served: ServedNode
 ) -> None:
-    api.create_job(JOB | {"name": "odd", "description": PROMPT_INJECTION, "tags": {"note": "yes"}})
-    api.pause_jobs({"scope": "job:default/odd", "note": PROMPT_INJECTION})
+    rest_client.api.jobs.create(
+        JOB | {"name": "odd", "description": PROMPT_INJECTION, "tags": {"note": "yes"}}
+    )
+    rest_client.api.pauses.jobs({"scope": "job:default/odd", "note": PROMPT_INJECTION})
     before = served.door.store.index
     for name, arguments in (
         ("list_jobs", {"text": "odd"}),
@@ -311,9 +315,11 @@ def test_long_results_are_truncated_with_a_notice(by_code: McpSession) -> None:
     assert "Ask for less" in result.structured_content["cut"]
 
 
-def test_pagination_skips_no_jobs(by_code: McpSession, api: rest.Client) -> None:
+def test_pagination_skips_no_jobs(by_code: McpSession, rest_client: rest.Client) -> None:
     names = [f"page-{number:03}" for number in range(120)]
-    api.create_jobs([JOB | {"name": name, "description": "x" * 900} for name in names])
+    rest_client.api.jobs.create_batch(
+        {"jobs": [JOB | {"name": name, "description": "x" * 900} for name in names]}
+    )
     page = by_code.call("list_jobs", text="page-", limit=50)
     next_page = by_code.call("list_jobs", text="page-", limit=50, cursor=page["next_cursor"])
     assert [job["name"] for job in page["jobs"] + next_page["jobs"]] == names[:100]
@@ -343,8 +349,8 @@ def test_an_unreachable_node_returns_a_hint(served: ServedNode) -> None:
 def test_tools_are_limited_by_the_callers_permissions(tmp_path: Path) -> None:
     with server(tmp_path / "node", config_with_auth(str(tmp_path / "node"))) as served:
         with closing(rest.Client(served.url, ADMIN)) as root:
-            key = root.create_key({"name": "reader", "roles": ["viewer"]})["secret"]
-            root.create_job(JOB)
+            key = root.api.keys.create({"name": "reader", "roles": ["viewer"]})["secret"]
+            root.api.jobs.create(JOB)
         with mcp_session(Assistant(lambda _: rest.Client(served.url, key)).server()) as talk:
             names = talk.names()
             assert "list_jobs" in names

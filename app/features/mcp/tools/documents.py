@@ -8,11 +8,10 @@ from typing import Annotated, Final
 from pydantic import Field
 
 from app.cli.differences import difference
-from app.cli.documents import job_ref
 from app.client.client import Client
 from app.features.mcp.tool import Change, Json, Part, tool
 from app.features.mcp.tools.jobs import Timing
-from app.features.resources.cli import JOB, WORKFLOW, explanation, find_plural
+from app.features.resources.cli import JOB, WORKFLOW, explanation, find_plural, read_document
 
 TIMING: Final = (
     *("schedule", "timezone", "dialect", "dst", "starts_at", "ends_at", "calendar", "on_closed"),
@@ -80,9 +79,7 @@ def get_document(client: Client, kind: Kind, name: Name) -> Document:
 
 def _read(client: Client, kind: str, name: str) -> Json:
     plural = find_plural(kind)
-    if plural in (*JOB, *WORKFLOW):
-        return client.job(job_ref(name))
-    return client.resource(plural, name)
+    return read_document(client, "jobs" if plural in WORKFLOW else plural, name)
 
 
 class Planned(Part):
@@ -110,21 +107,23 @@ def plan_documents(client: Client, documents: Documents) -> Plan:
 
     The result shows the differences, the next fire times of jobs, and any policy violations.
     """
-    results = client.apply_documents(documents, dry_run=True, detail=True)
+    applied = client.api.apply_documents({"documents": documents}, dry_run=True, detail=True)
+    results = applied["documents"]
     plans = [Planned.model_validate(result) for result in results]
     timed = 0
     for plan, result in zip(plans, results, strict=True):
         if plan.result == "unchanged":
             continue
-        lines = difference(plan.name, result["before"], result["after"], ("before", "after"))
+        after = result["after"] or {}
+        lines = difference(plan.name, result["before"], after, ("before", "after"))
         plan.difference = "\n".join(lines)
-        after = result["after"]
         if plan.kind in (*JOB, *WORKFLOW) and after.get("schedule") and timed < TIMED_JOBS_MAX:
             timed += 1
             job_id = (result["before"] or {}).get("id", "")
-            preview = client.preview_schedule({name: after[name] for name in TIMING}, FIRES, job_id)
-            plan.timing = Timing.model_validate(preview | {"enabled": after["enabled"]})
-            plan.effect = (preview.get("effect") or {}).get("words", "")
+            timing = {name: after[name] or None for name in TIMING}
+            preview = client.api.preview_schedule(**timing, count=FIRES, job=job_id)
+            plan.timing = Timing.model_validate({**preview, "enabled": after["enabled"]})
+            plan.effect = effect["words"] if (effect := preview.get("effect")) else ""
     return Plan(documents=plans)
 
 
@@ -139,8 +138,8 @@ def apply_documents(client: Client, documents: Documents) -> Change:
     if not changed:
         return Change("Everything is already up to date", None)
 
-    def carry_out(client: Client, key: str) -> Json:
-        return {"documents": client.apply_documents(documents, idempotency_key=key)}
+    def carry_out(client: Client, key: str) -> object:
+        return client.api.apply_documents({"documents": documents}, idempotency_key=key)
 
     verbs = {"created": "Create", "updated": "Change"}
     summary = "; ".join(
@@ -169,10 +168,10 @@ def delete_document(client: Client, kind: Kind, name: Name) -> Change:
     plural, live = find_plural(kind), _read(client, kind, name)
     is_job = plural in (*JOB, *WORKFLOW)
 
-    def carry_out(client: Client, key: str) -> Json:
+    def carry_out(client: Client, key: str) -> object:
         if is_job:
-            return client.delete_job(live["id"], idempotency_key=key)
-        return client.delete_resource(plural, name, idempotency_key=key)
+            return client.api.jobs.delete(live["id"], idempotency_key=key)
+        return client.api.request("DELETE", f"/api/v1/{plural}/{name}", key=key)
 
     label = f"{live['namespace']}/{live['name']}" if is_job else name
     return Change(f"Delete {kind} {label}", carry_out, basis=live.get("version"))

@@ -42,7 +42,7 @@ def search(
 
     Start here if the user does not give the exact name of a job.
     """
-    results = client.search(words, 50)["results"]
+    results = client.api.search(q=words, limit=50)["results"]
     # Pages and actions only make sense in the web console.
     matches = [result for result in results if result["kind"] not in ("page", "action")]
     return Hits.model_validate({"results": matches[:limit]})
@@ -95,15 +95,16 @@ def list_jobs(
 
     Times are in UTC.
     """
-    page = client.jobs(
-        q=text or None,
-        namespace=namespace or None,
-        tag=tag or None,
-        enabled=None if state == "any" else state == "enabled",
-        sort=sort,
-        limit=limit,
-        cursor=cursor or None,
-    )
+    params = {
+        "q": text or None,
+        "namespace": namespace or None,
+        "tag": tag or None,
+        "enabled": None if state == "any" else state == "enabled",
+        "sort": sort,
+        "limit": limit,
+        "cursor": cursor or None,
+    }
+    page = client.api.request("GET", "/api/v1/jobs", params)
     return JobPage.model_validate(page)
 
 
@@ -138,7 +139,7 @@ def next_runs(client: Client, job: Ref, count: Count = 5) -> Timing:
 
     For the next runs of all jobs, use list_jobs sorted by next_run.
     """
-    return Timing.model_validate(client.job_next(job_ref(job), count))
+    return Timing.model_validate(client.api.jobs.next_fires(job_ref(job), count=count))
 
 
 @tool()
@@ -156,5 +157,5 @@ def preview_schedule(
 
     Use this to check a schedule before saving it.
     """
-    timing = {"schedule": schedule, "timezone": timezone}
-    return Timing.model_validate(client.preview_schedule(timing, count))
+    preview = client.api.preview_schedule(schedule=schedule, timezone=timezone or None, count=count)
+    return Timing.model_validate(preview)

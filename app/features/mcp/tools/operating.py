@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Final
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Annotated, Final
 
 from pydantic import Field
 
@@ -15,6 +16,9 @@ from app.features.mcp.tools.runs import Moment, Run
 from app.formats.document import write_yaml
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument, Problem
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 _SCOPES: Final = "a job, tag:NAME:VALUE, namespace:NAME, or all"
 Scope = Annotated[str, Field(description=f"The jobs to pause: {_SCOPES}.")]
@@ -30,15 +34,17 @@ def run_job(
     ] = None,
 ) -> Change:
     """Run a job now, in addition to its schedule. Use get_run to see the result."""
-    live = client.job(job_ref(job))
+    live = client.api.jobs.read(job_ref(job))
 
     def carry_out(client: Client, key: str) -> Json:
-        started = client.trigger_job(live["id"], inputs=inputs, idempotency_key=key)
+        started = client.api.jobs.trigger(
+            live["id"], {"inputs": inputs} if inputs else None, idempotency_key=key
+        )
         return Run.model_validate(started).model_dump(exclude_defaults=True)
 
     name = f"{live['namespace']}/{live['name']}"
-    target = live.get("webhook") or live.get("dispatch") or {}
-    details = write_yaml(target | ({"inputs": inputs} if inputs else {}))
+    target: Mapping[str, object] = live.get("webhook") or live.get("dispatch") or {}
+    details = write_yaml({**target, "inputs": inputs} if inputs else target)
     return Change(f"Run {name} now", carry_out, details, basis=live["version"])
 
 
@@ -61,10 +67,16 @@ def pause_jobs(
     if length:
         parse_duration(length, "length")
     api_scope, jobs = _scope(client, scope)
-    document: dict[str, Any] = {"scope": api_scope, "for": length, "until": until, "note": note}
+    document: types.PauseRequest = {"scope": api_scope}
+    if length:
+        document["for"] = length
+    if until:
+        document["until"] = until
+    if note:
+        document["note"] = note
 
-    def carry_out(client: Client, key: str) -> Json:
-        return client.pause_jobs({k: v for k, v in document.items() if v}, idempotency_key=key)
+    def carry_out(client: Client, key: str) -> types.Pause:
+        return client.api.pauses.jobs(document, idempotency_key=key)
 
     end = f"for {length}" if length else f"until {until or 'somebody resumes'}"
     return Change(
@@ -76,10 +88,12 @@ def _scope(client: Client, scope: str) -> tuple[str, int]:
     """Return a pause scope in the API's format, and the number of jobs that it covers."""
     kind, _, name = scope.partition(":")
     if scope == "all":
-        return scope, client.jobs(limit=1)["total"]
-    if kind in ("tag", "namespace") and name:
-        return scope, client.jobs(limit=1, **{kind: name})["total"]
-    live = client.job(job_ref(scope.removeprefix("job:")))
+        return scope, client.api.jobs.list(limit=1).first()["total"]
+    if kind == "tag" and name:
+        return scope, client.api.jobs.list(tag=[name], limit=1).first()["total"]
+    if kind == "namespace" and name:
+        return scope, client.api.jobs.list(namespace=name, limit=1).first()["total"]
+    live = client.api.jobs.read(job_ref(scope.removeprefix("job:")))
     return f"job:{live['namespace']}/{live['name']}", 1
 
 
@@ -89,7 +103,7 @@ def resume_jobs(
     pause: Annotated[str, Field(description=f"The ID of a pause, or its scope: {_SCOPES}.")],
 ) -> Change:
     """End a pause. Jobs run again at their next fire times."""
-    pauses = client.pauses()["pauses"]
+    pauses = client.api.pauses.list()["pauses"]
     names = {pause, job_ref(pause.removeprefix("job:"))}
     matches = [
         candidate
@@ -105,12 +119,12 @@ def resume_jobs(
         raise InvalidDocument([Problem("pause", reason, f"one of these ids: {ids}")])
     identity = matches[0]["id"]
 
-    def carry_out(client: Client, key: str) -> Json:
-        return client.resume_jobs(identity, idempotency_key=key)
+    def carry_out(client: Client, key: str) -> types.Pause:
+        return client.api.pauses.end(identity, idempotency_key=key)
 
     return Change(f"End the pause {identity} of {_paused(matches[0])}", carry_out)
 
 
-def _paused(pause: Json) -> str:
+def _paused(pause: types.Pause) -> str:
     """Return the job name or scope that a pause applies to."""
-    return str(pause["job_name"] or pause["scope"])
+    return pause["job_name"] or pause["scope"]

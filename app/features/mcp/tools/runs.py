@@ -71,15 +71,16 @@ def list_runs(
     cursor: Cursor = "",
 ) -> RunPage:
     """List runs with their times, statuses and errors, newest first."""
-    page = client.executions(
-        job_id=job_ref(job) if job else None,
-        status=status or None,
-        since=since or None,
-        until=until or None,
-        q=text or None,
-        limit=limit,
-        cursor=cursor or None,
-    )
+    params = {
+        "job_id": job_ref(job) if job else None,
+        "status": status or None,
+        "since": since or None,
+        "until": until or None,
+        "q": text or None,
+        "limit": limit,
+        "cursor": cursor or None,
+    }
+    page = client.api.request("GET", "/api/v1/executions", params)
     return RunPage.model_validate(page)
 
 
@@ -101,7 +102,7 @@ def get_run(
     run: Annotated[str, Field(description="ID of the run, which starts with exe_.")],
 ) -> RunDetail:
     """Show one run with its attempts, their recorded steps, and its response or output."""
-    return RunDetail.model_validate(client.execution(run))
+    return RunDetail.model_validate(client.api.executions.read(run))
 
 
 class Fact(Part):
@@ -129,7 +130,7 @@ def explain_run(client: Client, job: Ref, at: Moment = "") -> Reason:
 
     The explanation is based on recorded events. The time defaults to the job's latest fire time.
     """
-    return Reason.model_validate(client.job_why(job_ref(job), at))
+    return Reason.model_validate(client.api.jobs.explain(job_ref(job), at=at or None))
 
 
 class FindingRow(Part):
@@ -166,12 +167,13 @@ def list_findings(
     cursor: Cursor = "",
 ) -> FindingPage:
     """List anomalies in jobs' runs, such as slowdowns, more failures or unusual timing."""
-    page = client.findings(
-        state=state,
-        job_id=job_ref(job) if job else None,
-        limit=limit,
-        cursor=cursor or None,
-    )
+    params = {
+        "state": state,
+        "job_id": job_ref(job) if job else None,
+        "limit": limit,
+        "cursor": cursor or None,
+    }
+    page = client.api.request("GET", "/api/v1/findings", params)
     return FindingPage.model_validate(page)
 
 
@@ -196,7 +198,7 @@ def query_history(
 
     Call describe_tables first. Aggregate in the query instead of fetching many rows.
     """
-    return Rows.model_validate(client.sql(sql, limit))
+    return Rows.model_validate(client.api.sql.run({"sql": sql, "limit": limit}))
 
 
 class Table(Part):
@@ -221,14 +223,14 @@ def describe_tables(
     ] = "",
 ) -> Tables:
     """List the tables and columns that query_history can read."""
-    schema = client.sql_schema()["tables"]
+    schema = client.api.sql.describe_tables()["tables"]
     if table and table not in (names := [entry["name"] for entry in schema]):
         raise InvalidDocument([Problem("table", f"there is no {table}", one_of(table, names))])
     tables = []
     for entry in schema:
         if table in ("", entry["name"]):
             columns = [_column(column, bool(table)) for column in entry["columns"]]
-            tables.append(Table.model_validate(entry | {"columns": columns}))
+            tables.append(Table.model_validate({**entry, "columns": columns}))
     return Tables(tables=tables)
 
 
