@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from functools import partial
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 import pandas as pd
 import streamlit as st
@@ -17,6 +18,9 @@ from engine.core.clock import SystemClock, rfc3339
 from engine.core.durations import parse_duration
 from pages.access.roles import role_choice
 
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 CHOSEN: Final = "key"
 LIFETIMES: Final = ("90d", "30d", "365d", "for ever")
 OVERLAPS: Final = ("24h", "7d", "0s")
@@ -25,7 +29,7 @@ _SECRET: Final = "_key_secret"  # a session state key
 
 def keys(console: Console, *, is_admin: bool) -> None:
     """Show the API keys that the user may see, and the form that creates a new one."""
-    keys_by_name = {key["name"]: key for key in console.client.resources("keys")}
+    keys_by_name = {key["name"]: key for key in console.client.api.keys.list()}
     left, right = st.columns([3, 2])
     with right:
         _form(console, is_admin=is_admin)
@@ -43,7 +47,7 @@ def keys(console: Console, *, is_admin: bool) -> None:
             _key_details(console, chosen)
 
 
-def _table(console: Console, keys_by_name: dict[str, dict[str, Any]]) -> None:
+def _table(console: Console, keys_by_name: dict[str, types.KeySecret]) -> None:
     with card("Keys", counted(len(keys_by_name), "key"), key="keys_kept"):
         rows = keys_by_name.values()
         table = pd.DataFrame(
@@ -59,7 +63,7 @@ def _table(console: Console, keys_by_name: dict[str, dict[str, Any]]) -> None:
         st.dataframe(table, hide_index=True, alt=alt_text, **picks)
 
 
-def _describe_access(key: dict[str, Any]) -> str:
+def _describe_access(key: types.KeySecret) -> str:
     if not key["enabled"]:
         return "nothing: the key is locked"
     roles = ", ".join(key["roles"]) or ("all" if key["owner"] else "nothing")
@@ -78,13 +82,15 @@ def _form(console: Console, *, is_admin: bool) -> None:
         if not is_admin:
             st.caption("This key belongs to you, and never has more permissions than you do.")
         if st.button("Make it", type="primary", icon=":material/key:"):
-            document: dict[str, Any] = {"name": name}
-            document |= {"namespaces": [namespace]} if namespace else {}
-            document |= {"roles": [role]} if role else {}
+            document: types.KeyRequest = {"name": name}
+            if namespace:
+                document["namespaces"] = [namespace]
+            if role:
+                document["roles"] = [role]
             if lasts != LIFETIMES[-1]:
                 ends = SystemClock().now_us() + parse_duration(lasts)
                 document["expires_at"] = rfc3339(ends // 1_000_000 * 1_000_000)
-            _issue_secret(console, f"key_{name}", partial(console.client.create_key, document))
+            _issue_secret(console, f"key_{name}", partial(console.client.api.keys.create, document))
         if new_secret := st.session_state.get(_SECRET):
             st.markdown(
                 f"The secret of **{plain(new_secret[0])}**. Copy it now, because it is shown only "
@@ -96,7 +102,7 @@ def _form(console: Console, *, is_admin: bool) -> None:
                 st.rerun()
 
 
-def _key_details(console: Console, key: dict[str, Any]) -> None:
+def _key_details(console: Console, key: types.KeySecret) -> None:
     name = key["name"]
     with card(plain(name), plain(key["description"]), key="key_chosen"):
         row = st.container(horizontal=True, vertical_alignment="bottom")
@@ -105,7 +111,7 @@ def _key_details(console: Console, key: dict[str, Any]) -> None:
         )
         with row:
             if st.button("Rotate", icon=":material/sync:"):
-                rotate = partial(console.client.rotate_key, name, overlap)
+                rotate = partial(console.client.api.keys.rotate, name, overlap=overlap)
                 _issue_secret(console, f"rotate_{name}_{key['version']}", rotate)
             effect = f"The key **{plain(name)}** stops working immediately."
             delete = partial(_delete, console, name)
@@ -113,12 +119,12 @@ def _key_details(console: Console, key: dict[str, Any]) -> None:
 
 
 def _delete(console: Console, name: str) -> None:
-    delete = partial(console.client.delete_resource, "keys", name)
+    delete = partial(console.client.api.keys.delete, name)
     if console.carry_out(f"delete_key_{name}", lambda key: delete(idempotency_key=key), "Deleted"):
         st.rerun()
 
 
-def _issue_secret(console: Console, intent: str, make: Any) -> None:
+def _issue_secret(console: Console, intent: str, make: Callable[..., types.KeySecret]) -> None:
     created = console.carry_out(intent, lambda key: make(idempotency_key=key))
     if created is not None:
         st.session_state[_SECRET] = created["name"], created["secret"]

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import secrets
 from collections import defaultdict
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from functools import partial
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 import pandas as pd
 import streamlit as st
 
+from app.client.saving import create_or_replace
 from app.console.session import Console
 from app.console.widgets.format import counted, plain
 from app.console.widgets.groups import group_choice
@@ -18,17 +19,18 @@ from app.console.widgets.layout import card, confirm_button
 from app.console.widgets.row_selection import url_row_selection
 from pages.access.roles import role_choice
 
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 CHOSEN: Final = "person"
 PASSWORD_BYTES: Final = 12
 _PASSWORD: Final = "_first_password"  # a session state key
 
-Json = dict[str, Any]
-
 
 def members(console: Console) -> None:
     """Show the form that grants access, the list of users and the selected user's details."""
-    users = {user["name"]: user for user in console.client.resources("users")}
-    teams = console.client.resources("teams")
+    users = {user["name"]: user for user in console.client.api.users.list()}
+    teams = console.client.api.teams.list()
     access = _roles_by_user(users, teams)
     left, right = st.columns([3, 2])
     with right:
@@ -42,7 +44,7 @@ def members(console: Console) -> None:
             _teams(teams)
 
 
-def _roles_by_user(users: dict[str, Json], teams: list[Json]) -> dict[str, list[str]]:
+def _roles_by_user(users: dict[str, types.User], teams: list[types.Team]) -> dict[str, list[str]]:
     """Return each user's roles, with the namespaces in which they apply."""
     roles: dict[str, list[str]] = defaultdict(list)
     for name, user in users.items():
@@ -55,7 +57,7 @@ def _roles_by_user(users: dict[str, Json], teams: list[Json]) -> dict[str, list[
     return dict(sorted(roles.items()))
 
 
-def _form(console: Console, users: dict[str, Json], teams: list[Json]) -> None:
+def _form(console: Console, users: dict[str, types.User], teams: list[types.Team]) -> None:
     with card("Give somebody access", key="give_access"):
         name = st.text_input("Name", key="new_name", placeholder="ann", autocomplete="off").strip()
         namespace = group_choice(console, "Namespace", key="new_place")
@@ -87,8 +89,8 @@ def _grant_access(
     name: str,
     role: str,
     namespace: str,
-    users: dict[str, Json],
-    teams: list[Json],
+    users: dict[str, types.User],
+    teams: list[types.Team],
     *,
     is_local: bool,
 ) -> None:
@@ -102,14 +104,16 @@ def _grant_access(
     def give(key: str) -> bool:
         client = console.client
         if name not in users:
-            client.save_resource("users", {"name": name}, idempotency_key=f"{key}-user")
+            create_or_replace(client, "users", {"name": name}, idempotency_key=f"{key}-user")
         if team is not None:
-            client.join_team(team["name"], name, role, idempotency_key=f"{key}-team")
+            client.api.teams.patch(
+                team["name"], {"members": {name: role}}, idempotency_key=f"{key}-team"
+            )
         else:
             new = {"name": namespace, "namespaces": [namespace], "members": {name: role}}
-            client.save_resource("teams", new, idempotency_key=f"{key}-team")
+            create_or_replace(client, "teams", new, idempotency_key=f"{key}-team")
         if password:
-            client.set_password(name, password)
+            client.api.users.set_password(name, {"password": password})
         return True
 
     message = f"{name} now has the role {role} in {namespace}"
@@ -119,7 +123,7 @@ def _grant_access(
         st.rerun()
 
 
-def _table(users: dict[str, Json], access: dict[str, list[str]]) -> None:
+def _table(users: dict[str, types.User], access: dict[str, list[str]]) -> None:
     with card("Everybody", _count_people(access), key="everybody"):
         rows = pd.DataFrame(
             {
@@ -137,7 +141,7 @@ def _table(users: dict[str, Json], access: dict[str, list[str]]) -> None:
         )
 
 
-def _teams(teams: list[Json]) -> None:
+def _teams(teams: list[types.Team]) -> None:
     with card("Teams", "users who share namespaces", key="teams"):
         rows = pd.DataFrame(
             {
@@ -154,15 +158,17 @@ def _count_people(people: Collection[str]) -> str:
     return "1 person" if len(people) == 1 else f"{len(people):,} people"
 
 
-def _login_method(user: Json | None) -> str:
+def _login_method(user: types.User | None) -> str:
     if user is not None and not user["enabled"]:
         return "locked"
     return "with a password" if user and user["has_password"] else "without a local password"
 
 
-def _user_details(console: Console, name: str, user: Json | None, teams: list[Json]) -> None:
+def _user_details(
+    console: Console, name: str, user: types.User | None, teams: list[types.Team]
+) -> None:
     with card(plain(name), plain(user["title"]) if user else "", key="person_chosen"):
-        if owned := console.client.owned_resources(owner=name)["total"]:
+        if owned := console.client.api.owners.list_owned_resources(owner=name)["total"]:
             st.info(
                 f"{plain(name)} owns {counted(owned, 'resource')}. To keep them running, "
                 "transfer them under Owners before you revoke access."
@@ -172,11 +178,12 @@ def _user_details(console: Console, name: str, user: Json | None, teams: list[Js
             namespaces = ", ".join(team["namespaces"])
             row.markdown(f"{plain(team['members'][name])} in {plain(namespaces)}", width="stretch")
             if row.button("Take away", key=f"leave_{team['name']}"):
-                leave = partial(console.client.join_team, team["name"], name, None)
+                leave = partial(
+                    console.client.api.teams.patch, team["name"], {"members": {name: None}}
+                )
                 _apply_change(console, f"leave_{name}_{team['name']}", leave, "Taken away")
         if user is None:
             return
-        change = partial(console.client.change_resource, "users", name)
         with st.container(horizontal=True):
             label = "Lock" if user["enabled"] else "Unlock"
             if st.button(
@@ -184,24 +191,28 @@ def _user_details(console: Console, name: str, user: Json | None, teams: list[Js
                 icon=":material/lock:",
                 help="Locking a user immediately ends their sessions and disables their API keys",
             ):
-                switch = partial(change, {"enabled": not user["enabled"]})
+                switch = partial(
+                    console.client.api.users.patch, name, {"enabled": not user["enabled"]}
+                )
                 _apply_change(console, f"lock_{name}_{user['version']}", switch, f"{label}ed")
             if st.button("New password", icon=":material/password:"):
                 _new_password(console, name)
             effect = f"The user **{plain(name)}** and their API keys will be deleted."
-            delete = partial(console.client.delete_resource, "users", name)
-            remove = partial(_remove, console, name, teams, delete)
+            remove = partial(_remove, console, name, teams)
             confirm_button("Delete", f"person_{name}", effect, remove, ":material/delete:")
 
 
 def _new_password(console: Console, name: str) -> None:
     password = secrets.token_urlsafe(PASSWORD_BYTES)
-    if console.attempt(lambda: console.client.set_password(name, password)) is not None:
+    if (
+        console.attempt(lambda: console.client.api.users.set_password(name, {"password": password}))
+        is not None
+    ):
         st.session_state[_PASSWORD] = name, password
         st.rerun()
 
 
-def _remove(console: Console, name: str, teams: list[Json], delete: Any) -> None:
+def _remove(console: Console, name: str, teams: list[types.Team]) -> None:
     """Remove a user from their teams, and then delete the user.
 
     Otherwise a later user with the same name would inherit the memberships.
@@ -210,14 +221,16 @@ def _remove(console: Console, name: str, teams: list[Json], delete: Any) -> None
     def remove(key: str) -> bool:
         for team in teams:
             if name in team["members"]:
-                console.client.join_team(team["name"], name, None)
-        delete(idempotency_key=key)
+                console.client.api.teams.patch(team["name"], {"members": {name: None}})
+        console.client.api.users.delete(name, idempotency_key=key)
         return True
 
     if console.carry_out(f"delete_{name}", remove, "Deleted"):
         st.rerun()
 
 
-def _apply_change(console: Console, intent: str, change: Any, message: str) -> None:
+def _apply_change(
+    console: Console, intent: str, change: Callable[..., object], message: str
+) -> None:
     if console.carry_out(intent, lambda key: change(idempotency_key=key), message) is not None:
         st.rerun()

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from functools import partial
-from typing import Any
+from typing import TYPE_CHECKING
 
 import pandas as pd
 import streamlit as st
@@ -12,10 +12,13 @@ from app.console.session import Console
 from app.console.widgets.format import counted
 from app.console.widgets.layout import card, empty_state
 
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 
 def owners(console: Console) -> None:
     """Show the owned resources, suspended ones first, and the form that transfers them."""
-    entries = console.client.owned_resources()["resources"]
+    entries = console.client.api.owners.list_owned_resources()["resources"]
     if not entries:
         text = "Workflows, triggers and subscriptions that cross namespaces are listed here."
         empty_state("Nothing needs an owner", text, key="owners")
@@ -35,7 +38,7 @@ def owners(console: Console) -> None:
     _transfer_form(console, entries)
 
 
-def _transfer_form(console: Console, entries: list[dict[str, Any]]) -> None:
+def _transfer_form(console: Console, entries: list[types.OwnedResource]) -> None:
     with card("Transfer ownership", key="owners_transfer"):
         names = st.multiselect(
             "Resources", [entry["resource"] for entry in entries], key="owners_selected"
@@ -44,7 +47,9 @@ def _transfer_form(console: Console, entries: list[dict[str, Any]]) -> None:
             "New owner", key="owners_to", placeholder="a user, key:NAME or client:NAME"
         ).strip()
         if st.button("Transfer resources", type="primary", disabled=not (names and owner)):
-            transfer = partial(console.client.transfer_ownership, owner, resources=names)
+            transfer = partial(
+                console.client.api.owners.transfer_ownership, {"to": owner, "resources": names}
+            )
             intent = f"transfer_{owner}_{','.join(names)}"
             if console.carry_out(intent, lambda key: transfer(idempotency_key=key), "Transferred"):
                 st.rerun()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Mapping
 from typing import Any, Final
 
 import streamlit as st
@@ -47,20 +48,20 @@ def roles(console: Console) -> None:
         permission = st.selectbox(
             "Permission", every, every.index(DEFAULT_PERMISSION), key="who_permission"
         )
-        namespace = group_choice(console, "Namespace", key="who_place") or ""
-        holders = console.client.who_can(permission, namespace)
+        namespace = group_choice(console, "Namespace", key="who_place")
+        holders = console.client.api.auth.who_can(permission=permission, namespace=namespace)
         names = [*holders["users"], *(f"{key} (key)" for key in holders["keys"])]
         scope = f"in {plain(namespace)}" if namespace else "in the whole cluster"
         st.caption(f"{plain(permission)} {scope}, not counting identity provider groups")
         st.markdown(" · ".join(map(plain, names)) or "Nobody.")
 
 
-def _roles(console: Console) -> dict[str, dict[str, Any]]:
-    custom_roles = {role["name"]: role for role in console.client.resources("roles")}
-    return {name: role.model_dump() for name, role in BUILT_IN.items()} | custom_roles
+def _roles(console: Console) -> dict[str, Mapping[str, Any]]:
+    custom_roles = {role["name"]: role for role in console.client.api.roles.list()}
+    return {**{name: role.model_dump() for name, role in BUILT_IN.items()}, **custom_roles}
 
 
-def _permitted_verbs(role: dict[str, Any]) -> dict[str, list[str]]:
+def _permitted_verbs(role: Mapping[str, Any]) -> dict[str, list[str]]:
     """Return the verbs that a role permits for each subject, excluding denied ones."""
     verbs: dict[str, list[str]] = defaultdict(list)
     for permission in sorted(permissions()):

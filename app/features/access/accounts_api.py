@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import Any, Final
 
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, node_services, services_of
@@ -111,10 +110,10 @@ async def set_password(request: Request, name: str, key: Key) -> Reply[LoggedIn]
     return session_response(services, name, token)
 
 
-def session_response(services: Services, user: str, token: str) -> Response:
+def session_response(services: Services, user: str, token: str) -> Reply[LoggedIn]:
     """Return the user, token and expiry of a new session. An empty token means no session."""
     ends = rfc3339(services.clock.now_us() + SESSION_LIFETIME_US) if token else None
-    session = {"user": user, "token": token or None, "expires_at": ends}
+    session: LoggedIn = {"user": user, "token": token or None, "expires_at": ends}
     return answer(session, headers={"Cache-Control": "no-store"})
 
 

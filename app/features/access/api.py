@@ -11,11 +11,10 @@ from app.api.deps import actor_of, services_of
 from app.api.envelope import Reply, errors
 from app.api.problems import fetched, invalid
 from app.api.routing import ApiRouter, needs
-from app.features.access.schemas import CanI, WhoAmI, WhoCan
+from app.features.access.schemas import CanI, Where, WhoAmI, WhoCan
 from engine.guard.caller import access_of
 from engine.guard.namespace_set import NamespaceSet
 from engine.guard.need import Need
-from engine.model.jobs.job import Document
 from engine.model.kinds.role import permissions
 
 router = ApiRouter(prefix="/api/v1/auth", needs="", tags=["auth"])
@@ -72,7 +71,7 @@ async def who_can(
         for api_key in directory.keys.values()
         if directory.access_of_key(api_key.spec).permits(need)
     }
-    return fetched(request, {"users": directory.who_can(need), "keys": sorted(keys)})
+    return fetched(request, {"users": list(directory.who_can(need)), "keys": sorted(keys)})
 
 
 def _parse_permission(permission: str, namespace: str) -> Need:
@@ -84,7 +83,7 @@ def _parse_permission(permission: str, namespace: str) -> Need:
     return Need(permission, namespace)
 
 
-def _scope_document(scope: NamespaceSet) -> Document:
+def _scope_document(scope: NamespaceSet) -> Where:
     """Represent a permission's scope as a list of namespaces, or as all except some."""
     names = sorted(scope.names)
     return {"everywhere": True, "except": names} if scope.others else {"namespaces": names}

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
@@ -10,6 +10,9 @@ from app.cli.logins import save_session
 from app.cli.output import Output, OutputOption, columns_of, show, write
 from app.cli.session import REFUSED, connected
 from app.features.access.login_cli import read_password
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 app = typer.Typer(
     help="Show your identity, check permissions and set passwords.", no_args_is_help=True
@@ -28,7 +31,7 @@ Namespace = Annotated[
 def whoami(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """Show your identity and the namespaces in which you have each permission."""
     with connected(context) as client:
-        identity = client.whoami()
+        identity = client.api.auth.whoami()
     rows = [
         [permission, _format_scope(scope)] for permission, scope in identity["permissions"].items()
     ]
@@ -39,7 +42,7 @@ def whoami(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
 def can_i(context: typer.Context, permission: Permission, namespace: Namespace = "") -> None:
     """Check whether you have a permission. Exits with code 1 if you do not."""
     with connected(context) as client:
-        decision = client.can_i(permission, namespace)
+        decision = client.api.auth.can_i(permission=permission, namespace=namespace or None)
     if not decision["allowed"]:
         granters = ", ".join(decision["ask"]) or "a user with admin:users"
         write(f"no; {granters} can grant it")
@@ -56,7 +59,7 @@ def who_can(
 ) -> None:
     """List the users and API keys that have a permission."""
     with connected(context) as client:
-        holders = client.who_can(permission, namespace)
+        holders = client.api.auth.who_can(permission=permission, namespace=namespace or None)
     names = [*holders["users"], *(f"key:{name}" for name in holders["keys"])]
     show(holders, output, names or ["(none)"])
 
@@ -70,18 +73,20 @@ def password(
 ) -> None:
     """Set a user's password. This ends all of the user's existing sessions."""
     with connected(context) as client:
-        name = str(client.whoami()["name"])
+        name = client.api.auth.whoami()["name"]
         is_own = user in (None, name)
         old = read_password("Old password") if is_own else ""
         new = read_password("New password", is_new=True)
-        session = client.set_password(user or name, new, old)
+        session = client.api.users.set_password(
+            user or name, {"password": new, "old_password": old}
+        )
         if session["token"]:
             save_session(client.url, session)
     write(f"password of {user or name} changed")
 
 
-def _format_scope(scope: dict[str, Any]) -> str:
+def _format_scope(scope: types.Where) -> str:
     if not scope.get("everywhere"):
-        return ", ".join(scope["namespaces"])
+        return ", ".join(scope["namespaces"] or [])
     but = ", ".join(scope.get("except") or [])
     return f"everywhere except {but}" if but else "everywhere"

@@ -7,7 +7,6 @@ from typing import Annotated, Any, Final
 from fastapi import Query
 from pydantic import Field, create_model
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, services_of
@@ -21,6 +20,7 @@ from app.node.services import Services
 from app.writes.refused import Refused
 from engine.core.durations import parse_duration
 from engine.guard.caller import access_of
+from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS
 from engine.model.resource import Resource
 
@@ -101,7 +101,9 @@ async def rotate_key(
     return _response_with_secret(services, saved, text, 200)
 
 
-def _response_with_secret(services: Services, saved: Resource, text: str, status: int) -> Response:
+def _response_with_secret(
+    services: Services, saved: Resource, text: str, status: int
+) -> Reply[Document]:
     """Return an API key with its secret. A repeated request does not get the secret again."""
     if digest(text) not in saved.own.get(HASHES, {}):
         message = f"the secret of {saved.name} was already returned to an earlier request"

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Final
+from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
@@ -10,6 +10,9 @@ from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import connected, print_notice
 from engine.core.clock import SystemClock, rfc3339
 from engine.core.durations import parse_duration
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 app = typer.Typer(help="Manage API keys, with which programs authenticate.", no_args_is_help=True)
 
@@ -21,8 +24,11 @@ Name = Annotated[str, typer.Argument(metavar="KEY", help="Name of the API key.")
 def list_keys(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List the API keys that you may see, and when each was last used."""
     with connected(context) as client:
-        keys = client.resources("keys")
-    lines = [key | {field: _list(key[field]) for field in ("roles", "namespaces")} for key in keys]
+        keys = client.api.keys.list()
+    lines = [
+        {**key, "roles": ", ".join(key["roles"]), "namespaces": ", ".join(key["namespaces"])}
+        for key in keys
+    ]
     show({"keys": keys, "total": len(keys)}, output, rows(lines, COLUMNS))
 
 
@@ -55,13 +61,15 @@ def create(
     description: Annotated[str, typer.Option(help="What the key is used for.")] = "",
 ) -> None:
     """Create an API key and print its secret. The secret cannot be shown again."""
-    document: dict[str, Any] = {"name": name, "roles": role or [], "namespaces": namespace or []}
+    document: types.KeyRequest = {"name": name, "roles": role or [], "namespaces": namespace or []}
     if expires:
         document["expires_at"] = _expiry_time(expires)
-    document |= {"owner": owner} if owner else {}
-    document |= {"description": description} if description else {}
+    if owner:
+        document["owner"] = owner
+    if description:
+        document["description"] = description
     with connected(context) as client:
-        created = client.create_key(document)
+        created = client.api.keys.create(document)
     _print(created, "is made")
 
 
@@ -73,7 +81,7 @@ def rotate(
 ) -> None:
     """Give an API key a new secret, and print it."""
     with connected(context) as client:
-        rotated_key = client.rotate_key(name, overlap)
+        rotated_key = client.api.keys.rotate(name, overlap=overlap)
     _print(rotated_key, f"has a new secret; the old one works for {overlap}")
 
 
@@ -81,11 +89,11 @@ def rotate(
 def delete(context: typer.Context, name: Name) -> None:
     """Delete an API key, which revokes it immediately."""
     with connected(context) as client:
-        client.delete_resource("keys", name)
+        client.api.keys.delete(name)
     write(f"{name} deleted")
 
 
-def _print(key: dict[str, Any], outcome: str) -> None:
+def _print(key: types.KeySecret, outcome: str) -> None:
     """Print a key's secret alone on standard output, so that scripts can capture it."""
     write(key["secret"])
     print_notice(f"{key['name']} {outcome}. Save the printed secret: it cannot be shown again")
@@ -95,7 +103,3 @@ def _expiry_time(text: str) -> str:
     if "T" in text:
         return text
     return rfc3339(SystemClock().now_us() + parse_duration(text, "expires")) or ""
-
-
-def _list(values: list[str]) -> str:
-    return ", ".join(values)

@@ -47,10 +47,12 @@ def login(
     root.obj = (url or usual, None, confirmed)
     name = "" if by_provider else user or typer.prompt("User", err=True)
     with connected(context) as client:
-        if by_provider:
-            session = log_in(client, by_browser=has_browser() if browser is None else browser)
-        else:
-            session = client.log_in(name, read_password())
+        by_browser = has_browser() if browser is None else browser
+        session = (
+            log_in(client, by_browser=by_browser)
+            if by_provider
+            else client.api.auth.log_in({"user": name, "password": read_password()})
+        )
         save_session(client.url, session)
     write(f"{session['user']} is logged in at {client.url} until {session['expires_at']}")
     if url and client.url != usual.rstrip("/"):
@@ -69,7 +71,7 @@ def logout(
     """Log out, ending your session on this machine."""
     with connected(context) as client:
         try:
-            client.log_out(everywhere=everywhere)
+            client.api.auth.log_out(everywhere=everywhere)
         except ApiError as error:
             if not error.is_of_stranger:  # the session has already ended
                 raise

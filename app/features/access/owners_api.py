@@ -14,7 +14,7 @@ from app.api.envelope import Reply, errors, json_body
 from app.api.problems import answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.access.owner_writes import OwnershipWrites
-from app.features.access.owners_schemas import OwnedResources, TransferRequest
+from app.features.access.owners_schemas import OwnedResource, OwnedResources, TransferRequest
 from app.writes.refused import Refused
 from engine.core.errors import Problem
 from engine.guard.delegation import describe_need
@@ -80,9 +80,10 @@ async def transfer_ownership(request: Request, key: Key) -> Reply[OwnedResources
     return answer({"resources": moved, "total": len(moved)})
 
 
-def _owned_resources(request: Request) -> dict[str, Document]:
+def _owned_resources(request: Request) -> dict[str, OwnedResource]:
     """Return the visible jobs and resources that use an owner's permissions, sorted by name."""
-    full_view, entries = node_services(request).view, {}
+    full_view = node_services(request).view
+    entries: dict[str, OwnedResource] = {}
     for key, ownership in services_of(request).view.ownerships().items():
         if permissions := sorted({describe_need(need) for need in full_view.delegations(key)}):
             job = None if full_view.resource(key) else full_view.job(key)
@@ -92,10 +93,10 @@ def _owned_resources(request: Request) -> dict[str, Document]:
                 "permissions": permissions,
                 "suspended_reason": ownership.suspension,
             }
-    return dict(sorted(entries.items(), key=lambda item: str(item[1]["resource"])))
+    return dict(sorted(entries.items(), key=lambda item: item[1]["resource"]))
 
 
-def _selected_keys(entries: dict[str, Document], document: Document) -> list[str]:
+def _selected_keys(entries: dict[str, OwnedResource], document: Document) -> list[str]:
     """Return the keys of the jobs and resources that a transfer request selects."""
     names, previous = document.get("resources") or [], document.get("from")
     if not isinstance(names, list) or not all(isinstance(name, str) for name in names):

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Final
+from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 app = typer.Typer(
     help="List and transfer the owners of jobs and resources that act across namespaces.",
@@ -28,7 +31,7 @@ def list_owned(
 ) -> None:
     """List the jobs and resources that act with their owner's permissions."""
     with connected(context) as client:
-        data = client.owned_resources(owner=owner, suspended=suspended)
+        data = client.api.owners.list_owned_resources(owner=owner, suspended=suspended)
     _show(data, output)
 
 
@@ -49,11 +52,13 @@ def transfer(
 ) -> None:
     """Transfer jobs and resources to a new owner, and resume any that were suspended."""
     with connected(context) as client:
-        data = client.transfer_ownership(to, resources=resources or (), previous=previous)
+        data = client.api.owners.transfer_ownership(
+            {"to": to, "resources": resources or [], "from": previous}
+        )
     _show(data, output)
 
 
-def _show(data: dict[str, Any], output: Output) -> None:
+def _show(data: types.OwnedResources, output: Output) -> None:
     lines = [
         entry
         | {

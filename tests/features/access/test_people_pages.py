@@ -2,75 +2,98 @@
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Iterator
 
 import pytest
+from streamlit.testing.v1 import AppTest
 
 from tests.app.pages.test_pages import press, texts
-from tests.kit.fixtures.pages import RecordingClient
+from tests.kit.access import ADMIN, config_with_auth
+from tests.kit.fixtures.cli import server
+from tests.kit.fixtures.pages import Pages, pages_of
+from tests.kit.served import ServedNode
+
+PASSWORD = "four plain words here"
 
 
-@pytest.fixture(autouse=True)
-def places(recorder: RecordingClient) -> None:
-    namespaces = [{"name": "web", "jobs": 3}, {"name": "etl", "jobs": 1}]
-    recorder.answers["groups"] = {"namespaces": namespaces, "tags": []}
+@pytest.fixture(scope="module")
+def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ServedNode]:
+    folder = tmp_path_factory.mktemp("node")
+    with server(folder, config_with_auth(str(folder))) as served:
+        with pages_of(served.url, ADMIN) as pages:
+            for namespace in ("web", "etl"):
+                job = {"name": "load", "namespace": namespace, "schedule": "@daily"}
+                pages.client.api.jobs.create(job | {"webhook": {"url": served.url}})
+            pages.client.api.teams.create({"name": "site", "namespaces": ["web"]})
+        yield served
 
 
-def test_a_new_colleague_gets_a_password_and_a_role_in_one_namespace(
-    pages: Any, recorder: RecordingClient
-) -> None:
+@pytest.fixture
+def admin(node: ServedNode) -> Iterator[Pages]:
+    with pages_of(node.url, ADMIN) as pages:
+        yield pages
+
+
+def give_access(pages: Pages, name: str, namespace: str) -> AppTest:
     at = pages.open("access.people")
-    at.text_input(key="new_name").set_value("bob")
-    at.selectbox(key="new_place").select("web")
-    press(at, "Give access")
-    assert recorder.called("save_resource")[0][0] == ("users", {"name": "bob"})
-    assert recorder.called("join_team")[0][0] == ("web", "bob", "developer")
-    ((_, password), _) = recorder.called("set_password")[0]
-    assert password in texts(at)
-    press(at, "I have passed it on")
-    assert password not in texts(at)
+    at.text_input(key="new_name").set_value(name)
+    at.selectbox(key="new_place").select(namespace)
+    return press(at, "Give access")
 
 
-def test_a_namespace_without_a_team_gets_one(pages: Any, recorder: RecordingClient) -> None:
-    at = pages.open("access.people")
-    at.text_input(key="new_name").set_value("ann")
-    at.selectbox(key="new_place").select("etl")
-    press(at, "Give access")
-    assert recorder.called("save_resource")[0][0] == (
-        "teams",
-        {"name": "etl", "namespaces": ["etl"], "members": {"ann": "developer"}},
-    )
-    assert not recorder.called("set_password")
+def session_of_new_user(pages: Pages, name: str, role: str) -> str:
+    pages.client.api.users.create({"name": name, "roles": [role]})
+    pages.client.api.users.set_password(name, {"password": PASSWORD})
+    return pages.client.api.auth.log_in({"user": name, "password": PASSWORD})["token"]
 
 
-def test_user_can_be_locked_and_leaves_all_teams_when_deleted(
-    pages: Any, recorder: RecordingClient
-) -> None:
-    at = pages.open("access.people", person="ann")
-    press(at, "Lock")
-    assert recorder.called("change_resource")[0][0] == ("users", "ann", {"enabled": False})
+def test_a_new_colleague_gets_a_password_and_a_role_in_one_namespace(admin: Pages) -> None:
+    at = give_access(admin, "bob", "web")
+    assert admin.client.api.teams.read("site")["members"]["bob"] == "developer"
+    password = at.code[0].value
+    assert admin.client.api.auth.log_in({"user": "bob", "password": password})["token"]
+    assert password not in texts(press(at, "I have passed it on"))
+
+
+def test_a_namespace_without_a_team_gets_one(admin: Pages) -> None:
+    admin.client.api.users.create({"name": "ann"})
+    give_access(admin, "ann", "etl")
+    team = admin.client.api.teams.read("etl")
+    assert (team["namespaces"], team["members"]) == (["etl"], {"ann": "developer"})
+    assert not admin.client.api.users.read("ann")["has_password"]
+
+
+def test_user_can_be_locked_and_leaves_all_teams_when_deleted(admin: Pages) -> None:
+    admin.client.api.users.create({"name": "carl"})
+    admin.client.api.teams.patch("site", {"members": {"carl": "viewer"}})
+    at = press(admin.open("access.people", person="carl"), "Lock")
+    assert not admin.client.api.users.read("carl")["enabled"]
     press(at, "Delete now")
-    assert recorder.called("join_team")[0][0] == ("web", "ann", None)
-    assert recorder.called("delete_resource")[0][0] == ("users", "ann")
+    assert "carl" not in admin.client.api.teams.read("site")["members"]
+    assert "carl" not in [user["name"] for user in admin.client.api.users.list()]
 
 
-def test_key_is_created_and_shown_once(pages: Any, recorder: RecordingClient) -> None:
-    recorder.answers["can_i"] = {"allowed": False, "ask": ["boss"]}
-    at = pages.open("access.people")
-    at.text_input(key="key_name").set_value("mine")
-    press(at, "Make it")
-    ((document,), _) = recorder.called("create_key")[0]
-    assert set(document) == {"name", "expires_at"}
-    assert "chr_shown-once" in texts(at)
-    press(at, "I have kept it")
-    assert "chr_shown-once" not in texts(at)
+def test_key_is_created_and_shown_once(node: ServedNode, admin: Pages) -> None:
+    with pages_of(node.url, session_of_new_user(admin, "dora", "developer")) as pages:
+        at = pages.open("access.people")
+        at.text_input(key="key_name").set_value("mine")
+        assert press(at, "Make it").code[0].value.startswith("chr_")
+        assert "chr_" not in texts(press(at, "I have kept it"))
+    key = admin.client.api.keys.read("mine")
+    assert (key["owner"], key["roles"], key["namespaces"]) == ("dora", [], [])
+    assert key["expires_at"]
 
 
-def test_the_resources_of_a_user_are_mentioned_and_can_be_transferred(pages, recorder):
-    assert "ann owns 1 resource" in pages.open("access.people", person="ann").info[0].value
-    at = pages.open("access.people", people_view="Owners")
+def test_the_resources_of_a_user_are_mentioned_and_can_be_transferred(
+    node: ServedNode, admin: Pages
+) -> None:
+    with pages_of(node.url, session_of_new_user(admin, "emma", "operator")) as pages:
+        pages.client.api.triggers.create({"name": "push", "namespace": "web", "job": "etl/load"})
+    admin.client.api.users.create({"name": "finn", "roles": ["operator"]})
+    assert "emma owns 1 resource" in admin.open("access.people", person="emma").info[0].value
+    at = admin.open("access.people", people_view="Owners")
     at.multiselect(key="owners_selected").select("trigger/web/push")
-    at.text_input(key="owners_to").set_value("bob").run()
+    at.text_input(key="owners_to").set_value("finn").run()
     press(at, "Transfer resources")
-    ((owner,), options) = recorder.called("transfer_ownership")[0]
-    assert (owner, options["resources"]) == ("bob", ["trigger/web/push"])
+    (owned,) = admin.client.api.owners.list_owned_resources()["resources"]
+    assert (owned["resource"], owned["owner"]) == ("trigger/web/push", "finn")
