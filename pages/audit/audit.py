@@ -6,20 +6,24 @@ import re
 from datetime import timedelta
 from functools import partial
 from itertools import islice
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import pandas as pd
 import streamlit as st
 
 from app.client.errors import ApiError
-from app.client.resources import describe_protection
 from app.console.page import Page
+from app.console.saving import save_resource
 from app.console.session import Console
 from app.console.widgets.differences import changed_lines
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.row_selection import url_row_selection
+from app.features.audit.client import describe_protection, export_lines
 from engine.core.clock import SystemClock, to_datetime
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 PAGE = Page(
     "Audit",
@@ -33,7 +37,7 @@ RECORDS_SHOWN: Final = 200
 EXPORT_LINES_MAX: Final = 100_000
 """Maximum number of lines in a browser export. `chronosctl audit export` has no limit."""
 PERIODS: Final = {"1 day": 1, "7 days": 7, "90 days": 90, "all": None}
-OUTCOMES: Final = {"done": "true", "refused": "false"}
+OUTCOMES: Final = {"done": True, "refused": False}
 REFUSALS: Final = {"FORBIDDEN": "not permitted", "UNAUTHENTICATED": "not logged in"}
 VERDICTS: Final = {
     True: ":green-badge[Verified]",
@@ -49,7 +53,7 @@ def render(console: Console) -> None:
     filters = _filters()
     with exporting:
         _export(console, filters)
-    response = console.client.audit(**filters, limit=RECORDS_SHOWN)
+    response = console.client.api.audit.list(**filters, limit=RECORDS_SHOWN).first()
     left, right = st.columns([3, 2])
     with left:
         if response["records"]:
@@ -72,7 +76,7 @@ def render(console: Console) -> None:
 def _filters() -> dict[str, Any]:
     """Show the audit log filters, which are stored in the URL, and return their values."""
     with st.container(horizontal=True, vertical_alignment="bottom"):
-        filters = {
+        filters: dict[str, Any] = {
             "q": st.text_input("Words", key="audit_words", bind="query-params", width=150),
             "user_id": st.text_input("Who", key="audit_who", bind="query-params", width=140),
             "resource": st.text_input(
@@ -100,7 +104,7 @@ def _filters() -> dict[str, Any]:
     if days := PERIODS.get(period or "all"):
         now = to_datetime(SystemClock().now_us()).replace(second=0, microsecond=0)
         filters["start_time"] = (now - timedelta(days=days)).isoformat()
-    return {name: value for name, value in filters.items() if value}
+    return {name: value for name, value in filters.items() if value != ""}
 
 
 def _export(console: Console, filters: dict[str, Any]) -> None:
@@ -125,10 +129,10 @@ def _export(console: Console, filters: dict[str, Any]) -> None:
 
 
 def _export_bytes(console: Console, form: str, filters: dict[str, Any]) -> bytes:
-    return b"".join(islice(console.client.audit_lines(form, **filters), EXPORT_LINES_MAX))
+    return b"".join(islice(export_lines(console.client, form, **filters), EXPORT_LINES_MAX))
 
 
-def _records(console: Console, response: dict[str, Any]) -> None:
+def _records(console: Console, response: types.AuditRecords) -> None:
     records = response["records"]
     table = pd.DataFrame(
         {
@@ -154,20 +158,20 @@ def _records(console: Console, response: dict[str, Any]) -> None:
         st.caption(f"The latest {len(records)} of {total}")
 
 
-def _subject(record: dict[str, Any]) -> str:
+def _subject(record: types.AuditRecord) -> str:
     """Return an audit record's subject: a job's name, or another resource's kind and name.
 
     >>> _subject({"resource_name": "", "resource": "policy//https"})
     'policy https'
     """
-    return str(record["resource_name"] or _KIND.sub(r"\1 ", record["resource"]))
+    return record["resource_name"] or _KIND.sub(r"\1 ", record["resource"])
 
 
-def _refusal_reason(record: dict[str, Any]) -> str:
-    return REFUSALS.get(record["error"], str(record["error"]))
+def _refusal_reason(record: types.AuditRecord) -> str:
+    return REFUSALS.get(record["error"], record["error"])
 
 
-def _outcome_text(record: dict[str, Any]) -> str:
+def _outcome_text(record: types.AuditRecord) -> str:
     times = f" ({record['times']:,} times)" if record["times"] > 1 else ""
     if not record["success"]:
         return f"refused: {_refusal_reason(record)}{times}"
@@ -175,7 +179,7 @@ def _outcome_text(record: dict[str, Any]) -> str:
     return (", ".join(fields[:4]) + (" …" if len(fields) > 4 else "") or "done") + times
 
 
-def _record(console: Console, record: dict[str, Any]) -> None:
+def _record(console: Console, record: types.AuditRecord) -> None:
     subject = plain(_subject(record))
     with card(
         f"{plain(record['user_id'] or 'unknown')}: {record['action'].replace('_', ' ')}",
@@ -196,7 +200,7 @@ def _record(console: Console, record: dict[str, Any]) -> None:
 
 
 def _proof(console: Console) -> None:
-    state, status = console.client.audit_head(), console.client.audit_status()
+    state, status = console.client.api.audit.show_head(), console.client.api.audit.show_status()
     head = state["head"]
     with card("Proof", counted(state["size"], "record"), key="proof"):
         st.markdown(f"{VERDICTS[status['verified']]} {plain(status['reason'])}")
@@ -213,7 +217,7 @@ def _proof(console: Console) -> None:
 
 def _holds(console: Console) -> None:
     try:
-        holds = console.client.resources("holds")
+        holds = console.client.api.holds.list()
     except ApiError:  # users limited to some namespaces cannot list holds
         return
     with card("Legal holds", "data under a hold is retained until the hold is lifted", key="holds"):
@@ -235,22 +239,19 @@ def _holds(console: Console) -> None:
                 "people": _split_commas(st.text_input("People", placeholder="ann")),
             }
             if st.form_submit_button("Save", type="primary", icon=":material/check:"):
-                act = partial(console.client.save_resource, "holds", document)
-                name = f"hold_{sorted(document.items())}"
-                if console.carry_out(name, lambda key: act(idempotency_key=key), "Held"):
-                    st.rerun()
+                save_resource(console, "holds", document, "Held")
 
 
-def _protection(hold: dict[str, Any]) -> str:
-    protection, text = hold.get("protection", {}), plain(describe_protection(hold))
-    if protection.get("state") == "active" and not protection["unmatched"]:
+def _protection(hold: types.Hold) -> str:
+    protection, text = hold.get("protection"), plain(describe_protection(hold))
+    if protection and protection["state"] == "active" and not protection["unmatched"]:
         return text
     return f":orange[:material/warning: {text}]"
 
 
 def _lift_button(console: Console, name: str) -> None:
     def lift() -> None:
-        act = partial(console.client.delete_resource, "holds", name)
+        act = partial(console.client.api.holds.delete, name)
         done = console.carry_out(f"lift_{name}", lambda key: act(idempotency_key=key), "Lifted")
         if done is not None:
             st.rerun()

@@ -11,7 +11,7 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 from starlette.responses import Response, StreamingResponse
 
-from app.api.body import read_object
+from app.api.body import read_model
 from app.api.deps import (
     Cursor,
     Key,
@@ -36,6 +36,7 @@ from app.features.audit.schemas import (
     InclusionProof,
     PersonErased,
     ResolveAuditAlarm,
+    SignedHead,
 )
 from app.features.audit.writes import AuditWrites
 from engine.core.clock import rfc3339
@@ -45,7 +46,6 @@ from engine.guard.caller import KEY_NAME_PREFIX, access_of, address_of
 from engine.guard.visibility import visibility_of
 from engine.history.audit.queries import AuditFilter, audit_record_pages, latest_audit_records
 from engine.history.audit.tree import AuditPosition
-from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS
 from engine.proof.head import AuditHead, fingerprint
 from engine.proof.record import BLOCK, ERASURE, RESOLUTION
@@ -61,7 +61,6 @@ router = ApiRouter(
 )
 PROOF: Final = "proof"
 REASON_MAX: Final = 2_000
-RESOLVE_FLAGS: Final = ("restart_signing", "accept_old_erasures")
 ERASURES_MAX: Final = 20
 """Maximum number of erasure commands that one request proposes for one name."""
 HISTORY_WAIT_S: Final = 60.0
@@ -224,19 +223,12 @@ async def show_audit_status(
 )
 async def resolve_audit_alarm(request: Request, key: Key) -> Reply[AuditVerdict]:
     """Close the alarms about an altered audit log. It only verifies again once it is repaired."""
-    body = await read_object(request)
-    reason = body.get("reason")
-    if not isinstance(reason, str) or not reason.strip() or len(reason) > REASON_MAX:
+    body = await read_model(request, ResolveAuditAlarm)
+    reason, restart, accepts = body.reason, body.restart_signing, body.accept_old_erasures
+    if not reason.strip() or len(reason) > REASON_MAX:
         raise invalid(
             "reason", f"must have 1 to {REASON_MAX:,} characters", "describe what happened"
         )
-    for flag in RESOLVE_FLAGS:
-        if not isinstance(body.get(flag, False), bool):
-            raise invalid(flag, "is not a boolean", "true or false")
-    fields = ("reason", *RESOLVE_FLAGS)
-    if unknown := next((field for field in body if field not in fields), None):
-        raise invalid(unknown, "is not a known field", ", ".join(fields))
-    restart, accepts = (body.get(flag, False) for flag in RESOLVE_FLAGS)
     services, actor = node_services(request), actor_of(request)
     await services.audit_keeper.look()
     is_repeated = services.view.result_of_request(key) is not None
@@ -260,7 +252,7 @@ def _note_conflict(services: Services, actor: str, action: str, target: str = ""
     )
 
 
-def _verification_status(services: Services, is_thorough: bool) -> Document:
+def _verification_status(services: Services, is_thorough: bool) -> AuditVerdict:
     verified, reason = services.audit_keeper.status(is_thorough=is_thorough)
     return {"verified": verified, "reason": reason, "alarms": [*services.audit_keeper.alarms()]}
 
@@ -346,16 +338,11 @@ async def erase_person(request: Request, key: Key) -> Reply[PersonErased]:
     from engine.history.audit.erasure import count_mentions, keys_of  # rarely used
     from engine.model.erasure import NOT_ERASED  # rarely used
 
-    body = await read_object(request)
-    name = body.get("person")
-    if not isinstance(name, str) or not 1 <= len(name) <= 320:
+    name = (await read_model(request, ErasePerson)).person
+    if not 1 <= len(name) <= 320:
         raise invalid(
-            "person",
-            "is missing or not a valid name",
-            "use the name as it appears in the audit log",
+            "person", "is not a valid name", "use the name as it appears in the audit log"
         )
-    if unknown := next((field for field in body if field != "person"), None):
-        raise invalid(unknown, "is not a known field", "person")
     services, actor = node_services(request), actor_of(request)
     await services.attempts.flush(whole=True)
     await _wait_for_history(services)
@@ -382,7 +369,7 @@ async def erase_person(request: Request, key: Key) -> Reply[PersonErased]:
             "person": person,
             "matched_records": matched,
             "matched_keys": deleted_keys,
-            "remains": NOT_ERASED,
+            "remains": list(NOT_ERASED),
         }
     )
 
@@ -427,7 +414,7 @@ def _parse_record_id(text: str, field: str) -> AuditPosition:
     return AuditPosition(int(match[1]), int(match[2]))
 
 
-def _head_document(head: AuditHead) -> Document:
+def _head_document(head: AuditHead) -> SignedHead:
     return {
         "size": head.size,
         "root": head.root,

@@ -5,17 +5,22 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterable, Iterator
 from pathlib import Path
-from typing import Annotated, Any, Final
+from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import msgspec
 import typer
 
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import connected, refuse
+from app.client.client import Client
 from app.client.errors import ApiError
+from app.features.audit.client import export_lines
 from engine.core.files import open_atomically
 from engine.proof.check import Checker, VerifiedPrefix, check
 from engine.proof.record import count_records
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 app = typer.Typer(help="Search, export and verify the audit log.", no_args_is_help=True)
 
@@ -61,12 +66,12 @@ def _filters(
         "resource": resource,
         "namespace": namespace,
         "ip_address": address,
-        "success": None if refused is None else "false" if refused else "true",
+        "success": None if refused is None else not refused,
         "start_time": since,
         "end_time": until,
         "q": search,
     }
-    return {name: value for name, value in filters.items() if value}
+    return {name: value for name, value in filters.items() if value not in (None, "")}
 
 
 @app.command("list")
@@ -87,7 +92,7 @@ def list_records(
     """List audit records of changes, refused requests and reads, newest first."""
     filters = _filters(user, action, resource, namespace, address, refused, since, until, words)
     with connected(context) as client:
-        page = client.audit(**filters, limit=limit)
+        page = client.api.audit.list(**filters, limit=limit).first()
     table = [
         record
         | {
@@ -99,10 +104,10 @@ def list_records(
     show(page, output, rows(table, COLUMNS))
 
 
-def _change_summary(record: dict[str, Any]) -> str:
+def _change_summary(record: types.AuditRecord) -> str:
     """Summarize the changes in an audit record, or the reason why it was refused."""
     if record["error"]:
-        return str(record["error"])
+        return record["error"]
     changes = [
         f"{change['field']}: {change['before']} → {change['after']}"
         if change["before"]
@@ -143,7 +148,7 @@ def export(
     """Export audit records, oldest first."""
     filters = _filters(user, action, resource, namespace, address, refused, since, until, words)
     with connected(context) as client:
-        lines = client.audit_lines(form, **filters)
+        lines = export_lines(client, form, **filters)
         if file is None:
             _copy(lines, sys.stdout.buffer)
             return
@@ -194,7 +199,7 @@ def verify(
         checker = Checker(remembered, key or ())
         with connected(context, patience_s=600) as client:
             after = remembered.size if remembered else 0
-            _verify(client.audit_lines("proof", after=after), checker, client.url)
+            _verify(export_lines(client, "proof", after=after), checker, client.url)
             _add_cluster_status(client, checker)
     _report(checker)
     if remember is not None and checker.remembered is not None and not checker.faults:
@@ -203,11 +208,11 @@ def verify(
         raise typer.Exit(1)
 
 
-def _add_cluster_status(client: Any, checker: Checker) -> None:
+def _add_cluster_status(client: Client, checker: Checker) -> None:
     """Add the other nodes' audit results and any unresolved alarms to a verification."""
     try:
         # A thorough check makes the node raise its own alarm about the problems just found.
-        status = client.audit_status(thorough=bool(checker.faults))
+        status = client.api.audit.show_status(thorough=bool(checker.faults))
     except ApiError as error:
         checker.unverified.append(f"the other nodes were not checked: {error}")
         return
@@ -280,8 +285,12 @@ def resolve(
 ) -> None:
     """Resolve the alarms about an altered audit log. This is itself recorded in the log."""
     with connected(context) as client:
-        status = client.resolve_audit_alarm(
-            reason, restart_signing=restart_signing, accept_old_erasures=accept_old_erasures
+        status = client.api.audit.resolve_alarm(
+            {
+                "reason": reason,
+                "restart_signing": restart_signing,
+                "accept_old_erasures": accept_old_erasures,
+            }
         )
     write("resolved")
     write(status["reason"])
@@ -291,11 +300,11 @@ def resolve(
 def head(context: typer.Context, output: OutputOption = Output.YAML) -> None:
     """Show the audit log's latest signed tree head. Save it elsewhere to compare later."""
     with connected(context) as client:
-        state = client.audit_head()
+        state = client.api.audit.show_head()
     show(state, output, _lines(state))
 
 
-def _lines(state: dict[str, Any]) -> Iterator[str]:
+def _lines(state: types.AuditState) -> Iterator[str]:
     signed = state["head"]
     yield count_records(state["size"])
     if signed:
@@ -317,7 +326,7 @@ def erase(
     if not yes:
         typer.confirm(f"After this, nobody can trace what {person} did. Erase?", abort=True)
     with connected(context, patience_s=600) as client:
-        done = client.erase_person(person)
+        done = client.api.audit.erase_person({"person": person})
     matched = done.get("matched_records")  # an earlier release does not report it
     if matched == 0:
         write(f"No audit record names {person}: check the spelling, or it was erased before.")

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, cast
 
 import orjson
 
+from app.features.audit.schemas import AuditRecord
 from engine.core.clock import SECOND_US
 from engine.core.version import VERSION
 from engine.history.export.csv_export import rows_to_csv
@@ -36,7 +37,7 @@ class ExportFormat(NamedTuple):
     write: Callable[[Sequence[Document]], bytes]
 
 
-def _json_lines(records: Sequence[Document]) -> bytes:
+def _json_lines(records: Sequence[Mapping[str, Any]]) -> bytes:
     return b"".join(orjson.dumps(record) + b"\n" for record in records)
 
 
@@ -108,9 +109,9 @@ def _activities() -> list[tuple[int, tuple[str, tuple[str, ...]]]]:
     return [*_ACTIVITIES.items(), (99, ("Other", ("",)))]
 
 
-def public_record(record: Document) -> Document:
+def public_record(record: Document) -> AuditRecord:
     """Return an audit record without its internal fields."""
-    return {name: value for name, value in record.items() if name != "at_us"}
+    return cast(AuditRecord, {name: value for name, value in record.items() if name != "at_us"})
 
 
 def _record_lines(records: Sequence[Document]) -> bytes:

@@ -9,7 +9,8 @@ import typer
 from app.cli.output import write
 from app.cli.resources import commands_of
 from app.cli.session import connected
-from app.client.resources import describe_protection
+from app.client.saving import create_or_replace
+from app.features.audit.client import describe_protection
 
 app = commands_of(
     "hold",
@@ -60,6 +61,6 @@ def set_hold(
         "people": person or [],
     }
     with connected(context) as client:
-        saved = client.save_resource("holds", document)
+        saved = create_or_replace(client, "holds", document)
     write(f"{name} {describe_protection(saved)}")
     write(f"to lift it: chronosctl hold delete {name}")

@@ -1,60 +1,96 @@
+"""Tests for the Audit page: records, the integrity proof and legal holds."""
+
 from __future__ import annotations
 
+import asyncio
+
+import pytest
+
+from app.client.errors import ApiError
 from app.console.session import WHO
-from tests.kit.fixtures.pages import Pages, RecordingClient
-from tests.kit.fixtures.responses.governance import AUDITED, HOLD
+from app.features.audit.client import describe_protection, export_lines
+from app.features.audit.holds import Protection
+from engine.core.errors import NotReady
+from engine.state.messages.audit import Attempt, NoteAttempts
+from tests.app.pages.test_pages import press, texts, unescaped_texts
+from tests.kit.fixtures.pages import Pages
+from tests.kit.served import ServedNode
 
 
-def test_audit_page_shows_who_changed_a_job_and_how(
-    recorder: RecordingClient, pages: Pages
-) -> None:
-    at = pages.open("audit.audit", audit_on="job_a", audit_outcome="done")
+def create_job(pages: Pages, name: str, namespace: str = "default") -> str:
+    job = {"name": name, "namespace": namespace, "schedule": "@daily"}
+    return pages.client.api.jobs.create(job | {"webhook": {"url": pages.client.url}})["id"]
+
+
+def test_audit_page_shows_who_changed_a_job_and_how(served: ServedNode, real_pages: Pages) -> None:
+    assert "Nothing found" in texts(real_pages.open("audit.audit", audit_on="none"))
+    job = create_job(real_pages, "backup")
+    real_pages.client.api.jobs.patch(job, {"schedule": "@hourly"})
+    create_job(real_pages, "other")
+    asyncio.run(served.door.audit_keeper.look())
+    at = real_pages.open("audit.audit", audit_on=job, audit_outcome="done")
     assert not at.exception
-    ((_, filters),) = recorder.called("audit")
-    assert (filters["resource"], filters["success"]) == ("job_a", "true")
     assert "- @daily\n+ @hourly" in [block.value for block in at.code]
-    assert at.dataframe[0].value["who"].tolist() == ["ann"]
-    assert any("ab12:cd34" in element.value for element in at.markdown)
-    recorder.answers["audit_status"] = {"verified": False, "reason": "n2 was altered", "alarms": []}
-    assert any("[Failed] n2" in element.value for element in pages.open("audit.audit").markdown)
+    assert at.dataframe[0].value["who"].tolist() == ["anonymous"] * 2
+    assert real_pages.client.api.audit.show_head()["head"]["fingerprint"] in texts(at)
+    with served.door.history.cursor() as db:
+        db.execute("UPDATE audit SET actor = 'eve' WHERE actor = 'anonymous'")
+    assert "[Failed] " in texts(at.run())
 
 
-def test_job_page_links_to_its_audit_records(pages: Pages) -> None:
-    at = pages.open("jobs.job", id="job_a")
+def test_job_page_links_to_its_audit_records(module_pages: Pages) -> None:
+    job = create_job(module_pages, "linked")
+    at = module_pages.open("jobs.job", id=job)
     assert not any("Changed by" in button.label for button in at.button)  # no user is logged in
     at.session_state[WHO] = {"name": "ann", "permissions": {"admin:audit": {"everywhere": True}}}
     at.run(timeout=30)
     next(button for button in at.button if "Changed by" in button.label).click().run(timeout=30)
-    assert pages.went == [("audit", {"audit_on": "job_a"})]
+    assert module_pages.went == [("audit", {"audit_on": job})]
 
 
-def test_hold_is_created_and_lifted(recorder: RecordingClient, pages: Pages) -> None:
-    nothing = {"state": "matches_nothing", "runs": 0, "unmatched": ["job x"], "error": ""}
-    unknown = {"state": "unknown", "runs": None, "unmatched": [], "error": "behind"}
-    other_holds = [
-        HOLD | {"name": case["state"], "protection": case} for case in (nothing, unknown)
-    ]
-    recorder.answers["resources"] = lambda _: [HOLD, *other_holds]
-    at = pages.open("audit.audit")
-    page_text = "".join(element.value for element in at.markdown)
-    assert all(text in page_text for text in ("1,200 runs", "matches nothing", "unknown number"))
-    next(widget for widget in at.text_input if widget.label == "Name").set_value("case-18")
-    next(widget for widget in at.text_input if widget.label == "Namespaces").set_value("shop, web")
-    next(button for button in at.button if button.label == "Save").click().run(timeout=30)
-    (((_, document), _),) = recorder.called("save_resource")
-    assert document["namespaces"] == ["shop", "web"]
-    next(button for button in at.button if button.label == "Lift now").click().run(timeout=30)
-    assert recorder.called("delete_resource")[0][0] == ("holds", "case-17")
-
-
-def test_denials_show_their_reason_and_no_results_show_an_empty_state(
-    recorder: RecordingClient, pages: Pages
+def test_hold_is_created_and_lifted(
+    module_node: ServedNode, module_pages: Pages, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    refused = {"success": False, "error": "*no*", "changes": [], "times": 3, "resource_name": ""}
-    recorder.answers["audit"] = {"records": [AUDITED | refused], "total": 1, "next_cursor": None}
-    at = pages.open("audit.audit")
+    job = create_job(module_pages, "export", "shop")
+    create_job(module_pages, "deploy", "web")
+    run = module_pages.client.api.jobs.trigger(job)["id"]
+    module_node.door.begin(run)
+    module_node.door.finish(run)
+    at = module_pages.open("audit.audit")
+    next(widget for widget in at.text_input if widget.label == "Name").set_value("case-17")
+    next(widget for widget in at.text_input if widget.label == "Namespaces").set_value("shop, web")
+    assert "protects 1 run" in texts(press(at, "Save"))
+    assert module_pages.client.api.holds.read("case-17")["namespaces"] == ["shop", "web"]
+
+    def behind() -> None:
+        raise NotReady("the history is behind")
+
+    with monkeypatch.context() as patch:
+        patch.setattr(module_node.door.holds, "_resolver", behind)
+        assert "unknown number of runs: the history is behind" in unescaped_texts(at.run())
+    press(at, "Lift now")
+    assert module_pages.client.api.holds.list() == []
+
+
+def test_a_hold_that_matches_nothing_is_described() -> None:
+    hold = {"protection": Protection("matches_nothing", 0, ("job x",))._asdict()}
+    assert describe_protection(hold) == "matches nothing and protects no runs"
+
+
+def test_denials_show_their_reason(module_node: ServedNode, module_pages: Pages) -> None:
+    create_job(module_pages, "allowed")
+    now = module_node.door.store.now_us()
+    denial = Attempt(action="delete_job", first_us=now, last_us=now, code="*no*", times=3)
+    module_node.door.store.apply(NoteAttempts(attempts=(denial,)))
+    at = module_pages.open("audit.audit", audit_outcome="refused")
     assert at.dataframe[0].value["came of it"].tolist() == ["refused: *no* (3 times)"]
-    assert any(r"\*no\*" in element.value for element in at.markdown)
-    recorder.answers["audit"] = {"records": [], "total": 0, "next_cursor": None}
-    recorder.answers["audit_head"] = {"size": 0, "root": "", "head": None}
-    assert any("Nothing found" in element.value for element in pages.open("audit.audit").markdown)
+    assert r"\*no\*" in texts(at)
+
+
+def test_an_export_is_filtered_and_an_unknown_format_is_refused(module_pages: Pages) -> None:
+    job = create_job(module_pages, "exported")
+    header, row = export_lines(module_pages.client, "csv", resource=job, success=True)
+    assert b"user_id" in header
+    assert b"create_job" in row
+    with pytest.raises(ApiError, match="is not a format"):
+        next(export_lines(module_pages.client, "xml"))
