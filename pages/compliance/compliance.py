@@ -2,15 +2,19 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 import streamlit as st
 
-from app.client.compliance import status_label, totals
 from app.console.page import Page
+from app.console.saving import save_resource
 from app.console.session import Console
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card, header
+from app.features.compliance.client import download_report, status_label, totals
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 PAGE = Page(
     "Compliance",
@@ -41,7 +45,8 @@ def render(console: Console) -> None:
         "Compliance", "framework controls, checked against the current state of this cluster"
     ):
         pass
-    frameworks = {framework["framework"]: framework for framework in console.client.frameworks()}
+    summaries = console.client.api.compliance.list_frameworks()["frameworks"]
+    frameworks = {summary["framework"]: summary for summary in summaries}
     chosen = st.segmented_control(
         "Framework",
         list(frameworks),
@@ -52,7 +57,7 @@ def render(console: Console) -> None:
         required=True,
         label_visibility="collapsed",
     )
-    report = console.client.framework(chosen)
+    report = console.client.api.compliance.read_framework(chosen)
     left, right = st.columns([3, 1])
     with left:
         _controls(report)
@@ -61,7 +66,7 @@ def render(console: Console) -> None:
         _files(console, chosen)
 
 
-def _controls(report: dict[str, Any]) -> None:
+def _controls(report: types.FrameworkReport) -> None:
     controls = sorted(report["controls"], key=lambda control: [*BADGES].index(control["status"]))
     with card(totals(report), report["edition"], key="controls"):
         for control in controls:
@@ -92,15 +97,7 @@ def _attest(console: Console) -> None:
                 "done_on": str(done_on),
                 "evidence": evidence,
             }
-            saved = console.carry_out(
-                "attest",
-                lambda key: console.client.save_resource(
-                    "attestations", document, idempotency_key=key
-                ),
-                "Attested",
-            )
-            if saved is not None:
-                st.rerun()
+            save_resource(console, "attestations", document, "Attested")
 
 
 def _files(console: Console, framework: str) -> None:
@@ -108,7 +105,7 @@ def _files(console: Console, framework: str) -> None:
         form = st.selectbox("Format", list(FILES), label_visibility="collapsed")
         st.download_button(
             "Download",
-            lambda: console.client.compliance_report(framework, FILES[form]),
+            lambda: download_report(console.client, framework, FILES[form]),
             file_name=f"chronos-{framework}.{FILES[form]}",
             icon=":material/download:",
         )

@@ -10,12 +10,11 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from app.api.deps import confirm_read, node_services
-from app.api.envelope import Reply, errors
+from app.api.envelope import Envelope, Reply, documents
 from app.api.problems import fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
-from app.features.compliance.schemas import FrameworkReport, Frameworks
+from app.features.compliance.schemas import FrameworkReport, Frameworks, FrameworkSummary
 from app.features.reports.api import report_file
-from engine.model.jobs.job import Document
 
 router = ApiRouter(
     prefix="/api/v1/compliance",
@@ -32,7 +31,7 @@ async def list_frameworks(request: Request) -> Reply[Frameworks]:
     return fetched(request, {"frameworks": await run_in_threadpool(_summaries, request)})
 
 
-@router.get("/{framework}", responses=errors(400, 404))
+@router.get("/{framework}", responses=documents(200, Envelope[FrameworkReport], 400, 404))
 @needs("admin:audit", everywhere=True)
 async def read_framework(
     request: Request,
@@ -40,18 +39,15 @@ async def read_framework(
     format: Annotated[
         str, Query(description="Output format: json, html, pdf, xlsx or csv.")
     ] = "json",
-) -> Reply[FrameworkReport]:
+) -> Response:
     """Evaluate the controls of a compliance framework, and return them with their evidence."""
     return await run_in_threadpool(_report, request, framework, format)
 
 
-def _summaries(request: Request) -> list[Document]:
+def _summaries(request: Request) -> list[FrameworkSummary]:
     from app.features.compliance.frameworks import Evaluation, frameworks  # not needed at startup
 
-    results = map(Evaluation(node_services(request)).result, frameworks())
-    return [
-        {key: value for key, value in result.items() if key != "controls"} for result in results
-    ]
+    return list(map(Evaluation(node_services(request)).summary, frameworks()))
 
 
 def _report(request: Request, framework: str, form: str) -> Response:

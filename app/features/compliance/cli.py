@@ -4,13 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Annotated, Any, Final
+from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import REFUSED, connected
-from app.client.compliance import status_label, totals
+from app.features.compliance.client import download_report, status_label, totals
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 INCONCLUSIVE: Final = 4
 
@@ -39,13 +42,18 @@ def compliance(
     if file is not None and not framework:
         raise typer.BadParameter("name a framework, such as soc2", param_hint="--file")
     with connected(context) as client:
-        results = [client.framework(framework)] if framework else client.frameworks()
-        if file is not None:
-            file.write_bytes(client.compliance_report(framework, file.suffix.lstrip(".").lower()))
-            write(f"Wrote {file}: {totals(results[0])}")
-        elif framework:
-            show(results[0], output, _lines(results[0]))
+        if framework:
+            report = client.api.compliance.read_framework(framework)
+            results: list[types.FrameworkSummary] = [report]
+            if file is None:
+                show(report, output, _lines(report))
+            else:
+                file.write_bytes(
+                    download_report(client, framework, file.suffix.lstrip(".").lower())
+                )
+                write(f"Wrote {file}: {totals(report)}")
         else:
+            results = client.api.compliance.list_frameworks()["frameworks"]
             columns = ("framework", "title", "passed", "failed", "unknown")
             show(results, output, rows(results, columns))
     if check and any(result["failed"] for result in results):
@@ -54,7 +62,7 @@ def compliance(
         raise typer.Exit(INCONCLUSIVE)
 
 
-def _lines(result: dict[str, Any]) -> Iterator[str]:
+def _lines(result: types.FrameworkReport) -> Iterator[str]:
     """Yield a table of control statuses, then the evidence of each that did not pass."""
     controls = result["controls"]
     yield from rows(controls, ("control_id", "status", "control_name", "evidence"))

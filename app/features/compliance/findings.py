@@ -9,7 +9,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from enum import IntEnum
-from typing import Final, NamedTuple
+from typing import Final, Literal, NamedTuple
 
 import structlog
 
@@ -29,9 +29,11 @@ class Outcome(IntEnum):
     FAILED = 3
 
     @property
-    def status(self) -> str:
+    def status(self) -> Literal["passed", "failed", "unknown"]:
         """The name of this outcome in the API and in reports."""
-        return "unknown" if self is Outcome.MANUAL else self.name.lower()
+        if self is Outcome.PASSED:
+            return "passed"
+        return "failed" if self is Outcome.FAILED else "unknown"
 
 
 class Verdict(NamedTuple):

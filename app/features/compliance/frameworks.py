@@ -11,14 +11,13 @@ from pydantic import Field, TypeAdapter
 
 from app.features.compliance.checks import CHECKS, Check
 from app.features.compliance.findings import Outcome, Verdict
+from app.features.compliance.schemas import ControlResult, FrameworkReport, FrameworkSummary
 from app.formats.definitions import read_yaml
 from app.node.services import Services
 from engine.core.clock import rfc3339
-from engine.model.jobs.job import Document
 from engine.model.validation.checked import Checked
 
 FOLDER: Final = Path(__file__).parents[3] / "data" / "compliance"
-STATUSES: Final = ("passed", "failed", "unknown")
 
 
 class Control(Checked):
@@ -69,11 +68,16 @@ class Evaluation:
         self._evaluated_at = rfc3339(services.clock.now_us())
         self._verdicts: dict[str, Verdict] = {}
 
-    def result(self, name: str) -> Document:
+    def result(self, name: str) -> FrameworkReport:
         """Evaluate a framework, and return the status of each control and the totals.
 
         Every output format is rendered from this result.
         """
+        controls = [self._control(control) for control in frameworks()[name].controls]
+        return {**self.summary(name), "controls": controls}
+
+    def summary(self, name: str) -> FrameworkSummary:
+        """Evaluate a framework, and return only the number of controls in each status."""
         framework = frameworks()[name]
         controls = [self._control(control) for control in framework.controls]
         statuses = [control["status"] for control in controls]
@@ -81,12 +85,13 @@ class Evaluation:
             "framework": name,
             "title": framework.title,
             "edition": framework.edition,
-            **{status: statuses.count(status) for status in STATUSES},
+            "passed": statuses.count("passed"),
+            "failed": statuses.count("failed"),
+            "unknown": statuses.count("unknown"),
             "manual": sum(control["needs_manual_evidence"] for control in controls),
-            "controls": controls,
         }
 
-    def _control(self, control: Control) -> Document:
+    def _control(self, control: Control) -> ControlResult:
         results = [(check, self._run(check, parameters)) for check, parameters in control.calls()]
         worst_first = sorted((verdict for _, verdict in results), key=lambda v: -v.outcome)
         outcome = worst_first[0].outcome

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Final
+from collections.abc import Mapping
+from typing import Any, Final
 
 from analytics.reports.document import Column, Figure, Report, Section, table
+from app.features.compliance.schemas import FrameworkReport
 from engine.core.clock import rfc3339
 from engine.core.ids import Instant
-from engine.model.jobs.job import Document
 
 FORMS: Final = ("json", "html", "pdf", "xlsx", "csv")
 COLUMNS: Final = (
@@ -20,14 +21,14 @@ COLUMNS: Final = (
 NEEDS_EVIDENCE: Final = "Needs manual evidence."
 
 
-def report_of(result: Document, node: str, now_us: Instant) -> Report:
+def report_of(result: FrameworkReport, node: str, now_us: Instant) -> Report:
     """Build the compliance report for an `Evaluation` result from this node."""
-    controls = [
+    controls: list[Mapping[str, Any]] = [
         control | {"remediation": NEEDS_EVIDENCE} if control["needs_manual_evidence"] else control
         for control in result["controls"]
     ]
     rows = [tuple(control[column.name] for column in COLUMNS) for control in controls]
-    evaluated_at = str(rfc3339(now_us))
+    evaluated_at = rfc3339(now_us)
     scope = (
         f"Evaluated on node {node}; the settings of other nodes may differ. This report is "
         "evidence for an auditor. It is not a certification, and it does not cover the whole "

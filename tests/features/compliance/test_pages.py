@@ -2,20 +2,16 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from tests.app.pages.test_pages import press, texts
+from tests.kit.fixtures.pages import Pages
 
 
-def test_a_failed_control_shows_its_remediation_and_can_be_attested(
-    pages: Any, recorder: Any
-) -> None:
-    at = pages.open("compliance.compliance")
+def test_a_failed_control_shows_its_remediation_and_can_be_attested(real_pages: Pages) -> None:
+    at = real_pages.open("compliance.compliance")
+    at.button_group(key="framework").set_value("pci_dss").run()
     assert "close: failed" in texts(at)
-    assert "unknown, needs manual evidence" in texts(at)
-    assert "**Remediation:** Restore a backup" in texts(at)
+    assert "**Remediation:** " in texts(at)
     at.text_area[0].set_value("10,000 rows were there")
-    press(at, "Attest")
-    ((args, _),) = recorder.called("save_resource")
-    assert args[0] == "attestations"
-    assert args[1]["evidence"] == "10,000 rows were there"
+    assert "unknown, needs manual evidence" in texts(press(at, "Attest"))
+    (attestation,) = real_pages.client.api.attestations.list()
+    assert attestation["evidence"] == "10,000 rows were there"
