@@ -3,18 +3,22 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final, cast
 
 import pandas as pd
 import streamlit as st
 
 from app.client.errors import ApiError, Unreachable
 from app.console.page import Page
+from app.console.saving import save_resource
 from app.console.session import Console, show_failure
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.formats.document import parse, write_yaml
 from engine.core.errors import InvalidDocument
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 PAGE = Page(
     "Policies",
@@ -50,8 +54,10 @@ _ADVICE: Final = {
 
 
 def render(console: Console) -> None:
-    policies = console.client.resources("policies")
-    library = {policy["id"]: policy for policy in console.client.policy_library()}
+    policies = console.client.api.policies.list()
+    library = {
+        policy["id"]: policy for policy in console.client.api.policies.list_library()["policies"]
+    }
     by_id = {policy["id"]: policy for policy in policies}
     with header("Policies", "rules that jobs, runs and other resources must follow"):
         pass
@@ -71,11 +77,11 @@ def render(console: Console) -> None:
         _exceptions(console, list(by_id))
 
 
-def _policy_count(policies: list[dict[str, Any]]) -> str:
+def _policy_count(policies: list[types.Policy]) -> str:
     return "1 policy" if len(policies) == 1 else f"{len(policies):,} policies"
 
 
-def _table(policies: list[dict[str, Any]]) -> None:
+def _table(policies: list[types.Policy]) -> None:
     with card("In force", _policy_count(policies), key="policies"):
         table = pd.DataFrame(
             {
@@ -102,7 +108,7 @@ def _table(policies: list[dict[str, Any]]) -> None:
 
 
 def _editor(
-    console: Console, policies: Mapping[str, dict[str, Any]], library: Mapping[str, dict[str, Any]]
+    console: Console, policies: Mapping[str, types.Policy], library: Mapping[str, dict[str, Any]]
 ) -> None:
     choices = {"": NEW}
     choices |= {f"cluster {name}": _text(policy) for name, policy in policies.items()}
@@ -133,9 +139,12 @@ def _editor(
                 _delete_button(console, name)
         document = _document(text) if is_tried or is_saved else None
         if document is not None and is_saved:
-            _save(console, document)
+            save_resource(
+                console, "policies", document, "Policy saved. It now applies on every node."
+            )
         if document is not None and is_tried:
-            preview = console.attempt(lambda: console.client.preview_policy(document))
+            policy = cast("types.PolicyRequest", document)  # the node validates it
+            preview = console.attempt(lambda: console.client.api.policies.preview(policy))
             st.session_state[PREVIEW_RESULT] = (text, preview)
         seen_of, preview = st.session_state.get(PREVIEW_RESULT, ("", None))
         if preview is not None and seen_of == text:
@@ -173,21 +182,11 @@ def _document(text: str) -> dict[str, Any] | None:
     return documents[0]
 
 
-def _save(console: Console, document: dict[str, Any]) -> None:
-    saved = console.carry_out(
-        f"policy_{document}",
-        lambda key: console.client.save_resource("policies", document, idempotency_key=key),
-        "Policy saved. It now applies on every node.",
-    )
-    if saved is not None:
-        st.rerun()
-
-
 def _delete_button(console: Console, name: str) -> None:
     def delete() -> None:
         done = console.carry_out(
             f"delete_policy_{name}",
-            lambda key: console.client.delete_resource("policies", name, idempotency_key=key),
+            lambda key: console.client.api.policies.delete(name, idempotency_key=key),
             "Deleted",
         )
         if done is not None:
@@ -203,21 +202,23 @@ def _delete_button(console: Console, name: str) -> None:
     )
 
 
-def _show_preview(preview: Mapping[str, Any]) -> None:
+def _show_preview(preview: types.PolicyPreview) -> None:
     """Show a policy's preview: its effect, warnings about its rules, and violations."""
     icon, color = (
         (":material/block:", "orange") if preview["denied"] else (":material/check:", "green")
     )
     summary = preview["words"]
     st.markdown(f":{color}-badge[{icon} {plain(summary[:1].upper() + summary[1:])}]")
-    for item in preview["advice"]:
-        names = {name: plain(value) for name, value in item.items()}
-        st.warning(_ADVICE[item["says"]].format(**names), icon=":material/lightbulb:")
-    for item in preview["unknown_fields"]:
-        text = f"The field {item['field']} does not exist: {item['hint']}."
+    for advice in preview["advice"]:
+        text = _ADVICE[advice["says"]].format(
+            rule=plain(advice["rule"]), other=plain(advice["other"])
+        )
+        st.warning(text, icon=":material/lightbulb:")
+    for unknown in preview["unknown_fields"]:
+        text = f"The field {unknown['field']} does not exist: {unknown['hint']}."
         st.warning(plain(text), icon=":material/lightbulb:")
-    for item in preview["tests"]:
-        st.error(plain(f"{item['field']} {item['reason']}"), icon=":material/error:")
+    for failure in preview["tests"]:
+        st.error(plain(f"{failure['field']} {failure['reason']}"), icon=":material/error:")
     broken = [(resource, rule) for resource in preview["first"] for rule in resource["violations"]]
     if broken:
         table = pd.DataFrame(
@@ -239,7 +240,7 @@ def _short(value: Any) -> str:
 
 def _exceptions(console: Console, policies: list[str]) -> None:
     try:
-        exceptions = console.client.resources("exceptions")
+        exceptions = console.client.api.exceptions.list()
     except (ApiError, Unreachable) as error:
         show_failure(error)
         return
@@ -289,20 +290,16 @@ def _request(console: Console, policies: list[str]) -> None:
         return
     document["about"] = [name.strip() for name in document["about"] if name.strip()]
     document["until"] = f"{until}T00:00:00Z" if until else ""
-    saved = console.carry_out(
-        f"exception_{document}",
-        lambda key: console.client.save_resource("exceptions", document, idempotency_key=key),
-        "Exception requested. Another user must approve it.",
+    save_resource(
+        console, "exceptions", document, "Exception requested. Another user must approve it."
     )
-    if saved is not None:
-        st.rerun()
 
 
 def _approval(console: Console, name: str) -> None:
     if st.button("Approve", icon=":material/how_to_reg:", key=f"approve_{name}"):
         done = console.carry_out(
             f"approve_{name}",
-            lambda key: console.client.approve_exception(name, idempotency_key=key),
+            lambda key: console.client.api.exceptions.approve(name, idempotency_key=key),
             "Approved",
         )
         if done is not None:

@@ -6,12 +6,11 @@ from collections.abc import Iterator
 from dataclasses import asdict
 from functools import partial
 from itertools import islice
-from typing import Final
+from typing import Final, cast
 
 from fastapi import Depends
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, services_of
@@ -67,7 +66,7 @@ async def preview_policy(request: Request) -> Reply[PolicyPreview]:
 async def list_policy_library(request: Request) -> Reply[PolicyShelf]:
     """List the policies bundled with Chronos, as documents that are ready to save."""
     policies = load_builtin_policies()
-    return fetched(request, {"policies": policies, "total": len(policies)})
+    return fetched(request, {"policies": list(policies), "total": len(policies)})
 
 
 @router.post(
@@ -75,7 +74,7 @@ async def list_policy_library(request: Request) -> Reply[PolicyShelf]:
     responses=documents(200, shapes_of(EXCEPTION).one, 404, 409, 503),
 )
 @needs("exception:approve")
-async def approve_exception(request: Request, ref: str, key: Key) -> Response:
+async def approve_exception(request: Request, ref: str, key: Key) -> Reply[Document]:
     """Approve a policy exception, which then applies until it expires.
 
     The user who requested or owns the exception cannot approve it.
@@ -94,7 +93,7 @@ def _exception(services: Services, ref: str) -> Resource:
     return exception
 
 
-def _preview(services: Services, name: str, spec: PolicySpec) -> Document:
+def _preview(services: Services, name: str, spec: PolicySpec) -> PolicyPreview:
     resources = services.view.resources("exception")
     exceptions = [
         (resource.namespace, exception_spec)
@@ -102,7 +101,8 @@ def _preview(services: Services, name: str, spec: PolicySpec) -> Document:
     ]
     subjects = islice(_subjects(services, spec), PREVIEW_SUBJECTS_MAX)
     result = preview(name, spec, subjects, exceptions, services.clock.now_us())
-    return result | {"tests": [asdict(failure) for failure in failed_policy_tests(name, spec)]}
+    failures = [asdict(failure) for failure in failed_policy_tests(name, spec)]
+    return cast(PolicyPreview, result | {"tests": failures})
 
 
 def _subjects(services: Services, spec: PolicySpec) -> Iterator[Subject]:

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Annotated, Any, Final
+from typing import TYPE_CHECKING, Annotated, Any, Final, cast
 
 import typer
 
@@ -12,11 +12,15 @@ from app.cli.documents import read_documents
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.resources import commands_of
 from app.cli.session import REFUSED, WRONG_USAGE, connected, print_notice, refuse
+from app.client.saving import create_or_replace
 from app.features.policies.builtin_policies import load_builtin_policies
 from engine.core.errors import InvalidDocument
 from engine.guard.policy.samples import failed_policy_tests
 from engine.model.kinds import KINDS
 from engine.model.kinds.policy import PolicySpec
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 app = commands_of(
     "policy",
@@ -45,9 +49,13 @@ def preview(context: typer.Context, policy: Policy, output: OutputOption = Outpu
     """Preview a policy's effect on existing jobs and resources, without saving it."""
     with connected(context) as client:
         for document in _documents(context, policy):
-            result = client.preview_policy(document)
+            result = client.api.policies.preview(cast("types.PolicyRequest", document))
             broken = [
-                {"name": offender["name"], "excepted_until": offender["excepted_until"]} | violation
+                {
+                    "name": offender["name"],
+                    "excepted_until": offender["excepted_until"],
+                    **violation,
+                }
                 for offender in result["first"]
                 for violation in offender["violations"]
             ]
@@ -57,13 +65,13 @@ def preview(context: typer.Context, policy: Policy, output: OutputOption = Outpu
             show(result, output, table)
 
 
-def _warning_lines(result: Mapping[str, Any]) -> Iterator[str]:
-    for item in result["advice"]:
-        yield _ADVICE[item["says"]].format(**item)
-    for item in result["unknown_fields"]:
-        yield f"no object has the field {item['field']}: {item['hint']}"
-    for item in result["tests"]:
-        yield f"{item['field']} {item['reason']}"
+def _warning_lines(result: types.PolicyPreview) -> Iterator[str]:
+    for advice in result["advice"]:
+        yield _ADVICE[advice["says"]].format(**advice)
+    for unknown in result["unknown_fields"]:
+        yield f"no object has the field {unknown['field']}: {unknown['hint']}"
+    for failure in result["tests"]:
+        yield f"{failure['field']} {failure['reason']}"
 
 
 @app.command("test")
@@ -113,7 +121,7 @@ def install(
         refuse(f"the library has no {unknown[0]}: one of {', '.join(by_id)}", WRONG_USAGE)
     with connected(context) as client:
         for name in names:
-            saved = client.save_resource("policies", by_id[name])
+            saved = create_or_replace(client, "policies", by_id[name])
             write(f"{name} is at version {saved['version']}")
 
 
@@ -123,7 +131,7 @@ def approve(
 ) -> None:
     """Approve a policy exception. Its requester or owner cannot approve it."""
     with connected(context) as client:
-        approved = client.approve_exception(ref)
+        approved = client.api.exceptions.approve(ref)
     write(f"{ref} holds until {approved['until']}, approved by {approved['approved_by']}")
 
 
@@ -138,7 +146,7 @@ def _documents(context: typer.Context, source: str) -> list[dict[str, Any]]:
         return [document for document in documents if document.get("kind", "policy") == "policy"]
     library = [dict(policy) for policy in load_builtin_policies() if policy["id"] == source]
     with connected(context) as client:
-        stored = [policy for policy in client.resources("policies") if policy["id"] == source]
+        stored = [dict(policy) for policy in client.api.policies.list() if policy["id"] == source]
     if not stored and not library:
         refuse(f"there is no policy or file named {source}")
     return stored or library

@@ -2,39 +2,45 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from tests.app.pages.test_pages import press, unescaped_texts
-from tests.kit.fixtures.pages import RecordingClient
+from tests.kit.fixtures.pages import Pages
+
+MISTAKEN = """
+id: mistaken
+rules:
+  - {name: plain, condition: {field: webhook.method, operator: equals, value: GET}}
+  - {name: post, condition: {field: webhook.method, operator: equals, value: POST}}
+  - {name: typo, condition: {field: webhok.url, operator: exists}}
+"""
 
 
-def test_a_library_policy_is_previewed_and_saved(pages: Any, recorder: RecordingClient) -> None:
-    at = pages.open("policies.policies")
+def test_a_library_policy_is_previewed_and_saved(module_pages: Pages) -> None:
+    client = module_pages.client
+    client.api.jobs.create({"name": "a", "schedule": "@daily", "webhook": {"url": client.url}})
+    at = module_pages.open("policies.policies")
     at.selectbox(key="policy").select("library owner-tag").run()
     assert "version" not in at.text_area(key="policy_text").value
-    at = press(at, "Preview")
-    assert "Denies 14 of 3,102 jobs" in unescaped_texts(at)
-    warnings = " ".join(warning.value for warning in at.warning).replace("\\", "")
-    assert "contradicts **plain**" in warnings
-    assert "did you mean webhook?" in warnings
+    assert "Denies 1 of 1 job" in unescaped_texts(press(at, "Preview"))
     press(at, "Save")
-    ((plural, document), _) = recorder.called("save_resource")[0]
-    assert (plural, document["id"], document["rules"][0]["name"]) == (
-        "policies",
-        "owner-tag",
-        "https",
-    )
+    assert client.api.policies.read("owner-tag")["rules"][0]["name"] == "owner-tag"
 
 
-def test_invalid_yaml_shows_an_error_and_is_not_sent(pages: Any, recorder: RecordingClient) -> None:
-    at = pages.open("policies.policies")
-    at.text_area(key="policy_text").set_value("a: [").run()
-    at = press(at, "Preview")
-    assert at.error
-    assert recorder.called("preview_policy") == []
+def test_a_preview_points_out_invalid_yaml_and_mistaken_rules(module_pages: Pages) -> None:
+    at = module_pages.open("policies.policies")
+    at.text_area(key="policy_text").set_value("a: [")
+    assert press(at, "Preview").error
+    assert "policy_seen" not in at.session_state, "invalid YAML is not sent"
+    at.text_area(key="policy_text").set_value(MISTAKEN)
+    warnings = " ".join(warning.value for warning in press(at, "Preview").warning)
+    assert "contradicts **" in warnings
+    assert "did you mean webhook" in warnings
 
 
-def test_an_exception_is_approved_with_one_click(pages: Any, recorder: RecordingClient) -> None:
-    at = press(pages.open("policies.policies"), "Approve")
-    assert not at.exception
-    assert recorder.called("approve_exception")[0][0] == ("default/old",)
+def test_an_exception_is_approved_with_one_click(module_pages: Pages) -> None:
+    client = module_pages.client
+    rule = {"name": "limited", "condition": {"field": "timeout", "operator": "exists"}}
+    client.api.policies.create({"id": "timeouts", "action": "warn", "rules": [rule]})
+    exception = {"name": "old", "policy": "timeouts", "about": ["report-*"], "owner": "ann"}
+    client.api.exceptions.create(exception | {"reason": "legacy", "until": "2200-01-01T00:00:00Z"})
+    assert not press(module_pages.open("policies.policies"), "Approve").exception
+    assert client.api.exceptions.read("default/old")["approved_by"]
