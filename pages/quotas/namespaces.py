@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final, Literal
 
 import pandas as pd
 import streamlit as st
 
 from app.client.errors import ApiError
 from app.console.page import Page
+from app.console.saving import save_resource
 from app.console.session import Console
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.rows import linked_table
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 PAGE = Page(
     "Limits",
@@ -23,7 +27,8 @@ PAGE = Page(
     needs="namespace:read",
     keywords="namespaces quotas semaphores mutex locks fair shares only one two at once database",
 )
-QUOTAS: Final = {
+UsageField = Literal["jobs", "running", "begun_this_minute", "history_bytes"]
+QUOTAS: Final[dict[str, tuple[UsageField, str]]] = {
     "max_jobs": ("jobs", "Jobs"),
     "max_concurrent_jobs": ("running", "Runs at once"),
     "max_executions_per_minute": ("begun_this_minute", "Runs a minute"),
@@ -34,7 +39,7 @@ MB: Final = 1_000_000
 
 
 def render(console: Console) -> None:
-    namespaces = console.client.use_of_namespaces()
+    namespaces = console.client.api.namespaces.use_of()["namespaces"]
     with header("Limits", "namespace quotas, and semaphores that limit concurrent runs"):
         pass
     left, right = st.columns([3, 2])
@@ -48,7 +53,7 @@ def render(console: Console) -> None:
                 "to give it quotas.",
                 key="namespaces",
             )
-        _semaphores(console, console.client.use_of_semaphores())
+        _semaphores(console, console.client.api.semaphores.use_of()["semaphores"])
     with right:
         if console.may("namespace:update"):
             _namespace_form(console, {namespace["name"]: namespace for namespace in namespaces})
@@ -56,7 +61,7 @@ def render(console: Console) -> None:
             _semaphore_form(console)
 
 
-def _table(namespaces: list[dict[str, Any]]) -> None:
+def _table(namespaces: list[types.NamespaceUse]) -> None:
     with card("In use", counted(len(namespaces), "namespace"), key="namespaces_used"):
         table = pd.DataFrame(
             {
@@ -98,7 +103,7 @@ def _table(namespaces: list[dict[str, Any]]) -> None:
         )
 
 
-def _highest_quota_use(namespace: dict[str, Any]) -> float | None:
+def _highest_quota_use(namespace: types.NamespaceUse) -> float | None:
     """Return the used fraction of the namespace's quota that is closest to its limit."""
     shares = [
         (namespace[QUOTAS[name][0]] or 0) / most if most else 1.0
@@ -107,7 +112,7 @@ def _highest_quota_use(namespace: dict[str, Any]) -> float | None:
     return min(1.0, max(shares)) if shares else None
 
 
-def _used(namespace: dict[str, Any], quota: str) -> str:
+def _used(namespace: types.NamespaceUse, quota: str) -> str:
     used, most = namespace[QUOTAS[quota][0]], namespace["quotas"].get(quota)
     unit = MB if quota == "max_history_bytes" else 1
     if used is None or (most is None and quota == "max_executions_per_minute"):
@@ -116,7 +121,7 @@ def _used(namespace: dict[str, Any], quota: str) -> str:
     return used_text if most is None else f"{used_text} of {round(most / unit):,}"
 
 
-def _namespace_form(console: Console, namespaces: dict[str, dict[str, Any]]) -> None:
+def _namespace_form(console: Console, namespaces: dict[str, types.NamespaceUse]) -> None:
     with card("Quotas", key="namespace_form"):
         chosen = st.selectbox(
             "Namespace",
@@ -129,11 +134,8 @@ def _namespace_form(console: Console, namespaces: dict[str, dict[str, Any]]) -> 
         if not chosen:
             return
         name = chosen.strip()
-        stored = (
-            _namespace_resource(console, name)
-            if namespaces.get(name, {}).get("is_described")
-            else {}
-        )
+        is_described = name in namespaces and namespaces[name]["is_described"]
+        stored = _namespace_resource(console, name) if is_described else {}
         with st.form(f"namespace_{name}", border=False):
             title = st.text_input("Title", stored.get("title", ""))
             row = st.columns(2)
@@ -152,14 +154,14 @@ def _namespace_form(console: Console, namespaces: dict[str, dict[str, Any]]) -> 
             submitted = st.form_submit_button("Save", type="primary", icon=":material/check:")
         if submitted:
             fields = {"name": name, "title": title, "owner": owner, "weight": weight}
-            _save(console, "namespaces", stored | fields | {"quotas": quotas})
+            save_resource(console, "namespaces", stored | fields | {"quotas": quotas})
         if stored and not namespaces[name]["jobs"]:
             _delete_button(console, "namespaces", name)
 
 
 def _namespace_resource(console: Console, name: str) -> dict[str, Any]:
     try:
-        return console.client.resource("namespaces", name)
+        return dict(console.client.api.namespaces.read(name))
     except ApiError as error:
         if error.code not in ("NOT_FOUND", "FORBIDDEN"):
             raise
@@ -187,7 +189,7 @@ def _quota_fields(stored: dict[str, int]) -> dict[str, int]:
     return quotas
 
 
-def _semaphores(console: Console, semaphores: list[dict[str, Any]]) -> None:
+def _semaphores(console: Console, semaphores: list[types.SemaphoreUse]) -> None:
     with card("Semaphores", "limits on how many runs use something at once", key="semaphores"):
         if not semaphores:
             st.caption(
@@ -214,7 +216,7 @@ def _semaphores(console: Console, semaphores: list[dict[str, Any]]) -> None:
             _runs(console, name, semaphore)
 
 
-def _runs(console: Console, name: str, semaphore: dict[str, Any]) -> None:
+def _runs(console: Console, name: str, semaphore: types.SemaphoreUse) -> None:
     runs = [
         (state, run)
         for state, group in (("has it", semaphore["holders"]), ("waits", semaphore["line"]))
@@ -249,24 +251,16 @@ def _semaphore_form(console: Console) -> None:
             submitted = st.form_submit_button("Save semaphore", icon=":material/check:")
         if submitted:
             identity = {"name": name, "namespace": namespace}
-            _save(console, "semaphores", identity | {"permits": permits, "description": about})
-
-
-def _save(console: Console, plural: str, document: dict[str, Any]) -> None:
-    saved = console.carry_out(
-        f"{plural}_{sorted(document.items(), key=str)}",
-        lambda key: console.client.save_resource(plural, document, idempotency_key=key),
-        "Saved",
-    )
-    if saved is not None:
-        st.rerun()
+            save_resource(
+                console, "semaphores", identity | {"permits": permits, "description": about}
+            )
 
 
 def _delete_button(console: Console, plural: str, name: str) -> None:
     def delete() -> None:
         done = console.carry_out(
             f"delete_{plural}_{name}",
-            lambda key: console.client.delete_resource(plural, name, idempotency_key=key),
+            lambda key: console.client.api.request("DELETE", f"/api/v1/{plural}/{name}", key=key),
             "Deleted",
         )
         if done is not None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Annotated, Any, Final
 
 import typer
@@ -11,6 +12,7 @@ from app.cli.resources import commands_of
 from app.cli.session import WRONG_USAGE, connected, refuse
 from app.client.client import Client
 from app.client.errors import ApiError
+from app.client.saving import create_or_replace
 
 quotas = typer.Typer(
     help="Manage quotas, which limit how much a namespace may use.", no_args_is_help=True
@@ -34,14 +36,14 @@ QUOTA_BY_COUNTER: Final = {
 def list_quotas(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List namespaces with their usage of each quota."""
     with connected(context) as client:
-        usage = client.use_of_namespaces()
+        usage = client.api.namespaces.use_of()["namespaces"]
     table = [
         entry | {name: _format_usage(entry, name) for name in QUOTA_BY_COUNTER} for entry in usage
     ]
     show(usage, output, rows(table, ("name", "owner", *QUOTA_BY_COUNTER, "waiting", "weight")))
 
 
-def _format_usage(namespace: dict[str, Any], name: str) -> str:
+def _format_usage(namespace: Mapping[str, Any], name: str) -> str:
     """Format a namespace's usage of one quota, such as "3 of 50"."""
     used, most = namespace[name], namespace["quotas"].get(QUOTA_BY_COUNTER[name])
     text = "-" if used is None else f"{used}"
@@ -82,14 +84,16 @@ def set_quotas(
         existing = _namespace_document(client, namespace)
         quotas = {**existing.get("quotas", {}), **changes}
         limits = {name: most for name, most in quotas.items() if most is not None}
-        saved = client.save_resource("namespaces", existing | {"name": namespace, "quotas": limits})
+        saved = create_or_replace(
+            client, "namespaces", existing | {"name": namespace, "quotas": limits}
+        )
     summary = ", ".join(f"{name} {most}" for name, most in saved["quotas"].items())
     write(f"{namespace}: {summary or 'no quotas'}")
 
 
 def _namespace_document(client: Client, namespace: str) -> dict[str, Any]:
     try:
-        return client.resource("namespaces", namespace)
+        return dict(client.api.namespaces.read(namespace))
     except ApiError as error:
         if error.code != "NOT_FOUND":
             raise
@@ -114,7 +118,7 @@ def set_semaphore(
     namespace, _, name = ref.rpartition("/")
     document = {"name": name, "namespace": namespace or "default", "permits": permits}
     with connected(context) as client:
-        saved = client.save_resource("semaphores", document | {"description": description})
+        saved = create_or_replace(client, "semaphores", document | {"description": description})
     many = "1 permit" if saved["permits"] == 1 else f"{saved['permits']:,} permits"
     write(f"{saved['namespace']}/{saved['name']} has {many}")
 
@@ -123,7 +127,7 @@ def set_semaphore(
 def who(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List the runs that hold a semaphore permit, and those that are waiting for one."""
     with connected(context) as client:
-        usage = client.use_of_semaphores()
+        usage = client.api.semaphores.use_of()["semaphores"]
     table = [
         {"semaphore": f"{semaphore['namespace']}/{semaphore['name']}", "state": state, **run}
         for semaphore in usage

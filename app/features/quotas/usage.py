@@ -6,8 +6,8 @@ from collections import Counter
 from collections.abc import Mapping
 from typing import Any, Final
 
+from app.features.quotas.schemas import NamespaceUse, PlacedRun, SemaphoreUse
 from engine.core.clock import rfc3339
-from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS
 from engine.model.resource import NAMESPACE, SEMAPHORE
 from engine.model.runs.execution import Execution
@@ -17,7 +17,7 @@ RUNS_MAX: Final = 20
 """The maximum number of holders, and of waiting runs, listed for each semaphore."""
 
 
-def namespaces_in_use(view: View, sizes: Mapping[str, int]) -> list[Document]:
+def namespaces_in_use(view: View, sizes: Mapping[str, int]) -> list[NamespaceUse]:
     """Return the usage and quotas of each namespace that has jobs or a definition, by name.
 
     Args:
@@ -34,7 +34,7 @@ def namespaces_in_use(view: View, sizes: Mapping[str, int]) -> list[Document]:
     described = {namespace.name: namespace for namespace in view.resources(NAMESPACE)}
     kind = KINDS[NAMESPACE]
 
-    def row(name: str) -> Document:
+    def row(name: str) -> NamespaceUse:
         resource = described.get(name)
         definition: dict[str, Any] = kind.document(resource) if resource else {}
         return {
@@ -54,10 +54,10 @@ def namespaces_in_use(view: View, sizes: Mapping[str, int]) -> list[Document]:
     return [row(name) for name in sorted(jobs.keys() | described.keys())]
 
 
-def semaphores_in_use(view: View) -> list[Document]:
+def semaphores_in_use(view: View) -> list[SemaphoreUse]:
     """Return each semaphore's usage, with the first runs that hold or wait for a permit."""
     kind = KINDS[SEMAPHORE]
-    rows = []
+    rows: list[SemaphoreUse] = []
     for resource in view.resources(SEMAPHORE):
         use, definition = view.use_of(resource.key, RUNS_MAX), kind.document(resource)
         rows.append(
@@ -75,7 +75,7 @@ def semaphores_in_use(view: View) -> list[Document]:
     return rows
 
 
-def _run(view: View, execution: Execution) -> Document:
+def _run(view: View, execution: Execution) -> PlacedRun:
     job = view.job(execution.job_id)
     return {
         "execution_id": execution.id,
