@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 import pandas as pd
 import streamlit as st
@@ -12,6 +12,9 @@ from app.console.saving import save_resource
 from app.console.session import Console
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 PAGE = Page(
     "Secrets",
@@ -26,7 +29,7 @@ NEW: Final = "new secret"
 
 
 def render(console: Console) -> None:
-    secrets = console.client.resources("secrets")
+    secrets = console.client.api.secrets.list()
     with header("Secrets", "values that jobs refer to by name, and that are never displayed"):
         pass
     if console.may("secret:create"):
@@ -52,11 +55,12 @@ def render(console: Console) -> None:
 def _vaults(console: Console) -> None:
     """Show the external vaults, and whether the node can access each."""
     with card("Vaults", "external secret stores that jobs can refer to", key="secrets_vaults"):
-        vaults = console.client.resources("vaults")
+        vaults = console.client.api.vaults.list()
         if vaults:
             with st.spinner("Checking the vaults ..."):
-                checks = {check["vault"]: check for check in console.client.vault_answers()}
-            errors = [checks.get(vault["name"], {}).get("fault", "") for vault in vaults]
+                checks = console.client.api.vaults.ask()["vaults"]
+            error_by_vault = {check["vault"]: check["fault"] for check in checks}
+            errors = [error_by_vault.get(vault["name"]) for vault in vaults]
             table = pd.DataFrame(
                 {
                     "name": [vault["name"] for vault in vaults],
@@ -81,7 +85,7 @@ def _vaults(console: Console) -> None:
 
 def _inline_secrets(console: Console) -> None:
     """Offer to move secrets that are written directly in jobs into secret resources."""
-    inline = console.client.move_secrets([], dry_run=True)["moved"]
+    inline = console.client.api.secrets.move({}, dry_run=True)["moved"]
     if not inline:
         return
     jobs = sorted({secret["job"] for secret in inline})
@@ -98,7 +102,7 @@ def _inline_secrets(console: Console) -> None:
         def move() -> None:
             done = console.carry_out(
                 f"move_secrets_{len(inline)}",
-                lambda key: console.client.move_secrets([], idempotency_key=key),
+                lambda key: console.client.api.secrets.move({}, idempotency_key=key),
                 "Moved",
             )
             if done is not None:
@@ -108,7 +112,7 @@ def _inline_secrets(console: Console) -> None:
         confirm_button("Keep them apart", "move_secrets", effect, move, ":material/key:")
 
 
-def _table(console: Console, secrets: list[dict[str, Any]]) -> None:
+def _table(console: Console, secrets: list[types.Secret]) -> None:
     with card("Kept", counted(len(secrets), "secret"), key="secrets_kept"):
         table = pd.DataFrame(
             {
@@ -124,7 +128,7 @@ def _table(console: Console, secrets: list[dict[str, Any]]) -> None:
         st.dataframe(table, hide_index=True, key="secrets_table", alt=alt_text)
 
 
-def _form(console: Console, secrets: list[dict[str, Any]]) -> None:
+def _form(console: Console, secrets: list[types.Secret]) -> None:
     by_name = {_full_name(secret): secret for secret in secrets}
     with card("Set a value", key="secret_form"):
         chosen = st.selectbox("Secret", [NEW, *by_name], key="secret_chosen")
@@ -156,7 +160,7 @@ def _form(console: Console, secrets: list[dict[str, Any]]) -> None:
 
 
 def _form_fields(
-    value: str, about: str, hosts: str, stored: dict[str, Any] | None
+    value: str, about: str, hosts: str, stored: types.Secret | None
 ) -> dict[str, str | list[str]]:
     """Return a secret's fields from the form. An empty value leaves the stored one unchanged."""
     return {
@@ -166,7 +170,7 @@ def _form_fields(
     }
 
 
-def _usage(console: Console, secret: dict[str, Any]) -> None:
+def _usage(console: Console, secret: types.Secret) -> None:
     """Show how to refer to a secret and which jobs use it. Offer deletion if none does."""
     st.code(f"${{secret:{secret['name']}}}", language=None)
     console.link("Its versions", "resources", id=f"secret/{_full_name(secret)}")
@@ -177,9 +181,7 @@ def _usage(console: Console, secret: dict[str, Any]) -> None:
     def delete() -> None:
         done = console.carry_out(
             f"delete_secret_{_full_name(secret)}",
-            lambda key: console.client.delete_resource(
-                "secrets", _full_name(secret), idempotency_key=key
-            ),
+            lambda key: console.client.api.secrets.delete(_full_name(secret), idempotency_key=key),
             "Deleted",
         )
         if done is not None:
@@ -189,5 +191,5 @@ def _usage(console: Console, secret: dict[str, Any]) -> None:
     confirm_button("Delete", f"secret_{_full_name(secret)}", effect, delete, ":material/delete:")
 
 
-def _full_name(secret: dict[str, Any]) -> str:
+def _full_name(secret: types.Secret) -> str:
     return f"{secret['namespace']}/{secret['name']}"

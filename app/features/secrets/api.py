@@ -5,15 +5,15 @@ from __future__ import annotations
 from typing import Final
 
 from fastapi import Depends
-from pydantic import Field
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, find_job, services_of
-from app.api.envelope import ApiModel, Reply, ResponseModel, errors, json_body
+from app.api.envelope import Reply, errors, json_body
 from app.api.problems import answer, invalid
 from app.api.routing import ApiRouter
+from app.features.secrets.schemas import JobsToMove, MovedSecretList
 from app.features.secrets.writes import SecretExtractor
 from engine.model.credentials.references import replace_spec_secrets
 from engine.model.jobs.job import Job
@@ -27,29 +27,6 @@ router = ApiRouter(
 )
 
 JOBS_MAX: Final = 1_000
-
-
-class JobsToMove(ApiModel):
-    """The jobs whose inline secrets should be moved to the secret store."""
-
-    jobs: list[str] = Field(
-        [], description="Job IDs or namespace/name references. If empty, all jobs."
-    )
-
-
-class MovedSecret(ResponseModel):
-    """A secret moved out of a job: the field that contained it, and its new name."""
-
-    job: str
-    field: str
-    secret: str
-
-
-class MovedSecretList(ResponseModel):
-    """The secrets that were or would be moved. `more` is true if other jobs still have some."""
-
-    moved: list[MovedSecret]
-    more: bool
 
 
 @router.post(
@@ -68,7 +45,7 @@ async def move_secrets(request: Request, key: Key, dry_run: bool = False) -> Rep
     moved = await services.gate.writer(SecretExtractor).move(
         jobs[:JOBS_MAX], actor=actor_of(request), request_id=str(key), dry_run=dry_run
     )
-    return answer({"moved": [secret._asdict() for secret in moved], "more": len(jobs) > JOBS_MAX})
+    return answer({"moved": moved, "more": len(jobs) > JOBS_MAX})
 
 
 def _jobs_with_inline_secrets(view: View) -> list[Job]:

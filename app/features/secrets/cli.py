@@ -10,6 +10,7 @@ import typer
 from app.cli.files import prompt_secret, read_text
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import connected
+from app.cli.upsert import set_resource
 
 app = typer.Typer(
     help="Manage secrets: values that jobs can refer to and that are never displayed.",
@@ -32,7 +33,7 @@ def list_secrets(
 ) -> None:
     """List secrets, and how many jobs use each one."""
     with connected(context) as client:
-        secrets = client.resources("secrets", namespace)
+        secrets = client.api.secrets.list(namespace=namespace)
     lines = [
         secret | {"used_by": f"{len(secret['used_by'])} jobs", "hosts": ", ".join(secret["hosts"])}
         for secret in secrets
@@ -75,7 +76,7 @@ def set_secret(
     changes |= {"description": description} if description else {}
     changes |= {} if host is None else {"hosts": [*filter(None, host)]}
     with connected(context) as client:
-        saved = client.set_resource("secrets", ref, changes)
+        saved = set_resource(client, "secrets", ref, changes)
     name = saved["name"]
     write(f"{saved['namespace']}/{name} saved; refer to it in jobs as ${{secret:{name}}}")
 
@@ -97,7 +98,7 @@ def move(
 ) -> None:
     """Move credentials embedded in jobs into separate secrets that the jobs refer to."""
     with connected(context) as client:
-        data = client.move_secrets(jobs or [], dry_run=dry_run)
+        data = client.api.secrets.move({"jobs": jobs or []}, dry_run=dry_run)
     show(data, output, rows(data["moved"], ("job", "field", "secret")))
     if data["more"]:
         write("there are more jobs: repeat the command")
@@ -107,5 +108,5 @@ def move(
 def delete(context: typer.Context, ref: Ref) -> None:
     """Delete a secret that no job uses."""
     with connected(context) as client:
-        client.delete_resource("secrets", ref)
+        client.api.secrets.delete(ref)
     write(f"{ref} deleted")

@@ -1,4 +1,4 @@
-"""API models for the results of testing a node's access to secret vaults."""
+"""API models for moving secrets out of jobs, and for testing access to secret vaults."""
 
 from __future__ import annotations
 
@@ -6,7 +6,30 @@ from typing import Annotated
 
 from pydantic import Field
 
-from app.api.envelope import ResponseModel
+from app.api.envelope import ApiModel, ResponseModel
+
+
+class JobsToMove(ApiModel):
+    """The jobs whose inline secrets should be moved to the secret store."""
+
+    jobs: list[str] = Field(
+        [], description="Job IDs or namespace/name references. If empty, all jobs."
+    )
+
+
+class MovedSecret(ResponseModel):
+    """A secret moved out of a job: the field that contained it, and its new name."""
+
+    job: str
+    field: str
+    secret: str
+
+
+class MovedSecretList(ResponseModel):
+    """The secrets that were or would be moved. `more` is true if other jobs still have some."""
+
+    moved: list[MovedSecret]
+    more: bool
 
 
 class VaultAnswer(ResponseModel):

@@ -13,9 +13,8 @@ from app.api.envelope import Reply, errors
 from app.api.problems import answer
 from app.api.resources import find_resource
 from app.api.routing import ApiRouter
-from app.features.secrets.schemas import VaultAnswers
+from app.features.secrets.schemas import VaultAnswer, VaultAnswers
 from app.node.services import Services
-from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS
 from engine.model.resource import VAULT
 
@@ -38,7 +37,7 @@ async def ask_vaults(
     return answer({"vaults": list(await asyncio.gather(*checks))})
 
 
-async def _check_vault(services: Services, name: str) -> Document:
+async def _check_vault(services: Services, name: str) -> VaultAnswer:
     begun_us = services.clock.monotonic_us()
     error = await services.vaults.check(name)
     took_us = services.clock.monotonic_us() - begun_us

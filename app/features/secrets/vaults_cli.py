@@ -10,6 +10,7 @@ from app.cli.kind_options import fields_from_options, with_fields_of
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.resources import commands_of
 from app.cli.session import REFUSED, connected
+from app.cli.upsert import set_resource
 
 app = commands_of(
     "vault",
@@ -28,7 +29,7 @@ def set_vault(
 ) -> None:
     """Create a vault, or update the given fields and leave the others unchanged."""
     with connected(context) as client:
-        saved = client.set_resource("vaults", ref, fields_from_options("vault", given))
+        saved = set_resource(client, "vaults", ref, fields_from_options("vault", given))
     write(f"{saved['name']} saved; try it: chronosctl vault test {saved['name']}")
 
 
@@ -42,7 +43,7 @@ def ask_vaults(
 ) -> None:
     """Test that the node can log in to vaults. Exits with code 1 if a login fails."""
     with connected(context) as client:
-        results = client.vault_answers(name)
+        results = client.api.vaults.ask(name=name or None)["vaults"]
     lines = [result | {"answer": result["fault"] or "login succeeded"} for result in results]
     show({"vaults": results}, output, rows(lines, ("vault", "node", "took_ms", "answer")))
     if any(result["fault"] for result in results):

@@ -5,10 +5,11 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 from functools import partial
-from typing import Final, NamedTuple
+from typing import Final
 
 from msgspec import structs
 
+from app.features.secrets.schemas import MovedSecret
 from app.writes.gate import Gate
 from engine.core.ids import sub_request_id
 from engine.model.credentials.references import replace_spec_secrets
@@ -19,14 +20,6 @@ from engine.model.resource import SECRET, key_of
 from engine.state.view import View
 
 _INVALID_NAME_CHARACTERS: Final = re.compile(r"[^A-Za-z0-9._-]+")
-
-
-class MovedSecret(NamedTuple):
-    """A secret that was moved out of a job: the job, the field, and the secret's new name."""
-
-    job: str
-    field: str
-    secret: str
 
 
 class SecretExtractor:
@@ -89,7 +82,7 @@ class _SecretNamer:
         if name is None:
             name = self._known[job.namespace, value] = self._unused_name(job, field)
             self._new.append((name, value))
-        self.moved.append(MovedSecret(f"{job.namespace}/{job.name}", field, name))
+        self.moved.append({"job": f"{job.namespace}/{job.name}", "field": field, "secret": name})
         return f"${{secret:{name}}}"
 
     def take_new(self) -> list[tuple[str, str]]:

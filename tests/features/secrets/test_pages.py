@@ -2,55 +2,69 @@
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Iterator
 
-from tests.app.pages.test_pages import press, texts
-from tests.kit.fixtures.pages import RecordingClient
+import pytest
+
+from app.writes.resources import open_secret
+from tests.app.pages.test_pages import press, texts, unescaped_texts
+from tests.kit.fixtures.pages import Pages
+from tests.kit.served import ServedNode
+from tests.kit.servers.clouds import Clouds
+
+
+@pytest.fixture
+def clouds() -> Iterator[Clouds]:
+    clouds = Clouds()
+    yield clouds
+    clouds.stop()
 
 
 def test_a_new_value_is_saved_and_an_empty_field_keeps_the_old_one(
-    pages: Any, recorder: RecordingClient
+    module_node: ServedNode, module_pages: Pages
 ) -> None:
-    at = pages.open("secrets.secrets")
+    door, client = module_node.door, module_pages.client
+    client.api.secrets.create(
+        {"name": "slack", "value": "old", "description": "chat", "hosts": ["chat.test"]}
+    )
+    at = module_pages.open("secrets.secrets")
     at.selectbox(key="secret_chosen").select("default/slack").run()
     assert "${secret:slack}" in texts(at)
-    press(at, "Save")
-    (saved,) = recorder.called("save_resource")
-    assert saved[0][1] == {
-        "name": "slack",
-        "namespace": "default",
-        "value": "***",
-        "description": "the chat",
-        "hosts": ["slack.com"],
-    }
+    assert not press(at, "Save").error
+    saved = client.api.secrets.read("slack")
+    assert (saved["description"], saved["hosts"]) == ("chat", ["chat.test"])
+    assert open_secret(door.store.view, door.keyring, "default/slack").value == "old"
     (value,) = (widget for widget in at.text_input if widget.label == "Value")
     value.set_value("new")
     press(at, "Save")
-    assert recorder.called("save_resource")[1][0][1]["value"] == "new"
+    assert open_secret(door.store.view, door.keyring, "default/slack").value == "new"
 
 
-def test_the_page_offers_to_extract_inline_secrets(pages: Any, recorder: RecordingClient) -> None:
-    at = pages.open("secrets.secrets")
-    assert "1 secret of default/nightly" in texts(at).replace("\\", "")
+def test_the_page_offers_to_extract_inline_secrets(module_pages: Pages) -> None:
+    client = module_pages.client
+    webhook = {"url": client.url, "auth": {"type": "bearer", "token": "t0p-s3cret"}}
+    client.api.jobs.create({"name": "nightly", "schedule": "@daily", "webhook": webhook})
+    at = module_pages.open("secrets.secrets")
+    assert "1 secret of default/nightly" in unescaped_texts(at)
     press(at, "Keep them apart now")
-    assert recorder.called("move_secrets")[-1][0] == ([],)
+    assert ["default/nightly"] in [secret["used_by"] for secret in client.api.secrets.list()]
 
 
-def test_vaults_are_listed_with_their_errors(pages: Any, recorder: RecordingClient) -> None:
-    at = pages.open("secrets.secrets")
-    (table,) = (frame.value for frame in at.dataframe if "answers" in frame.value)
-    assert table.to_dict("records")[0]["answers"] == "yes"
-    recorder.answers["vault_answers"] = [{"vault": "aws", "fault": "no answer"}]
-    (table,) = (frame.value for frame in at.run().dataframe if "answers" in frame.value)
-    assert table.to_dict("records")[0]["answers"] == "no: no answer"
-    recorder.answers["resources"] = lambda _: []
-    assert "None yet: HashiCorp Vault" in texts(at.run())
+def test_a_vault_is_tested_in_the_list_and_in_the_editor(
+    module_pages: Pages, clouds: Clouds
+) -> None:
+    listing = module_pages.open("secrets.secrets")
 
+    def result() -> str:
+        (table,) = (frame.value for frame in listing.run().dataframe if "answers" in frame.value)
+        return table["answers"][0]
 
-def test_a_vault_can_be_tested_from_the_editor(pages: Any, recorder: RecordingClient) -> None:
-    at = press(pages.open("resources.resources", id="vault//aws"), "Test")
-    assert recorder.called("vault_answers") == [(("aws",), {})]
-    assert "works from chronos" in at.toast[0].value
-    refused = {"vault": "aws", "node": "chronos-1", "took_ms": 3.2, "fault": "no answer"}
-    recorder.answers["vault_answers"] = [refused]
-    assert "no answer" in press(at, "Test").error[0].value
+    assert "None yet: HashiCorp Vault" in texts(listing)
+    vault = {"name": "k8s", "provider": "kubernetes", "url": clouds.url, "password": clouds.token()}
+    module_pages.client.api.vaults.create(vault)
+    assert result() == "yes"
+    editor = press(module_pages.open("resources.resources", id="vault//k8s"), "Test")
+    assert "works from chronos" in editor.toast[0].value
+    clouds.expire()
+    assert result().startswith("no: ")
+    assert "Unauthorized" in press(editor, "Test").error[0].value
