@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import functools
 import time
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import pandas as pd
 import streamlit as st
@@ -16,6 +16,9 @@ from app.console.session import Console
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card, header, unreachable
 
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 PAGE = Page("Cluster", ":material/hub:", 40, "Platform")
 CATCH_UP_OPTION = "Make up for them, as each job's policy says"
 MOST_CURRENT = "the most current node"
@@ -24,7 +27,7 @@ HANDOVER_POLL_S = 0.25
 
 
 def render(console: Console) -> None:
-    status = console.client.cluster_status()
+    status = console.client.api.cluster.status()
     with header("Cluster", "the cluster's nodes, Raft log and history"):
         if status.get("held") and st.button("Release", icon=":material/play_arrow:"):
             st.dialog("Release this node?")(release)(console)
@@ -46,12 +49,12 @@ def release(console: Console) -> None:
         "calls them too."
     )
     if st.button("Release", type="primary", icon=":material/play_arrow:"):
-        write = functools.partial(console.client.release, from_now=from_now)
+        write = functools.partial(console.client.api.cluster.release_node, {"from_now": from_now})
         if console.attempt(write, "This node now runs jobs") is not None:
             st.rerun()
 
 
-def _offer_handover(console: Console, status: dict[str, Any]) -> None:
+def _offer_handover(console: Console, status: types.ClusterStatus) -> None:
     """Show the leadership handover button, enabled if there is a leader and a successor."""
     leader = status["leader"]
     successors = [
@@ -59,12 +62,13 @@ def _offer_handover(console: Console, status: dict[str, Any]) -> None:
         for node in status["nodes"]
         if node["connected"] and node["node_id"] != leader
     ]
-    if st.button(
+    is_clicked = st.button(
         "Hand over leadership",
         icon=":material/swap_horiz:",
         disabled=not (leader and successors),
         help=None if leader and successors else "There is no leader, or no other node is reachable",
-    ):
+    )
+    if is_clicked and leader:
         st.dialog("Hand over leadership?")(hand_over)(console, leader, successors)
 
 
@@ -79,7 +83,8 @@ def hand_over(console: Console, leader: str, successors: list[str]) -> None:
     if not st.button("Hand over", type="primary", icon=":material/swap_horiz:"):
         return
     successor = None if to == MOST_CURRENT else to
-    if console.attempt(lambda: console.client.transfer(successor)) is None:
+    transfer = functools.partial(console.client.api.cluster.transfer_leadership, {"to": successor})
+    if console.attempt(transfer) is None:
         return
     with st.spinner("Handing over"):
         newest = _leader_after(console, leader)
@@ -98,9 +103,9 @@ def _leader_after(console: Console, former: str) -> str:
     """Poll until the leader is no longer `former` and return it, or `former` on a timeout."""
     for _ in range(HANDOVER_POLLS):
         with contextlib.suppress(Unreachable):
-            leader = console.client.cluster_status()["leader"]
+            leader = console.client.api.cluster.status()["leader"]
             if leader and leader != former:
-                return str(leader)
+                return leader
         time.sleep(HANDOVER_POLL_S)
     return former
 
@@ -108,7 +113,7 @@ def _leader_after(console: Console, former: str) -> str:
 @st.fragment(run_every="2s", key="cluster_live")
 def _live(console: Console) -> None:
     try:
-        status = console.client.cluster_status()
+        status = console.client.api.cluster.status()
     except Unreachable as error:
         unreachable(error)
         return
@@ -128,8 +133,8 @@ def _live(console: Console) -> None:
             "over are treated as missed, and those that it repeats are not run again.",
             icon=":material/schedule:",
         )
-    dispatch = status.get("dispatch", {})
-    if dispatch.get("queued"):
+    dispatch = status.get("dispatch")
+    if dispatch and dispatch["queued"]:
         st.warning(
             f"{counted(dispatch['queued'], 'attempt')} on this node waiting for a "
             f"dispatch slot, the longest for {dispatch['longest_wait_s']:g} s; "
@@ -213,7 +218,7 @@ def _workers(console: Console) -> None:
     if not console.may("job:read"):
         return
     try:
-        response = console.client.workers()
+        response = console.client.api.list_workers()
     except (ApiError, Unreachable):  # the node is from an earlier release, or has just gone down
         return
     for unserved in response["missing"]:

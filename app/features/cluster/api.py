@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import Any, Final, cast
 
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
-from app.api.body import read_object
+from app.api.body import read_model, read_object
 from app.api.current_runs import count_open, upcoming_runs
 from app.api.deps import Key, actor_of, node_services, services_of
 from app.api.envelope import Reply, errors, json_body
@@ -53,7 +53,7 @@ async def cluster_status(request: Request) -> Reply[ClusterStatus]:
         # the other entries name namespaces and jobs
         retention = status["history"].get("retention", [])[-1:]
         status["history"] = status["history"] | {"retention": retention}
-    return fetched(request, status)
+    return fetched(request, cast(ClusterStatus, status))
 
 
 @router.post("/set-time-back", responses=errors(409, 503))
@@ -103,13 +103,7 @@ async def release_node(request: Request, key: Key) -> Reply[Released]:
     By default it catches up on missed runs. With `from_now`, it skips them and cancels open runs.
     """
     services, actor = services_of(request), actor_of(request)
-    document = await read_object(request)
-    for name in document:
-        if name != "from_now":
-            raise invalid(name, "is not a known field", 'send {} or {"from_now": true}')
-    from_now = document.get("from_now", False)
-    if not isinstance(from_now, bool):
-        raise invalid("from_now", "is not a boolean", "true or false")
+    from_now = (await read_model(request, Release)).from_now
     if not services.node.status().get("held"):
         raise Refused("CONFLICT", "this node is not held in standby")
     cancelled = services.view.open_executions() if from_now else []

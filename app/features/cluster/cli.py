@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Annotated, Any, Final
+from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import typer
 
 from app.cli.output import Output, OutputOption, columns_of, fields, rows, show, write
 from app.cli.session import connected, refuse
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 app = typer.Typer(
     help="Inspect and manage the cluster's nodes, leader and Raft log.", no_args_is_help=True
@@ -37,10 +40,10 @@ PROCEDURE: Final = (
 def status(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """Show the cluster's nodes, its leader and each node's replication lag."""
     with connected(context) as client:
-        data = client.cluster_status()
-    plain = {key: data[key] for key in _SHOWN if key in data}
-    if "dispatch" in data:  # nodes on earlier releases omit this field
-        plain["dispatch"] = _dispatch_summary(data["dispatch"])
+        data = client.api.cluster.status()
+    plain = {key: data.get(key) for key in _SHOWN if key in data}
+    if dispatch := data.get("dispatch"):  # nodes on earlier releases omit this field
+        plain["dispatch"] = _dispatch_summary(dispatch)
     plain["history"] = data["history"]["fault"] or _history_summary(data["history"])
     nodes = [node | {"clock": _clock(node)} for node in data["nodes"]]
     # The last column is added separately, because `rows` truncates long cells.
@@ -62,17 +65,17 @@ def _tasks(node: dict[str, Any]) -> str:
     return f"failing: {', '.join(task['name'] for task in tasks)}" if tasks else "ok"
 
 
-def _history_summary(history: dict[str, Any]) -> str:
+def _history_summary(history: types.HistoryStatus) -> str:
     """Summarize the history's row count, oldest date and retention rules."""
     summary = f"{history['rows']} rows"
-    if history.get("oldest"):
-        summary += f" since {history['oldest'][:10]}"
+    if oldest := history.get("oldest"):
+        summary += f" since {oldest[:10]}"
     if history.get("retention"):  # nodes on earlier releases omit this field
         summary += f"; kept: {', '.join(history['retention'])}"
     return summary
 
 
-def _dispatch_summary(dispatch: dict[str, Any]) -> str:
+def _dispatch_summary(dispatch: types.DispatchStatus) -> str:
     """Summarize a node's in-flight and queued attempts in one line."""
     summary = f"{dispatch['in_flight']} of {dispatch['in_flight_max']} slots in use"
     if dispatch["queued"]:
@@ -80,7 +83,7 @@ def _dispatch_summary(dispatch: dict[str, Any]) -> str:
     return summary
 
 
-def _alarms(status: dict[str, Any]) -> Iterator[str]:
+def _alarms(status: types.ClusterStatus) -> Iterator[str]:
     """Yield one line for each cluster problem that needs an operator's attention."""
     yield from status.get("alarms", [])
     for error in status.get("planning_faults", []):
@@ -130,7 +133,7 @@ def transfer(
 ) -> None:
     """Transfer leadership of the cluster to another node."""
     with connected(context) as client:
-        client.transfer(to)
+        client.api.cluster.transfer_leadership({"to": to})
     write(f"handover{f' to {to}' if to else ''} requested; see: chronosctl cluster status")
 
 
@@ -147,7 +150,7 @@ def release(
 ) -> None:
     """Release a standby node (started with --held) so that it runs jobs."""
     with connected(context) as client:
-        done = client.release(from_now=from_now)
+        done = client.api.cluster.release_node({"from_now": from_now})
     cancelled = f"; {done['cancelled']} open runs were cancelled" if done["cancelled"] else ""
     write(f"the node now runs jobs{cancelled}")
 
@@ -160,5 +163,5 @@ def set_time_back(context: typer.Context) -> None:
     status.
     """
     with connected(context) as client:
-        seconds = client.set_time_back()["seconds"]
+        seconds = client.api.cluster.set_time_back()["seconds"]
     write(f"schedules were {seconds:g} s ahead of the clocks, and now follow them again")

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from fastapi import APIRouter
 from starlette.requests import Request
+from starlette.responses import Response
 
 from app.api.deps import node_services
-from app.api.envelope import Reply, errors
+from app.api.envelope import Envelope, Reply, documents
 from app.api.problems import answer, failure
 from app.api.routing import TypedRoute, operation_name
 from app.features.cluster.schemas import Alive, Health
@@ -20,8 +21,8 @@ router = APIRouter(
 )
 
 
-@router.get("/health", responses=errors(503))
-async def health(request: Request) -> Reply[Health]:
+@router.get("/health", responses=documents(200, Envelope[Health], 503))
+async def health(request: Request) -> Response:
     """Report whether this node can serve requests: it knows the leader and follows the log.
 
     A failing background task sets `degraded`. It changes neither the HTTP status nor `status`,
@@ -36,26 +37,25 @@ async def health(request: Request) -> Reply[Health]:
             issue.code, "this node cannot serve requests right now", [problem], status=503
         )
     failing = services.tasks.failing()
-    return answer(
-        {
-            "status": "healthy",
-            "degraded": bool(failing),
-            "failing_tasks": [task.name for task in failing],
-            "timestamp": rfc3339(services.clock.now_us()),
-            "leader": services.node.leader(),
-            "node_id": node_id,
-            "alarms": [
-                *time_alarm(services.clock.now_us(), services.view.now_us),
-                *task_alarms({node_id: failing}),
-                # Without the encryption key no password works, so this alarm must not need a login.
-                *services.keyring.alarms(node_id),
-            ],
-        }
-    )
+    report: Health = {
+        "status": "healthy",
+        "degraded": bool(failing),
+        "failing_tasks": [task.name for task in failing],
+        "timestamp": rfc3339(services.clock.now_us()),
+        "leader": services.node.leader(),
+        "node_id": node_id,
+        "alarms": [
+            *time_alarm(services.clock.now_us(), services.view.now_us),
+            *task_alarms({node_id: failing}),
+            # Without the encryption key no password works, so this alarm must not need a login.
+            *services.keyring.alarms(node_id),
+        ],
+    }
+    return answer(report)
 
 
-@router.get("/ready", responses=errors(503))
-async def ready(request: Request) -> Reply[Health]:
+@router.get("/ready", responses=documents(200, Envelope[Health], 503))
+async def ready(request: Request) -> Response:
     """Report whether traffic should be sent to this node. Equivalent to `/health`."""
     return await health(request)
 
