@@ -2,18 +2,22 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import pandas as pd
 import streamlit as st
 
-from app.client.resources import name_of
 from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.states import select_from_state_table
 from app.features.plugins.protocol import HOOKS
+from app.features.plugins.upload import upload_module
+from app.sdk.chronos_client.errors import NotFound
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 PAGE = Page(
     "Plugins",
@@ -24,7 +28,6 @@ PAGE = Page(
     keywords="webassembly wasm extension hook rust go transform validate custom metrics",
     kinds=("plugin",),
 )
-Json = dict[str, Any]
 STATES: Final = {"on": "green", "not ready": "blue", "resting": "red", "off": "gray"}
 NUMBERS: Final = {
     "calls": st.column_config.NumberColumn("calls", format="localized"),
@@ -37,7 +40,7 @@ NUMBERS: Final = {
 
 
 def render(console: Console) -> None:
-    data = console.client.plugin_states()
+    data = console.client.api.plugins.list_states()
     with header("Plugins", "modules that validate jobs and transform their requests and responses"):
         if st.button("Refresh", icon=":material/refresh:"):
             st.rerun()
@@ -65,9 +68,9 @@ def render(console: Console) -> None:
             )
 
 
-def _plugins(console: Console, plugins: list[Json]) -> None:
+def _plugins(console: Console, plugins: list[types.PluginState]) -> None:
     calls = [[*plugin["calls"].values()] for plugin in plugins]
-    columns = {
+    columns: dict[str, list[Any]] = {
         "state": [plugin["state"] for plugin in plugins],
         "plugin": [plugin["name"] for plugin in plugins],
         "called when": [
@@ -89,7 +92,7 @@ def _plugins(console: Console, plugins: list[Json]) -> None:
         _plugin_details(console, plugin)
 
 
-def _plugin_details(console: Console, plugin: Json) -> None:
+def _plugin_details(console: Console, plugin: types.PluginState) -> None:
     """Show a plugin's latency and custom metrics, and its on/off switch."""
     with st.container(horizontal=True, vertical_alignment="center"):
         if console.may("plugin:update"):
@@ -120,15 +123,15 @@ def _plugin_details(console: Console, plugin: Json) -> None:
         column.metric(plain(name.replace("_", " ")), f"{value:,g}")
 
 
-def _switch(console: Console, plugin: Json) -> None:
+def _switch(console: Console, plugin: types.PluginState) -> None:
     is_on, name = plugin["state"] != "off", plugin["name"]
     key = f"plugin_{name}_{plugin['version']}"
 
     def switch() -> None:
-        patch = {"enabled": not is_on}
+        patch: types.PluginRequestPatch = {"enabled": not is_on}
         console.carry_out(
             f"switch_{key}",
-            lambda key: console.client.patch_resource("plugins", name, patch, idempotency_key=key),
+            lambda key: console.client.api.plugins.patch(name, patch, idempotency_key=key),
             f"{name} is {'off' if is_on else 'on'}",
         )
 
@@ -145,14 +148,17 @@ def _upload(console: Console, existing_name: str) -> None:
         return
     assert file is not None
 
-    def add(key: str) -> Json:
-        uploaded = console.client.send_plugin_module(file.getvalue())
-        return console.client.set_resource("plugins", name, {"module": uploaded["module"]})
+    def add(key: str) -> types.Plugin:
+        module = upload_module(console.client, file.getvalue())["module"]
+        try:
+            return console.client.api.plugins.patch(name, {"module": module})
+        except NotFound:
+            return console.client.api.plugins.create({"name": name, "module": module})
 
     with st.spinner("Compiling the module and sending it to the nodes"):
         saved = console.carry_out(f"add_{name}_{file.file_id}", add, "Added")
     if saved is not None:
-        console.go("plugins", plugin=name_of(saved))
+        console.go("plugins", plugin=saved["name"])
 
 
 def _format_micros(took_us: int) -> str:

@@ -41,7 +41,7 @@ async def list_plugin_states(request: Request) -> Reply[PluginStates]:
     gathering = node_of(request).get(status_collector)
     nodes = await gathering.all()
     states = gathering.states(services_of(request).view.resources(PLUGIN), nodes)
-    body = {
+    body: PluginStates = {
         "plugins": states,
         "total": len(states),
         "lacking": nodes[0]["lacking"],

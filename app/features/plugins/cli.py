@@ -5,7 +5,7 @@ from __future__ import annotations
 import shutil
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Annotated, Any, Final
+from typing import TYPE_CHECKING, Annotated, Any, Final, cast
 
 import typer
 
@@ -13,12 +13,16 @@ from app.cli.kind_options import fields_from_options, with_fields_of
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.resources import commands_of
 from app.cli.session import REFUSED, WRONG_USAGE, connected, refuse
-from app.client.transport import Json
+from app.cli.upsert import set_resource
+from app.features.plugins.upload import upload_module
 from app.formats.text import read_bytes
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument
 from engine.core.extras import missing_extra
 from engine.core.program import ROOT
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 EXAMPLES: Final = ROOT / "data" / "plugins"
 LANGUAGES: Final = ("assemblyscript", "c", "go", "rust")
@@ -43,11 +47,11 @@ Name = Annotated[str, typer.Argument(metavar="PLUGIN", help="Name of the plugin.
 def list_plugins(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List plugins with their status on all nodes and the time that their calls take."""
     with connected(context) as client:
-        data = client.plugin_states()
+        data = client.api.plugins.list_states()
     show(data, output, _table(data))
 
 
-def _table(data: Json) -> Iterator[str]:
+def _table(data: types.PluginStates) -> Iterator[str]:
     if data["lacking"]:
         yield f"plugins cannot run on this node: {data['lacking']}"
     yield from rows([_plugin_row(plugin) for plugin in data["plugins"]], COLUMNS)
@@ -60,7 +64,7 @@ def _table(data: Json) -> Iterator[str]:
         yield from rows(extensions, EXTENSION_COLUMNS)
 
 
-def _plugin_row(plugin: Json) -> Json:
+def _plugin_row(plugin: types.PluginState) -> dict[str, Any]:
     """Summarize a plugin as one table row, adding up the statistics of its hooks."""
     hooks = plugin["calls"].values()
     calls = sum(hook["calls"] for hook in hooks)
@@ -83,9 +87,9 @@ def add(context: typer.Context, name: Name, file: File, **given: Any) -> None:
     If the plugin already exists, it gets a new version, and settings that you omit stay unchanged.
     """
     with connected(context) as client:
-        uploaded = client.send_plugin_module(read_bytes(file))
+        uploaded = upload_module(client, read_bytes(file))
         changes = fields_from_options("plugin", given) | {"module": uploaded["module"]}
-        saved = client.set_resource("plugins", name, changes)
+        saved = set_resource(client, "plugins", name, changes)
     hooks = ", ".join(uploaded["hooks"])
     write(f"{saved['name']} is at version {saved['version']}, and called for: {hooks}")
 
@@ -95,7 +99,8 @@ def add(context: typer.Context, name: Name, file: File, **given: Any) -> None:
 def set_plugin(context: typer.Context, name: Name, **given: Any) -> None:
     """Update the given settings of a plugin and leave the others unchanged."""
     with connected(context) as client:
-        saved = client.patch_resource("plugins", name, fields_from_options("plugin", given))
+        changes = cast("types.PluginRequestPatch", fields_from_options("plugin", given))
+        saved = client.api.plugins.patch(name, changes)
     write(f"{saved['name']} is at version {saved['version']}")
 
 
@@ -113,7 +118,7 @@ def disable(context: typer.Context, name: Name) -> None:
 
 def _switch(context: typer.Context, name: str, *, enabled: bool) -> None:
     with connected(context) as client:
-        client.patch_resource("plugins", name, {"enabled": enabled})
+        client.api.plugins.patch(name, {"enabled": enabled})
     write(f"{name} is {'on' if enabled else 'off'}")
 
 
@@ -162,7 +167,7 @@ def check(
         raise typer.Exit(REFUSED)
 
 
-def _report(data: Json) -> Iterator[str]:
+def _report(data: dict[str, Any]) -> Iterator[str]:
     """Yield a module's problems, and the result and overhead of each of its hooks."""
     yield f"{data['size']:,} bytes, SHA-256 {data['module']}"
     yield from (f"it {text}" for text in data["problems"])

@@ -9,6 +9,7 @@ from typing import Any, Final
 import httpx
 
 from app.features.plugins.hooks import Plugins
+from app.features.plugins.schemas import InstalledExtension, PluginState
 from app.features.plugins.usage import merge_usage, summarize_hook_usage
 from app.node.leader_calls import call_node
 from app.writes.refused import Refused
@@ -63,12 +64,12 @@ class PluginStatusCollector:
         except (httpx.HTTPError, Refused, ValueError):  # the node is down, or runs an older release
             return None
 
-    def states(self, plugins: Sequence[Resource], nodes: Sequence[Document]) -> list[Document]:
+    def states(self, plugins: Sequence[Resource], nodes: Sequence[Document]) -> list[PluginState]:
         """Return the cluster-wide state and usage of each plugin."""
         costs = merge_usage({node["node"]: node["costs"] for node in nodes})
         return [self._state(plugin, costs.get(plugin.name, {}), nodes) for plugin in plugins]
 
-    def _state(self, plugin: Resource, cost: Document, nodes: Sequence[Document]) -> Document:
+    def _state(self, plugin: Resource, cost: Document, nodes: Sequence[Document]) -> PluginState:
         spec = PluginSpec.model_construct(None, **plugin.body)
         ready = [node["node"] for node in nodes if spec.module in node["ready"]]
         description = self._plugins.files.found(spec.module)
@@ -99,9 +100,9 @@ class PluginStatusCollector:
         }
 
 
-def merge_installed(nodes: Sequence[Document]) -> list[Document]:
+def merge_installed(nodes: Sequence[Document]) -> list[InstalledExtension]:
     """List the installed Python extensions, with the nodes that can use each and any error."""
-    merged: dict[tuple[str, ...], Document] = {}
+    merged: dict[tuple[str, ...], InstalledExtension] = {}
     for node in nodes:
         for extension in node.get("installed", ()):  # older releases do not report this
             key = extension["adds"], extension["name"], extension["package"], extension["version"]

@@ -15,6 +15,7 @@ from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metri
 from prometheus_client.registry import Collector
 
 from app.features.plugins.protocol import PluginCallResult
+from app.features.plugins.schemas import PluginCalls
 from engine.core.clock import SECOND_US, Clock, rfc3339
 from engine.core.ids import Instant
 from engine.model.jobs.job import Document
@@ -210,7 +211,7 @@ def merge_usage(nodes: Mapping[str, Mapping[str, Any]]) -> dict[str, Document]:
     return merged
 
 
-def summarize_hook_usage(cost: Mapping[str, Any]) -> Document:
+def summarize_hook_usage(cost: Mapping[str, Any]) -> PluginCalls:
     """Summarize the calls of a plugin hook for display: counts, durations and instructions."""
     latest = sorted(cost["latest"])
 

@@ -2,44 +2,66 @@
 
 from __future__ import annotations
 
-from typing import Any
+from hashlib import sha256
 
+import pytest
+
+from app.features.plugins.compiler import compile_into
+from app.features.plugins.protocol import PluginCallResult
+from app.features.plugins.upload import upload_module
+from app.features.plugins.usage import CONSECUTIVE_ERRORS_MAX
+from engine.core.extensions import InstalledExtension
 from tests.app.pages.test_pages import press, texts, unescaped_texts
-from tests.kit.fixtures.pages import RecordingClient
-from tests.kit.fixtures.responses.operation import PLUGIN_STATE, PLUGINS
+from tests.kit.fixtures.pages import Pages
+from tests.kit.modules import constant_plugin
+from tests.kit.served import ServedNode
 
 
-def test_the_page_shows_call_statistics_and_why_a_plugin_is_suspended(pages: Any) -> None:
-    at = pages.open("plugins.plugins")
+def compiled_module(node: ServedNode) -> bytes:
+    """Return a module that the node has compiled, which saves starting the compiler's process."""
+    module = constant_plugin("{}", "request")
+    node.door.plugins.files.keep(module)
+    compile_into(node.door.plugins.files, module)
+    return module
+
+
+def test_an_uploaded_module_creates_a_plugin(served: ServedNode, real_pages: Pages) -> None:
+    module = compiled_module(served)
+    at = real_pages.open("plugins.plugins")
+    assert "No plugin yet" in unescaped_texts(at)
+    at.text_input[0].set_value("new")
+    at.file_uploader[0].set_value(("new.wasm", module, "application/wasm")).run(timeout=30)
+    press(at, "Add")
+    assert real_pages.client.api.plugins.read("new")["module"] == sha256(module).hexdigest()
+    assert real_pages.went == [("plugins", {"plugin": "new"})]
+
+
+def test_a_suspended_plugin_shows_its_statistics_and_can_be_disabled(
+    module_node: ServedNode, module_pages: Pages, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    extension = InstalledExtension("pulsar", "protocol", "chronos-pulsar", "1.0", "")
+    monkeypatch.setattr("app.features.plugins.status.installed", lambda: [extension])
+    client, usage = module_pages.client, module_node.door.plugins.costs
+    uploaded = upload_module(client, compiled_module(module_node))
+    client.api.plugins.create({"name": "sign", "module": uploaded["module"]})
+    for _ in range(CONSECUTIVE_ERRORS_MAX):
+        usage.add("sign", 1, "request", PluginCallResult(fault="it was *stopped*", took_us=2_400))
+    usage.note("sign", {"signed": 11_995}, {})
+    at = module_pages.open("plugins.plugins")
     costs = at.dataframe[1].value.iloc[0]
-    assert (costs["when"], costs["calls"], costs["p99_us"]) == ("a request is sent", 12_000, 2_400)
+    assert (costs["when"], costs["p99_us"]) == ("a request is sent", 2_400)
+    assert costs["calls"] == CONSECUTIVE_ERRORS_MAX
     assert at.metric[0].value == "11,995"
     assert "not called until" in at.warning[0].value
-    assert r"it was \*stopped\*" in texts(at), "what a module says is text"
+    assert r"it was \*stopped\*" in texts(at), "a module's output is not rendered as Markdown"
     assert "pulsar" in at.dataframe[2].value.to_string()
-
-
-def test_a_plugin_can_be_disabled(pages: Any, recorder: RecordingClient) -> None:
-    at = pages.open("plugins.plugins")
     at.toggle[0].set_value(False).run(timeout=30)
-    (((plural, name, patch), _),) = recorder.called("patch_resource")
-    assert (plural, name, patch) == ("plugins", "sign", {"enabled": False})
+    assert not client.api.plugins.read("sign")["enabled"]
 
 
-def test_an_uploaded_module_creates_a_plugin(pages: Any, recorder: RecordingClient) -> None:
-    recorder.answers["plugin_states"] = PLUGINS | {"plugins": [], "installed": [], "total": 0}
-    recorder.answers["set_resource"] = {"name": "new"}
-    at = pages.open("plugins.plugins")
-    assert "No plugin yet" in unescaped_texts(at)
-    at.text_input[0].set_value("new").run(timeout=30)
-    at.file_uploader[0].set_value(("new.wasm", b"\0asm", "application/wasm")).run(timeout=30)
-    press(at, "Add")
-    assert recorder.called("send_plugin_module") == [((b"\0asm",), {})]
-    (((plural, name, document), _),) = recorder.called("set_resource")
-    assert (plural, name, document) == ("plugins", "new", {"module": "1" * 64})
-
-
-def test_a_node_without_wasmtime_shows_a_warning(pages: Any, recorder: RecordingClient) -> None:
+def test_a_node_without_wasmtime_shows_a_warning(
+    module_node: ServedNode, module_pages: Pages, monkeypatch: pytest.MonkeyPatch
+) -> None:
     reason = "wasmtime is not installed here"
-    recorder.answers["plugin_states"] = PLUGINS | {"plugins": [PLUGIN_STATE], "lacking": reason}
-    assert reason in pages.open("plugins.plugins").warning[0].value
+    monkeypatch.setattr(module_node.door.plugins, "lacking", reason)
+    assert reason in module_pages.open("plugins.plugins").warning[0].value
