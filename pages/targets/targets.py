@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final, Literal
 
 import pandas as pd
 import streamlit as st
@@ -11,6 +11,9 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card, empty_state, header
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 PAGE = Page(
     "Targets",
@@ -29,7 +32,7 @@ def render(console: Console) -> None:
     with header("Targets", f"what jobs called in the last 15 minutes · {console.times}"):
         if console.may("target:create"):
             console.link("Limits", "resources", kind="Targets")
-    targets = console.client.use_of_targets()
+    targets = console.client.api.targets.use_of()["targets"]
     if not targets:
         empty_state(
             "No target was called recently",
@@ -52,7 +55,7 @@ def render(console: Console) -> None:
             _switch(console, chosen)
 
 
-def _notice(console: Console, target: dict[str, Any]) -> None:
+def _notice(console: Console, target: types.TargetUse) -> None:
     """Show why a target's circuit breaker is open or was set manually."""
     by = f" by {plain(target['by'])}" if target["by"] else ""
     until = f" until {clock(target['until'], console.zone)}" if target["until"] else ""
@@ -63,7 +66,7 @@ def _notice(console: Console, target: dict[str, Any]) -> None:
     st.markdown(f"{badge} **{plain(target['target'])}** {since}{until}{reason}{waiting}")
 
 
-def _table(targets: list[dict[str, Any]]) -> None:
+def _table(targets: list[types.TargetUse]) -> None:
     table = pd.DataFrame(
         {
             "state": [[target["state"]] for target in targets],
@@ -95,7 +98,7 @@ def _table(targets: list[dict[str, Any]]) -> None:
     )
 
 
-def _jobs(console: Console, target: dict[str, Any]) -> None:
+def _jobs(console: Console, target: types.TargetUse) -> None:
     with card("Jobs that call it", counted(target["jobs_total"], "job"), key="target_jobs"):
         if not target["jobs"]:
             st.caption("None of its jobs ran recently.")
@@ -114,20 +117,20 @@ def _switch(console: Console, target: str) -> None:
         )
         length = st.pills("For", LENGTHS, default="1h", key="target_for")
         reason = st.text_input("Reason", max_chars=200, key="target_reason")
-        document = {"target": target, "for": length or "1h"}
-        document |= {"reason": reason} if reason else {}
-        row = st.columns(2)
-        for column, action, icon in zip(
-            row, ("open", "close"), (":material/block:", ":material/check:"), strict=True
-        ):
-            if column.button(f"{action.capitalize()} now", icon=icon, key=f"target_{action}"):
-                _carry_out(console, action, document)
+        document: types.SwitchRequest = {"target": target, "for": length or "1h", "reason": reason}
+        left, right = st.columns(2)
+        if left.button("Open now", icon=":material/block:", key="target_open"):
+            _carry_out(console, "open", document)
+        if right.button("Close now", icon=":material/check:", key="target_close"):
+            _carry_out(console, "close", document)
 
 
-def _carry_out(console: Console, action: str, document: dict[str, str]) -> None:
+def _carry_out(
+    console: Console, action: Literal["open", "close"], document: types.SwitchRequest
+) -> None:
     done = console.carry_out(
         f"{action}_{sorted(document.items())}",
-        lambda key: console.client.switch_target(action, document, idempotency_key=key),
+        lambda key: console.client.api.targets.switch(action, document, idempotency_key=key),
         "Opened" if action == "open" else "Closed",
     )
     if done is not None:

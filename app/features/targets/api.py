@@ -14,7 +14,7 @@ from app.api.deps import Key, actor_of, confirm_read, services_of
 from app.api.envelope import Reply, errors, json_body
 from app.api.problems import answer, fetched, not_found
 from app.api.routing import ApiRouter, needs
-from app.features.targets.schemas import Switched, SwitchRequest, TargetsUse
+from app.features.targets.schemas import Switched, SwitchRequest, TargetsUse, TargetUse
 from app.features.targets.status import SPAN_US, jobs_by_target, target_in_use, targets_in_use
 from app.features.targets.writes import TargetWrites
 from app.node.services import Services
@@ -23,7 +23,6 @@ from engine.core.clock import rfc3339
 from engine.core.errors import Problem
 from engine.dispatch.target_names import normalize_target_name
 from engine.history.queries.calls import calls_of_jobs
-from engine.model.jobs.job import Document
 
 router = ApiRouter(
     prefix="/api/v1/targets/-",
@@ -74,12 +73,18 @@ async def switch_target(
     switch = await services.gate.writer(TargetWrites).switch(
         document, is_open=action == "open", actor=actor_of(request), request_id=key
     )
-    state = "open" if switch.is_open else "closed"
-    body = {"target": switch.target, "state": state, "reason": switch.reason, "by": switch.by}
-    return answer(body | {"until": rfc3339(switch.until_us)})
+    return answer(
+        {
+            "target": switch.target,
+            "state": "open" if switch.is_open else "closed",
+            "reason": switch.reason,
+            "by": switch.by,
+            "until": rfc3339(switch.until_us),
+        }
+    )
 
 
-def _target_usage(services: Services, target: str) -> list[Document]:
+def _target_usage(services: Services, target: str) -> list[TargetUse]:
     """Return the usage of all targets, or of one target with all of its jobs."""
     calls = calls_of_jobs(services.history, services.clock.now_us() - SPAN_US)
     target = normalize_target_name(target)

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Final
+from typing import TYPE_CHECKING, Annotated, Final, Literal
 
 import typer
 
 from app.cli.output import Output, OutputOption, fields, rows, show, write
 from app.cli.session import connected
 from app.cli.times import TIME
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 app = typer.Typer(
     help="Show the health of the targets that jobs call, and control their circuit breakers.",
@@ -38,7 +41,7 @@ Reason = Annotated[
 def list_targets(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List the targets called in the last 15 minutes, first those that runs are waiting for."""
     with connected(context) as client:
-        targets = client.use_of_targets()
+        targets = client.api.targets.use_of()["targets"]
     show(targets, output, rows(targets, COLUMNS))
 
 
@@ -46,7 +49,7 @@ def list_targets(context: typer.Context, output: OutputOption = Output.TABLE) ->
 def show_target(context: typer.Context, target: Name, output: OutputOption = Output.YAML) -> None:
     """Show one target with all of the jobs that call it."""
     with connected(context) as client:
-        (data,) = client.use_of_targets(target)
+        (data,) = client.api.targets.use_of(target=target)["targets"]
     show(data, output, fields(data))
 
 
@@ -59,7 +62,7 @@ def open_target(
     reason: Reason = "",
 ) -> None:
     """Open a target's circuit breaker for a while. Its runs wait until that ends."""
-    _switch(context, "open", {"target": target, "for": length, "until": until, "reason": reason})
+    _switch(context, "open", target, length, until, reason)
 
 
 @app.command("close")
@@ -71,11 +74,22 @@ def close_target(
     reason: Reason = "",
 ) -> None:
     """Close a target's circuit breaker for a while, so that runs are sent even if they fail."""
-    _switch(context, "close", {"target": target, "for": length, "until": until, "reason": reason})
+    _switch(context, "close", target, length, until, reason)
 
 
-def _switch(context: typer.Context, action: str, options: dict[str, Any]) -> None:
-    document = {name: text for name, text in options.items() if text}
+def _switch(
+    context: typer.Context,
+    action: Literal["open", "close"],
+    target: str,
+    length: str,
+    until: str,
+    reason: str,
+) -> None:
+    document: types.SwitchRequest = {"target": target, "reason": reason}
+    if length:
+        document["for"] = length
+    if until:
+        document["until"] = until
     with connected(context) as client:
-        done = client.switch_target(action, document)
+        done = client.api.targets.switch(action, document)
     write(f"{done['target']} is {done['state']} until {done['until']}")

@@ -10,6 +10,7 @@ from app.cli.kind_options import fields_from_options, with_fields_of
 from app.cli.output import write
 from app.cli.resources import commands_of
 from app.cli.session import connected
+from app.cli.upsert import set_resource
 
 app = commands_of(
     "connection",
@@ -29,7 +30,7 @@ Ref = Annotated[
 def set_connection(context: typer.Context, ref: Ref, **given: Any) -> None:
     """Create a connection, or update the given fields and leave the others unchanged."""
     with connected(context) as client:
-        saved = client.set_resource("connections", ref, fields_from_options("connection", given))
+        saved = set_resource(client, "connections", ref, fields_from_options("connection", given))
     name = f"{saved['namespace']}/{saved['name']}"
     write(f"{name} saved; try it: chronosctl connection test {name}")
 
@@ -41,7 +42,7 @@ def test_connection(context: typer.Context, ref: Ref) -> None:
     Exits with code 1 if it cannot.
     """
     with connected(context) as client:
-        tried = client.test_connection(ref)
+        tried = client.api.connections.test(ref)
     write(f"{tried['connection']} works from {tried['node']}, in {tried['took_ms']:.0f} ms")
     if tried.get("warning"):
         write(f"warning: {tried['warning']}")

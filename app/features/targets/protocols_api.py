@@ -9,9 +9,8 @@ from starlette.requests import Request
 from app.api.envelope import Reply
 from app.api.problems import fetched
 from app.api.routing import ApiRouter
-from app.features.targets.protocols_schemas import Protocols
+from app.features.targets.protocols_schemas import ProtocolOfJobs, Protocols
 from engine.core.extras import LIBRARIES, missing_extra
-from engine.model.jobs.job import Document
 from engine.model.targets import PROTOCOLS, protocol_summary
 from engine.model.targets.server import Server
 
@@ -25,9 +24,9 @@ async def list_protocols(request: Request) -> Reply[Protocols]:
 
 
 @cache
-def known_protocols() -> list[Document]:
+def known_protocols() -> list[ProtocolOfJobs]:
     """Describe all protocols. The result is cached, as it is fixed for the process."""
-    protocols = []
+    protocols: list[ProtocolOfJobs] = []
     for name, options in PROTOCOLS.items():
         title, about = protocol_summary(name)
         protocols.append(
@@ -41,4 +40,4 @@ def known_protocols() -> list[Document]:
                 "schema": options.model_json_schema(),
             }
         )
-    return sorted(protocols, key=lambda protocol: str(protocol["title"]).casefold())
+    return sorted(protocols, key=lambda protocol: protocol["title"].casefold())

@@ -7,11 +7,12 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Final
 
+from app.features.targets.schemas import TargetUse
 from engine.core.clock import SECOND_US, rfc3339
 from engine.dispatch.target_names import job_target_name
 from engine.history.queries.calls import JobCalls, quantile_ms
-from engine.model.circuit import Circuit, State
-from engine.model.jobs.job import Document, Job
+from engine.model.circuit import Circuit
+from engine.model.jobs.job import Job
 from engine.model.runs.execution import Status
 from engine.state.view import View
 
@@ -32,7 +33,7 @@ class _TargetUsage:
     jobs: dict[str, None] = field(default_factory=dict)
 
 
-def targets_in_use(view: View, calls: Iterable[JobCalls]) -> list[Document]:
+def targets_in_use(view: View, calls: Iterable[JobCalls]) -> list[TargetUse]:
     """Return targets with recent calls, running or waiting runs, or circuit breaker state.
 
     Targets that need attention come first, then the most frequently called ones.
@@ -65,11 +66,11 @@ def targets_in_use(view: View, calls: Iterable[JobCalls]) -> list[Document]:
             elif run.status is Status.RUNNING:
                 use_of(job).running += 1
     rows = [_document(name, use, circuits.get(name)) for name, use in uses.items()]
-    rows.sort(key=lambda row: (row["state"] is State.CLOSED, -row["waiting"], -row["calls"]))
+    rows.sort(key=lambda row: (row["state"] == "closed", -row["waiting"], -row["calls"]))
     return rows
 
 
-def target_in_use(view: View, calls: Iterable[JobCalls], target: str, jobs: list[str]) -> Document:
+def target_in_use(view: View, calls: Iterable[JobCalls], target: str, jobs: list[str]) -> TargetUse:
     """Return the usage and health of a single target, with the full list of its jobs."""
     rows = targets_in_use(view, calls)
     unused = _document(target, _TargetUsage(), None)
@@ -88,10 +89,10 @@ def jobs_by_target(view: View) -> dict[str, list[str]]:
     return by_target
 
 
-def _document(name: str, use: _TargetUsage, circuit: Circuit | None) -> Document:
+def _document(name: str, use: _TargetUsage, circuit: Circuit | None) -> TargetUse:
     return {
         "target": name,
-        "state": circuit.state if circuit else State.CLOSED,
+        "state": circuit.state.value if circuit else "closed",
         "reason": circuit.reason if circuit else "",
         "by": circuit.by if circuit else "",
         "since": rfc3339(circuit.since_us) if circuit else None,

@@ -2,23 +2,26 @@
 
 from __future__ import annotations
 
-from typing import Any
-
+from engine.model.circuit import Circuit
+from engine.state.messages.targets import RecordTargets
 from tests.app.pages.test_pages import press, texts
-from tests.kit.fixtures.pages import RecordingClient
+from tests.kit.fixtures.pages import Pages
+from tests.kit.served import ServedNode
 
 
-def test_a_circuit_is_opened_for_a_duration(pages: Any, recorder: RecordingClient) -> None:
-    at = pages.open("targets.targets")
-    assert "half-open]" in texts(at)
+def test_a_circuit_is_shown_and_opened_for_a_duration(
+    served: ServedNode, real_pages: Pages
+) -> None:
+    at = real_pages.open("targets.targets")
+    assert "No target was called recently" in texts(at)
+    client, store, target = real_pages.client, served.door.store, served.url.removeprefix("http://")
+    client.api.jobs.create({"name": "a", "schedule": "@daily", "webhook": {"url": served.url}})
+    circuit = Circuit(target=target, is_open=True, reason="9 of 10 calls failed", is_tried=True)
+    store.apply(RecordTargets(epoch=store.view.epoch, opened=(circuit,)))
+    assert "half-open]" in texts(at.run())
     assert "9 of 10 calls failed" in texts(at)
     at.text_input(key="target_reason").input("a new disk")
     press(at, "Open now")
-    ((action, document),) = [call for call, _ in recorder.called("switch_target")]
-    assert action == "open"
-    assert document == {"target": "api.example:443", "for": "1h", "reason": "a new disk"}
-
-
-def test_the_page_shows_a_notice_without_recent_targets(pages: Any) -> None:
-    pages.client.answers["use_of_targets"] = []
-    assert "No target was called recently" in texts(pages.open("targets.targets"))
+    (opened,) = store.view.circuits()
+    assert (opened.target, opened.state, opened.reason) == (target, "open", "a new disk")
+    assert round((opened.until_us - opened.since_us) / 3_600e6) == 1
