@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import streamlit as st
 
@@ -18,11 +18,14 @@ from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.options import OptionsDraft, options_form
 from app.console.widgets.schema_form import EMPTY_VALUES, pairs_text
 from app.console.widgets.target import METHODS
+from app.features.executions.replay_requests import replay_request
 from engine.model.runs.public_request import HTTP_LIKE_OPTIONS, SERVER_OPTIONS
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 PAGE = Page("Run again", ":material/replay:", 23, "Operate", hidden=True)
 EXAMPLE: Final = "Content-Type: application/json"
-Json = Mapping[str, Any]
 
 
 def render(console: Console) -> None:
@@ -30,7 +33,7 @@ def render(console: Console) -> None:
     if not identity:
         empty_state("No run chosen", "Open a run and press With a change.", key="again")
         return
-    original = console.client.execution(identity)
+    original = console.client.api.executions.read(identity)
     if not takes_change(original):
         empty_state(
             "A report run cannot be modified",
@@ -38,7 +41,7 @@ def render(console: Console) -> None:
             key="again",
         )
         return
-    job = console.client.job(original["job_id"])
+    job = console.client.api.jobs.read(original["job_id"])
     protocol = _protocol(console, job)
     if is_call(original) is not (protocol is None):
         text = "Run it again with the job's current definition, or edit the job."
@@ -53,8 +56,9 @@ def render(console: Console) -> None:
             requested = _options(console, identity, original, job, protocol)
         else:
             requested = _form(identity, original, job)
-    usual = console.client.replay_execution(job["id"], identity, dry_run=True)["request"]
-    usual = {**usual, "timeout": job["timeout"]}
+    unchanged = console.client.api.jobs.replay_execution(job["id"], identity, dry_run=True)
+    sent: Mapping[str, Any] = unchanged["request"] or {}
+    usual = {**sent, "timeout": job["timeout"]}
     change = _changed_options(requested, usual, protocol) if protocol else _change(requested, usual)
     with right, card("What differs", "from the original request", key="again_differences"):
         if change is None:
@@ -62,25 +66,30 @@ def render(console: Console) -> None:
         _preview_and_run(console, job["id"], identity, change)
 
 
-def _protocol(console: Console, job: Json) -> Json | None:
+def _protocol(console: Console, job: types.Job) -> types.ProtocolOfJobs | None:
     """Return the node's description of a job's protocol, or None for an HTTP job."""
-    kind = (job.get("dispatch") or {}).get("type")
-    protocols = console.client.protocols()["protocols"] if kind else ()
+    dispatch = job.get("dispatch")
+    kind = dispatch and dispatch["type"]
+    protocols = console.client.api.list_protocols()["protocols"] if kind else ()
     return next((protocol for protocol in protocols if protocol["name"] == kind), None)
 
 
 def _options(
-    console: Console, identity: str, original: Json, job: Json, protocol: Json
+    console: Console,
+    identity: str,
+    original: types.ExecutionDetail,
+    job: types.Job,
+    protocol: types.ProtocolOfJobs,
 ) -> dict[str, Any]:
     """Show a form for a non-HTTP protocol's options, filled with what the run sent."""
     before = str((original["change"] or {}).get("timeout", job["timeout"]))
     timeout = st.text_input("Timeout", before, key=f"again_timeout_{identity}", width=110)
-    typed = OptionsDraft(f"again_{identity}", _sent_options(original["request"], protocol))
+    typed = OptionsDraft(f"again_{identity}", _sent_options(original["request"] or {}, protocol))
     requested = options_form(console, protocol, typed, job["namespace"], SERVER_OPTIONS)
     return {**requested, "timeout": timeout.strip()}
 
 
-def _sent_options(request: Json, protocol: Json) -> dict[str, Any]:
+def _sent_options(request: Mapping[str, Any], protocol: types.ProtocolOfJobs) -> dict[str, Any]:
     """Extract a protocol's options from a recorded request."""
     options = {**request, **(request.get("options") or {})}
     fields = protocol["schema"]["properties"]
@@ -91,7 +100,9 @@ def _sent_options(request: Json, protocol: Json) -> dict[str, Any]:
     }
 
 
-def _changed_options(requested: Json, usual: Json, protocol: Json) -> dict[str, Any]:
+def _changed_options(
+    requested: Mapping[str, Any], usual: Mapping[str, Any], protocol: types.ProtocolOfJobs
+) -> dict[str, Any]:
     """Return the requested options that differ from those of the job."""
     sent = {**_sent_options(usual, protocol), "timeout": usual["timeout"]}
     changed = {}
@@ -107,9 +118,9 @@ def _changed_options(requested: Json, usual: Json, protocol: Json) -> dict[str, 
     return top_level | ({"options": changed} if changed else {})
 
 
-def _form(identity: str, original: Json, job: Json) -> dict[str, Any]:
+def _form(identity: str, original: types.ExecutionDetail, job: types.Job) -> dict[str, Any]:
     """Show a form for an HTTP request, filled with what the run sent. Headers are raw text."""
-    sent = original["request"] or {}
+    sent: Mapping[str, Any] = original["request"] or {}
     before = str((original["change"] or {}).get("timeout", job["timeout"]))
     method = sent.get("method") or "GET"
     with st.container(horizontal=True, vertical_alignment="bottom"):
@@ -136,7 +147,7 @@ def _form(identity: str, original: Json, job: Json) -> dict[str, Any]:
     }
 
 
-def _change(requested: Json, usual: Json) -> dict[str, Any] | None:
+def _change(requested: Mapping[str, Any], usual: Mapping[str, Any]) -> dict[str, Any] | None:
     """Return the request fields that differ from the job's.
 
     If a header line is malformed, show an error and return None.
@@ -153,9 +164,9 @@ def _change(requested: Json, usual: Json) -> dict[str, Any] | None:
 
 
 def _preview_and_run(console: Console, job_id: str, identity: str, change: dict[str, Any]) -> None:
-    override = change or None
+    request = replay_request(change or None)
     try:
-        preview = console.client.replay_execution(job_id, identity, change=override, dry_run=True)
+        preview = console.client.api.jobs.replay_execution(job_id, identity, request, dry_run=True)
     except ApiError as error:
         show_error(error)
         return
@@ -168,8 +179,8 @@ def _preview_and_run(console: Console, job_id: str, identity: str, change: dict[
         intention = f"again_{identity}_{json.dumps(change, sort_keys=True)}"
         replay = console.carry_out(
             intention,
-            lambda key: console.client.replay_execution(
-                job_id, identity, change=override, idempotency_key=key
+            lambda key: console.client.api.jobs.replay_execution(
+                job_id, identity, request, idempotency_key=key
             ),
             "Running again",
         )

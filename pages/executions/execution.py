@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from functools import partial
-from typing import Any
+from typing import TYPE_CHECKING
 
 import pandas as pd
 import streamlit as st
@@ -28,6 +28,9 @@ from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.reasons import link_reason
 from pages.replay.replay_session import failing_step
 
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 PAGE = Page("Execution", ":material/receipt_long:", 21, "Operate", hidden=True)
 OPEN = ("running", "pending")
 FAILED = ("failed", "unknown")
@@ -48,12 +51,12 @@ def render(console: Console) -> None:
     if not identity:
         empty_state("No run chosen", "Open one from the Executions page.", key="execution")
         return
-    execution = console.client.execution(identity)
+    execution = console.client.api.executions.read(identity)
     with header(execution["job_name"] or execution["job_id"], f"execution {identity}"):
         _actions(console, execution)
-    if label := execution.get("injected"):
+    if chaos := execution.get("injected"):
         st.info(
-            EFFECTS[label["effect"]].format(plain(label["experiment"])), icon=":material/science:"
+            EFFECTS[chaos["effect"]].format(plain(chaos["experiment"])), icon=":material/science:"
         )
     _facts(console, execution)
     if execution["status"] in OPEN:
@@ -77,10 +80,10 @@ def render(console: Console) -> None:
 
 
 @st.fragment(run_every="1s")
-def _watch(console: Console, execution: dict[str, Any]) -> None:
+def _watch(console: Console, execution: types.ExecutionDetail) -> None:
     """Show an open run's progress, and redraw the page when its status changes."""
     try:
-        now = console.client.execution(execution["id"])
+        now = console.client.api.executions.read(execution["id"])
     except Unreachable:  # try again at the next refresh
         return
     if now["status"] != execution["status"]:
@@ -95,7 +98,7 @@ def _watch(console: Console, execution: dict[str, Any]) -> None:
 def _output(console: Console, identity: str) -> None:
     """Show the output that a running command has written so far."""
     try:
-        written = console.client.execution_output(identity)
+        written = console.client.api.executions.read_output(identity)
     except (ApiError, Unreachable):  # try again at the next refresh
         return
     with card("Output so far", written["node_id"], key="output"):
@@ -105,11 +108,11 @@ def _output(console: Console, identity: str) -> None:
             st.caption("No output yet. Live output is available on the node that runs the command.")
 
 
-def _actions(console: Console, execution: dict[str, Any]) -> None:
+def _actions(console: Console, execution: types.ExecutionDetail) -> None:
     identity = execution["id"]
-    if (execution.get("request") or {}).get("url", "").startswith("workflow:") and st.button(
-        "Steps", icon=":material/account_tree:", key="open_steps"
-    ):
+    request = execution["request"]
+    is_workflow = request and request.get("url", "").startswith("workflow:")
+    if is_workflow and st.button("Steps", icon=":material/account_tree:", key="open_steps"):
         console.go("workflow", id=execution["job_id"], run=identity)
     if st.button("Job", icon=":material/work:", key="open_job"):
         console.go("job", id=execution["job_id"])
@@ -142,14 +145,14 @@ def _actions(console: Console, execution: dict[str, Any]) -> None:
 
 
 @st.dialog("Run it again?")
-def _confirm_again(console: Console, execution: dict[str, Any]) -> None:
+def _confirm_again(console: Console, execution: types.ExecutionDetail) -> None:
     identity = execution["id"]
     st.markdown(f"**{plain(execution['job_name'] or execution['job_id'])}**")
     st.caption("The job runs once more now, using its current definition.")
     if st.button("Run", type="primary", icon=":material/replay:", key="really_again"):
         replay = console.carry_out(
             f"replay_{identity}",
-            lambda key: console.client.replay_execution(
+            lambda key: console.client.api.jobs.replay_execution(
                 execution["job_id"], identity, idempotency_key=key
             ),
             "Running again",
@@ -166,14 +169,14 @@ def _failing_step(console: Console, identity: str) -> int:
 def _cancel(console: Console, identity: str) -> None:
     cancelled = console.carry_out(
         f"cancel_{identity}",
-        lambda key: console.client.cancel_execution(identity, idempotency_key=key),
+        lambda key: console.client.api.executions.cancel(identity, idempotency_key=key),
         "Execution cancelled",
     )
     if cancelled is not None:
         st.rerun()
 
 
-def _facts(console: Console, execution: dict[str, Any]) -> None:
+def _facts(console: Console, execution: types.ExecutionDetail) -> None:
     with card("Outcome", key="outcome"):
         facts = {
             "Status": status_badge(execution["status"]),
@@ -191,13 +194,13 @@ def _facts(console: Console, execution: dict[str, Any]) -> None:
             console.link("What would mend it", "job", id=execution["job_id"], job_tab="Repairs")
 
 
-def _reason_text(console: Console, execution: dict[str, Any]) -> str:
+def _reason_text(console: Console, execution: types.ExecutionDetail) -> str:
     return localize_timestamps(
         execution["reason"] or execution["error"], console.zone_of(execution)
     )
 
 
-def _related_runs(console: Console, execution: dict[str, Any]) -> None:
+def _related_runs(console: Console, execution: types.ExecutionDetail) -> None:
     """Show a run's parent workflow, its original and its replays, with any differences."""
     identity, original = execution["id"], execution["replay_of"]
     if step := execution.get("step_of"):
@@ -221,20 +224,20 @@ def _related_runs(console: Console, execution: dict[str, Any]) -> None:
                 console.link(f"{replay['status']} · {scheduled}", "execution", id=replay["id"])
 
 
-def imported_under(execution: dict[str, Any]) -> str | None:
+def imported_under(execution: types.ExecutionDetail) -> str | None:
     """Return the label under which a run was imported, or None if it ran in this cluster."""
     kind, colon, label = execution["node_id"].partition(":")
     return label if colon and kind == "import" else None
 
 
-def _attempt_summary(attempt: dict[str, Any], zone: str, *, is_http: bool) -> list[str]:
+def _attempt_summary(attempt: types.AttemptDetail, zone: str, *, is_http: bool) -> list[str]:
     """Return the parts of an attempt's one-line summary: outcome, response, node and start."""
     response = answer_words(attempt, is_http=is_http)
     parts = [attempt["outcome"] or "running", injected(attempt), response, attempt["node_id"]]
     return [plain(part) for part in parts if part] + [clock(attempt["started_at"], zone)]
 
 
-def _attempt(attempt: dict[str, Any], zone: str, execution: dict[str, Any]) -> None:
+def _attempt(attempt: types.AttemptDetail, zone: str, execution: types.ExecutionDetail) -> None:
     number = attempt["attempt"]
     with card(
         f"Attempt {number}",

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import pandas as pd
 import streamlit as st
@@ -15,6 +15,9 @@ from app.console.widgets.groups import job_choice
 from app.console.widgets.layout import empty_state, header, tall
 from app.console.widgets.moments import HELP, read_moment
 from app.console.widgets.rows import linked_table
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 PAGE = Page("Executions", ":material/history:", 20, "Operate")
 STATUSES = ["running", "pending", "success", "failed", "skipped", "cancelled", "unknown"]
@@ -33,7 +36,9 @@ def render(console: Console) -> None:
         st.session_state["executions_filters"] = filter_key
         st.session_state["executions_cursors"] = [None]
     cursors = st.session_state["executions_cursors"]
-    page = console.client.executions(**filters, limit=PAGE_SIZE, cursor=cursors[-1])
+    query = filters | {"limit": PAGE_SIZE, "cursor": cursors[-1]}
+    # The SDK's list cannot start at a cursor.
+    page: types.Executions = console.client.api.request("GET", "/api/v1/executions", query)
     rows = page["executions"]
     if not rows:
         empty_state("No runs found", "No run matches these filters yet.", key="executions")
@@ -130,7 +135,7 @@ def _filters(console: Console) -> dict[str, Any] | None:
     }
 
 
-def _paging(page: dict[str, object], cursors: list[object]) -> None:
+def _paging(page: types.Executions, cursors: list[str | None]) -> None:
     with st.container(horizontal=True, vertical_alignment="center"):
         if st.button("Newer", disabled=len(cursors) == 1, icon=":material/chevron_left:"):
             cursors.pop()

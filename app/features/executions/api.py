@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Sequence
-from typing import TYPE_CHECKING, Annotated, Final
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Annotated, Any, Final, cast
 
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import read_fields
 from app.api.deps import (
@@ -29,12 +28,15 @@ from app.api.paging import decode_cursor, encode_cursor
 from app.api.problems import Refusal, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.executions.progress import progress_of
+from app.features.executions.rerun_schemas import FieldChanged, ReplayLink
 from app.features.executions.schemas import (
     CancelledExecution,
     ExecutionDetail,
     Executions,
     Output,
+    Progress,
     RunInputs,
+    StepOf,
 )
 from app.features.executions.schemas import Execution as ExecutionShape
 from app.features.tracing.sampling import TraceLinks
@@ -46,9 +48,9 @@ from engine.core.ids import Instant
 from engine.history.queries.job_patterns import usual_duration_ms
 from engine.history.queries.workflow_steps import run_of
 from engine.model.jobs.document import execution_document
-from engine.model.jobs.job import Document
+from engine.model.jobs.job import Document, Job
 from engine.model.runs.change import differences
-from engine.model.runs.execution import Execution, Status, Trigger
+from engine.model.runs.execution import Execution, Status
 from engine.model.runs.trace_context import TRACEPARENT
 
 if TYPE_CHECKING:
@@ -141,7 +143,7 @@ async def page_of_job(
     limit: int,
     cursor: str | None,
     offset: int,
-) -> Document:
+) -> Executions:
     """Return one page of a job's runs."""
     return await _page(
         services,
@@ -183,7 +185,7 @@ async def _page(
     cursor: str | None,
     offset: int = 0,
     words: Sequence[str] = (),
-) -> Document:
+) -> Executions:
     """Return one page of runs: open runs first, then finished runs from the history."""
     view = services.view
     position: tuple[int, str] | None = None
@@ -208,10 +210,10 @@ async def _page(
         rows.append((execution.scheduled_us, execution.id, execution, view.sent_by(execution)))
     rows.sort(key=lambda row: row[:2], reverse=True)
     total_open = len(rows)
-    documents_shown: list[Document] = []
+    documents_shown: list[ExecutionShape] = []
     if not in_history:
         ahead = [row for row in rows if position is None or row[:2] < position][offset:]
-        documents_shown = [execution_document(row[2], row[3]) for row in ahead[:limit]]
+        documents_shown = [describe_execution(row[2], row[3]) for row in ahead[:limit]]
         if len(ahead) >= limit:
             last = ahead[limit - 1]
             _, _, total = await run_in_threadpool(
@@ -245,9 +247,9 @@ async def _page(
     )
     # A run may finish between the two queries. Show it once, in its finished state.
     ended = {document["id"] for document in finished}
-    executions = [
-        document for document in documents_shown if document["id"] not in ended
-    ] + finished
+    executions = [document for document in documents_shown if document["id"] not in ended] + cast(
+        "list[ExecutionShape]", finished
+    )
     return {"executions": executions, "total": total_open + total, "next_cursor": following}
 
 
@@ -289,18 +291,17 @@ async def read_output(
             break
         await asyncio.sleep(OUTPUT_POLL_S)
     if execution is not None:
-        status, node = execution.status.value, execution.node
+        run = describe_execution(execution, services.view.sent_by(execution))
     else:
-        ended = await find_execution(services, execution_id)
-        status, node = ended["status"], ended["node_id"]
+        run = await find_execution(services, execution_id)
     return answer(
         {
             "attempt": piece.attempt,
             "text": piece.text,
             "next": piece.place,
             "missed": piece.missed,
-            "status": status,
-            "node_id": node,
+            "status": run["status"],
+            "node_id": run["node_id"],
         }
     )
 
@@ -318,7 +319,7 @@ async def read_job_execution(
     return fetched(request, await _with_related_runs(services, execution))
 
 
-async def find_job_execution(services: Services, ref: str, execution_id: str) -> Document:
+async def find_job_execution(services: Services, ref: str, execution_id: str) -> ExecutionDetail:
     """Return an open or finished run of a given job.
 
     Raises:
@@ -332,7 +333,7 @@ async def find_job_execution(services: Services, ref: str, execution_id: str) ->
     return execution
 
 
-async def find_execution(services: Services, execution_id: str) -> Document:
+async def find_execution(services: Services, execution_id: str) -> ExecutionDetail:
     """Return an open or finished run with its attempts.
 
     Raises:
@@ -348,10 +349,11 @@ async def find_execution(services: Services, execution_id: str) -> Document:
     return execution
 
 
-async def _with_related_runs(services: Services, execution: Document) -> Document:
+async def _with_related_runs(services: Services, execution: ExecutionDetail) -> ExecutionDetail:
     """Add a run's replays, differences from its original, trace link, workflow and progress."""
     identity, change = execution["id"], execution["change"]
-    replays = await run_in_threadpool(services.queries.replays_of, identity, REPLAYS_MAX)
+    rows = await run_in_threadpool(services.queries.replays_of, identity, REPLAYS_MAX)
+    replays = cast("list[ReplayLink]", rows)
     ended = {replay["id"] for replay in replays}
     replays += [
         {
@@ -362,7 +364,7 @@ async def _with_related_runs(services: Services, execution: Document) -> Documen
         for replay in services.view.open_executions(execution["job_id"])
         if replay.replay_of == identity and replay.id not in ended
     ]
-    request_changes: list[Document] = []
+    request_changes: list[FieldChanged] = []
     if change is not None:
         original = await _load_execution(services, execution["replay_of"])
         request_changes = request_differences(services, execution, original)
@@ -378,7 +380,7 @@ async def _with_related_runs(services: Services, execution: Document) -> Documen
     }
 
 
-async def _progress(services: Services, identity: str) -> Document | None:
+async def _progress(services: Services, identity: str) -> Progress | None:
     """Return the progress of an open run, or None if it reports none."""
     execution = services.view.execution(identity)
     if execution is None or not execution.said:
@@ -397,9 +399,9 @@ async def _root_run(services: Services, run: str) -> str:
     return open_run.root or run
 
 
-async def _step_of(services: Services, execution: Document) -> Document | None:
+async def _step_of(services: Services, execution: ExecutionDetail) -> StepOf | None:
     """Return the workflow run and step that a run belongs to, if any."""
-    if execution["trigger"] != Trigger.WORKFLOW:
+    if execution["trigger"] != "workflow":
         return None
     open_one = services.view.execution(execution["id"])
     if open_one is not None and open_one.part is not None:
@@ -413,8 +415,8 @@ async def _step_of(services: Services, execution: Document) -> Document | None:
 
 
 def request_differences(
-    services: Services, execution: Document, original: Document | None
-) -> list[Document]:
+    services: Services, execution: Mapping[str, Any], original: Mapping[str, Any] | None
+) -> list[FieldChanged]:
     """Return how a modified replay's request differs from the original, without secrets."""
     before, after = ((run or {}).get("request") or {} for run in (original, execution))
     timeout = (execution["change"] or {}).get("timeout")
@@ -426,16 +428,28 @@ def request_differences(
             before | {"timeout": original_timeout or usual},
             after | {"timeout": timeout},
         )
-    return [difference.document() for difference in differences(before, after)]
+    return [
+        cast("FieldChanged", difference.document()) for difference in differences(before, after)
+    ]
 
 
-async def _load_execution(services: Services, execution_id: str) -> Document | None:
+def describe_execution(execution: Execution, job: Job | None) -> ExecutionShape:
+    """Return the API representation of a run in the replicated state."""
+    return cast("ExecutionShape", execution_document(execution, job))
+
+
+async def _load_finished(services: Services, execution_id: str) -> ExecutionDetail | None:
+    execution = await run_in_threadpool(services.queries.execution, execution_id)
+    return cast("ExecutionDetail | None", execution)
+
+
+async def _load_execution(services: Services, execution_id: str) -> ExecutionDetail | None:
     open_one = services.view.execution(execution_id)
     if open_one is None:
-        return await run_in_threadpool(services.queries.execution, execution_id)
+        return await _load_finished(services, execution_id)
     document = execution_document(open_one, services.view.sent_by(open_one))
     document["attempts_detail"] = await run_in_threadpool(services.queries.attempts, execution_id)
-    return document
+    return cast("ExecutionDetail", document)
 
 
 async def catch_up(services: Services) -> None:
@@ -477,7 +491,7 @@ async def trigger_job(
             description="The job version to run during a canary. 0 means the previous version.",
         ),
     ] = 0,
-) -> Response:
+) -> Reply[ExecutionShape | ExecutionDetail]:
     """Run a job now.
 
     With `wait`, respond with 200 once the run has finished, or with 202 if it has not finished in
@@ -500,7 +514,7 @@ async def trigger_job(
             return answer(ended)
         execution = services.view.execution(execution.id) or execution
     headers = {"Location": f"/api/v1/executions/{execution.id}"}
-    return answer(execution_document(execution, job), 202, headers)
+    return answer(describe_execution(execution, job), 202, headers)
 
 
 async def read_inputs(request: Request) -> Document:
@@ -522,7 +536,7 @@ def inputs_of(body: Document) -> Document:
 
 async def wait_for_end(
     services: Services, execution: Execution, patience_us: int
-) -> Document | None:
+) -> ExecutionDetail | None:
     """Wait for a run to finish and return it, or return None after `patience_us`."""
     clock = services.clock
     begun = clock.monotonic_us()
@@ -533,7 +547,7 @@ async def wait_for_end(
         # Poll less often as the wait grows, which delays the result by at most 2%.
         await asyncio.sleep(max(POLL_S, min(waited_us / 50 / SECOND_US, 1.0)))
     await catch_up(services)
-    return await run_in_threadpool(services.queries.execution, execution.id)
+    return await _load_finished(services, execution.id)
 
 
 @router.post(
@@ -549,6 +563,10 @@ async def cancel_execution(
     A running command is terminated first. If its node or worker does not confirm that within a few
     seconds, the run is returned as still running, and is cancelled shortly afterwards.
     """
+    return answer(cast("CancelledExecution", await _cancel(request, execution_id, key)))
+
+
+async def _cancel(request: Request, execution_id: str, key: str) -> Document:
     services = services_of(request)
     open_one = services.view.execution(execution_id)
     before = execution_document(open_one, services.view.sent_by(open_one)) if open_one else None
@@ -565,7 +583,7 @@ async def cancel_execution(
     if (stopping := services.view.execution(execution_id)) and stopping.stop_reason:
         await wait_for_end(services, stopping, STOP_WAIT_US)
         if before is not None and services.view.execution(execution_id):
-            return answer(before)
+            return before
     await catch_up(services)
     ended = await run_in_threadpool(services.queries.execution, execution_id)
     if ended is None and before is not None:
@@ -575,4 +593,4 @@ async def cancel_execution(
         raise NotReady(
             f"execution {execution_id} is cancelled, but its record has not been written yet"
         )
-    return answer(ended)
+    return ended

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from typing import Annotated, Any, Final
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
@@ -22,6 +22,10 @@ from app.cli.output import Output, OutputOption, duration_words, fields, rows, s
 from app.cli.session import REFUSED, connected, print_notice
 from app.cli.times import TIME
 from app.client.answered import answer_words, is_call, progress_words, runs_a_command
+from app.features.executions.replay_requests import replay_request
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 app = typer.Typer(help="List, inspect, cancel and replay runs of jobs.", no_args_is_help=True)
 
@@ -58,14 +62,14 @@ def list_executions(
 ) -> None:
     """List runs, newest first."""
     with connected(context) as client:
-        page = client.executions(
+        page = client.api.executions.list(
             job_id=job,
-            status=status,
+            status=[status] if status else None,
             namespace=namespace,
             since=since,
             until=until,
             limit=limit,
-        )
+        ).first()
     executions = page["executions"]
     table = [{**row, "took": duration_words(row["duration"])} for row in executions]
     show(executions, output, rows(table, COLUMNS))
@@ -75,14 +79,15 @@ def list_executions(
 def get(context: typer.Context, identity: Id, output: OutputOption = Output.TABLE) -> None:
     """Show a run with its attempts and their recorded steps."""
     with connected(context) as client:
-        execution = client.execution(identity)
+        execution = client.api.executions.read(identity)
     show(execution, output, _lines(execution))
 
 
-def _lines(execution: Mapping[str, Any]) -> Iterator[str]:
+def _lines(execution: types.ExecutionDetail) -> Iterator[str]:
     plain = {key: value for key, value in execution.items() if key not in _SHOWN_SEPARATELY}
     plain["duration"] = duration_words(execution["duration"])
-    if progress := plain.pop("progress", None):
+    plain.pop("progress", None)
+    if progress := execution.get("progress"):
         ends = f", ends about {progress['ends_at']}" if progress["ends_at"] else ""
         plain["progress"] = f"{progress_words(progress)}{ends}"
     yield from fields(plain)
@@ -113,14 +118,14 @@ def output(
     With --follow, exits with code 1 if the run does not succeed.
     """
     with connected(context) as client:
-        written = client.execution_output(identity)
+        written = client.api.executions.read_output(identity)
         if written["status"] not in OPEN and not written["text"]:
-            typer.echo(client.execution(identity)["response"], nl=False)
+            typer.echo(client.api.executions.read(identity)["response"], nl=False)
         while True:
             typer.echo(written["text"], nl=False)
             if not follow or written["status"] not in OPEN:
                 break
-            written = client.execution_output(identity, written["next"], "20s")
+            written = client.api.executions.read_output(identity, after=written["next"], wait="20s")
     if written["status"] in OPEN and not written["text"]:
         print_notice(
             "no output yet; live output is only available from the node that runs it: "
@@ -134,7 +139,7 @@ def output(
 def cancel(context: typer.Context, identity: Id) -> None:
     """Cancel a run that has not finished."""
     with connected(context) as client:
-        execution = client.cancel_execution(identity)
+        execution = client.api.executions.cancel(identity)
     write(f"{execution['id']} {execution['status']}")
 
 
@@ -153,8 +158,10 @@ def replay(
     """Run the job of a finished run again, optionally with changes for this run only."""
     with connected(context) as client:
         change = change_of(url, method, headers, body, timeout, assignments)
-        job = client.execution(identity)["job_id"]
-        data = client.replay_execution(job, identity, change=change, dry_run=dry_run)
+        job = client.api.executions.read(identity)["job_id"]
+        data = client.api.jobs.replay_execution(
+            job, identity, replay_request(change), dry_run=dry_run
+        )
     write(data["message"])
     if dry_run:
         for line in difference_lines(data["differences"]):

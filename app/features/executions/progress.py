@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from app.features.executions.schemas import Progress
 from engine.core.clock import SECOND_US, rfc3339
 from engine.core.ids import Instant
-from engine.model.jobs.job import Document
 from engine.model.runs.execution import Execution, Status
 
 _NUMBER: Final = r"\d{1,18}(?:\.\d{1,18})?(?:e[+-]?\d{1,2})?"
@@ -17,7 +17,7 @@ _PROGRESS_LINE: Final = re.compile(
 """Matches the lines that the SDK's `Run.progress` writes. Any job may log this format."""
 
 
-def progress_of(execution: Execution, usual_ms: float | None, now: Instant) -> Document | None:
+def progress_of(execution: Execution, usual_ms: float | None, now: Instant) -> Progress | None:
     """Return a run's last reported progress and its estimated end, or None if it has none.
 
     Args:

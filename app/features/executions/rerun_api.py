@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import Any, Final, cast
 
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import body_of, read_object
 from app.api.deps import Key, actor_of, find_job, services_of
@@ -14,9 +13,8 @@ from app.api.problems import answer
 from app.api.routing import ApiRouter
 from app.features.executions.api import find_execution, find_job_execution, request_differences
 from app.features.executions.rerun_schemas import ReplayRequest
-from app.features.executions.schemas import Replayed
+from app.features.executions.schemas import CalledRequest, ExecutionDetail, Replayed
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.jobs.job import Document
 from engine.model.runs.change import change_document, job_with_change
 from engine.model.runs.change_document import parse_change
 from engine.model.runs.public_request import public_request
@@ -61,7 +59,9 @@ async def replay_execution(
     return await _replay(request, original, key, dry_run=dry_run)
 
 
-async def _replay(request: Request, original: Document, key: str, *, dry_run: bool) -> Response:
+async def _replay(
+    request: Request, original: ExecutionDetail, key: str, *, dry_run: bool
+) -> Reply[Replayed]:
     services = services_of(request)
     change = await _read_change(request)
     if dry_run:
@@ -70,7 +70,7 @@ async def _replay(request: Request, original: Document, key: str, *, dry_run: bo
     replay = await services.gate.executions.replay(
         identity, actor=actor_of(request), request_id=key, change=change
     )
-    data: dict[str, Any] = {
+    data: Replayed = {
         "replay_execution_id": replay.id,
         "original_execution_id": identity,
         "message": f"execution {identity} runs again as {replay.id}"
@@ -94,12 +94,12 @@ async def _read_change(request: Request) -> Any:
     return body.get("change")
 
 
-def _preview(request: Request, original: Document, requested_change: Any) -> Document:
+def _preview(request: Request, original: ExecutionDetail, requested_change: Any) -> Replayed:
     services = services_of(request)
     job = services.view.asked(find_job(services, original["job_id"]), original["job_version"])
     change = None if requested_change is None else parse_change(requested_change, job)
     spec = job_with_change(job, change).spec
-    sent = public_request(spec)
+    sent = cast("CalledRequest | None", public_request(spec))
     preview = {
         "job_id": job.id,
         "request": sent,
