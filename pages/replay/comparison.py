@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping, Sequence
 from difflib import SequenceMatcher
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final, Literal
 
 import pandas as pd
 import streamlit as st
@@ -16,12 +16,15 @@ from app.console.widgets.format import counted, plain
 from app.console.widgets.layout import card
 from pages.replay.inspector import format_cell_value
 
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 OTHERS_MAX: Final = 50
 ROWS_MAX: Final = 200
 LINES_MAX: Final = 400
 TABLE_PX: Final = 430
 HIGHLIGHT_STYLE: Final = "background-color: rgba(199, 126, 5, 0.18)"
-SIDES: Final = ("left", "right")
+SIDES: Final[tuple[Literal["left", "right"], ...]] = ("left", "right")
 UNCHANGED_PREFIX: Final = "\N{NO-BREAK SPACE}"
 """Prefix of an unchanged diff line. After a plain space, the line is too pale to read."""
 
@@ -50,7 +53,7 @@ def compare(console: Console, identity: str, facts: Mapping[str, Any]) -> None:
             return
         st.query_params["other"] = chosen
         try:
-            compared = console.client.compare_executions(identity, chosen)
+            compared = console.client.api.executions.compare(identity, chosen)
         except ApiError as error:
             show_error(error)
             return
@@ -59,7 +62,7 @@ def compare(console: Console, identity: str, facts: Mapping[str, Any]) -> None:
 
 def _other_runs(console: Console, identity: str, facts: Mapping[str, Any]) -> dict[str, str]:
     """Return labels for the job's other runs, keyed by run ID, newest first."""
-    page = console.client.executions(job_id=facts["job_id"], limit=OTHERS_MAX)
+    page = console.client.api.executions.list(job_id=facts["job_id"], limit=OTHERS_MAX).first()
     return {
         row["id"]: " · ".join(
             [row["status"], console.time_of(row, row["scheduled_time"]), row["trigger"], row["id"]]
@@ -69,7 +72,7 @@ def _other_runs(console: Console, identity: str, facts: Mapping[str, Any]) -> di
     }
 
 
-def _comparison(console: Console, compared: Mapping[str, Any]) -> None:
+def _comparison(console: Console, compared: types.ExecutionsCompared) -> None:
     first = compared["first_difference"]
     if first is None:
         st.markdown(":green[Both did the same] at every step. The runs differ only in timing.")
@@ -83,7 +86,7 @@ def _comparison(console: Console, compared: Mapping[str, Any]) -> None:
         console.go("replay", id=right, other=left)
 
 
-def _chosen_row(compared: Mapping[str, Any]) -> Mapping[str, Any] | None:
+def _chosen_row(compared: types.ExecutionsCompared) -> Mapping[str, Any] | None:
     """Show the comparison table, and return the selected row or else the first difference."""
     rows, first = compared["rows"], compared["first_difference"]
     marked = first["row"] if first else None
@@ -146,7 +149,9 @@ def _side(row: Mapping[str, Any], side: str) -> str:
     return f"{row[side]} {row['kind']}" if row[side] is not None else "–"
 
 
-def _both_sides(console: Console, compared: Mapping[str, Any], row: Mapping[str, Any]) -> None:
+def _both_sides(
+    console: Console, compared: types.ExecutionsCompared, row: Mapping[str, Any]
+) -> None:
     """Show what each run recorded at a step, side by side, with the differences marked."""
     try:
         sides = {side: _recorded_detail(console, compared[side]["id"], row, side) for side in SIDES}
@@ -174,10 +179,10 @@ def _recorded_detail(console: Console, identity: str, row: Mapping[str, Any], si
             if difference[side] is not None
         }
         return fields if row["kind"] in ("outcome", "attempt") else None
-    position = console.client.evaluate_replay(execution_id=identity, cursor=row[side])
-    return (
-        position["state"]["response"] if row["kind"] == "response" else position["step"]["detail"]
-    )
+    position = console.client.api.evaluate_replay({"execution_id": identity, "cursor": row[side]})
+    if row["kind"] == "response":
+        return position["state"]["response"]
+    return position["step"] and position["step"]["detail"]
 
 
 def side_by_side(left: Any, right: Any) -> tuple[list[str], list[str]]:

@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Mapping
-from typing import Any, Final
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Any, Final, Literal
 
 import streamlit as st
 
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card
 from pages.replay.replay_session import ReplayNavigator
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 CHANGES_PX: Final = 150
 STATE_SHOWN: Final = (
@@ -19,7 +22,7 @@ STATE_SHOWN: Final = (
 )
 
 
-def panes(walk: ReplayNavigator, position: Mapping[str, Any]) -> None:
+def panes(walk: ReplayNavigator, position: types.ReplayPlace) -> None:
     """Show the step, request and response, and the state, watches and breakpoints."""
     left, right = st.columns([3, 2])
     with left:
@@ -31,7 +34,7 @@ def panes(walk: ReplayNavigator, position: Mapping[str, Any]) -> None:
         _breakpoints(walk)
 
 
-def _step(walk: ReplayNavigator, place: Mapping[str, Any]) -> None:
+def _step(walk: ReplayNavigator, place: types.ReplayPlace) -> None:
     step, state = place["step"], place["state"]
     if step is None:
         with card("Before the first step", key="replay_step"):
@@ -60,7 +63,7 @@ def _json(value: Any) -> None:
     st.code(json.dumps(value, indent=2, ensure_ascii=False), language="json", wrap_lines=True)
 
 
-def _changes(position: Mapping[str, Any]) -> None:
+def _changes(position: types.ReplayPlace) -> None:
     """Show what the latest step changed, at a fixed height so that State does not move."""
     with card("Difference", "how this step changed the state", key="replay_changes"):
         lines = [line for change in position["changes"] for line in _before_and_after(change)]
@@ -70,7 +73,7 @@ def _changes(position: Mapping[str, Any]) -> None:
         st.code(text, language="diff", height=CHANGES_PX, wrap_lines=True)
 
 
-def _before_and_after(change: Mapping[str, Any]) -> Iterator[str]:
+def _before_and_after(change: types.ReplayChange) -> Iterator[str]:
     name = change["name"].replace("_", " ")
     of_step = "step " if name in ("request", "response") else ""
     for sign, value in (("-", change["before"]), ("+", change["after"])):
@@ -79,7 +82,7 @@ def _before_and_after(change: Mapping[str, Any]) -> Iterator[str]:
             yield f"{sign} {name}: {of_step}{' '.join(str(value).split())}"
 
 
-def _state(position: Mapping[str, Any]) -> None:
+def _state(position: types.ReplayPlace) -> None:
     changed = {change["name"] for change in position["changes"]}
     with card("State", f"after step {position['cursor']}", key="replay_state"):
         values = {
@@ -100,7 +103,7 @@ def format_cell_value(value: Any) -> str:
     return "–" if value is None or value == "" else str(value)
 
 
-def _watches(walk: ReplayNavigator, position: Mapping[str, Any]) -> None:
+def _watches(walk: ReplayNavigator, position: types.ReplayPlace) -> None:
     with card("Watches", "expressions evaluated at this step", key="replay_watches"):
         for number, watch in enumerate(position["watches"]):
             error = watch["error"]
@@ -138,15 +141,19 @@ def _removable_line(walk: ReplayNavigator, kind: str, number: int, text: str) ->
         )
 
 
-def _add_field(walk: ReplayNavigator, kind: str, label: str, example: str) -> None:
+def _add_field(
+    walk: ReplayNavigator, kind: Literal["breakpoints", "watches"], label: str, example: str
+) -> None:
     field = f"replay_add_{kind}"
 
     def add() -> None:
         text = st.session_state[field].strip()
         if text and text not in walk.kept(kind):
             expressions = [*walk.kept(kind), text]
+            question: types.ReplayQuestion = {}
+            question[kind] = expressions
             # Store the expression only if the node accepts it. Errors appear beside the field.
-            if walk.attempt(lambda: walk.ask(**{kind: expressions}), kind) is None:
+            if walk.attempt(lambda: walk.ask(**question), kind) is None:
                 return
             walk.keep(kind, expressions)
         st.session_state[field] = ""

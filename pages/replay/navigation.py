@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 import streamlit as st
 
@@ -12,6 +11,9 @@ from app.console.widgets.layout import card
 from pages.replay.axis import axis, describe_axis
 from pages.replay.playback import Player, speed_choice
 from pages.replay.replay_session import ReplayNavigator
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 ATTEMPTS_DRAWN: Final = 3
 PLAY_PX: Final = 104
@@ -25,7 +27,7 @@ BADGES: Final = {
 }
 
 
-def controls(player: Player, position: Mapping[str, Any]) -> None:
+def controls(player: Player, position: types.ReplayPlace) -> None:
     """Show the replay buttons, the step number and the replay's status."""
     with st.container(horizontal=True, vertical_alignment="center", key="replay_controls"):
         _buttons(player, position)
@@ -36,7 +38,7 @@ def controls(player: Player, position: Mapping[str, Any]) -> None:
         st.markdown(f"of {position['total']:,} :{BADGES.get(status, 'gray')}-badge[{label}]")
 
 
-def _buttons(player: Player, position: Mapping[str, Any]) -> None:
+def _buttons(player: Player, position: types.ReplayPlace) -> None:
     at_start, at_end = position["cursor"] == 0, position["cursor"] == position["total"]
     plays = player.pace is not None
     for key, label, icon, shortcut, over in (
@@ -60,7 +62,7 @@ def _buttons(player: Player, position: Mapping[str, Any]) -> None:
         )
 
 
-def _step_number_input(walk: ReplayNavigator, position: Mapping[str, Any]) -> None:
+def _step_number_input(walk: ReplayNavigator, position: types.ReplayPlace) -> None:
     key, drawn = f"replay_goto_{walk.cursor_state.field_number}", position["cursor"]
 
     def typed() -> None:
@@ -80,7 +82,7 @@ def _step_number_input(walk: ReplayNavigator, position: Mapping[str, Any]) -> No
     )
 
 
-def step_timeline(walk: ReplayNavigator, position: Mapping[str, Any]) -> None:
+def step_timeline(walk: ReplayNavigator, position: types.ReplayPlace) -> None:
     """Show a timeline of the attempts around the cursor. Clicking a step moves there."""
     near = _near_attempts(position)
     # Use a new chart after each click, so that the same step can be selected again.
@@ -104,12 +106,12 @@ def step_timeline(walk: ReplayNavigator, position: Mapping[str, Any]) -> None:
             st.caption(f"steps {first:,} to {last:,} of {total:,}")
 
 
-def _near_attempts(position: Mapping[str, Any]) -> list[dict[str, Any]]:
+def _near_attempts(position: types.ReplayPlace) -> list[types.ReplayStepShort]:
     """Return the steps of the current, previous and next attempts.
 
     The number of attempts is constant, so that the content below does not move during playback.
     """
-    around: list[dict[str, Any]] = position["around"]
+    around = position["around"]
     numbers = list(dict.fromkeys(step["attempt"] for step in around))
     current = position["step"]["attempt"] if position["step"] else numbers[0]
     first = max(0, min(numbers.index(current) - 1, len(numbers) - ATTEMPTS_DRAWN))
@@ -117,7 +119,7 @@ def _near_attempts(position: Mapping[str, Any]) -> list[dict[str, Any]]:
     return [step for step in around if step["attempt"] in drawn]
 
 
-def _caption(position: Mapping[str, Any]) -> str:
+def _caption(position: types.ReplayPlace) -> str:
     """Return the timeline's caption, which names any breakpoint that stopped the replay.
 
     It is shown in the caption so that the layout does not shift.

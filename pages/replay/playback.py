@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import streamlit as st
 
 from pages.replay.replay_session import ReplayNavigator
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 SPEED: Final = "replay_speed"
 
@@ -63,7 +66,7 @@ class Player:
         if position is None or position["status"] in ("at_breakpoint", "completed"):
             state.put(state.cursor)
 
-    def look(self) -> dict[str, Any]:
+    def look(self) -> types.ReplayPlace:
         """Return the replay's current position, with the status "running" during playback."""
         position = self.walk.look()
         return position | {"status": "running"} if self.walk.cursor_state.playing else position

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import streamlit as st
 from streamlit.runtime.uploaded_file_manager import UploadedFile
@@ -13,6 +13,7 @@ from app.console.page import Page
 from app.console.session import Console, show_error
 from app.console.widgets.layout import card, empty_state, header, unreachable
 from app.console.widgets.upload import show_file_problems
+from app.features.replay.downloads import download_session
 from engine.core.errors import InvalidDocument
 from pages.replay.comparison import compare
 from pages.replay.inspector import panes
@@ -24,6 +25,9 @@ from pages.replay.replay_session import (
     ReplayNavigator,
     UploadedSessionSource,
 )
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 PAGE = Page("Replay", ":material/slow_motion_video:", 22, "Operate", hidden=True)
 
@@ -79,7 +83,7 @@ def _offer_to_reset(walk: ReplayNavigator, error: ApiError) -> None:
             )
 
 
-def _draw_step(player: Player, position: Mapping[str, Any]) -> None:
+def _draw_step(player: Player, position: types.ReplayPlace) -> None:
     walk, facts = player.walk, position["execution"]
     of_file = isinstance(walk.source, UploadedSessionSource)
     origin = f"from a file · run {facts['id']}" if of_file else f"execution {facts['id']}"
@@ -163,6 +167,11 @@ def _header_actions(walk: ReplayNavigator, facts: Mapping[str, Any]) -> None:
 def _lazy_export(walk: ReplayNavigator, form: str, cursor: int) -> Callable[[], bytes]:
     """Return a function that only requests the export file when it is downloaded."""
     breakpoints, watches = list(walk.kept("breakpoints")), list(walk.kept("watches"))
-    return lambda: walk.console.client.export_replay(
-        walk.name, form, cursor=cursor, breakpoints=breakpoints, watches=watches
+    return lambda: download_session(
+        walk.console.client,
+        walk.name,
+        form,
+        cursor=cursor,
+        breakpoints=breakpoints,
+        watches=watches,
     )

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import Any, Final, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Literal, Protocol, TypeVar, Unpack
 
 import streamlit as st
 from streamlit.runtime.uploaded_file_manager import UploadedFile
@@ -15,6 +15,9 @@ from app.console.session import Console, show_failure
 from app.formats.document import parse_json
 from app.formats.text import decode
 from pages.replay.cursor_state import CursorState, cursor_state_for
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 T = TypeVar("T")
 
@@ -29,7 +32,7 @@ STEPS_AROUND_CURSOR: Final = 60
 class Source(Protocol):
     """The recording that a replay session steps through."""
 
-    def ask(self, client: Client, question: Mapping[str, Any]) -> dict[str, Any]:
+    def ask(self, client: Client, question: types.ReplayQuestion) -> types.ReplayPlace:
         """Send a replay query about this recording to the node, and return the response."""
         ...
 
@@ -40,9 +43,9 @@ class RecordedRunSource:
 
     identity: str
 
-    def ask(self, client: Client, question: Mapping[str, Any]) -> dict[str, Any]:
+    def ask(self, client: Client, question: types.ReplayQuestion) -> types.ReplayPlace:
         """Send a replay query about this run to the node, and return the response."""
-        return client.evaluate_replay(execution_id=self.identity, **question)
+        return client.api.evaluate_replay(question | {"execution_id": self.identity})
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,16 +54,16 @@ class UploadedSessionSource:
 
     file: UploadedFile
 
-    def ask(self, client: Client, question: Mapping[str, Any]) -> dict[str, Any]:
+    def ask(self, client: Client, question: types.ReplayQuestion) -> types.ReplayPlace:
         """Send a replay query about this file to the node, uploading the file if necessary."""
         if name := st.session_state.get(self._key):
             try:
-                return client.evaluate_replay(recording=name, **question)
+                return client.api.evaluate_replay(question | {"recording": name})
             except ApiError as error:
                 # A node drops uploads when it restarts or has received many newer ones.
                 if error.code != "NOT_FOUND":
                     raise
-        position = client.evaluate_replay(session=self.session(), **question)
+        position = client.api.evaluate_replay(question | {"session": self.session()})
         st.session_state[self._key] = position["recording"]
         return position
 
@@ -84,9 +87,9 @@ class UploadedSessionSource:
 
 def failing_step(client: Client, execution_id: str) -> int:
     """Return the number of a run's last failed step, or 0 if no step failed."""
-    total = client.evaluate_replay(execution_id=execution_id)["total"]
-    position = client.evaluate_replay(
-        execution_id=execution_id, cursor=total, around=STEPS_AROUND_CURSOR
+    total = client.api.evaluate_replay({"execution_id": execution_id})["total"]
+    position = client.api.evaluate_replay(
+        {"execution_id": execution_id, "cursor": total, "around": STEPS_AROUND_CURSOR}
     )
     return max((step["number"] for step in position["around"] if step["failed"]), default=0)
 
@@ -126,9 +129,9 @@ class ReplayNavigator:
         expressions = self.kept(kind)
         self.keep(kind, expressions[:number] + expressions[number + 1 :])
 
-    def ask(self, **how: Any) -> dict[str, Any]:
+    def ask(self, **how: Unpack[types.ReplayQuestion]) -> types.ReplayPlace:
         """Request the replay's position from the node, after a move if one is given."""
-        question = {
+        question: types.ReplayQuestion = {
             "cursor": self.cursor_state.cursor,
             "breakpoints": self.kept("breakpoints"),
             "watches": self.kept("watches"),
@@ -138,8 +141,7 @@ class ReplayNavigator:
 
     def facts(self) -> dict[str, Any]:
         """Return the summary of the replayed run, such as its job and its outcome."""
-        facts: dict[str, Any] = self.source.ask(self.console.client, {})["execution"]
-        return facts
+        return self.source.ask(self.console.client, {})["execution"]
 
     def attempt(self, action: Callable[[], T], section: str = "controls") -> T | None:
         """Run an action. On an API error, return None and save the error to show at `section`."""
@@ -155,7 +157,7 @@ class ReplayNavigator:
         if error := st.session_state.pop(f"{_ERROR_KEY}_{section}", None):
             show_failure(error)
 
-    def look(self) -> dict[str, Any]:
+    def look(self) -> types.ReplayPlace:
         """Return the current position and nearby steps, moving a cursor past the end to the end."""
         try:
             position = self.ask(around=STEPS_AROUND_CURSOR)
@@ -167,7 +169,7 @@ class ReplayNavigator:
         self.cursor_state.total = position["total"]
         return position
 
-    def move(self, move: str) -> None:
+    def move(self, move: Literal["forward", "back", "continue", "restart"]) -> None:
         """Apply a move, such as forward or back, to the current position, and stop playback."""
         position = self.attempt(lambda: self.ask(move=move))
         self.cursor_state.put(

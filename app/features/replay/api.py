@@ -6,7 +6,7 @@ The routes are stateless: the caller keeps track of the cursor.
 from __future__ import annotations
 
 from itertools import islice
-from typing import Annotated, Any, Final
+from typing import Annotated, Any, Final, cast
 
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
@@ -35,6 +35,7 @@ from app.features.replay.schemas import (
     ReplayPlace,
     ReplayQuestion,
     ReplayRecording,
+    ReplayStep,
 )
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.job import Document
@@ -139,7 +140,7 @@ async def compare_executions(
     left, right = await _recording(request, execution_id), await _recording(request, other)
     compared = await run_in_threadpool(compare, left, right)
     sides = {"left": dict(left.execution), "right": dict(right.execution)}
-    return fetched(request, sides | compared.document())
+    return fetched(request, cast("ExecutionsCompared", sides | compared.document()))
 
 
 @router.post(
@@ -156,8 +157,7 @@ async def evaluate_replay(request: Request) -> Reply[ReplayPlace]:
     """
     question = await read_object(request)
     recording, name = await _requested_recording(request, question)
-    position = await run_in_threadpool(_evaluate, recording, question)
-    return answer(position | {"recording": name})
+    return answer(await run_in_threadpool(_evaluate, recording, name, question))
 
 
 async def _recording(request: Request, execution_id: str) -> Recording:
@@ -168,12 +168,12 @@ async def _recording(request: Request, execution_id: str) -> Recording:
     return await run_in_threadpool(services.recordings.load_execution, execution)
 
 
-def _recording_document(recording: Recording, first: int, limit: int | None) -> Document:
+def _recording_document(recording: Recording, first: int, limit: int | None) -> ReplayRecording:
     total = len(recording)
     before = min(first - 1, total)
     last = total if limit is None else min(before + limit, total)
     steps = [
-        view.step.document() | {"state": view.summary()}
+        cast("ReplayStep", view.step.document() | {"state": view.summary()})
         for view in islice(views(recording, before, last), 1, None)
         if view.step is not None
     ]
@@ -242,7 +242,7 @@ def _source(question: Document, problems: list[Problem]) -> str:
     return source
 
 
-def _evaluate(recording: Recording, question: Document) -> Document:
+def _evaluate(recording: Recording, name: str | None, question: Document) -> ReplayPlace:
     session = _session(
         recording,
         question.get("cursor", 0),
@@ -262,7 +262,7 @@ def _evaluate(recording: Recording, question: Document) -> Document:
     if problems:
         raise InvalidDocument(problems)
     moved = session if move is None else session.moved(Move(move), target)
-    return moved.document(around)
+    return cast("ReplayPlace", moved.document(around) | {"recording": name})
 
 
 def _parse_around(value: Any, problems: list[Problem]) -> int:

@@ -7,7 +7,7 @@ import sys
 from collections.abc import Iterator, Mapping
 from enum import StrEnum
 from pathlib import Path
-from typing import Annotated, Any, Final
+from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import typer
 
@@ -17,9 +17,13 @@ from analytics.replay.session import Session
 from app.cli.files import read_text
 from app.cli.output import Output, OutputOption, cell, columns_of, show, write
 from app.cli.session import REFUSED, connected, print_notice, refuse
+from app.features.replay.downloads import download_session
 from app.features.replay.stepper import Stepper
 from app.formats.document import parse_json
 from app.formats.text import file_display_name
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 app = typer.Typer(
     help="Step through, compare and export the recordings of runs.", no_args_is_help=True
@@ -64,7 +68,7 @@ def step(
     to step N), r (restart) and q (quit). `help` lists them all.
     """
     with connected(context) as client:
-        session = read_session(json.loads(client.export_replay(identity, "json")))
+        session = read_session(json.loads(download_session(client, identity)))
         stepper = Stepper(_with_options(session, breaks, watches), write)
     stepper.run(sys.stdin, prompt=sys.stdin.isatty())
 
@@ -97,7 +101,7 @@ def compare(
 ) -> None:
     """Compare two runs side by side. Exits with code 1 if they behaved differently."""
     with connected(context) as client:
-        data = client.compare_executions(left, right)
+        data = client.api.executions.compare(left, right)
     show(data, output, _comparison_lines(data))
     if data["first_difference"] is not None:
         raise typer.Exit(REFUSED)
@@ -122,8 +126,8 @@ def export(
 ) -> None:
     """Export a recorded run as a single file for sharing, with secrets redacted."""
     with connected(context) as client:
-        data = client.export_replay(
-            identity, form.value, breakpoints=breaks or [], watches=watches or []
+        data = download_session(
+            client, identity, form.value, breakpoints=breaks or [], watches=watches or []
         )
     if output is None:
         sys.stdout.buffer.write(data)
@@ -152,7 +156,7 @@ def _document(file: Path) -> Any:
     return parse_json(read_text(file, bytes_max=FILE_BYTES_MAX), file_display_name(file))
 
 
-def _comparison_lines(data: Mapping[str, Any]) -> Iterator[str]:
+def _comparison_lines(data: types.ExecutionsCompared) -> Iterator[str]:
     sides = [data["left"], data["right"]]
     yield "   ".join(f"{side['id']} ({side['status']})" for side in sides)
     yield ""

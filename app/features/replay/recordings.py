@@ -10,7 +10,7 @@ import asyncio
 import hashlib
 import threading
 from collections import OrderedDict
-from collections.abc import Hashable
+from collections.abc import Hashable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
@@ -19,7 +19,6 @@ from starlette.concurrency import run_in_threadpool
 
 from analytics.replay.export import read_session
 from analytics.replay.recording import Recording, recording_of
-from engine.model.jobs.job import Document
 
 CACHE_BYTES_MAX: Final = 40 * 1024 * 1024
 """Cache size as JSON: two sessions of 100,000 steps. Memory use is nine times this."""
@@ -59,7 +58,7 @@ class RecentRecordings:
         """Return the cached recording of an uploaded session, by the name it was assigned."""
         return self._find((self.whose, "session", name))
 
-    def load_execution(self, execution: Document) -> Recording:
+    def load_execution(self, execution: Mapping[str, Any]) -> Recording:
         """Build a run's recording, and cache it if the run has finished and cannot change."""
         recording = recording_of(execution).prepared()
         if execution.get("completed_at"):

@@ -1,101 +1,111 @@
-"""Tests for the Replay page, with a fake client backed by the real replay logic."""
+"""Tests for the Replay page."""
 
 from __future__ import annotations
 
 import json
 from typing import Any
 
+import httpx
 import pytest
 from streamlit.testing.v1 import AppTest
 
 from analytics.replay.breakpoints import Breakpoint, parse_breakpoint
-from analytics.replay.diff import compare
 from analytics.replay.export import (
-    read_breakpoints,
-    read_cursor,
-    read_session,
     session_document,
 )
-from analytics.replay.recording import Recording, recording_of
-from analytics.replay.session import Move, Session
-from app.client.errors import ApiError, Unreachable
-from engine.core.errors import InvalidDocument, Problem
+from analytics.replay.recording import recording_of
+from analytics.replay.session import Session
+from app.client.client import Client
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
+from engine.state.messages.executions import RecordExecutions
 from pages.replay.comparison import UNCHANGED_PREFIX, side_by_side
-from tests.kit.recordings import attempt, execution, failed, retried, step, succeeded
+from tests.kit.fixtures.pages import Pages, pages_of
+from tests.kit.recordings import attempt, failed, retried, step, succeeded
+from tests.kit.served import ServedNode
 
 pytestmark = pytest.mark.slow
 
-OTHER = execution(succeeded(1), id="exe_b", job_name="nightly-backup")
 
-
-def validation_error(error: InvalidDocument) -> ApiError:
-    details = [
-        {"field": problem.field, "reason": problem.reason, "hint": problem.hint}
-        for problem in error.problems
-    ]
-    return ApiError("VALIDATION_ERROR", str(error.problems[0]), details, 400)
-
-
-def stub_replay_api(client: Any, run: dict[str, Any]) -> None:
-    """Make the client respond like a node that has the given run and `OTHER`."""
-    recording = recording_of(run)
-    sent: dict[str, Recording] = {}
-
-    def walked(identity: str | None, session: Any, name: str | None) -> Recording:
-        if identity == "exe_b":
-            return recording_of(OTHER)
-        if session is not None:
-            sent["rec_a"] = read_session(session).recording
-        elif name is None:
-            return recording
-        if "rec_a" not in sent:
-            raise ApiError("NOT_FOUND", "there is no recording", [], 404)
-        return sent["rec_a"]
-
-    def evaluate(
-        execution_id: str | None = None,
-        session: Any = None,
-        recording: str | None = None,
-        cursor: int = 0,
-        **how: Any,
-    ) -> dict[str, Any]:
-        problems: list[Problem] = []
-        try:
-            through = walked(execution_id, session, recording)
-            stops = read_breakpoints(how.get("breakpoints", []), "breakpoints", problems)
-            read_cursor(cursor, len(through), "cursor", problems)
-            if problems:
-                raise InvalidDocument(problems)
-        except InvalidDocument as error:
-            raise validation_error(error) from None
-        walk = Session(through, cursor, stops, tuple(how.get("watches", [])))
-        moved = walk.moved(Move(how["move"]), how.get("to")) if "move" in how else walk
-        return moved.document(how.get("around", 0)) | {"recording": "rec_a" if sent else None}
-
-    client.forget_sessions = sent.clear
-    client.answers |= {
-        "evaluate_replay": evaluate,
-        "executions": {"executions": [run, OTHER], "total": 2, "next_cursor": None},
-        "compare_executions": lambda *_: {
-            "left": dict(recording.execution),
-            "right": dict(recording_of(OTHER).execution),
-            **compare(recording, recording_of(OTHER)).document(),
-        },
-        "export_replay": b"{}",
+def create_job(client: Client, name: str, attempts: int) -> str:
+    job = {
+        "name": name,
+        "schedule": "@yearly",
+        "retry_policy": {"max_attempts": attempts},
+        "webhook": {"url": f"http://{name}.example/run"},
     }
+    return client.api.jobs.create(job)["id"]
 
 
-@pytest.fixture(autouse=True)
-def node(recorder: Any) -> None:
-    stub_replay_api(recorder, retried())
+def record(node: ServedNode, client: Client, job: str, *attempts: dict[str, Any]) -> str:
+    """Run a job with the steps and outcomes of sample attempts, and return the run's ID."""
+    door, run = node.door, client.api.jobs.trigger(job)["id"]
+    for sample in attempts:
+        door.begin(run)
+        started_us = door.store.view.execution(run).attempt_started_us
+        trace = [
+            [step["kind"], int(step["offset_ms"] * 1000), step["detail"]]
+            for step in sample["steps"]
+        ]
+        result = AttemptResult(
+            execution_id=run,
+            attempt=sample["attempt"],
+            outcome=AttemptOutcome(sample["outcome"]),
+            started_us=started_us,
+            finished_us=started_us + 31_000,
+            status_code=sample["status_code"],
+            error=sample["error"],
+            response=sample["response"],
+            trace=json.dumps(trace),
+        )
+        door.store.apply(RecordExecutions(results=(result,)))
+    assert door.history.wait_for(door.store.view.applied_index, 60)
+    return run
+
+
+@pytest.fixture
+def pages(module_pages: Pages) -> Pages:
+    return module_pages
+
+
+@pytest.fixture(scope="module")
+def runs(module_node: ServedNode) -> tuple[str, str]:
+    with pages_of(module_node.url) as pages:
+        job = create_job(pages.client, "backup", 2)
+        return (
+            record(module_node, pages.client, job, *retried()["attempts_detail"]),
+            record(module_node, pages.client, job, succeeded(1)),
+        )
+
+
+@pytest.fixture
+def run(runs: tuple[str, str]) -> str:
+    """A run that failed, waited and succeeded: 11 steps in two attempts."""
+    return runs[0]
+
+
+@pytest.fixture
+def other(runs: tuple[str, str]) -> str:
+    """Another run of the same job, which succeeded at once."""
+    return runs[1]
+
+
+def disconnect_moves(pages: Pages) -> None:
+    """Make the connection fail for each request that moves the cursor."""
+
+    def refuse(request: httpx.Request) -> None:
+        if b'"move"' in request.content:
+            raise httpx.ConnectError("connection refused")
+
+    pages.client.api.http.event_hooks["request"].append(refuse)
+
+
+def upload(pages: Pages, content: bytes) -> AppTest:
+    (field,) = pages.open("replay.replay").file_uploader
+    return field.set_value(("run.json", content, "application/json")).run(timeout=30)
 
 
 def exported(stops: tuple[Breakpoint, ...] = ()) -> dict[str, Any]:
     return session_document(Session(recording_of(retried(job_name="from-afar")), 0, stops))
-
-
-def times_sent(client: Any) -> int:
-    return sum("session" in options for _, options in client.called("evaluate_replay"))
 
 
 def texts(at: AppTest) -> str:
@@ -112,8 +122,8 @@ def step_of(at: AppTest) -> str:
     return value if isinstance(value, str) else value[0]
 
 
-def test_a_replay_starts_before_the_first_step(pages: Any) -> None:
-    at = pages.open("replay.replay", id="exe_a")
+def test_a_replay_starts_before_the_first_step(pages: Pages, run: str) -> None:
+    at = pages.open("replay.replay", id=run)
     assert not at.exception
     assert "Before the first step" in texts(at)
     assert at.button(key="replay_back").disabled
@@ -121,8 +131,8 @@ def test_a_replay_starts_before_the_first_step(pages: Any) -> None:
     assert not at.button(key="replay_forward").disabled
 
 
-def test_the_controls_move_the_cursor_and_update_the_url(pages: Any) -> None:
-    at = press(pages.open("replay.replay", id="exe_a"), "replay_forward")
+def test_the_controls_move_the_cursor_and_update_the_url(pages: Pages, run: str) -> None:
+    at = press(pages.open("replay.replay", id=run), "replay_forward")
     assert step_of(at) == "1"
     at = press(press(at, "replay_forward"), "replay_back")
     assert step_of(at) == "1"
@@ -133,18 +143,18 @@ def test_the_controls_move_the_cursor_and_update_the_url(pages: Any) -> None:
     assert step_of(press(at, "replay_restart")) == "0"
 
 
-def test_a_link_opens_its_step(pages: Any) -> None:
-    at = pages.open("replay.replay", id="exe_a", step="5")
+def test_a_link_opens_its_step(pages: Pages, run: str) -> None:
+    at = pages.open("replay.replay", id=run, step="5")
     assert "HTTP 503" in texts(at)
     assert step_input(at).value == 5
-    beyond = pages.open("replay.replay", id="exe_a", step="99")
+    beyond = pages.open("replay.replay", id=run, step="99")
     assert not beyond.exception
     assert step_of(beyond) == "11"
-    assert not pages.open("replay.replay", id="exe_a", step="x").exception
+    assert not pages.open("replay.replay", id=run, step="x").exception
 
 
-def test_entering_a_step_number_moves_the_cursor_on_the_timeline(pages: Any) -> None:
-    at = pages.open("replay.replay", id="exe_a")
+def test_entering_a_step_number_moves_the_cursor_on_the_timeline(pages: Pages, run: str) -> None:
+    at = pages.open("replay.replay", id=run)
     at = step_input(at).set_value(7).run(timeout=30)
     assert step_of(at) == "7"
     (chart,) = at.get("vega_lite_chart")
@@ -152,18 +162,20 @@ def test_entering_a_step_number_moves_the_cursor_on_the_timeline(pages: Any) -> 
 
 
 def test_the_replay_of_a_failed_run_opens_at_the_step_that_failed(
-    pages: Any, recorder: Any
+    pages: Pages, module_node: ServedNode
 ) -> None:
-    recorder.answers["execution"] = recorder.answers["execution"] | {"status": "failed"}
-    press(pages.open("executions.execution", id="exe_a"), "open_replay")
+    run = record(module_node, pages.client, create_job(pages.client, "failing", 1), failed(1))
+    press(pages.open("executions.execution", id=run), "open_replay")
     ((page, params),) = pages.went
-    assert (page, params["id"]) == ("replay", "exe_a")
+    assert (page, params) == ("replay", {"id": run, "step": "5"})
     at = pages.open("replay.replay", **params)
     assert "HTTP 503" in texts(at)
 
 
-def test_continue_stops_at_a_breakpoint_that_was_added_until_it_is_removed(pages: Any) -> None:
-    at = pages.open("replay.replay", id="exe_a")
+def test_continue_stops_at_a_breakpoint_that_was_added_until_it_is_removed(
+    pages: Pages, run: str
+) -> None:
+    at = pages.open("replay.replay", id=run)
     at = at.text_input(key="replay_add_breakpoints").set_value("error").run(timeout=30)
     at = press(at, "replay_continue")
     assert step_of(at) == "4"
@@ -172,15 +184,15 @@ def test_continue_stops_at_a_breakpoint_that_was_added_until_it_is_removed(pages
     assert step_of(press(at, "replay_continue")) == "11"
 
 
-def test_an_invalid_breakpoint_is_rejected_with_a_reason(pages: Any) -> None:
-    at = pages.open("replay.replay", id="exe_a")
+def test_an_invalid_breakpoint_is_rejected_with_a_reason(pages: Pages, run: str) -> None:
+    at = pages.open("replay.replay", id=run)
     at = at.text_input(key="replay_add_breakpoints").set_value("step.knd").run(timeout=30)
     assert "no 'knd'" in at.error[0].value.replace("\\", "")
     assert not [button for button in at.button if button.key == "replay_remove_breakpoints_0"]
 
 
-def test_a_watch_shows_its_value_or_its_error(pages: Any) -> None:
-    at = pages.open("replay.replay", id="exe_a", step="5")
+def test_a_watch_shows_its_value_or_its_error(pages: Pages, run: str) -> None:
+    at = pages.open("replay.replay", id=run, step="5")
     at = at.text_input(key="replay_add_watches").set_value("state.failures").run(timeout=30)
     at = at.text_input(key="replay_add_watches").set_value("step.knd").run(timeout=30)
     assert "state\\.failures = 1" in texts(at)
@@ -189,9 +201,8 @@ def test_a_watch_shows_its_value_or_its_error(pages: Any) -> None:
     assert "state\\.failures = 1" not in texts(at)
 
 
-def test_a_comparison_shows_the_first_difference(pages: Any, recorder: Any) -> None:
-    at = pages.open("replay.replay", id="exe_a", other="exe_b")
-    assert recorder.called("compare_executions") == [(("exe_a", "exe_b"), {})]
+def test_a_comparison_shows_the_first_difference(pages: Pages, run: str, other: str) -> None:
+    at = pages.open("replay.replay", id=run, other=other)
     assert "First difference" in texts(at)
     assert "on the right" in texts(at)
     left, right = (block.value for block in at.code[-2:])
@@ -199,12 +210,12 @@ def test_a_comparison_shows_the_first_difference(pages: Any, recorder: Any) -> N
     assert '+   "url": "http://127.0.0.1:9/run",' in right
     assert f'{UNCHANGED_PREFIX}   "method": "POST",' in left
     press(at, "swap")
-    assert pages.went == [("replay", {"id": "exe_b", "other": "exe_a"})]
+    assert pages.went == [("replay", {"id": other, "other": run})]
 
 
-def test_a_selected_row_is_shown_side_by_side(pages: Any) -> None:
-    at = pages.open("replay.replay", id="exe_a", other="exe_b")
-    at.session_state["replay_compared_exe_a_exe_b"] = {"selection": {"rows": [1]}}
+def test_a_selected_row_is_shown_side_by_side(pages: Pages, run: str, other: str) -> None:
+    at = pages.open("replay.replay", id=run, other=other)
+    at.session_state[f"replay_compared_{run}_{other}"] = {"selection": {"rows": [1]}}
     at = at.run(timeout=30)
     left, right = (block.value for block in at.code[-2:])
     assert left == right
@@ -212,11 +223,13 @@ def test_a_selected_row_is_shown_side_by_side(pages: Any) -> None:
     assert "2 prepare" in texts(at)
 
 
-def test_a_step_on_only_one_side_is_shown_next_to_a_placeholder(pages: Any) -> None:
-    at = pages.open("replay.replay", id="exe_a", other="exe_b")
-    rows = compare(recording_of(retried()), recording_of(OTHER)).document()["rows"]
+def test_a_step_on_only_one_side_is_shown_next_to_a_placeholder(
+    pages: Pages, run: str, other: str
+) -> None:
+    at = pages.open("replay.replay", id=run, other=other)
+    rows = pages.client.api.executions.compare(run, other)["rows"]
     alone = next(index for index, row in enumerate(rows) if row["kind"] == "retry")
-    at.session_state["replay_compared_exe_a_exe_b"] = {"selection": {"rows": [alone]}}
+    at.session_state[f"replay_compared_{run}_{other}"] = {"selection": {"rows": [alone]}}
     at = at.run(timeout=30)
     assert at.code[-1].value == "+ nothing on this side"
     assert '"next_attempt": 2' in at.code[-2].value
@@ -238,56 +251,58 @@ def test_differing_lines_are_marked() -> None:
     ]
 
 
-def test_the_state_change_of_a_step_is_shown_as_a_diff(pages: Any) -> None:
-    at = pages.open("replay.replay", id="exe_a", step="5")
+def test_the_state_change_of_a_step_is_shown_as_a_diff(pages: Pages, run: str) -> None:
+    at = pages.open("replay.replay", id=run, step="5")
     (diff,) = [block.value for block in at.code if block.language == "diff"]
     assert diff.split("\n") == [
         *("+ error: HTTP 503", "- failures: 0", "+ failures: 1"),
         *("- outcome: running", "+ outcome: failed"),
     ]
-    at = pages.open("replay.replay", id="exe_a")
+    at = pages.open("replay.replay", id=run)
     (diff,) = [block.value for block in at.code if block.language == "diff"]
     assert diff == "nothing yet"
 
 
-def test_a_failed_comparison_shows_an_error(pages: Any, recorder: Any) -> None:
-    recorder.refuse("compare_executions", ApiError("NOT_FOUND", "there is no execution", [], 404))
-    at = pages.open("replay.replay", id="exe_a", other="exe_x")
+def test_a_failed_comparison_shows_an_error(pages: Pages, run: str) -> None:
+    at = pages.open("replay.replay", id=run, other="exe_x")
     assert "there is no execution" in at.error[0].value
 
 
-def test_a_run_without_steps_shows_a_notice(pages: Any, recorder: Any) -> None:
-    stub_replay_api(recorder, execution(attempt(1, outcome="lost")))
-    at = pages.open("replay.replay", id="exe_a")
+def test_a_run_without_steps_shows_a_notice(pages: Pages, module_node: ServedNode) -> None:
+    run = record(module_node, pages.client, create_job(pages.client, "empty", 1), attempt(1))
+    at = pages.open("replay.replay", id=run)
     assert not at.exception
     assert "No steps were recorded" in texts(at)
 
 
-def test_a_long_recording_shows_the_steps_around_the_cursor(pages: Any, recorder: Any) -> None:
-    stub_replay_api(recorder, execution(attempt(1, *[step("retry", n) for n in range(500)])))
-    at = pages.open("replay.replay", id="exe_a", step="250")
+def test_a_long_recording_shows_the_steps_around_the_cursor(
+    pages: Pages, module_node: ServedNode
+) -> None:
+    steps = [step("retry", offset) for offset in range(500)]
+    run = record(module_node, pages.client, create_job(pages.client, "long", 1), attempt(1, *steps))
+    at = pages.open("replay.replay", id=run, step="250")
     assert not at.exception
     assert "steps 221 to 280 of 500" in texts(at)
 
 
-def test_user_text_is_not_rendered_as_markdown(pages: Any, recorder: Any) -> None:
+def test_user_text_is_not_rendered_as_markdown(pages: Pages) -> None:
     hostile = "![x](http://127.0.0.1:9/beacon)"
     run = retried(job_name=hostile, status=hostile)
     run["attempts_detail"][0]["steps"][4]["detail"]["error"] = hostile
-    stub_replay_api(recorder, run)
-    at = pages.open("replay.replay", id="exe_a", step="5")
+    session = session_document(Session(recording_of(run), 0, ()))
+    at = step_input(upload(pages, json.dumps(session).encode())).set_value(5).run(timeout=30)
     marked = "\n".join(str(block.value) for block in [*at.markdown, *at.caption, *at.error])
     assert "beacon" in marked
     assert "![x](" not in marked
 
 
-def test_the_replay_and_run_pages_link_to_each_other(pages: Any) -> None:
-    press(pages.open("replay.replay", id="exe_a"), "open_execution")
-    press(pages.open("executions.execution", id="exe_a"), "open_replay")
+def test_the_replay_and_run_pages_link_to_each_other(pages: Pages, run: str) -> None:
+    press(pages.open("replay.replay", id=run), "open_execution")
+    press(pages.open("executions.execution", id=run), "open_replay")
     assert [page for page, _ in pages.went] == ["execution", "replay"]
 
 
-def test_without_an_execution_a_file_can_be_opened(pages: Any) -> None:
+def test_without_an_execution_a_file_can_be_opened(pages: Pages) -> None:
     at = pages.open("replay.replay")
     assert not at.exception
     assert "Open an exported session" in texts(at)
@@ -303,35 +318,32 @@ def test_without_an_execution_a_file_can_be_opened(pages: Any) -> None:
     assert step_of(press(at, "replay_continue")) == "6"  # the breakpoint stored in the file
 
 
-def test_a_file_is_uploaded_once_and_again_after_eviction(pages: Any, recorder: Any) -> None:
-    (field,) = (at := pages.open("replay.replay")).file_uploader
-    at = field.set_value(("run.json", json.dumps(exported()).encode(), "application/json"))
-    at = press(at.run(timeout=30), "replay_forward")
-    assert times_sent(recorder) == 1
-    recorder.forget_sessions()
+def test_a_file_is_uploaded_once_and_again_after_eviction(
+    pages: Pages, module_node: ServedNode, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    requests: list[httpx.Request] = []
+    pages.client.api.http.event_hooks["request"].append(requests.append)
+    at = press(upload(pages, json.dumps(exported()).encode()), "replay_forward")
+    assert sum(b'"session"' in request.content for request in requests) == 1
+    monkeypatch.setattr(module_node.door.services.recordings, "bytes_max", 0)
+    newer = session_document(Session(recording_of(retried(job_name="newer")), 0, ()))
+    pages.client.api.evaluate_replay({"session": newer})
+    requests.clear()
     at = press(at, "replay_forward")
     assert step_of(at) == "2"
-    assert times_sent(recorder) == 2
+    assert sum(b'"session"' in request.content for request in requests) == 1
 
 
 @pytest.mark.parametrize(("content", "said"), [(b"{", "is not JSON"), (b"[]", "not an object")])
-def test_an_invalid_file_is_rejected(pages: Any, content: bytes, said: str) -> None:
-    (field,) = (at := pages.open("replay.replay")).file_uploader
-    at = field.set_value(("run.json", content, "application/json")).run(timeout=30)
+def test_an_invalid_file_is_rejected(pages: Pages, content: bytes, said: str) -> None:
+    at = upload(pages, content)
     assert said in at.error[0].value
     assert not at.exception
 
 
-def test_a_connection_error_during_a_move_is_shown(pages: Any, recorder: Any) -> None:
-    at = pages.open("replay.replay", id="exe_a", step="3")
-    evaluate = recorder.answers["evaluate_replay"]
-
-    def silent(**options: Any) -> Any:
-        if "move" in options:
-            raise Unreachable("http://127.0.0.1:8080", "connection refused")
-        return evaluate(**options)
-
-    recorder.answers["evaluate_replay"] = silent
+def test_a_connection_error_during_a_move_is_shown(pages: Pages, run: str) -> None:
+    at = pages.open("replay.replay", id=run, step="3")
+    disconnect_moves(pages)
     at = press(at, "replay_forward")
     assert not at.exception
     assert "No response from the node" in at.error[0].value
@@ -343,8 +355,8 @@ def in_url(at: AppTest, name: str) -> list[str]:
     return [value] if isinstance(value, str) else list(value)
 
 
-def test_breakpoints_and_watches_are_stored_in_the_url(pages: Any) -> None:
-    at = pages.open("replay.replay", id="exe_a")
+def test_breakpoints_and_watches_are_stored_in_the_url(pages: Pages, run: str) -> None:
+    at = pages.open("replay.replay", id=run)
     for text in ("error", "detail.status >= 500"):
         at = at.text_input(key="replay_add_breakpoints").set_value(text).run(timeout=30)
     at = at.text_input(key="replay_add_watches").set_value("state.failures").run(timeout=30)
@@ -356,16 +368,18 @@ def test_breakpoints_and_watches_are_stored_in_the_url(pages: Any) -> None:
     assert in_url(at, "breakpoint") == in_url(at, "watch") == []
 
 
-def test_a_link_restores_its_breakpoints_and_watches(pages: Any) -> None:
-    at = pages.open("replay.replay", id="exe_a", breakpoint="error", watch="state.failures")
+def test_a_link_restores_its_breakpoints_and_watches(pages: Pages, run: str) -> None:
+    at = pages.open("replay.replay", id=run, breakpoint="error", watch="state.failures")
     at = press(press(at, "replay_continue"), "replay_continue")
     assert step_of(at) == "5"
     assert "stopped by" in texts(at)
     assert "state\\.failures = 1" in texts(at)
 
 
-def test_a_link_with_an_invalid_breakpoint_shows_a_recoverable_error(pages: Any) -> None:
-    at = pages.open("replay.replay", id="exe_a", step="4", breakpoint="step.knd", watch="attempt")
+def test_a_link_with_an_invalid_breakpoint_shows_a_recoverable_error(
+    pages: Pages, run: str
+) -> None:
+    at = pages.open("replay.replay", id=run, step="4", breakpoint="step.knd", watch="attempt")
     assert not at.exception
     assert "no 'knd'" in at.error[0].value.replace("\\", "")
     at = press(at, "replay_without_breakpoints")
@@ -386,8 +400,8 @@ def cursor_of(at: AppTest) -> int:
     return int(step_input(at).value)
 
 
-def test_playback_advances_one_step_per_tick_and_can_be_paused(pages: Any) -> None:
-    at = press(pages.open("replay.replay", id="exe_a", step="1"), "replay_play")
+def test_playback_advances_one_step_per_tick_and_can_be_paused(pages: Pages, run: str) -> None:
+    at = press(pages.open("replay.replay", id=run, step="1"), "replay_play")
     assert playing(at)
     assert "running" in texts(at)
     first = cursor_of(at)
@@ -400,8 +414,8 @@ def test_playback_advances_one_step_per_tick_and_can_be_paused(pages: Any) -> No
     assert step_of(at) == str(first + 1)
 
 
-def test_playback_stops_at_each_breakpoint_and_can_resume(pages: Any) -> None:
-    at = pages.open("replay.replay", id="exe_a")
+def test_playback_stops_at_each_breakpoint_and_can_resume(pages: Pages, run: str) -> None:
+    at = pages.open("replay.replay", id=run)
     at = at.text_input(key="replay_add_breakpoints").set_value("response").run(timeout=30)
     stops = []
     for _ in range(3):
@@ -413,8 +427,10 @@ def test_playback_stops_at_each_breakpoint_and_can_resume(pages: Any) -> None:
     assert "completed" in texts(at)
 
 
-def test_fast_playback_takes_several_steps_per_tick_and_stops_at_breakpoints(pages: Any) -> None:
-    at = pages.open("replay.replay", id="exe_a", replay_speed="10×")
+def test_fast_playback_takes_several_steps_per_tick_and_stops_at_breakpoints(
+    pages: Pages, run: str
+) -> None:
+    at = pages.open("replay.replay", id=run, replay_speed="10×")
     at = press(at, "replay_play")
     assert cursor_of(at) == 4
     at = press(at, "replay_play")
@@ -424,47 +440,41 @@ def test_fast_playback_takes_several_steps_per_tick_and_stops_at_breakpoints(pag
     assert not playing(at)
 
 
-def test_a_manual_move_stops_playback(pages: Any) -> None:
-    at = press(pages.open("replay.replay", id="exe_a", step="5"), "replay_play")
+def test_a_manual_move_stops_playback(pages: Pages, run: str) -> None:
+    at = press(pages.open("replay.replay", id=run, step="5"), "replay_play")
     cursor = cursor_of(at)
     at = press(at, "replay_back")
     assert not playing(at)
     assert cursor_of(at) == cursor - 1
 
 
-def test_a_link_to_another_step_stops_playback(pages: Any) -> None:
-    at = press(pages.open("replay.replay", id="exe_a", step="5"), "replay_play")
+def test_a_link_to_another_step_stops_playback(pages: Pages, run: str) -> None:
+    at = press(pages.open("replay.replay", id=run, step="5"), "replay_play")
     at.query_params["step"] = "2"
     at = at.run(timeout=30)
     assert not playing(at)
     assert cursor_of(at) == 2
 
 
-def test_a_tick_with_a_stale_url_does_not_move_the_cursor_back(pages: Any) -> None:
-    at = press(pages.open("replay.replay", id="exe_a", step="5"), "replay_play")
+def test_a_tick_with_a_stale_url_does_not_move_the_cursor_back(pages: Pages, run: str) -> None:
+    at = press(pages.open("replay.replay", id=run, step="5"), "replay_play")
     at = press(at, "replay_play")
     cursor = cursor_of(at)
     at.query_params["step"] = "5"
     assert cursor_of(at.run(timeout=30)) == cursor
 
 
-def test_a_connection_error_stops_playback(pages: Any, recorder: Any) -> None:
-    at = press(pages.open("replay.replay", id="exe_a", step="2"), "replay_play")
-    evaluate = recorder.answers["evaluate_replay"]
-
-    def silent(**options: Any) -> Any:
-        if "move" in options:
-            raise Unreachable("http://127.0.0.1:8080", "connection refused")
-        return evaluate(**options)
-
-    recorder.answers["evaluate_replay"] = silent
+def test_a_connection_error_stops_playback(pages: Pages, run: str) -> None:
+    at = press(pages.open("replay.replay", id=run, step="2"), "replay_play")
+    disconnect_moves(pages)
     at = at.run(timeout=30)
     assert not playing(at)
     assert "No response from the node" in at.error[0].value
 
 
-def test_the_chart_shows_at_most_three_attempts(pages: Any, recorder: Any) -> None:
-    stub_replay_api(recorder, execution(*[failed(number) for number in range(1, 9)]))
-    at = pages.open("replay.replay", id="exe_a", step="23")
+def test_the_chart_shows_at_most_three_attempts(pages: Pages, module_node: ServedNode) -> None:
+    attempts = [failed(number) for number in range(1, 9)]
+    run = record(module_node, pages.client, create_job(pages.client, "retried", 8), *attempts)
+    at = pages.open("replay.replay", id=run, step="23")
     (chart,) = at.get("vega_lite_chart")
     assert "attempts 4 to 6" in chart.proto.alt

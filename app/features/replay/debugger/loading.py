@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from analytics.replay.export import read_session
 from analytics.replay.recording import Recording, recording_of
@@ -14,11 +14,14 @@ from app.client.client import Client
 from app.features.replay.debugger.dap_arguments import LaunchArguments
 from app.features.replay.debugger.job_text import JobText, job_text
 from app.features.replay.debugger.trail import Thread, Trail
+from app.features.replay.downloads import download_session
 from app.sdk.chronos_client.errors import NotFound
 from engine.core.errors import ChronosError
 from engine.model.jobs.job import WORKFLOW
 
-Json = Mapping[str, Any]
+if TYPE_CHECKING:
+    pass
+
 THREADS_MAX: Final = 200
 """Maximum number of workflow steps whose runs are loaded. Failed steps have priority."""
 LATEST: Final = 100
@@ -51,15 +54,15 @@ def _default_run(client: Client, job: str) -> str:
     If the given job has no failed run, its latest run is used.
     """
     if job:
-        runs = client.job_executions(job_ref(job), LATEST)["executions"]
+        runs = client.api.jobs.list_executions(job_ref(job), limit=LATEST).first()["executions"]
     else:
-        runs = client.executions(status="failed", limit=1)["executions"]
+        runs = client.api.executions.list(status=["failed"], limit=1).first()["executions"]
     failed = (run["id"] for run in runs if run["status"] == "failed")
     begun = (run["id"] for run in runs if run["started_at"])
     chosen = next(failed, None) or next(begun, None)
     if chosen is None:
         raise NothingRecorded(f"{job} has not run yet" if job else "no run failed")
-    return str(chosen)
+    return chosen
 
 
 class _RunLoader:
@@ -71,7 +74,7 @@ class _RunLoader:
 
     def threads(self, run: str, name: str = "") -> Iterator[Thread]:
         """Yield the debugger thread of a run, or one thread per step of a workflow run."""
-        recording = read_session(json.loads(self._client.export_replay(run, "json"))).recording
+        recording = read_session(json.loads(download_session(self._client, run))).recording
         facts = recording.execution
         job, _, node = str(facts["job_id"]).partition(".")
         version = recording.state_at(len(recording)).job_version
@@ -82,10 +85,12 @@ class _RunLoader:
             yield Thread(name or str(facts["job_name"]), recording, document, node)
 
     def _steps(self, job: str, run: str, document: JobText, before: str) -> Iterator[Thread]:
-        states = self._client.workflow_run(job, run)["node_states"]
+        states = self._client.api.workflows.read_run(job, run)["node_states"]
         begun = [(node, state) for node, state in states.items() if state.get("started_at")]
         begun.sort(key=lambda pair: pair[1]["status"] != "failed")
-        for node, state in sorted(begun[:THREADS_MAX], key=lambda pair: pair[1]["started_at"]):
+        for node, state in sorted(
+            begun[:THREADS_MAX], key=lambda pair: pair[1]["started_at"] or ""
+        ):
             if state["execution_id"]:
                 # retention may have deleted this step's attempts before the others
                 with suppress(NotFound):
@@ -95,10 +100,10 @@ class _RunLoader:
 
     def _document(self, job: str, version: int | None, run: str) -> tuple[JobText, bool]:
         """Return the document of a job version, and whether the job is a workflow."""
-        number = version or int(self._client.execution(run)["job_version"])
+        number = version or self._client.api.executions.read(run)["job_version"]
         if (job, number) not in self._documents:
             try:
-                config = self._client.job_version(job, number)["config"]
+                config = self._client.api.jobs.read_version(job, number)["config"]
             except NotFound:
                 text = f"# {job} was deleted, with all of its versions\n"
                 self._documents[job, number] = JobText(f"{job}.yaml", text, {}, ()), False
@@ -108,7 +113,7 @@ class _RunLoader:
         return self._documents[job, number]
 
 
-def _without_request(run: str, node: str, state: Json) -> Recording:
+def _without_request(run: str, node: str, state: Mapping[str, Any]) -> Recording:
     """Build a start-and-end recording for a workflow step that sends no request.
 
     Conditions and approvals are such steps.
