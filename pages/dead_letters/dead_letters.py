@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 import pandas as pd
 import streamlit as st
@@ -14,6 +13,9 @@ from app.console.session import Console, show_failure
 from app.console.widgets.format import clock, counted, localize_timestamps, plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.moments import moment_field
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 PAGE = Page(
     "Dead letters",
@@ -37,7 +39,13 @@ def render(console: Console) -> None:
     filters = _filters(console)
     if filters is None:
         return
-    response = console.client.dead_letters(**filters, limit=SHOWN)
+    response = console.client.api.list_dead_letters(
+        namespace=filters["namespace"],
+        target=filters["target"],
+        recovered=filters["recovered"],
+        since=filters["since"],
+        limit=SHOWN,
+    )
     if response["total"]:
         # use the target's canonical name
         filter_target = filters["target"] and response["targets"][0]["target"]
@@ -55,7 +63,7 @@ def render(console: Console) -> None:
     _redrives(console)
 
 
-def _filters(console: Console) -> dict[str, Any] | None:
+def _filters(console: Console) -> types.RedriveRequest | None:
     """Show the dead letter filters and return their values, or None if a time is invalid."""
     with st.container(horizontal=True, vertical_alignment="bottom", key="filters_dead"):
         namespace = st.text_input("Namespace", key="dead_namespace", bind="query-params", width=150)
@@ -72,11 +80,11 @@ def _filters(console: Console) -> dict[str, Any] | None:
         "namespace": namespace.strip(),
         "target": target.strip(),
         "recovered": recovered,
-        "since": since,
+        "since": since or None,
     }
 
 
-def _target(console: Console, response: Mapping[str, Any]) -> str:
+def _target(console: Console, response: types.DeadLetters) -> str:
     """Show the number of dead letters per target, and return the selected target or ""."""
     rows = response["targets"]
     more = ", and more" if response["more"] else ""
@@ -104,7 +112,7 @@ def _target(console: Console, response: Mapping[str, Any]) -> str:
     return rows[chosen[0]]["target"] if chosen else ""
 
 
-def _runs(console: Console, response: Mapping[str, Any], filters: Mapping[str, Any]) -> None:
+def _runs(console: Console, response: types.DeadLetters, filters: types.RedriveRequest) -> None:
     target = filters["target"]
     rows = [row for row in response["dead_letters"] if target in ("", row["target"])]
     with card("Runs", "newest first; select some runs, or resend all of them", key="dead_runs"):
@@ -131,23 +139,17 @@ def _runs(console: Console, response: Mapping[str, Any], filters: Mapping[str, A
         if len(chosen) == 1 and st.button("Open", icon=":material/receipt_long:"):
             console.go("execution", id=chosen[0]["execution_id"])
         if console.may("execution:replay"):
-            _form(console, _request(chosen, filters))
+            selected = [row["execution_id"] for row in chosen]
+            _form(console, {"executions": selected} if selected else filters)
 
 
-def _request(chosen: Sequence[Mapping[str, Any]], filters: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the redrive request for the selected runs, or else for all that match the filters."""
-    if chosen:
-        return {"executions": [row["execution_id"] for row in chosen]}
-    return {name: value for name, value in filters.items() if value not in (None, "")}
-
-
-def _form(console: Console, chosen: Mapping[str, Any]) -> None:
+def _form(console: Console, chosen: types.RedriveRequest) -> None:
     with st.container(horizontal=True, vertical_alignment="bottom"):
         pace = st.number_input("A minute", 1, 60_000, 60, key="dead_pace", width=140)
         note = st.text_input("Note", key="dead_note", max_chars=200)
-    request = {**chosen, "per_minute": int(pace), "note": note}
+    request: types.RedriveRequest = {**chosen, "per_minute": pace, "note": note}
     try:
-        preview = console.client.start_redrive(request, dry_run=True)
+        preview = console.client.api.redrives.start(request, dry_run=True)
     except ApiError as error:
         show_failure(error)
         return
@@ -159,7 +161,7 @@ def _form(console: Console, chosen: Mapping[str, Any]) -> None:
     if st.button(label, type="primary", icon=":material/replay:", key="dead_start"):
         started = console.carry_out(
             f"redrive_{sorted(request.items())}",
-            lambda key: console.client.start_redrive(request, idempotency_key=key),
+            lambda key: console.client.api.redrives.start(request, idempotency_key=key),
             "Started",
         )
         if started is not None:
@@ -167,7 +169,7 @@ def _form(console: Console, chosen: Mapping[str, Any]) -> None:
 
 
 def _redrives(console: Console) -> None:
-    rows = console.client.redrives()["redrives"]
+    rows = console.client.api.redrives.list()["redrives"]
     if not rows:
         return
     with card("Sent again", key="redrives"):
@@ -200,11 +202,11 @@ def _redrives(console: Console) -> None:
                 _cancel_button(console, row)
 
 
-def _cancel_button(console: Console, row: dict[str, Any]) -> None:
+def _cancel_button(console: Console, row: types.Redrive) -> None:
     def cancel() -> None:
         done = console.carry_out(
             f"cancel_{row['id']}",
-            lambda key: console.client.cancel_redrive(row["id"], idempotency_key=key),
+            lambda key: console.client.api.redrives.cancel(row["id"], idempotency_key=key),
             "Cancelled",
         )
         if done is not None:

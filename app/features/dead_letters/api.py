@@ -3,19 +3,24 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import Annotated
+from typing import Annotated, cast
 
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import Key, Limit, actor_of, confirm_read, instant, services_of
 from app.api.envelope import Envelope, Reply, documents, errors, json_body
 from app.api.problems import Refusal, answer, fetched, not_found
 from app.api.routing import ApiRouter, needs
-from app.features.dead_letters.schemas import DeadLetters, RedriveRequest, Redrives
+from app.features.dead_letters.schemas import (
+    DeadLetter,
+    DeadLetters,
+    DeadTarget,
+    RedriveRequest,
+    Redrives,
+)
 from app.features.dead_letters.schemas import Redrive as RedriveShape
 from app.features.dead_letters.selection import (
     DeadLetterEntry,
@@ -29,7 +34,6 @@ from app.writes.refused import values_not_stored
 from engine.core.clock import rfc3339
 from engine.core.errors import Problem
 from engine.core.ids import redrive_id
-from engine.model.jobs.job import Document
 from engine.model.runs.inputs import lacks_values
 from engine.model.runs.redrive import Redrive
 from engine.model.runs.redrive_document import (
@@ -86,7 +90,7 @@ async def list_dead_letters(
     )
     chosen = default_to_last_week(selection, services.clock.now_us())
     letters, has_more = await _find_dead_letters(services, chosen)
-    result = {
+    result: DeadLetters = {
         "targets": _summarize_by_target(letters),
         "dead_letters": [_dead_letter_document(letter) for letter in letters[:limit]],
         "total": len(letters),
@@ -104,7 +108,7 @@ async def list_dead_letters(
     openapi_extra=json_body(RedriveRequest),
 )
 @needs("execution:replay")
-async def start_redrive(request: Request, key: Key, dry_run: bool = False) -> Response:
+async def start_redrive(request: Request, key: Key, dry_run: bool = False) -> Reply[RedriveShape]:
     """Start a redrive, which reruns dead letters at a limited rate per minute.
 
     With `dry_run`, only report how many runs there are and how long they would take.
@@ -114,7 +118,7 @@ async def start_redrive(request: Request, key: Key, dry_run: bool = False) -> Re
     identity = redrive_id(key)
     existing = [candidate for candidate in services.view.redrives() if candidate.id == identity]
     if existing and not dry_run:  # a repeated request
-        return answer(redrive_document(existing[0]), 202)
+        return answer(_describe_redrive(existing[0]), 202)
     letters, _ = await _find_dead_letters(
         services, default_to_last_week(options.chosen, services.clock.now_us())
     )
@@ -142,16 +146,16 @@ async def start_redrive(request: Request, key: Key, dry_run: bool = False) -> Re
         by=actor,
     )
     if dry_run:
-        return answer(redrive_document(redrive))
+        return answer(_describe_redrive(redrive))
     await services.gate.writer(RedriveWrites).start(redrive, actor=actor, request_id=key)
-    return answer(redrive_document(_find_redrive(services, identity)), 202)
+    return answer(_describe_redrive(_find_redrive(services, identity)), 202)
 
 
 @router.get("/redrives")
 async def list_redrives(request: Request) -> Reply[Redrives]:
     """List redrives, newest first."""
     redrives = [
-        redrive_document(redrive) for redrive in reversed(services_of(request).view.redrives())
+        _describe_redrive(redrive) for redrive in reversed(services_of(request).view.redrives())
     ]
     return fetched(request, {"redrives": redrives, "total": len(redrives)})
 
@@ -165,7 +169,7 @@ async def cancel_redrive(request: Request, identity: str, key: Key) -> Reply[Red
     await services.gate.writer(RedriveWrites).cancel(
         identity, actor=actor_of(request), request_id=key
     )
-    return answer(redrive_document(_find_redrive(services, identity)))
+    return answer(_describe_redrive(_find_redrive(services, identity)))
 
 
 async def _find_dead_letters(
@@ -176,6 +180,10 @@ async def _find_dead_letters(
     return await run_in_threadpool(find_dead_letters, services.history, services.view, chosen)
 
 
+def _describe_redrive(redrive: Redrive) -> RedriveShape:
+    return cast("RedriveShape", redrive_document(redrive))
+
+
 def _find_redrive(services: Services, identity: str) -> Redrive:
     for redrive in services.view.redrives():
         if redrive.id == identity:
@@ -183,7 +191,7 @@ def _find_redrive(services: Services, identity: str) -> Redrive:
     raise not_found("redrive", identity, "use an id listed by GET /api/v1/redrives")
 
 
-def _summarize_by_target(letters: list[DeadLetterEntry]) -> list[Document]:
+def _summarize_by_target(letters: list[DeadLetterEntry]) -> list[DeadTarget]:
     """Summarize dead letters by target, starting with the target that has the most."""
     groups: defaultdict[str, list[DeadLetterEntry]] = defaultdict(list)
     for letter in letters:
@@ -201,7 +209,7 @@ def _summarize_by_target(letters: list[DeadLetterEntry]) -> list[Document]:
     ]
 
 
-def _dead_letter_document(letter: DeadLetterEntry) -> Document:
+def _dead_letter_document(letter: DeadLetterEntry) -> DeadLetter:
     run, job = letter.run, letter.job
     return {
         "execution_id": run.id,

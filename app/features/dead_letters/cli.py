@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Final
+from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
 from app.cli.times import TIME
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 app = typer.Typer(
     help="List dead letters (permanently failed runs) and run them again.", no_args_is_help=True
@@ -57,7 +60,7 @@ def list_dead_letters(
 ) -> None:
     """List runs that failed permanently and were not run again, newest first."""
     with connected(context) as client:
-        data = client.dead_letters(
+        data = client.api.list_dead_letters(
             target=target,
             namespace=namespace,
             job=job,
@@ -100,19 +103,19 @@ def redrive(
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Run dead letters again, oldest first, using each job's current version."""
-    filters: dict[str, Any] = {
+    request: types.RedriveRequest = {
         "executions": executions or None,
         "target": target,
         "namespace": namespace,
         "job": job,
-        "since": since,
-        "until": until,
+        "since": since or None,
+        "until": until or None,
         "recovered": recovered,
         "note": note,
+        "per_minute": per_minute,
     }
-    request = {name: value for name, value in filters.items() if value not in (None, "")}
     with connected(context) as client:
-        data = client.start_redrive(request | {"per_minute": per_minute}, dry_run=dry_run)
+        data = client.api.redrives.start(request, dry_run=dry_run)
     if dry_run:
         runs = "1 run" if data["total"] == 1 else f"{data['total']:,} runs"
         show(data, output, [f"{runs}, in {data['lasts']}"])
@@ -124,7 +127,7 @@ def redrive(
 def redrives(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List redrives of dead letters and their progress, newest first."""
     with connected(context) as client:
-        data = client.redrives()
+        data = client.api.redrives.list()
     show(data["redrives"], output, rows(data["redrives"], REDRIVES))
 
 
@@ -136,5 +139,5 @@ def cancel(
 ) -> None:
     """Cancel a redrive. Runs that have already started continue."""
     with connected(context) as client:
-        data = client.cancel_redrive(identity)
+        data = client.api.redrives.cancel(identity)
     show(data, output, rows([data], REDRIVES))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.history.readable import Readable
@@ -15,7 +15,7 @@ class DeadLetter(NamedTuple):
 
     id: ExecutionId
     job_id: JobId
-    status: str
+    status: Literal["failed", "unknown"]
     error: str
     status_code: int
     attempts: int

@@ -2,52 +2,58 @@
 
 from __future__ import annotations
 
-from typing import Any
+from engine.model.runs.execution import AttemptOutcome
+from tests.app.pages.test_pages import press, texts
+from tests.kit.fixtures.pages import Pages
+from tests.kit.served import ServedNode
 
-from tests.app.pages.test_pages import press
-from tests.kit.fixtures.pages import Pages, RecordingClient
+PAGE = "dead_letters.dead_letters"
+
+
+def fail_run(pages: Pages, node: ServedNode, namespace: str, host: str) -> str:
+    """Create a job with one dead letter, and return the ID of that run."""
+    job = {
+        "name": host,
+        "namespace": namespace,
+        "schedule": "@yearly",
+        "retry_policy": {"max_attempts": 1},
+        "webhook": {"url": f"https://{host}.example/run"},
+    }
+    run = pages.client.api.jobs.trigger(pages.client.api.jobs.create(job)["id"])["id"]
+    node.door.begin(run)
+    node.door.finish(run, AttemptOutcome.FAILED)
+    assert node.door.history.wait_for(node.door.store.view.applied_index, 60)
+    return run
+
+
+def redriven_runs(node: ServedNode) -> list[str]:
+    return [run for run, _ in node.door.store.view.redrives()[-1].runs]
 
 
 def test_listed_runs_are_redriven_at_the_chosen_rate(
-    recorder: RecordingClient, pages: Pages
+    module_pages: Pages, module_node: ServedNode
 ) -> None:
-    at = pages.open("dead_letters.dead_letters", dead_namespace="ops")
+    run = fail_run(module_pages, module_node, "ops", "listed")
+    fail_run(module_pages, module_node, "shop", "unlisted")
+    at = module_pages.open(PAGE, dead_namespace="ops")
     assert not at.exception
-    filters = recorder.called("dead_letters")[0][1]
-    assert (filters["namespace"], filters["target"], filters["recovered"]) == ("ops", "", None)
-    at.number_input(key="dead_pace").set_value(30).run()
+    assert list(at.dataframe[1].value["job"]) == ["ops/listed"]
+    at.number_input(key="dead_pace").set_value(30)
     at.button(key="dead_start").click().run()
-    [(request, options)] = [
-        call for call in recorder.called("start_redrive") if "dry_run" not in call[1]
-    ]
-    assert request[0]["per_minute"] == 30
-    assert request[0]["namespace"] == "ops"
-    assert request[0]["since"]
-    assert options["idempotency_key"]
+    assert redriven_runs(module_node) == [run]
+    redrive = module_pages.client.api.redrives.list()["redrives"][0]
+    assert redrive["per_minute"] == 30
+    assert "No dead letters" in texts(at)
+    assert f"Cancel {redrive['id']} now" in [button.label for button in at.button]
 
 
-def test_target_links_to_its_dead_letters(recorder: RecordingClient, pages: Pages) -> None:
-    press(pages.open("targets.targets"), "Its dead letters")
-    [(page, params)] = pages.went
+def test_target_links_to_its_dead_letters(module_pages: Pages, module_node: ServedNode) -> None:
+    run = fail_run(module_pages, module_node, "default", "api")
+    fail_run(module_pages, module_node, "default", "other")
+    press(module_pages.open("targets.targets", target="api.example:443"), "Its dead letters")
+    [(page, params)] = module_pages.went
     assert (page, params) == ("dead_letters", {"dead_target": "api.example:443"})
-    at = pages.open("dead_letters.dead_letters", **params)
-    assert recorder.called("dead_letters")[0][1]["target"] == "api.example:443"
+    at = module_pages.open(PAGE, **params)
+    assert list(at.dataframe[0].value["target"]) == ["api.example:443"]
     at.button(key="dead_start").click().run()
-    (request,), _ = recorder.called("start_redrive")[-1]
-    assert request["target"] == "api.example:443"
-
-
-def test_page_shows_an_empty_state_without_dead_letters(
-    recorder: RecordingClient, pages: Pages
-) -> None:
-    empty: dict[str, Any] = {"targets": [], "dead_letters": [], "total": 0, "more": False}
-    recorder.answers["dead_letters"] = empty | {"since": None}
-    recorder.answers["redrives"] = {"redrives": [], "total": 0}
-    at = pages.open("dead_letters.dead_letters")
-    assert not at.exception
-    assert "No dead letters" in "".join(element.value for element in at.markdown)
-
-
-def test_a_running_redrive_can_be_cancelled(recorder: RecordingClient, pages: Pages) -> None:
-    at = pages.open("dead_letters.dead_letters")
-    assert any("Cancel" in button.label for button in at.button)
+    assert redriven_runs(module_node) == [run]
