@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final, Literal, cast
 
 import pandas as pd
 import streamlit as st
@@ -17,10 +17,13 @@ from app.console.widgets.groups import job_choice
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.moments import moment_field
 
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 PAGE = Page(
     "Catch-up", ":material/event_repeat:", 14, "Operate", keywords="backfill missed rerun past"
 )
-WHICH: Final = {
+WHICH: Final[dict[Literal["undone", "skipped", "failed", "all"], str]] = {
     "undone": "skipped or failed",
     "skipped": "skipped",
     "failed": "failed",
@@ -42,7 +45,7 @@ def render(console: Console) -> None:
 
 
 def _missed(console: Console) -> None:
-    response = console.client.missed()
+    response = console.client.api.list_missed()
     rows = response["missed"]
     caption = "fire times that were due while no leader could run them, and were not caught up"
     with card("Missed in the last 7 days", caption, key="missed"):
@@ -83,7 +86,7 @@ def _short_reason(reason: str) -> str:
     return reason.partition(" while ")[2] or reason.removeprefix("missed: ")
 
 
-def _prefill_form(console: Console, row: dict[str, Any]) -> None:
+def _prefill_form(console: Console, row: types.MissedStretch) -> None:
     """Copy a selected row into the backfill form once, so that the user can still edit it."""
     if st.session_state.get("missed_chosen") != row["execution_id"]:
         st.session_state["missed_chosen"] = row["execution_id"]
@@ -92,7 +95,7 @@ def _prefill_form(console: Console, row: dict[str, Any]) -> None:
 
 
 def _backfills(console: Console) -> None:
-    rows = console.client.backfills()["backfills"]
+    rows = console.client.api.backfills.list()["backfills"]
     with card("Backfills", key="backfills"):
         if not rows:
             empty_state(
@@ -134,11 +137,11 @@ def _backfills(console: Console) -> None:
                 _cancel_button(console, row)
 
 
-def _cancel_button(console: Console, row: dict[str, Any]) -> None:
+def _cancel_button(console: Console, row: types.Backfill) -> None:
     def cancel() -> None:
         done = console.carry_out(
             f"cancel_{row['id']}",
-            lambda key: console.client.cancel_backfill(row["id"], idempotency_key=key),
+            lambda key: console.client.api.backfills.cancel(row["id"], idempotency_key=key),
             "Cancelled",
         )
         if done is not None:
@@ -165,25 +168,33 @@ def _form(console: Console) -> None:
         if not ref or not since or until is None:
             st.caption("Choose a job and a start time to preview what would run.")
             return
-        request = {"from": since, "which": which, "parallel": parallel, "note": note}
-        request |= {"until": until} if until else {}
+        request: types.BackfillRequest = {
+            "from": since,
+            "which": which,
+            "parallel": parallel,
+            "note": note,
+        }
+        if until:
+            request["until"] = until
         try:
-            preview = console.client.start_backfill(ref, request, dry_run=True)
+            preview = console.client.api.jobs.start_backfill(ref, request, dry_run=True)
         except ApiError as error:
             show_failure(error)
             return
-        _preview(console, preview)
+        _preview(console, cast("types.BackfillPreview", preview))
         if st.button("Start", type="primary", icon=":material/play_arrow:"):
             started = console.carry_out(
                 f"backfill_{sorted(request.items())}_{ref}",
-                lambda key: console.client.start_backfill(ref, request, idempotency_key=key),
+                lambda key: console.client.api.jobs.start_backfill(
+                    ref, request, idempotency_key=key
+                ),
                 "Started",
             )
             if started is not None:
                 st.rerun()
 
 
-def _preview(console: Console, preview: dict[str, Any]) -> None:
+def _preview(console: Console, preview: types.BackfillPreview) -> None:
     usual = f", {milliseconds(preview['usual_ms'])} each" if preview["usual_ms"] else ""
     lasts = f", about **{preview['lasts']}** in all" if preview["lasts"] else ""
     st.markdown(f"**{counted(preview['total'], 'run')}**{usual}{lasts}")

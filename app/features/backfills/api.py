@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Final
+from typing import Annotated, Final, cast
 
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import read_object
 from app.api.deps import (
@@ -31,7 +30,6 @@ from engine.core.durations import format_duration
 from engine.core.errors import Problem
 from engine.core.ids import backfill_id
 from engine.history.queries.fire_times import missed_ranges, was_backfilled
-from engine.model.jobs.job import Document
 from engine.model.runs.backfill import Backfill
 from engine.model.runs.backfill_document import backfill_document, parse_backfill
 
@@ -52,7 +50,9 @@ router = ApiRouter(
     openapi_extra=json_body(BackfillRequest),
 )
 @needs("backfill:create")
-async def start_backfill(request: Request, ref: str, key: Key, dry_run: bool = False) -> Response:
+async def start_backfill(
+    request: Request, ref: str, key: Key, dry_run: bool = False
+) -> Reply[BackfillShape | BackfillPreview]:
     """Start a backfill that runs a job's past fire times, a few at a time.
 
     With `dry_run`, only preview the backfill.
@@ -178,13 +178,15 @@ def _find(services: Services, identity: str) -> Backfill:
     raise not_found("backfill", identity, "use an id listed by GET /api/v1/backfills")
 
 
-def _backfill_response(services: Services, backfill: Backfill) -> Document:
+def _backfill_response(services: Services, backfill: Backfill) -> BackfillShape:
     job = services.view.job(backfill.job_id)
-    return backfill_document(backfill, f"{job.namespace}/{job.name}" if job else "")
+    name = f"{job.namespace}/{job.name}" if job else ""
+    return cast("BackfillShape", backfill_document(backfill, name))
 
 
-def _preview(services: Services, plan: BackfillPlan) -> Document:
-    return _backfill_response(services, plan.backfill) | {
+def _preview(services: Services, plan: BackfillPlan) -> BackfillPreview:
+    return {
+        **_backfill_response(services, plan.backfill),
         "first": [rfc3339(fire) for fire in plan.first],
         "usual_ms": plan.usual_ms,
         "lasts": None

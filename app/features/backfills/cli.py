@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Final
+from typing import TYPE_CHECKING, Annotated, Final, cast
 
 import typer
 
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
 from app.cli.times import TIME
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 app = typer.Typer(help="Run a job for past fire times.", no_args_is_help=True)
 
@@ -42,16 +45,18 @@ def start(
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Run a job for past fire times, a few at a time, within its concurrency limits."""
-    document: dict[str, Any] = {"from": since, "which": which, "parallel": parallel, "note": note}
+    document = {"from": since, "which": which, "parallel": parallel, "note": note}
     document |= {"until": until} if until else {}
+    request = cast("types.BackfillRequest", document)  # the node validates `which`
     with connected(context) as client:
-        data = client.start_backfill(ref, document, dry_run=dry_run)
+        data = client.api.jobs.start_backfill(ref, request, dry_run=dry_run)
     if not dry_run:
         show(data, output, rows([data], COLUMNS))
         return
-    lasts = f"about {data['lasts']}" if data["lasts"] else "an unknown time"
+    preview = cast("types.BackfillPreview", data)
+    lasts = f"about {preview['lasts']}" if preview["lasts"] else "an unknown time"
     summary = f"{data['total']:,} fire times in {data['stretches']} ranges, taking {lasts}"
-    show(data, output, [summary, *data["first"], *(["..."] if data["total"] > 20 else [])])
+    show(data, output, [summary, *preview["first"], *(["..."] if data["total"] > 20 else [])])
 
 
 @app.command("list")
@@ -62,7 +67,7 @@ def list_backfills(
 ) -> None:
     """List backfills, newest first."""
     with connected(context) as client:
-        data = client.backfills(job)
+        data = client.api.backfills.list(job=job)
     show(data, output, rows(data["backfills"], COLUMNS))
 
 
@@ -70,7 +75,7 @@ def list_backfills(
 def get(context: typer.Context, identity: Identity, output: OutputOption = Output.TABLE) -> None:
     """Show the progress of a backfill."""
     with connected(context) as client:
-        data = client.backfill(identity)
+        data = client.api.backfills.read(identity)
     show(data, output, rows([data], COLUMNS))
 
 
@@ -78,7 +83,7 @@ def get(context: typer.Context, identity: Identity, output: OutputOption = Outpu
 def cancel(context: typer.Context, identity: Identity, output: OutputOption = Output.TABLE) -> None:
     """Cancel a backfill. Runs that have already started continue."""
     with connected(context) as client:
-        data = client.cancel_backfill(identity)
+        data = client.api.backfills.cancel(identity)
     show(data, output, rows([data], COLUMNS))
 
 
@@ -92,5 +97,5 @@ def missed(
 ) -> None:
     """List the fire times that the cluster missed and did not catch up on."""
     with connected(context) as client:
-        data = client.missed(since, job)
+        data = client.api.list_missed(since=since, job=job)
     show(data, output, rows(data["missed"], MISSED))
