@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from typing import cast
+
 from fastapi import Depends
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from analytics.stats.canary import Interval, VersionStatistics, compare
 from app.api.body import body_of, read_object
@@ -20,16 +21,18 @@ from app.api.merge import merged
 from app.api.problems import Refusal, answer, fetched
 from app.api.routing import ApiRouter, needs
 from app.features.canaries.queries import canary_version_runs
-from app.features.canaries.schemas import Canary, CanaryMove, CanaryRequest
+from app.features.canaries.schemas import Canary, CanaryMove, CanaryRequest, CanarySide
+from app.features.canaries.schemas import Interval as IntervalShape
 from app.features.canaries.writes import CanaryWrites
 from app.features.jobs.schemas import Job
 from app.features.jobs.versions_api import catch_up
+from app.node.services import Services
 from engine.core.clock import rfc3339
 from engine.core.durations import format_duration
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.canary_document import COMMENT_BYTES_MAX, parse_canary
 from engine.model.jobs.document import job_document
-from engine.model.jobs.job import Document
+from engine.model.jobs.job import Job as StoredJob
 from engine.model.validation.reader import Reader
 
 router = ApiRouter(
@@ -64,7 +67,7 @@ async def start_canary(request: Request, ref: str, key: Key) -> Reply[Job]:
         said=options.changes,
         canary=options.rule,
     )
-    return answer(job_response(services, changed), 201)
+    return answer(_job_document(services, changed), 201)
 
 
 @router.get("", responses=errors(404, 409))
@@ -115,7 +118,7 @@ async def raise_canary(request: Request, ref: str, key: Key) -> Reply[Job]:
     raised = await services.gate.writer(CanaryWrites).go_on(
         job.id, reason=reason, actor=actor_of(request), request_id=key
     )
-    return answer(job_response(services, raised))
+    return answer(_job_document(services, raised))
 
 
 @router.post(
@@ -140,13 +143,13 @@ async def roll_back_canary(request: Request, ref: str, key: Key) -> Reply[Job]:
     return await _end_canary(request, ref, key, is_promoted=False)
 
 
-async def _end_canary(request: Request, ref: str, key: str, *, is_promoted: bool) -> Response:
+async def _end_canary(request: Request, ref: str, key: str, *, is_promoted: bool) -> Reply[Job]:
     services = services_of(request)
     reason, job = await _read_reason(request), find_job(services, ref)
     ended = await services.gate.writer(CanaryWrites).end(
         job.id, is_promoted=is_promoted, reason=reason, actor=actor_of(request), request_id=key
     )
-    return answer(job_response(services, ended))
+    return answer(_job_document(services, ended))
 
 
 async def _read_reason(request: Request) -> str:
@@ -161,7 +164,11 @@ async def _read_reason(request: Request) -> str:
     return reason
 
 
-def _version_document(version: int, side: VersionStatistics) -> Document:
+def _job_document(services: Services, job: StoredJob) -> Job:
+    return cast("Job", job_response(services, job))
+
+
+def _version_document(version: int, side: VersionStatistics) -> CanarySide:
     return {
         "version": version,
         "runs": side.runs,
@@ -171,5 +178,7 @@ def _version_document(version: int, side: VersionStatistics) -> Document:
     }
 
 
-def _interval_document(interval: Interval | None) -> Document | None:
-    return interval._asdict() if interval else None
+def _interval_document(interval: Interval | None) -> IntervalShape | None:
+    return (
+        {"value": interval.value, "low": interval.low, "high": interval.high} if interval else None
+    )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Annotated, Any, Final
+from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import typer
 
@@ -13,6 +13,9 @@ from app.cli.documents import reference
 from app.cli.files import read_objects
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import connected
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 app = typer.Typer(
     help="Try a new version of a job or workflow on a percentage of its runs.", no_args_is_help=True
@@ -78,22 +81,28 @@ def start(
     new: dict[str, Any] = {}
     for document in read_objects(file, _EXAMPLE) if file else ():
         new |= document
-    request: dict[str, Any] = {
+    # The node reports steps that are not numbers.
+    percents: list[Any] = [
+        int(step) if step.strip().isdecimal() else step for step in steps.split(",")
+    ]
+    request: types.CanaryRequest = {
         "changes": new | patch_of(changes or ()),
-        "steps": [int(step) if step.strip().isdecimal() else step for step in steps.split(",")],
+        "steps": percents,
         "after_runs": after_runs,
         "roll_back": roll_back,
         "may_take": may_take,
         "comment": comment,
     }
-    request |= {"after": after} if after else {}
+    if after:
+        request["after"] = after
     with connected(context) as client:
-        job = client.start_canary(ref, request)
+        job = client.api.jobs.start_canary(ref, request)
     show(job, output, [_canary_summary(job)])
 
 
-def _canary_summary(job: dict[str, Any]) -> str:
+def _canary_summary(job: types.Job) -> str:
     trial = job["canary"]
+    assert trial is not None
     return f"{reference(job)}: version {trial['version']} takes {trial['percent']} % of the runs"
 
 
@@ -101,11 +110,11 @@ def _canary_summary(job: dict[str, Any]) -> str:
 def get(context: typer.Context, ref: Ref, output: OutputOption = Output.TABLE) -> None:
     """Compare the old and new versions of a job by their runs since the canary started."""
     with connected(context) as client:
-        data = client.canary(ref)
+        data = client.api.jobs.read_canary(ref)
     show(data, output, _comparison_lines(data))
 
 
-def _comparison_lines(data: dict[str, Any]) -> Iterator[str]:
+def _comparison_lines(data: types.Canary) -> Iterator[str]:
     yield (
         f"version {data['new']['version']} takes {data['percent']} %, "
         f"step {data['step']} of {len(data['steps'])}, tried since {data['started_at']}"
@@ -124,18 +133,18 @@ def _comparison_lines(data: dict[str, Any]) -> Iterator[str]:
     yield data["words"]
 
 
-def _interval(interval: dict[str, float] | None, times: int, unit: str) -> str:
+def _interval(interval: types.Interval | None, times: int, unit: str) -> str:
     if interval is None:
         return "not known"
-    value, low, high = (f"{interval[name] * times:.0f}" for name in ("value", "low", "high"))
-    return f"{value} {unit} ({low} to {high})"
+    value, low, high = interval["value"], interval["low"], interval["high"]
+    return f"{value * times:.0f} {unit} ({low * times:.0f} to {high * times:.0f})"
 
 
 @app.command("next")
 def go_on(context: typer.Context, ref: Ref, reason: Reason = "") -> None:
     """Advance a canary to its next percentage without waiting for its conditions."""
     with connected(context) as client:
-        job = client.raise_canary(ref, reason)
+        job = client.api.jobs.raise_canary(ref, {"reason": reason})
     write(_canary_summary(job))
 
 
@@ -143,7 +152,7 @@ def go_on(context: typer.Context, ref: Ref, reason: Reason = "") -> None:
 def promote(context: typer.Context, ref: Ref, reason: Reason = "") -> None:
     """End a canary by using the new job version for all runs."""
     with connected(context) as client:
-        job = client.promote_canary(ref, reason)
+        job = client.api.jobs.promote_canary(ref, {"reason": reason})
     write(f"{reference(job)}: version {job['version']} takes all runs")
 
 
@@ -151,5 +160,5 @@ def promote(context: typer.Context, ref: Ref, reason: Reason = "") -> None:
 def rollback(context: typer.Context, ref: Ref, reason: Reason = "") -> None:
     """End a canary by restoring the previous job version as the newest one."""
     with connected(context) as client:
-        job = client.roll_back_canary(ref, reason)
+        job = client.api.jobs.roll_back_canary(ref, {"reason": reason})
     write(f"{reference(job)}: rolled back, as version {job['version']}")
