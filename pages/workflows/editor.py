@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from itertools import pairwise
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final, cast
 
 import streamlit as st
 
@@ -25,7 +26,9 @@ from pages.workflows.canvas.editor_state import CanvasState, canvas_state_for
 from pages.workflows.inputs import run_button_with_inputs
 from pages.workflows.steps import step_form
 
-Json = dict[str, Any]
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 PAGE: Final = "workflow"
 TYPES: Final = ("http", *CONFIGS, *sorted({*STEPS} - {"http", *CONFIGS}))
 NEW_WORKFLOW_YAML: Final = """\
@@ -40,7 +43,7 @@ edges: []
 """
 
 
-def workflow_editor(console: Console, stored: Json | None) -> None:
+def workflow_editor(console: Console, stored: types.Workflow | None) -> None:
     """Show the editor for an existing workflow, or for a new one if `stored` is None."""
     if stored:
         writing = yaml_draft_for(
@@ -100,25 +103,30 @@ def _draw(console: Console, drawing: CanvasState, room: str) -> None:
 
 def _plan(
     console: Console, writing: YamlDraft, deadline: str
-) -> tuple[Json, list[tuple[str, str]]]:
+) -> tuple[types.WorkflowPlan | None, list[tuple[str, str]]]:
     """Return the forecast for a workflow run, and the errors that saving would report."""
     document, unreadable = writing.read()
     if unreadable:
-        return {}, [("", unreadable)]
+        return None, [("", unreadable)]
     if not document.get("nodes"):
-        return {}, []
+        return None, []
     try:
-        return console.client.plan_workflow(document, by=deadline), []
+        return console.client.api.workflows.plan(_as_request(document), by=deadline), []
     except ApiError as error:
         errors = [(detail["field"], detail["reason"]) for detail in error.details]
-        return {}, errors or [("", error.message)]
+        return None, errors or [("", error.message)]
     except Unreachable as error:
-        return {}, [("", f"No response from the node: {error.reason}")]
+        return None, [("", f"No response from the node: {error.reason}")]
 
 
-def _annotate_graph(data: Json, plan: Json) -> Json:
+def _as_request(document: Mapping[str, Any]) -> types.WorkflowDocument:
+    """Return the user's document as a request body, which the node validates."""
+    return cast("types.WorkflowDocument", document)
+
+
+def _annotate_graph(data: Mapping[str, Any], plan: types.WorkflowPlan | None) -> dict[str, Any]:
     """Add each step's usual duration and the critical path to the workflow graph."""
-    steps, critical = plan.get("steps", {}), _critical_path(plan)
+    steps, critical = plan["steps"] if plan else {}, _critical_path(plan)
     path = set(pairwise(critical))
     return {
         **data,
@@ -138,16 +146,16 @@ def _annotate_graph(data: Json, plan: Json) -> Json:
     }
 
 
-def _critical_path(plan: Json) -> list[str]:
+def _critical_path(plan: types.WorkflowPlan | None) -> list[str]:
     """Return the plan's critical path, or an empty list if no step takes any time."""
     return plan["critical"] if plan and plan["begins"] != plan["ends"] else []
 
 
-def _usual_duration_ms(steps: Json, name: str) -> float | None:
+def _usual_duration_ms(steps: Mapping[str, types.StepPlan], name: str) -> float | None:
     return steps[name]["usual_ms"] if name in steps else None
 
 
-def _show_plan(plan: Json, zone: str) -> None:
+def _show_plan(plan: types.WorkflowPlan | None, zone: str) -> None:
     """Show when the next workflow run will finish, and how it could meet its deadline."""
     if not plan:
         return
@@ -164,19 +172,19 @@ def _show_plan(plan: Json, zone: str) -> None:
             st.markdown("\n".join([lines[0], "", *(f"- {line}" for line in lines[1:])]))
 
 
-def _save(console: Console, writing: YamlDraft, stored: Json | None) -> None:
+def _save(console: Console, writing: YamlDraft, stored: types.Workflow | None) -> None:
     writing.faults = []
     try:
-        document = workflow_document_from_text(writing.text)
+        document = _as_request(workflow_document_from_text(writing.text))
     except InvalidDocument as error:
         writing.faults = [("", str(error.problems[0]))]
         st.rerun()
 
-    def write(key: str) -> Json:
+    def write(key: str) -> types.Workflow:
         if not stored:
-            return console.client.create_workflow(document, idempotency_key=key)
-        return console.client.update_workflow(
-            stored["id"], document, if_match=f'"{writing.version}"', idempotency_key=key
+            return console.client.api.workflows.create(document, idempotency_key=key)
+        return console.client.api.workflows.update(
+            stored["id"], document, if_match=writing.version, idempotency_key=key
         )
 
     intent = f"save_{writing.name}_{writing.version}_{hash(writing.text)}"
@@ -189,7 +197,7 @@ def _save(console: Console, writing: YamlDraft, stored: Json | None) -> None:
     console.go(PAGE, id=saved["id"])
 
 
-def _run(console: Console, stored: Json, *, is_changed: bool) -> None:
+def _run(console: Console, stored: types.Workflow, *, is_changed: bool) -> None:
     """The button that runs it as it is saved; what it can be given is asked first."""
     icon = ":material/play_arrow:"
     inputs = run_button_with_inputs(
@@ -199,18 +207,20 @@ def _run(console: Console, stored: Json, *, is_changed: bool) -> None:
         return
     run = console.carry_out(
         f"run_{stored['id']}_{inputs}",
-        lambda key: console.client.run_workflow(stored["id"], inputs, idempotency_key=key),
+        lambda key: console.client.api.workflows.trigger(
+            stored["id"], {"inputs": inputs}, idempotency_key=key
+        ),
         "Running",
     )
     if run is not None:
         console.go(PAGE, id=stored["id"], run=run["id"])
 
 
-def _deletion(console: Console, stored: Json) -> None:
+def _deletion(console: Console, stored: types.Workflow) -> None:
     def delete() -> None:
         done = console.carry_out(
             f"delete_{stored['id']}",
-            lambda key: console.client.delete_workflow(stored["id"], idempotency_key=key),
+            lambda key: console.client.api.workflows.delete(stored["id"], idempotency_key=key),
             "Deleted",
         )
         if done is not None:

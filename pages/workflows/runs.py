@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Callable
 from functools import partial
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import streamlit as st
 
@@ -19,7 +19,9 @@ from pages.workflows.editor import PAGE
 from pages.workflows.inputs import changed_inputs
 from pages.workflows.worker_results import worker_results
 
-Json = dict[str, Any]
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 OPEN: Final = ("pending", "running")
 _COLORS: Final = {
     **STATUS_COLOR,
@@ -31,9 +33,9 @@ _RESUME: Final = "A new run repeats what failed or was compensated, and reuses e
 _RESUME_AGAIN: Final = "This run was already resumed. Resuming it again sends the same steps twice."
 
 
-def workflow_run(console: Console, workflow: Json, identity: str) -> None:
+def workflow_run(console: Console, workflow: types.Workflow, identity: str) -> None:
     """Show a workflow run, refreshing it every second while it is in progress."""
-    run = console.client.workflow_run(workflow["id"], identity)
+    run = console.client.api.workflows.read_run(workflow["id"], identity)
     if run["status"] in OPEN:
         _live(console, workflow, identity)
     else:
@@ -41,14 +43,14 @@ def workflow_run(console: Console, workflow: Json, identity: str) -> None:
 
 
 @st.fragment(run_every="1s")
-def _live(console: Console, workflow: Json, identity: str) -> None:
-    run = console.client.workflow_run(workflow["id"], identity)
+def _live(console: Console, workflow: types.Workflow, identity: str) -> None:
+    run = console.client.api.workflows.read_run(workflow["id"], identity)
     if run["status"] not in OPEN:
         st.rerun()
     _draw(console, workflow, run)
 
 
-def _draw(console: Console, workflow: Json, run: Json) -> None:
+def _draw(console: Console, workflow: types.Workflow, run: types.WorkflowRun) -> None:
     with header(f"{workflow['namespace']}/{workflow['name']}", f"run {run['id']}"):
         if st.button("Workflow", icon=":material/arrow_back:"):
             console.go(PAGE, id=workflow["id"])
@@ -62,7 +64,7 @@ def _draw(console: Console, workflow: Json, run: Json) -> None:
         _step(console, workflow, run, chosen or _first_pending_approval(workflow, run))
 
 
-def _summary(console: Console, workflow: Json, run: Json) -> None:
+def _summary(console: Console, workflow: types.Workflow, run: types.WorkflowRun) -> None:
     times = f"{clock(run['started_at'], console.zone)} to {clock(run['ended_at'], console.zone)}"
     st.markdown(f"{status_badge(run['status'])} {times}")
     if run["error"]:
@@ -79,14 +81,14 @@ def _summary(console: Console, workflow: Json, run: Json) -> None:
         )
 
 
-def _graph(workflow: Json, run: Json) -> Json:
+def _graph(workflow: types.Workflow, run: types.WorkflowRun) -> dict[str, Any]:
     graph = graph_of(workflow)
     states = run["node_states"]
     nodes = [{**node, **_state(states.get(node["id"]))} for node in graph["nodes"]]
     return {**graph, "nodes": nodes, "of": run["id"], "taken": 0}
 
 
-def _state(state: Json | None) -> Json:
+def _state(state: types.NodeState | None) -> dict[str, Any]:
     if state is None:
         return {}
     items = state.get("items")
@@ -97,26 +99,30 @@ def _state(state: Json | None) -> Json:
     }
 
 
-def _first_pending_approval(workflow: Json, run: Json) -> str:
+def _first_pending_approval(workflow: types.Workflow, run: types.WorkflowRun) -> str:
     """Return the first step that is waiting for approval, or "" if there is none."""
     waiting = (name for name, state in run["node_states"].items() if state["status"] == "waiting")
     return next((name for name in waiting if _is_approval_step(workflow, name)), "")
 
 
-def _is_approval_step(workflow: Json, name: str) -> bool:
-    return bool(workflow["nodes"].get(name, {}).get("type") == "approval")
+def _is_approval_step(workflow: types.Workflow, name: str) -> bool:
+    return workflow["nodes"].get(name, {}).get("type") == "approval"
 
 
-def _step(console: Console, workflow: Json, run: Json, name: str) -> None:
+def _step(console: Console, workflow: types.Workflow, run: types.WorkflowRun, name: str) -> None:
     state = run["node_states"].get(name)
     if state is None:
         st.caption("Choose a step to see its result.")
         return
     with card(plain(name), key="workflow_step"):
         st.markdown(status_badge(state["status"]))
-        for label, field in (("Began", "started_at"), ("Ended", "ended_at"), ("Goes on", "due_at")):
-            if state.get(field):
-                st.caption(f"{label} {clock(state[field], console.zone)}")
+        for label, time in (
+            ("Began", state.get("started_at")),
+            ("Ended", state.get("ended_at")),
+            ("Goes on", state.get("due_at")),
+        ):
+            if time:
+                st.caption(f"{label} {clock(time, console.zone)}")
         if items := state.get("items"):
             st.caption(f"{counted(items['total'], 'entry')}, {items['failed']} failed")
         if state.get("error"):
@@ -129,7 +135,9 @@ def _step(console: Console, workflow: Json, run: Json, name: str) -> None:
             _approval_form(console, workflow, run, name)
 
 
-def _approval_form(console: Console, workflow: Json, run: Json, name: str) -> None:
+def _approval_form(
+    console: Console, workflow: types.Workflow, run: types.WorkflowRun, name: str
+) -> None:
     if not _is_approval_step(workflow, name) or not console.may(
         "workflow:approve", run["namespace"]
     ):
@@ -137,26 +145,33 @@ def _approval_form(console: Console, workflow: Json, run: Json, name: str) -> No
     question = workflow["nodes"][name].get("config", {}).get("message")
     st.markdown(plain(question or "Should the workflow continue?"))
     note = st.text_input("Note", key=f"note_{run['id']}_{name}")
-    for label, is_approved in (("Approve", True), ("Reject", False)):
-        if st.button(label, type="primary" if is_approved else "secondary"):
-            decide = partial(
-                console.client.answer_step,
-                *(workflow["id"], run["id"], name),
-                is_approved=is_approved,
-                note=note,
-            )
-            _submit(console, f"{label}_{run['id']}_{name}", partial(_with_key, decide))
+    step = workflow["id"], run["id"], name
+    if st.button("Approve", type="primary"):
+        _submit(
+            console,
+            f"Approve_{run['id']}_{name}",
+            lambda key: console.client.api.workflows.approve_step(
+                *step, {"note": note}, idempotency_key=key
+            ),
+        )
+    if st.button("Reject"):
+        _submit(
+            console,
+            f"Reject_{run['id']}_{name}",
+            lambda key: console.client.api.workflows.reject_step(
+                *step, {"note": note}, idempotency_key=key
+            ),
+        )
 
 
-def _with_key(action: Callable[..., Json], key: str) -> Json:
-    return action(idempotency_key=key)
-
-
-def _actions(console: Console, workflow: Json, run: Json) -> None:
+def _actions(console: Console, workflow: types.Workflow, run: types.WorkflowRun) -> None:
     ref, identity = workflow["id"], run["id"]
+
+    def cancel(key: str) -> types.WorkflowRun:
+        return console.client.api.workflows.cancel_run(ref, identity, idempotency_key=key)
+
     if run["status"] in OPEN:
         if console.may("execution:cancel", run["namespace"]):
-            cancel = partial(console.client.cancel_workflow_run, ref, identity)
             cleans_up = workflow.get("cleanup_timeout") and not run.get("cleaning_up")
             effect = (
                 "Cleanup steps and compensations still run" if cleans_up else "Nothing is undone"
@@ -165,7 +180,7 @@ def _actions(console: Console, workflow: Json, run: Json) -> None:
                 "Cancel",
                 identity,
                 f"Unfinished steps are cancelled. {effect}.",
-                partial(_submit, console, f"cancel_{identity}", partial(_with_key, cancel)),
+                partial(_submit, console, f"cancel_{identity}", cancel),
                 ":material/stop_circle:",
             )
         return
@@ -179,10 +194,13 @@ def _actions(console: Console, workflow: Json, run: Json) -> None:
         force = st.checkbox("Force, even if this repeats work", key=f"force_{identity}")
         if not st.button("Resume now", type="primary", disabled=resumed and not force):
             return
+    request: types.Restart = {"inputs": inputs}
+    if force:  # older nodes reject the field
+        request["force"] = True
     fresh = console.carry_out(
         f"restart_{identity}_{inputs}_{force}_{len(run.get('resumed_as', ()))}",
-        lambda key: console.client.restart_workflow_run(
-            ref, identity, inputs=inputs, force=force, idempotency_key=key
+        lambda key: console.client.api.workflows.restart_run(
+            ref, identity, request, idempotency_key=key
         ),
         "Resumed",
     )
@@ -190,6 +208,6 @@ def _actions(console: Console, workflow: Json, run: Json) -> None:
         console.go(PAGE, id=ref, run=fresh["id"])
 
 
-def _submit(console: Console, name: str, action: Callable[[str], Json]) -> None:
+def _submit(console: Console, name: str, action: Callable[[str], types.WorkflowRun]) -> None:
     if console.carry_out(name, action, "Done") is not None:
         st.rerun()

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
 import pandas as pd
 
@@ -11,8 +11,11 @@ from app.console.widgets.format import counted, plain
 from app.console.widgets.layout import card
 from app.console.widgets.rows import linked_table
 
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
-def worker_results(console: Console, run: dict[str, Any]) -> None:
+
+def worker_results(console: Console, run: types.WorkflowRun) -> None:
     """Show a table for each step that ran on every worker. A row opens that worker's run."""
     for name, state in run["node_states"].items():
         results = state.get("workers")

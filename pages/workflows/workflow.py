@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING
 
 import pandas as pd
 import streamlit as st
@@ -16,6 +16,9 @@ from app.console.widgets.rows import linked_table
 from app.console.widgets.started_by import started_by
 from pages.workflows.editor import workflow_editor
 from pages.workflows.runs import workflow_run
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 PAGE = Page(
     "Workflows",
@@ -34,7 +37,7 @@ def render(console: Console) -> None:
     if not identity and "new" not in st.query_params:
         _list(console)
         return
-    stored = console.client.workflow(identity) if identity else None
+    stored = console.client.api.workflows.read(identity) if identity else None
     if stored and run:
         workflow_run(console, stored, run)
         return
@@ -44,7 +47,7 @@ def render(console: Console) -> None:
 
 
 def _list(console: Console) -> None:
-    page = console.client.workflows(limit=SHOWN)
+    page = console.client.api.workflows.list(limit=SHOWN)
     workflows, total = page["workflows"], page["total"]
     with header("Workflows", "jobs with several steps that depend on each other"):
         if st.button("New", type="primary", icon=":material/add:"):
@@ -74,10 +77,10 @@ def _list(console: Console) -> None:
 
 
 @st.fragment(key="workflow_runs")
-def _runs(console: Console, workflow: dict[str, Any]) -> None:
+def _runs(console: Console, workflow: types.Workflow) -> None:
     """Show a workflow's latest runs, updating as new ones start."""
     identity = workflow["id"]
-    runs = console.client.workflow_runs(identity, limit=RUNS_SHOWN)["runs"]
+    runs = console.client.api.workflows.list_runs(identity, limit=RUNS_SHOWN).first()["runs"]
     named = {"q": workflow["name"], "namespace": workflow["namespace"]}
     with card("Runs", console.times, key="workflow_runs"):
         redraw_on_changes("workflow_changes", pace_s=PACE_S, filters=named)

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Annotated
+from typing import Annotated, cast
 
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
-from app.api.body import read_fields, read_object
+from app.api.body import read_fields, read_model, read_object
 from app.api.deps import (
     Cursor,
     IfVersion,
@@ -42,12 +41,13 @@ from app.features.executions.api import (
     page_of_job,
     read_inputs,
 )
-from app.features.executions.schemas import RunInputs
+from app.features.executions.schemas import ExecutionDetail, RunInputs
 from app.features.jobs.edit_api import Comment, JobEdit, replace_job
 from app.features.workflows.resume import ResumePlanner
 from app.features.workflows.runs import describe_finished_run, describe_open_run, summary
 from app.features.workflows.schemas import (
     Restart,
+    Resume,
     StepAnswer,
     Workflow,
     WorkflowDocument,
@@ -61,7 +61,7 @@ from app.writes.refused import Refused
 from engine.core.errors import Problem
 from engine.core.ids import requested_execution_id
 from engine.model.jobs.document import job_document
-from engine.model.jobs.job import Document, Job
+from engine.model.jobs.job import Job
 from engine.model.runs.trace_context import TRACEPARENT
 from engine.model.validation.reader import one_of
 from engine.model.workflows.workflow import graph_of
@@ -106,7 +106,7 @@ async def list_workflows(
     openapi_extra=json_body(WorkflowDocument),
 )
 @needs("workflow:create")
-async def create_workflow(request: Request, key: Key, dry_run: bool = False) -> Response:
+async def create_workflow(request: Request, key: Key, dry_run: bool = False) -> Reply[Workflow]:
     """Create a workflow.
 
     With `dry_run`, the workflow is only validated and the status is 200.
@@ -161,7 +161,7 @@ async def patch_workflow(
     """Update some fields of a workflow or its nodes with a JSON merge patch (RFC 7396)."""
     patch = await read_object(request)
 
-    async def edit(name: str) -> Response:
+    async def edit(name: str) -> Reply[Workflow]:
         job = _find(request, ref)
         patched = as_job(merged(as_workflow(job_document(job)), patch))
         job_edit = JobEdit(patched, if_version or job.version, comment, dry_run, as_job(patch))
@@ -170,7 +170,7 @@ async def patch_workflow(
     return await retry_on_version_conflict(edit, key, if_version)
 
 
-async def _replace_workflow(request: Request, job: Job, edit: JobEdit, key: str) -> Response:
+async def _replace_workflow(request: Request, job: Job, edit: JobEdit, key: str) -> Reply[Workflow]:
     with workflow_field_paths():
         changed = await replace_job(request, job, edit, key)
     return answer(_workflow_document(services_of(request), changed))
@@ -209,8 +209,10 @@ async def list_workflow_runs(
     """List the runs of a workflow, newest first."""
     job = _find(request, ref)
     page = await page_of_job(services_of(request), job.id, status, limit, cursor, offset)
-    runs = [summary(run) for run in page.pop("executions")]
-    return fetched(request, {"runs": runs, **page})
+    runs = [summary(run) for run in page["executions"]]
+    return fetched(
+        request, {"runs": runs, "total": page["total"], "next_cursor": page["next_cursor"]}
+    )
 
 
 @router.get("/{ref:jobref}/runs/{run}", responses=errors(404))
@@ -325,11 +327,9 @@ async def reject_step(
 
 async def _decide_step(
     request: Request, ref: str, run: str, node: str, key: str, *, is_approved: bool
-) -> Response:
+) -> Reply[WorkflowRun]:
     services, job = services_of(request), _find(request, ref)
-    note = (await read_fields(request, ("note",))).get("note", "")
-    if not isinstance(note, str):
-        raise invalid("note", "is not a string", "put it in quotes")
+    note = (await read_model(request, StepAnswer)).note
     await _find_run(services, job, run)
     await services.gate.executions.answer_step(
         run, node, is_approved=is_approved, note=note, actor=actor_of(request), request_id=key
@@ -362,15 +362,15 @@ def _find(request: Request, ref: str) -> Job:
     return job
 
 
-def _workflow_document(services: Services, job: Job) -> Document:
-    return as_workflow(job_response(services, job))
+def _workflow_document(services: Services, job: Job) -> Workflow:
+    return cast("Workflow", as_workflow(job_response(services, job)))
 
 
 def _location_header(job: Job, run: str) -> dict[str, str]:
     return {"Location": f"/api/v1/workflows/{job.id}/runs/{run}"}
 
 
-async def _run_document(services: Services, job: Job, identity: str) -> Document:
+async def _run_document(services: Services, job: Job, identity: str) -> WorkflowRun:
     """Return a workflow run with the state of each of its steps."""
     progress = services.view.flow(identity)
     if progress is not None and progress.workflow.id == job.id:
@@ -382,23 +382,22 @@ async def _run_document(services: Services, job: Job, identity: str) -> Document
             for node in worker_results.keys() & run["node_states"].keys():
                 run["node_states"][node]["workers"] = worker_results[node]
         return run
-    run = await _find_run(services, job, identity)
+    ended = await _find_run(services, job, identity)
     resumes = await _resumes_of(services, job, identity)
-    return await run_in_threadpool(describe_finished_run, services.history, run, job) | {
-        "resumed_as": resumes
-    }
+    run = await run_in_threadpool(describe_finished_run, services.history, ended, job)
+    return run | {"resumed_as": resumes}
 
 
 def _planner(services: Services) -> ResumePlanner:
     return ResumePlanner(services.view, services.history, services.queries)
 
 
-async def _resumes_of(services: Services, job: Job, run: str) -> list[Document]:
+async def _resumes_of(services: Services, job: Job, run: str) -> list[Resume]:
     await catch_up(services)
     return await run_in_threadpool(_planner(services).resumes_of, job, run)
 
 
-async def _find_run(services: Services, job: Job, identity: str) -> Document:
+async def _find_run(services: Services, job: Job, identity: str) -> ExecutionDetail:
     """Return the execution record of a workflow run.
 
     Raises:

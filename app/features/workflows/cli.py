@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Annotated, Any, Final
+from typing import TYPE_CHECKING, Annotated, Final, cast
 
 import typer
 
@@ -13,6 +13,9 @@ from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
 from app.cli.times import TIME
 from app.client.done_by import done_by
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 app = typer.Typer(
     help="Run and inspect workflows: jobs made of steps that depend on each other.",
@@ -51,7 +54,7 @@ def list_workflows(
 ) -> None:
     """List workflows."""
     with connected(context) as client:
-        workflows = client.workflows(namespace=namespace or None, limit=limit)["workflows"]
+        workflows = client.api.workflows.list(namespace=namespace or None, limit=limit)["workflows"]
     show(workflows, output, rows(workflows, WORKFLOWS))
 
 
@@ -86,8 +89,12 @@ def plan(
     if bool(ref) == (file is not None):
         raise typer.BadParameter("name a workflow, or a file with -f")
     with connected(context) as client:
-        document = read_documents(file, "workflow")[0] if file else client.workflow(job_ref(ref))
-        planned = client.plan_workflow(document, begins=begins, by=by)
+        document = (
+            read_documents(file, "workflow")[0] if file else client.api.workflows.read(job_ref(ref))
+        )
+        planned = client.api.workflows.plan(
+            cast("types.WorkflowDocument", document), begins=begins, by=by
+        )
     steps = [
         {"step": name, **timing, "critical": "yes" if timing["critical"] else ""}
         for name, timing in planned["steps"].items()
@@ -102,7 +109,7 @@ def run(
 ) -> None:
     """Run a workflow now."""
     with connected(context) as client:
-        data = client.run_workflow(job_ref(ref), patch_of(inputs or ()))
+        data = client.api.workflows.trigger(job_ref(ref), {"inputs": patch_of(inputs or ())})
     show(data, output, [f"{data['id']} {data['status']}"])
 
 
@@ -115,7 +122,7 @@ def runs(
 ) -> None:
     """List the runs of a workflow, newest first."""
     with connected(context) as client:
-        listed = client.workflow_runs(job_ref(ref), limit=limit)["runs"]
+        listed = client.api.workflows.list_runs(job_ref(ref), limit=limit).first()["runs"]
     show(listed, output, rows(listed, RUNS))
 
 
@@ -132,12 +139,12 @@ def status(
     """Show the state of each step of a workflow run."""
     with connected(context) as client:
         if not run:
-            latest = client.workflow_runs(job_ref(ref), limit=1)["runs"]
+            latest = client.api.workflows.list_runs(job_ref(ref), limit=1).first()["runs"]
             if not latest:
                 show([], output, ["it has not run yet"])
                 return
             run = latest[0]["id"]
-        data = client.workflow_run(job_ref(ref), run)
+        data = client.api.workflows.read_run(job_ref(ref), run)
     _show(data, output)
 
 
@@ -145,7 +152,7 @@ def status(
 def cancel(context: typer.Context, ref: Ref, run: Run, output: OutputOption = Output.TABLE) -> None:
     """Cancel a workflow run. Its cleanup steps still run if it has a cleanup_timeout."""
     with connected(context) as client:
-        data = client.cancel_workflow_run(job_ref(ref), run)
+        data = client.api.workflows.cancel_run(job_ref(ref), run)
     _show(data, output)
 
 
@@ -170,8 +177,10 @@ def restart(
 ) -> None:
     """Resume a workflow run. Only steps that failed or were compensated run again."""
     with connected(context) as client:
-        overrides = patch_of(inputs or ())
-        data = client.restart_workflow_run(job_ref(ref), run, steps, overrides, force=force)
+        request: types.Restart = {"from": steps or [], "inputs": patch_of(inputs or ())}
+        if force:  # older nodes reject the field
+            request["force"] = True
+        data = client.api.workflows.restart_run(job_ref(ref), run, request)
     show(data, output, [f"{data['id']} {data['status']}"])
 
 
@@ -186,7 +195,7 @@ def approve(
 ) -> None:
     """Approve a workflow step that is waiting for approval, so that the run continues."""
     with connected(context) as client:
-        data = client.answer_step(job_ref(ref), run, step, is_approved=True, note=note)
+        data = client.api.workflows.approve_step(job_ref(ref), run, step, {"note": note})
     _show(data, output)
 
 
@@ -201,11 +210,11 @@ def reject(
 ) -> None:
     """Reject a workflow step that is waiting for approval, which makes the step fail."""
     with connected(context) as client:
-        data = client.answer_step(job_ref(ref), run, step, is_approved=False, note=note)
+        data = client.api.workflows.reject_step(job_ref(ref), run, step, {"note": note})
     _show(data, output)
 
 
-def _show(run: dict[str, Any], output: Output) -> None:
+def _show(run: types.WorkflowRun, output: Output) -> None:
     steps = [
         {"step": name, **state, "items": _counts(state.get("items"))}
         for name, state in run["node_states"].items()
@@ -217,12 +226,16 @@ def _show(run: dict[str, Any], output: Output) -> None:
     if run.get("cleaning_up"):
         notes.append(f"cleaning up: {run['cleaning_up']}")
     lines = [headline, *notes, *rows(steps, STEPS)]
-    results = [{"step": step["step"], **row} for step in steps for row in step.get("workers", ())]
+    results = [
+        {"step": name, **row}
+        for name, state in run["node_states"].items()
+        for row in state.get("workers", ())
+    ]
     if results:
         lines += ["", *rows(results, WORKERS)]
     show(run, output, lines)
 
 
-def _counts(items: dict[str, int] | None) -> str:
+def _counts(items: types.ItemCounts | None) -> str:
     """Format how many entries of a fan-out step have succeeded."""
     return f"{items['succeeded']} of {items['total']}" if items else ""

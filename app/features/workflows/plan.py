@@ -9,13 +9,14 @@ from typing import Final
 from zoneinfo import ZoneInfo
 
 from analytics.workflows.critical_path import plan, required_speedup, steps_of
+from app.features.workflows.schemas import WorkflowPlan
 from engine.core.clock import from_datetime, rfc3339, to_datetime
 from engine.core.durations import parse_duration
 from engine.core.ids import Instant
 from engine.history.queries.job_patterns import usual_duration_ms
 from engine.history.queries.workflow_steps import usual_steps_ms
 from engine.history.readable import Readable
-from engine.model.jobs.job import Document, Job, JobSpec
+from engine.model.jobs.job import Job, JobSpec
 from engine.model.targets import options_of
 from engine.model.targets.workflow import INSTANT_STEP_TYPES, WorkflowSteps
 from engine.state.view import View
@@ -61,7 +62,7 @@ def typical_step_durations(
 
 def workflow_plan(
     spec: JobSpec, usual: Mapping[str, float], begins: Instant, by: Instant | None
-) -> Document:
+) -> WorkflowPlan:
     """Predict each step's start and end, and the speedup needed to meet the deadline `by`."""
     steps = steps_of(
         _workflow(spec),
@@ -69,10 +70,10 @@ def workflow_plan(
     )
     timeline = plan(steps)
     critical = set(timeline.critical)
-    document: Document = {
+    document: WorkflowPlan = {
         "begins": rfc3339(begins),
         "ends": rfc3339(begins + timeline.ends),
-        "critical": timeline.critical,
+        "critical": list(timeline.critical),
         "unknown": [name for name in steps if name not in usual],
         "steps": {
             name: {

@@ -5,17 +5,19 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Mapping
 from datetime import datetime
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, cast
 
 import msgspec
 
+from app.features.executions.schemas import Status as RunStatus
+from app.features.workflows.schemas import Resume
 from engine.core.clock import from_datetime
 from engine.core.ids import ExecutionId
 from engine.history.queries.history import Queries
 from engine.history.queries.workflow_records import RunRecords, records_of
 from engine.history.queries.workflow_steps import PastStep, steps_of
 from engine.history.readable import Readable
-from engine.model.jobs.job import Document, Guarantee, Job
+from engine.model.jobs.job import Guarantee, Job
 from engine.model.workflows.checkpoint import (
     NO_ENTRY,
     Checkpoint,
@@ -112,7 +114,7 @@ class ResumePlanner:
         self._history = history
         self._queries = queries
 
-    def resumes_of(self, job: Job, run: ExecutionId) -> list[Document]:
+    def resumes_of(self, job: Job, run: ExecutionId) -> list[Resume]:
         """Return the `id` and `status` of the runs that resumed or replayed a run, oldest first."""
         replays = [
             execution
@@ -122,9 +124,14 @@ class ResumePlanner:
         statuses = {execution.id: execution.status.value for execution in replays}
         ended = self._queries.replays_of(run, RESUMES_MAX)
         statuses = {row["id"]: row["status"] for row in ended} | statuses
-        return [{"id": identity, "status": status} for identity, status in statuses.items()]
+        return [
+            {"id": identity, "status": cast("RunStatus", status)}
+            for identity, status in statuses.items()
+        ]
 
-    def plan(self, job: Job, run: Document, restart_from: Collection[str] = ()) -> ResumePlan:
+    def plan(
+        self, job: Job, run: Mapping[str, Any], restart_from: Collection[str] = ()
+    ) -> ResumePlan:
         """Plan how to resume a finished run, using the workflow's current definition."""
         graph, records = graph_of(job), records_of(self._history, run["id"])
         steps = steps_of(self._history, run["id"])

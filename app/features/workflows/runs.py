@@ -5,16 +5,18 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from graphlib import TopologicalSorter
-from typing import Any, Final
+from typing import Any, Final, cast
 
+from app.features.executions.api import describe_execution
+from app.features.executions.schemas import Execution
 from app.features.workflows.resume import PastWork
+from app.features.workflows.schemas import ItemCounts, NodeState, NodeStatus, WorkflowRun
 from app.features.workflows.worker_results import recorded_results
 from engine.core.clock import rfc3339
 from engine.history.queries.workflow_records import records_of
 from engine.history.queries.workflow_steps import PastStep, steps_of
 from engine.history.readable import Readable
-from engine.model.jobs.document import execution_document
-from engine.model.jobs.job import Document, Job
+from engine.model.jobs.job import Job
 from engine.model.workflows.step_output import NestedTooDeeply, parse_output
 from engine.model.workflows.workflow import Graph, Step, StepStatus, graph_of, is_instant_step
 from engine.state.flow_progress import Progress
@@ -31,7 +33,7 @@ _NOT_REACHED: Final = Step(
 )
 
 
-def describe_open_run(progress: Progress) -> Document:
+def describe_open_run(progress: Progress) -> WorkflowRun:
     """Describe a workflow run that is in progress, including the state of each step."""
     graph = graph_of(progress.workflow)
     states = {
@@ -39,14 +41,15 @@ def describe_open_run(progress: Progress) -> Document:
         for name, node in graph.nodes.items()
         if not node.compensates or name in progress.steps
     }
-    run = execution_document(progress.run, progress.workflow)
+    run = describe_execution(progress.run, progress.workflow)
     inputs = graph.workflow.inputs | progress.inputs
     cleaning_up = progress.abort.reason if progress.abort else ""
-    details = {"inputs": inputs, "node_states": states, "cleaning_up": cleaning_up}
-    return _run_fields(run, progress.workflow.version) | details
+    document = _run_fields(run, progress.workflow.version)
+    document.update({"inputs": inputs, "node_states": states, "cleaning_up": cleaning_up})
+    return document
 
 
-def describe_finished_run(history: Readable, run: Document, workflow: Job) -> Document:
+def describe_finished_run(history: Readable, run: Execution, workflow: Job) -> WorkflowRun:
     """Describe a finished workflow run from the history and the current definition."""
     steps, records = steps_of(history, run["id"]), records_of(history, run["id"])
     written: defaultdict[str, list[PastStep]] = defaultdict(list)
@@ -59,17 +62,16 @@ def describe_finished_run(history: Readable, run: Document, workflow: Job) -> Do
         statuses = [REUSED if key in work.outputs[name] else "skipped" for key in work.keys[name]]
         states[name]["workers"] = recorded_results(name, records.workers[name], steps, statuses)
     ordered = {name: states[name] for name in [*graph.nodes, *over] if name in states}
-    return _run_fields(run, run["job_version"]) | {
-        "inputs": records.start.inputs,
-        "node_states": ordered,
-    }
+    document = summary(run)
+    document.update({"inputs": records.start.inputs, "node_states": ordered})
+    return document
 
 
 def _infer_unrecorded_steps(
     graph: Graph, written: Mapping[str, list[PastStep]], work: PastWork
-) -> dict[str, Document]:
+) -> dict[str, NodeState]:
     """Infer the status of the steps that have no history record, using the workflow's rules."""
-    states, resolved = dict[str, Document](), dict[str, Step]()
+    states, resolved = dict[str, NodeState](), dict[str, Step]()
     before = {name: [edge.node for edge in graph.before.get(name, ())] for name in graph.nodes}
     for name in TopologicalSorter(before).static_order():
         node, edges = graph.nodes[name], graph.before.get(name)
@@ -88,11 +90,11 @@ def _infer_unrecorded_steps(
             if step.status is StepStatus.READY:
                 step = _PASSED if is_instant_step(node) else _NOT_REACHED
             resolved[name] = step
-            states[name] = {"status": str(step.status), "error": step.error}
+            states[name] = {"status": _node_status(step.status), "error": step.error}
     return states
 
 
-def _run_fields(run: Mapping[str, Any], version: int) -> Document:
+def _run_fields(run: Execution, version: int) -> WorkflowRun:
     """Return a workflow run's own fields, without its steps."""
     return {
         "id": run["id"],
@@ -110,17 +112,17 @@ def _run_fields(run: Mapping[str, Any], version: int) -> Document:
     }
 
 
-def summary(run: Mapping[str, Any]) -> Document:
+def summary(run: Execution) -> WorkflowRun:
     """Return the fields that represent a workflow run in a list."""
     return _run_fields(run, run["job_version"])
 
 
-def _current_step_state(step: Step | None, items: Items | None) -> Document:
+def _current_step_state(step: Step | None, items: Items | None) -> NodeState:
     if step is None:
         return {"status": PENDING}
     is_reused = step.status is StepStatus.SUCCESS and not step.started_us
-    state = {
-        "status": REUSED if is_reused else str(step.status),
+    state: NodeState = {
+        "status": REUSED if is_reused else _node_status(step.status),
         "started_at": rfc3339(step.started_us or None),
         "ended_at": rfc3339(step.ended_us or None),
         "due_at": rfc3339(step.due_us or None),
@@ -139,12 +141,12 @@ def _current_step_state(step: Step | None, items: Items | None) -> Document:
     return state
 
 
-def _recorded_step_state(steps: Sequence[PastStep], work: PastWork) -> Document:
+def _recorded_step_state(steps: Sequence[PastStep], work: PastWork) -> NodeState:
     latest = steps[-1]
     failed = [*work.unfinished[latest.node].values()]
     status = "success" if work.is_complete(latest.node) else "cancelled"
-    state = {
-        "status": failed[0].status if failed else status,
+    state: NodeState = {
+        "status": _node_status(failed[0].status if failed else status),
         "started_at": rfc3339(min((step.started_us or 0 for step in steps), default=0) or None),
         "ended_at": rfc3339(latest.completed_us),
         "execution_id": latest.execution_id,
@@ -157,10 +159,21 @@ def _recorded_step_state(steps: Sequence[PastStep], work: PastWork) -> Document:
         keys, outputs = work.keys[latest.node], work.outputs[latest.node]
         succeeded = sum(key in outputs for key in keys)
         failures = sum(step.item is not None for step in failed)
-        counts = {"total": len(keys), "running": 0, "failed": failures, "succeeded": succeeded}
-        reused = succeeded + failures - len(ran)
-        state |= {"output": None, "items": counts | ({"reused": reused} if reused > 0 else {})}
+        counts: ItemCounts = {
+            "total": len(keys),
+            "running": 0,
+            "failed": failures,
+            "succeeded": succeeded,
+        }
+        if (reused := succeeded + failures - len(ran)) > 0:
+            counts["reused"] = reused
+        state |= {"output": None, "items": counts}
     return state
+
+
+def _node_status(status: str) -> NodeStatus:
+    """Return the engine's status of a step or run as the API's type."""
+    return cast("NodeStatus", str(status))
 
 
 def _display_output(output: str) -> Any:

@@ -11,12 +11,25 @@ from app.features.executions.schemas import Status
 from app.features.jobs.schemas import Job, JobDocument
 from engine.model.targets.workflow import CLEANUP_TIMEOUT, Edge, Node
 
+NodeStatus = Literal[
+    "pending",
+    "ready",
+    "running",
+    "waiting",
+    "success",
+    "reused",
+    "failed",
+    "skipped",
+    "cancelled",
+    "unknown",
+]
+
 
 class WorkflowDocument(JobDocument):
     """The user-editable fields of a workflow: its steps, their order, and job settings."""
 
     kind: NotRequired[Annotated[Literal["workflow"], Field(default="workflow")]]
-    schedule: NotRequired[
+    schedule: NotRequired[  # type: ignore[misc]  # unlike a job, a workflow has a default
         Annotated[
             str,
             Field(
@@ -158,18 +171,7 @@ class WorkerResult(ResponseModel):
 class NodeState(ResponseModel):
     """The state of one step in a workflow run."""
 
-    status: Literal[
-        "pending",
-        "ready",
-        "running",
-        "waiting",
-        "success",
-        "reused",
-        "failed",
-        "skipped",
-        "cancelled",
-        "unknown",
-    ]
+    status: NodeStatus
     started_at: NotRequired[str | None]
     ended_at: NotRequired[str | None]
     due_at: NotRequired[

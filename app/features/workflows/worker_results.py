@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Final
+from typing import Final, Literal, cast
 
+from app.features.executions.schemas import Status
+from app.features.workflows.schemas import WorkerResult
 from engine.history.queries.workflow_steps import PastStep, steps_of
 from engine.history.readable import Readable
-from engine.model.jobs.job import Document
 from engine.state.flow_progress import Progress
 from engine.state.view import View
 
@@ -17,7 +18,7 @@ OUTPUT_SHOWN: Final = 1_000
 
 def recorded_results(
     node: str, workers: Sequence[str], steps: Sequence[PastStep], statuses: Sequence[str]
-) -> list[Document]:
+) -> list[WorkerResult]:
     """Return each worker's latest result for a step, from the history.
 
     Workers without a recorded result get their entry in `statuses`.
@@ -33,7 +34,9 @@ def recorded_results(
     return results
 
 
-def open_results(view: View, history: Readable, progress: Progress) -> dict[str, list[Document]]:
+def open_results(
+    view: View, history: Readable, progress: Progress
+) -> dict[str, list[WorkerResult]]:
     """Return the per-worker results so far of an unfinished run's broadcast steps.
 
     This blocks, so call it in a thread.
@@ -52,10 +55,10 @@ def open_results(view: View, history: Readable, progress: Progress) -> dict[str,
     return by_step
 
 
-def _result(worker: str, status: str, execution: str = "") -> Document:
+def _result(worker: str, status: str, execution: str = "") -> WorkerResult:
     return {
         "worker": worker,
-        "status": status,
+        "status": cast("Status | Literal['reused']", status),
         "execution_id": execution,
         "error": "",
         "output": "",

@@ -2,57 +2,87 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 import pytest
 
-from app.client.errors import ApiError
 from app.console.widgets.schema_form import REQUIRED_MARK
 from app.formats.workflow_text import workflow_document_from_text, workflow_source_text
 from pages.workflows.editor import TYPES
-from tests.kit.fixtures.pages import Pages, RecordingClient, write, written
-from tests.kit.fixtures.responses.workflows import PLAN, RUN, SOURCE, workflow
+from tests.app.pages.test_pages import press, unescaped_texts
+from tests.features.workflows.test_api import FakeLeader
+from tests.kit.fixtures.pages import Pages, write, written
+from tests.kit.served import ServedNode
 
 PAGE = "workflows.workflow"
+SOURCE = """\
+kind: workflow
+name: NAME  # of the warehouse
+nodes:
+  load: {type: http, config: {url: "http://h/load"}}  # slow
+  sign: {type: approval, config: {message: "Publish?"}}
+edges:
+  - load -> sign
+"""
 
 
-@pytest.fixture
-def recorder() -> RecordingClient:
-    return RecordingClient(
-        workflows={"workflows": [workflow()], "total": 1},
-        workflow=workflow(),
-        workflow_runs={"runs": [RUN], "total": 1, "next_cursor": None},
-        workflow_run=RUN,
-        plan_workflow=PLAN,
-        update_workflow=workflow(),
-        answer_step=RUN,
-    )
+@pytest.fixture(scope="module")
+def leader(module_node: ServedNode) -> FakeLeader:
+    return FakeLeader(module_node.door)
 
 
-def _page_text(at) -> str:  # type: ignore[no-untyped-def]  # Streamlit's AppTest
-    return "\n".join(str(block.value) for block in [*at.markdown, *at.caption, *at.error])
+def create(pages: Pages, name: str, **changes: Any) -> Any:
+    """Save the sample workflow under a name, and return it."""
+    document = workflow_document_from_text(SOURCE.replace("NAME", name))
+    return pages.client.api.workflows.create(document | changes)
 
 
-def test_the_list_links_to_a_new_workflow(pages: Pages, recorder: RecordingClient) -> None:
-    at = pages.open(PAGE)
-    assert not at.exception
+def start(pages: Pages, leader: FakeLeader, workflow: str) -> str:
+    """Run a workflow as far as it gets, and return the ID of the run."""
+    run = pages.client.api.workflows.trigger(workflow)["id"]
+    leader.finish()
+    assert leader.door.history.wait_for(leader.door.store.view.applied_index, 60)
+    return run
+
+
+def test_the_list_links_to_a_new_workflow(real_pages: Pages) -> None:
+    at = real_pages.open(PAGE)
+    assert "No workflow yet" in unescaped_texts(at)
+    create(real_pages, "nightly")
+    assert not at.run().exception
     assert list(at.dataframe[0].value["name"]) == ["default/nightly"]
-    at.button[0].click().run()
-    assert pages.went == [("workflow", {"new": "1"})]
-    recorder.answers["workflows"] = {"workflows": [], "total": 0}
-    assert "No workflow yet" in _page_text(pages.open(PAGE))
+    press(at, "New")
+    assert real_pages.went == [("workflow", {"new": "1"})]
 
 
-def test_the_yaml_is_saved_with_its_comments(pages: Pages, recorder: RecordingClient) -> None:
-    at = pages.open(PAGE, id="job_1", by="06:00")
+def test_the_yaml_is_saved_with_its_comments(module_pages: Pages) -> None:
+    workflow = create(module_pages, "saved")
+    at = module_pages.open(PAGE, id=workflow["id"])
     assert not at.exception
-    assert written(at) == SOURCE
-    assert recorder.called("plan_workflow")[0][1] == {"by": "06:00"}
-    assert "10m late" in _page_text(at)
-    write(at, SOURCE.replace("slow", "quick"))
-    next(button for button in at.button if button.label == "Save").click().run()
-    ((_, document), options) = recorder.called("update_workflow")[0]
-    assert document["source"] == SOURCE.replace("slow", "quick")
-    assert document["edges"] == ["load -> sign"]
-    assert options["if_match"] == '"3"'
+    assert written(at) == workflow["source"]
+    edited = workflow["source"].replace("slow", "quick")
+    write(at, edited)
+    press(at, "Save")
+    saved = module_pages.client.api.workflows.read(workflow["id"])
+    assert (saved["version"], saved["source"]) == (2, edited)
+    assert saved["edges"] == workflow["edges"]
+
+
+def test_saving_does_not_overwrite_a_newer_version(module_pages: Pages) -> None:
+    client, workflow = module_pages.client, create(module_pages, "contested")
+    at = module_pages.open(PAGE, id=workflow["id"])
+    write(at, workflow["source"].replace("slow", "quick"))
+    client.api.workflows.patch(workflow["id"], {"description": "newer"})
+    assert not press(at, "Save").exception
+    stored = client.api.workflows.read(workflow["id"])
+    assert (stored["version"], stored["description"]) == (2, "newer")
+
+
+def test_the_plan_shows_a_missed_deadline(module_pages: Pages) -> None:
+    nodes = {"wait": {"type": "delay", "config": {"duration": "4h10m"}}}
+    document = {"name": "late", "schedule": "0 2 * * *", "nodes": nodes}
+    workflow = module_pages.client.api.workflows.create(document)
+    assert "10m late" in unescaped_texts(module_pages.open(PAGE, id=workflow["id"], by="06:00"))
 
 
 @pytest.fixture
@@ -61,21 +91,17 @@ def chosen(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("pages.workflows.editor.canvas", lambda *_, **__: "load")
 
 
-def _labelled(elements, label):  # type: ignore[no-untyped-def]  # as above
+def _labelled(elements: Any, label: str) -> Any:
     return next(
         element for element in elements if element.label.removesuffix(REQUIRED_MARK) == label
     )
 
 
 @pytest.mark.usefixtures("chosen")
-def test_the_form_of_the_selected_step_edits_the_yaml(
-    pages: Pages, recorder: RecordingClient
-) -> None:
-    detail = {"field": "nodes.load.config.url", "reason": "is not a valid URL", "hint": ""}
-    recorder.refuse("plan_workflow", ApiError("VALIDATION_ERROR", "a fault", [detail], 400))
-    at = pages.open(PAGE, id="job_1")
+def test_the_form_of_the_selected_step_edits_the_yaml(module_pages: Pages) -> None:
+    workflow = create(module_pages, "form")
+    at = module_pages.open(PAGE, id=workflow["id"])
     assert not at.exception
-    assert "is not a valid URL" in "".join(str(caption.value) for caption in at.caption)
     _labelled(at.selectbox, "Method").set_value("POST").run()
     _labelled(at.text_input, "Timeout").set_value("1h").run()
     expected = (
@@ -84,79 +110,88 @@ def test_the_form_of_the_selected_step_edits_the_yaml(
     assert expected in written(at)
     _labelled(at.selectbox, "Method").set_value("GET").run()
     _labelled(at.text_input, "Timeout").set_value("").run()
-    assert written(at) == SOURCE
+    assert written(at) == workflow["source"]
+    write(at, workflow["source"].replace("http://h/load", "nowhere"))
+    assert "nodes.load.config.url" in at.error[-1].value.replace("\\", "")
+    assert any("nowhere" in caption.value for caption in at.caption)
+    write(at, "nodes: [")
+    assert "is not YAML" in unescaped_texts(at)
 
 
 @pytest.mark.usefixtures("chosen")
-def test_every_type_of_step_has_a_form(pages: Pages) -> None:
-    at = pages.open(PAGE, new="1")
+def test_every_type_of_step_has_a_form(module_pages: Pages) -> None:
+    at = module_pages.open(PAGE, new="1")
     for kind in TYPES:
         write(at, f"nodes: {{load: {{type: {kind}}}}}")
         assert not at.exception, kind
-        assert "write it as text" not in _page_text(at), kind
+        assert "write it as text" not in unescaped_texts(at), kind
         assert _labelled(at.selectbox, "Condition"), kind
 
 
-def test_yaml_errors_are_shown_in_the_editor(pages: Pages, recorder: RecordingClient) -> None:
-    detail = {"field": "nodes.load.config.url", "reason": "is not a valid URL", "hint": ""}
-    recorder.refuse("plan_workflow", ApiError("VALIDATION_ERROR", "a fault", [detail], 400))
-    at = pages.open(PAGE, id="job_1")
-    assert "is not a valid URL" in _page_text(at)
-    write(at, "nodes: [")
-    assert "is not YAML" in _page_text(at)
-
-
-def test_a_run_shows_its_steps(pages: Pages, recorder: RecordingClient) -> None:
-    at = pages.open(PAGE, id="job_1", run="exe_1")
+def test_a_waiting_step_is_shown_first_and_approved(
+    module_pages: Pages, leader: FakeLeader
+) -> None:
+    workflow = create(module_pages, "approved")["id"]
+    run = start(module_pages, leader, workflow)
+    at = module_pages.open(PAGE, id=workflow, run=run)
     assert not at.exception
-    assert "Publish?" in _page_text(at), "what waits for a person is shown first"
-    recorder.answers["workflow_run"] = RUN | {"status": "failed", "error": "load: HTTP 503"}
-    recorder.answers["restart_workflow_run"] = RUN | {"id": "exe_9"}
-    recorder.answers["workflow_run"]["node_states"] = {}
-    at = pages.open(PAGE, id="job_1", run="exe_1")
-    assert "HTTP 503" in _page_text(at)
-    assert "Choose a step" in _page_text(at)
-    next(button for button in at.button if button.label == "Resume now").click().run()
-    assert pages.went == [("workflow", {"id": "job_1", "run": "exe_9"})]
+    assert "Publish?" in unescaped_texts(at)
+    press(at, "Approve")
+    steps = module_pages.client.api.workflows.read_run(workflow, run)["node_states"]
+    assert steps["sign"]["status"] == "success"
 
 
-def test_a_second_resume_must_be_forced(pages: Pages, recorder: RecordingClient) -> None:
-    resumed = [{"id": "exe_9", "status": "success"}]
-    recorder.answers["workflow_run"] = RUN | {"status": "failed", "resumed_as": resumed}
-    recorder.answers["restart_workflow_run"] = RUN | {"id": "exe_10"}
-    at = pages.open(PAGE, id="job_1", run="exe_1")
-    assert "already resumed" in _page_text(at)
-    assert next(button for button in at.button if button.label == "Resume now").disabled
-    at.checkbox(key="force_exe_1").check().run()
-    next(button for button in at.button if button.label == "Resume now").click().run()
-    assert recorder.called("restart_workflow_run")[0][1]["force"] is True
+def test_a_failed_run_is_resumed_again_only_by_force(
+    module_pages: Pages, leader: FakeLeader
+) -> None:
+    workflow = create(module_pages, "resumed")["id"]
+    leader.broken.add("resumed.load")
+    run = start(module_pages, leader, workflow)
+    at = module_pages.open(PAGE, id=workflow, run=run)
+    assert "HTTP 400" in unescaped_texts(at)
+    assert "Choose a step" in unescaped_texts(at)
+    press(at, "Resume now")
+    leader.finish()
+    at = module_pages.open(PAGE, id=workflow, run=run)
+    assert "already resumed" in unescaped_texts(at)
+    assert _labelled(at.button, "Resume now").disabled
+    press(at.checkbox(key=f"force_{run}").check().run(), "Resume now")
+    first, second = module_pages.client.api.workflows.read_run(workflow, run)["resumed_as"]
+    assert module_pages.went == [
+        ("workflow", {"id": workflow, "run": resume["id"]}) for resume in (first, second)
+    ]
 
 
-def test_a_run_is_started_with_the_entered_inputs(pages: Pages, recorder: RecordingClient) -> None:
-    recorder.answers["workflow"] = workflow(inputs={"day": "today", "most": 3})
-    recorder.answers["run_workflow"] = RUN
-    at = pages.open(PAGE, id="job_1")
-    next(widget for widget in at.text_input if widget.label == "most").set_value("5").run()
-    next(button for button in at.button if button.label == "Run now").click().run()
-    assert recorder.called("run_workflow")[0][0] == ("job_1", {"most": 5})
+def test_a_run_is_started_with_the_entered_inputs(module_pages: Pages) -> None:
+    workflow = create(module_pages, "inputs", inputs={"day": "today", "most": 3})["id"]
+    at = module_pages.open(PAGE, id=workflow)
+    _labelled(at.text_input, "most").set_value("5")
+    press(at, "Run now")
+    ((_, params),) = module_pages.went
+    run = module_pages.client.api.workflows.read_run(workflow, params["run"])
+    assert run["inputs"] == {"day": "today", "most": 5}
 
 
-def test_the_source_text_reflects_the_stored_workflow() -> None:
-    assert workflow_source_text(workflow()) == SOURCE
-    changed = workflow_source_text(workflow(schedule="0 3 * * *"))
-    assert changed.startswith(SOURCE)
+def test_the_source_text_reflects_the_stored_workflow(module_pages: Pages) -> None:
+    workflow, source = create(module_pages, "text"), SOURCE.replace("NAME", "text")
+    assert workflow_source_text(workflow) == source
+    changed = workflow_source_text(workflow | {"schedule": "0 3 * * *"})
+    assert changed.startswith(source)
     assert "schedule: 0 3 * * *" in changed
     assert workflow_document_from_text(changed)["schedule"] == "0 3 * * *"
-    plain = workflow_source_text(workflow(source=""))
+    plain = workflow_source_text(workflow | {"source": ""})
     assert "  load:" in plain
     assert "- load -> sign" in plain
     assert "source" not in plain
     assert "retry_policy" not in plain
 
 
-def test_a_broadcast_shows_a_row_for_each_worker(pages: Pages, recorder: RecordingClient) -> None:
-    result = {"status": "success", "execution_id": "exe_2", "error": "", "output": "done"}
-    state = {"status": "success", "workers": [result | {"worker": name} for name in "ab"]}
-    recorder.answers["workflow_run"] = RUN | {"status": "success", "node_states": {"load": state}}
-    at = pages.open(PAGE, id="job_1", run="exe_1")
+def test_a_broadcast_shows_a_row_for_each_worker(module_pages: Pages, leader: FakeLeader) -> None:
+    client, labels = module_pages.client, {"role": "web"}
+    for name in "ab":
+        worker = {"session": name, "labels": labels}
+        client.api.request("PUT", f"/api/v1/workers/{name}", document=worker)
+    step = {"type": "script", "every_worker": True, "config": {"run": "true", "labels": labels}}
+    workflow = client.api.workflows.create({"name": "broadcast", "nodes": {"rotate": step}})["id"]
+    at = module_pages.open(PAGE, id=workflow, run=start(module_pages, leader, workflow))
     assert list(at.dataframe[0].value["worker"]) == ["a", "b"]
