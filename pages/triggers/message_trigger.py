@@ -2,10 +2,15 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 import streamlit as st
 
 from app.console.session import Console
 from app.console.widgets.references import reference_choices
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 
 def message_trigger_dialog(console: Console) -> None:
@@ -41,11 +46,16 @@ def message_trigger_dialog(console: Console) -> None:
     )
     if not st.button("Read", type="primary", disabled=not (job and server and topic)):
         return
-    trigger = {"name": name, "namespace": namespace, "job": job_name}
-    trigger |= {"connection": server, "topic": topic}
+    trigger: types.TriggerRequest = {
+        "name": name,
+        "namespace": namespace,
+        "job": job_name,
+        "connection": server,
+        "topic": topic,
+    }
     created = console.carry_out(
         "read_messages",
-        lambda key: console.client.create_resource("triggers", trigger, idempotency_key=key),
+        lambda key: console.client.api.triggers.create(trigger, idempotency_key=key),
         f"Messages on {topic} now start {job}",
     )
     if created is not None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 import pandas as pd
 import streamlit as st
@@ -17,6 +17,9 @@ from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.row_selection import url_row_selection
 from app.console.widgets.started_by import unwatched_folder_warning
 from pages.triggers.message_trigger import message_trigger_dialog
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 PAGE = Page(
     "Triggers",
@@ -49,7 +52,7 @@ def render(console: Console) -> None:
             if st.button("Read messages", icon=":material/move_to_inbox:"):
                 st.dialog("Start a job by messages")(message_trigger_dialog)(console)
             console.link("New trigger", "resources", new="trigger")
-    triggers = console.client.resources("triggers")
+    triggers = console.client.api.triggers.list()
     if not triggers:
         empty_state(
             "No trigger yet",
@@ -92,7 +95,7 @@ def render(console: Console) -> None:
 def _sources(console: Console) -> None:
     """Show errors of the brokers that triggers read from, and their unread message counts."""
     try:
-        sources = console.client.trigger_sources()
+        sources = console.client.api.triggers.list_sources()["sources"]
     except ApiError as error:  # there is no leader, so no node is reading the sources
         show_error(error)
         return
@@ -115,19 +118,19 @@ def _sources(console: Console) -> None:
         st.caption(f"Unread messages: {', '.join(waiting)}")
 
 
-def _source(trigger: dict[str, Any]) -> str:
+def _source(trigger: types.Trigger) -> str:
     """Describe a trigger's event source and event types."""
-    types = ", ".join(trigger["event_types"])
+    event_types = ", ".join(trigger["event_types"])
     read = f"{trigger['topic']} of {trigger['connection']}" if trigger["connection"] else ""
     source = (
         trigger["files"]
         or read
         or (f"webhook of {trigger['webhook']}" if trigger["webhook"] else "")
     )
-    return ": ".join(filter(None, [source, types])) or "all"
+    return ": ".join(filter(None, [source, event_types])) or "all"
 
 
-def _start_condition(trigger: dict[str, Any]) -> str:
+def _start_condition(trigger: types.Trigger) -> str:
     """Briefly describe when a trigger starts its job."""
     if not trigger["enabled"]:
         return "never: it is off"
@@ -144,7 +147,7 @@ def _start_condition(trigger: dict[str, Any]) -> str:
 
 
 def _events(console: Console, name: str) -> None:
-    events = console.client.trigger_events(name, 100)
+    events = console.client.api.triggers.list_events(name, limit=100)["events"]
     with card(f"Latest events of {plain(name)}", "and what each started", key="trigger_events"):
         if not events:
             st.caption("No matching event has arrived yet.")

@@ -9,7 +9,6 @@ import orjson
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
 
 from app.api.body import body_of, content_type, read_json
 from app.api.deps import Key, Limit, actor_of, confirm_read, node_of, node_services, services_of
@@ -20,7 +19,14 @@ from app.api.routing import ApiRouter
 from app.features.jobs.versions_api import catch_up
 from app.features.subscriptions.writes import SubscriptionWrites
 from app.features.triggers.metrics import source_states
-from app.features.triggers.schemas import ReceivedEvents, SentEvent, TriggerEvents, TriggerSources
+from app.features.triggers.results import event_results
+from app.features.triggers.schemas import (
+    ReceivedEvents,
+    SentEvent,
+    TriggerEvent,
+    TriggerEvents,
+    TriggerSources,
+)
 from app.features.triggers.writes import EventWrites
 from app.node.services import Services
 from engine.core.clock import rfc3339
@@ -36,7 +42,6 @@ from engine.model.events.event import (
     binary_event,
     event_of,
 )
-from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS
 from engine.model.runs.trace_context import TRACEPARENT, valid_traceparent
 
@@ -90,7 +95,7 @@ async def send_events(
     dry_run: Annotated[
         bool, Query(description="Show what the events would trigger, without starting anything.")
     ] = False,
-) -> Response:
+) -> Reply[ReceivedEvents]:
     """Send events, which start the jobs of all matching triggers.
 
     The body can be CloudEvents in binary, structured or batched mode. Any other JSON becomes the
@@ -135,12 +140,7 @@ async def send_events(
         events, actor=actor, namespace=namespace, dry_run=dry_run
     )
     results = [
-        {
-            "id": event["id"],
-            "source": event["source"],
-            "results": [outcome._asdict() for outcome in outcomes],
-        }
-        for event, outcomes in zip(events, fates, strict=True)
+        event_results(event, outcomes) for event, outcomes in zip(events, fates, strict=True)
     ]
     return answer({"events": results}, 200 if dry_run else 202)
 
@@ -201,7 +201,7 @@ async def list_trigger_events(
     return fetched(request, {"events": listed, "total": len(listed)})
 
 
-def _event_document(services: Services, event: TriggerEventRecord) -> Document:
+def _event_document(services: Services, event: TriggerEventRecord) -> TriggerEvent:
     return {
         "at": rfc3339(event.at_us),
         "id": event.event_id,

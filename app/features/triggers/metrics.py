@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass, field
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 from prometheus_client.core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
@@ -12,6 +12,9 @@ from prometheus_client.registry import Collector
 from app.node.context import NodeContext
 from engine.core.clock import SECOND_US, Clock
 from engine.guard.namespace_set import EVERYWHERE, NamespaceSet
+
+if TYPE_CHECKING:
+    from app.features.triggers.schemas import TriggerSource
 
 GRACE_US: Final = 30 * SECOND_US
 """Time that a source may be unreachable, such as during a restart, before an alarm."""
@@ -61,7 +64,7 @@ class SourceStates(Collector):
         self.read.clear()
         self.silent.clear()
 
-    def told(self) -> list[dict[str, Any]]:
+    def told(self) -> list[TriggerSource]:
         """Return the status of each trigger's source.
 
         `up` is None for a trigger that is only listed as silent and reads from no server.

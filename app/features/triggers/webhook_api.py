@@ -10,9 +10,10 @@ from starlette.responses import PlainTextResponse
 
 from app.api.body import body_of
 from app.api.deps import node_services
-from app.api.envelope import Reply, errors
+from app.api.envelope import Envelope, Reply, documents
 from app.api.problems import Refusal, answer, not_found
 from app.api.routing import TypedRoute
+from app.features.triggers.results import event_results
 from app.features.triggers.schemas import ReceivedEvents
 from app.features.triggers.writes import EventWrites
 from app.writes.refused import suspended
@@ -32,10 +33,12 @@ _REQUEST_BODY_SCHEMA: Final[dict[str, Any]] = {
 @router.post(
     "/hooks/{namespace}/{name}",
     status_code=202,
-    responses=errors(400, 401, 404, 409, 413, 429, 503),
+    responses=documents(202, Envelope[ReceivedEvents], 400, 401, 404, 409, 413, 429, 503),
     openapi_extra=_REQUEST_BODY_SCHEMA,
 )
-async def take_hook(request: Request, namespace: str, name: str) -> Reply[ReceivedEvents]:
+async def take_hook(
+    request: Request, namespace: str, name: str
+) -> Reply[ReceivedEvents] | PlainTextResponse:
     """Receive a webhook from GitHub, GitLab, Stripe or another sender for a trigger.
 
     The trigger's `webhook` field names the sender, and its secret verifies the signature.
@@ -74,6 +77,4 @@ async def take_hook(request: Request, namespace: str, name: str) -> Reply[Receiv
         return answer({"events": []}, 202)
     event = event_of(event_fields, identity=new_request_id(), now=rfc3339(now))
     (fates,) = await services.gate.writer(EventWrites).take([event], actor="", only=key)
-    results = [fate._asdict() for fate in fates]
-    received = {"id": event["id"], "source": event["source"], "results": results}
-    return answer({"events": [received]}, 202)
+    return answer({"events": [event_results(event, fates)]}, 202)
