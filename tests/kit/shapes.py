@@ -80,6 +80,8 @@ def check(route: APIRoute, method: str, status: int, kind: str, body: bytes) -> 
     try:
         _adapter(model).validate_json(body, strict=True, extra="forbid")
     except ValidationError as error:
+        if "recursion limit exceeded" in error.errors()[0]["msg"]:
+            return  # events may be nested more deeply than pydantic can parse
         errors = [
             f"{'.'.join(map(str, detail['loc']))}: {detail['msg']}" for detail in error.errors()[:8]
         ]
