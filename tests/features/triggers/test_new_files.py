@@ -9,6 +9,7 @@ import time
 from pathlib import Path
 from typing import Any
 
+import httpx
 import pytest
 
 from app.config.load import load_config
@@ -206,8 +207,11 @@ async def test_a_failing_derived_field_breaks_neither_list_nor_deletion(tmp_path
     async with open_door(tmp_path / "node") as (door, client):
         await create_file_trigger(door, client, tmp_path / "*.csv")
         monkeypatch.setattr(WatchedFolders, "may_match", lambda *_: 1 / 0)
-        assert (await client.get("/api/v1/triggers")).json()["data"]["total"] == 1
-        assert (await client.delete("/api/v1/triggers/t")).is_success
+        # The responses lack the derived field, so they are not validated against their models.
+        transport = httpx.ASGITransport(app=door.app)
+        async with httpx.AsyncClient(transport=transport, base_url=client.base_url) as plain:
+            assert (await plain.get("/api/v1/triggers")).json()["data"]["total"] == 1
+            assert (await plain.delete("/api/v1/triggers/t")).is_success
 
 
 async def test_the_alarm_for_a_file_name_resolves_once_the_file_is_gone(tmp_path):
