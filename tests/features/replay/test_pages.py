@@ -72,7 +72,7 @@ def runs(module_node: ServedNode) -> tuple[str, str]:
     with pages_of(module_node.url) as pages:
         job = create_job(pages.client, "backup", 2)
         return (
-            record(module_node, pages.client, job, *retried()["attempts_detail"]),
+            record(module_node, pages.client, job, failed(1), succeeded(2)),
             record(module_node, pages.client, job, succeeded(1)),
         )
 
@@ -475,6 +475,6 @@ def test_a_connection_error_stops_playback(pages: Pages, run: str) -> None:
 def test_the_chart_shows_at_most_three_attempts(pages: Pages, module_node: ServedNode) -> None:
     attempts = [failed(number) for number in range(1, 9)]
     run = record(module_node, pages.client, create_job(pages.client, "retried", 8), *attempts)
-    at = pages.open("replay.replay", id=run, step="23")
+    at = pages.open("replay.replay", id=run, step="27")
     (chart,) = at.get("vega_lite_chart")
     assert "attempts 4 to 6" in chart.proto.alt
