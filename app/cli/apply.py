@@ -4,16 +4,17 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final, cast
 
 from app.cli.documents import reference
 from app.cli.session import print_notice
 from app.client.client import Client
 from app.client.errors import ApiError
 from engine.core.errors import InvalidDocument, Problem
-from engine.core.ids import new_request_id
 
-Json = dict[str, Any]
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 BATCH: Final = 500
 BATCH_BYTES: Final = 8 << 20
 APPLY_TIMEOUT_S: Final = 60.0
@@ -39,7 +40,7 @@ def reject_duplicate_jobs(documents: Sequence[Mapping[str, Any]]) -> None:
 
 def plan(
     client: Client, documents: Sequence[Mapping[str, Any]], *, detail: bool = False
-) -> Iterator[Json]:
+) -> Iterator[types.AppliedJob]:
     """Yield what applying each job document would do, in order.
 
     The node does the comparison, because only it knows the secrets that both sides show as `***`.
@@ -64,75 +65,85 @@ def write_changes(
     ]
     ordered = [changed[index] for index in creation_order(changed)]
     for batch in _batches(ordered, "written"):
-        _apply(client, batch, idempotency_key=new_request_id())
+        _apply(client, batch)
 
 
-def _apply(client: Client, batch: Sequence[Mapping[str, Any]], **options: Any) -> list[Json]:
+def _apply(
+    client: Client,
+    batch: Sequence[Mapping[str, Any]],
+    *,
+    dry_run: bool | None = None,
+    detail: bool = False,
+) -> list[types.AppliedJob]:
     """Apply a batch in one request, or job by job if the node runs an older release."""
+    jobs = [_as_job(document) for document in batch]
     try:
-        results: list[Json] = client.apply_jobs(batch, **options)["jobs"]
+        return client.api.jobs.apply({"jobs": jobs}, dry_run=dry_run, detail=detail or None)["jobs"]
     except ApiError as error:
         if error.status not in _UNSUPPORTED_STATUSES:
             raise _with_job_names(error, batch) from None
-        dry_run = options.get("dry_run", False)
-        results = [_apply_one(client, document, dry_run=dry_run) for document in batch]
-    return results
+        return [_apply_one(client, job, dry_run=dry_run) for job in jobs]
 
 
-def _apply_one(client: Client, document: Mapping[str, Any], *, dry_run: bool) -> Json:
-    """Create or update one job, and return a result in the format of `apply_jobs`."""
+def _as_job(document: Mapping[str, Any]) -> types.JobDocument:
+    """Treat a document from a file as a job. The node validates it."""
+    return cast("types.JobDocument", document)
+
+
+def _apply_one(client: Client, document: types.JobDocument, *, dry_run: bool | None) -> Any:
+    """Create or update one job, and return a result in the format of `jobs.apply`."""
     live = None
     if isinstance(document.get("name"), str):
         try:
-            live = client.job(reference(document))
+            live = client.api.jobs.read(reference(document))
         except ApiError as error:
             if error.code != "NOT_FOUND":
                 raise
     if live is None:
-        result, after = "created", client.create_job(document, dry_run=dry_run)
+        result, after = "created", client.api.jobs.create(document, dry_run=dry_run)
     else:
-        version = f'"{live["version"]}"'
-        after = client.update_job(live["id"], document, if_match=version, dry_run=dry_run)
-        result = "unchanged" if after["version"] == live["version"] else "updated"
+        version = live["version"]
+        after = client.api.jobs.update(live["id"], document, if_match=version, dry_run=dry_run)
+        result = "unchanged" if after["version"] == version else "updated"
     details = {"before": live, "after": after, "effect": after.get("effect")}
     return {"job": reference(document), "result": result, **details}
 
 
-def check_new(client: Client, documents: Sequence[Mapping[str, Any]]) -> list[Json]:
+def check_new(client: Client, documents: Sequence[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
     """Return the jobs that the documents would create, without creating them.
 
     Raises:
         ApiError: a document is invalid, or a name is already taken.
     """
     if len(documents) == 1:
-        return [client.create_job(documents[0], dry_run=True)]
+        return [client.api.jobs.create(_as_job(documents[0]), dry_run=True)]
     reject_duplicate_jobs(documents)
     plans = list(plan(client, documents, detail=True))
     taken_names = [planned["job"] for planned in plans if planned["result"] != "created"]
     if taken_names:
         details = [{"field": "name", "reason": f"{name} is taken"} for name in taken_names]
         raise ApiError("CONFLICT", f"the name {taken_names[0]} is taken", details, 409)
-    return [planned["after"] for planned in plans]
+    return [job for planned in plans if (job := planned["after"])]
 
 
-def jobs_of(client: Client, ids: Sequence[str]) -> list[Json]:
+def jobs_of(client: Client, ids: Sequence[str]) -> list[types.Job | types.ListedJob]:
     """Fetch jobs by ID, in order. For many IDs, page through the job list instead."""
     if len(ids) <= _FETCH_SINGLY_MAX:
-        return [client.job(identity) for identity in ids]
-    wanted_ids, jobs_by_id = set(ids), dict[str, Json]()
-    cursor: str | None = None
-    while len(jobs_by_id) < len(ids):
-        page = client.jobs(limit=_PAGE, cursor=cursor, sort="-created_at")
-        jobs_by_id |= {job["id"]: job for job in page["jobs"] if job["id"] in wanted_ids}
-        cursor = page["next_cursor"]
-        if cursor is None:
+        return [client.api.jobs.read(identity) for identity in ids]
+    wanted_ids, jobs_by_id = set(ids), {}
+    for job in client.api.jobs.list(limit=_PAGE, sort="-created_at"):
+        if job["id"] in wanted_ids:
+            jobs_by_id[job["id"]] = job
+        if len(jobs_by_id) == len(wanted_ids):
             break
     return [jobs_by_id[identity] for identity in ids if identity in jobs_by_id]
 
 
-def _batches(documents: Sequence[Mapping[str, Any]], done: str) -> Iterator[list[Json]]:
+def _batches(
+    documents: Sequence[Mapping[str, Any]], done: str
+) -> Iterator[list[Mapping[str, Any]]]:
     """Split documents into batches of bounded size, printing progress between batches."""
-    batch: list[Json] = []
+    batch: list[Mapping[str, Any]] = []
     size = count = 0
     for document in documents:
         length = len(json.dumps(document, default=str))

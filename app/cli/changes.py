@@ -56,10 +56,10 @@ DryRun = Annotated[
 def change_of(
     url: str | None,
     method: str | None,
-    headers: list[str] | None,
+    headers: Sequence[str] | None,
     body: str | None,
     timeout: str | None,
-    assignments: list[str] | None = None,
+    assignments: Sequence[str] | None = None,
 ) -> dict[str, Any] | None:
     """Build the request changes for a replay from CLI options, or None if there are none.
 
@@ -79,7 +79,7 @@ def change_of(
     return {name: value for name, value in change.items() if value is not None} or None
 
 
-def _headers(lines: list[str]) -> dict[str, str]:
+def _headers(lines: Sequence[str]) -> dict[str, str]:
     pairs = [line.partition(":") for line in lines]
     problems = [
         Problem("--header", f"{name[:60]!r} has no colon", "'Name: value'")

@@ -36,7 +36,7 @@ def _normalize_url(url: str) -> str:
     return (url if "://" in url else f"http://{url}").rstrip("/")
 
 
-def _read() -> dict[str, dict[str, Any]]:
+def _read() -> dict[str, Mapping[str, Any]]:
     """Load the saved sessions. A damaged file counts as empty, and the next login fixes it."""
     try:
         sessions = json.loads((user_config_dir() / NAME).read_text(encoding="utf-8"))
@@ -47,7 +47,7 @@ def _read() -> dict[str, dict[str, Any]]:
     return {url: session for url, session in sessions.items() if isinstance(session, dict)}
 
 
-def _write(sessions: dict[str, Mapping[str, Any]]) -> Path:
+def _write(sessions: Mapping[str, Mapping[str, Any]]) -> Path:
     folder = user_config_dir()
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     file, partial = folder / NAME, folder / f"{NAME}.{os.getpid()}"

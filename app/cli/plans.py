@@ -12,9 +12,8 @@ from app.cli.changes import difference_lines
 from app.cli.output import write
 from app.cli.session import print_notice, refuse
 from app.client.client import Client
-from engine.core.ids import new_request_id
+from app.client.saving import apply_plan
 
-Json = dict[str, Any]
 _VERBS: Final = {"create": ("Create it?", "is created"), "update": ("Change it?", "is changed")}
 
 
@@ -36,7 +35,7 @@ def confirm_and_apply(client: Client, plan: Mapping[str, Any], *, yes: bool) -> 
     question, done = _VERBS[plan["action"]]
     if not yes:
         typer.confirm(question, abort=True)
-    job = client.carry_out_plan(plan, idempotency_key=new_request_id())
+    job = apply_plan(client, plan)
     write(f"{job['namespace']}/{job['name']} {done}")
 
 

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, Any
 
 import typer
 
 from app.cli.documents import read_documents
 from app.cli.output import Output, OutputOption, fields, rows, show, write
 from app.cli.session import connected
-from app.client.transport import Json
+from app.client.saving import create_or_replace
 
 File = Annotated[
     Path,
@@ -31,6 +31,7 @@ def commands_of(name: str, plural: str, columns: Sequence[str], words: str) -> t
         words: the help text of the command group.
     """
     app = typer.Typer(help=words, no_args_is_help=True)
+    path = f"/api/v1/{plural}"
 
     @app.command("list")
     def list_all(
@@ -40,7 +41,7 @@ def commands_of(name: str, plural: str, columns: Sequence[str], words: str) -> t
     ) -> None:
         """List the resources of this kind, sorted by namespace and name."""
         with connected(context) as client:
-            resources = client.resources(plural, namespace)
+            resources = client.api.request("GET", path, {"namespace": namespace})[plural]
         data = {plural: resources, "total": len(resources)}
         show(data, output, rows(resources, ("namespace", "name", *columns)))
 
@@ -48,7 +49,7 @@ def commands_of(name: str, plural: str, columns: Sequence[str], words: str) -> t
     def show_one(context: typer.Context, ref: str, output: OutputOption = Output.YAML) -> None:
         """Show one resource, given by name or as namespace/name."""
         with connected(context) as client:
-            data = client.resource(plural, ref)
+            data = client.api.request("GET", f"{path}/{ref}")
         show(data, output, fields(data))
 
     @app.command()
@@ -56,7 +57,7 @@ def commands_of(name: str, plural: str, columns: Sequence[str], words: str) -> t
         """Create or replace the resources defined in a file."""
         with connected(context) as client:
             for document in read_documents(file, name, "name: ..."):
-                saved = client.save_resource(plural, document)
+                saved = create_or_replace(client, plural, document)
                 identity = saved.get("id") or saved["name"]
                 label = f"{saved['namespace']}/{identity}" if "namespace" in saved else identity
                 write(f"{label} is at version {saved['version']}")
@@ -65,7 +66,7 @@ def commands_of(name: str, plural: str, columns: Sequence[str], words: str) -> t
     def delete(context: typer.Context, ref: str) -> None:
         """Delete a resource, provided that nothing else refers to it."""
         with connected(context) as client:
-            client.delete_resource(plural, ref)
+            client.api.request("DELETE", f"{path}/{ref}")
         write(f"{ref} deleted")
 
     return app
@@ -76,17 +77,18 @@ def add_status(
     kind: str,
     columns: Sequence[str],
     words: str,
-    lines: Callable[[Json], Iterable[str]] = fields,
+    lines: Callable[[Any], Iterable[str]] = fields,
 ) -> None:
     """Add a `status` command to the command group of a resource kind.
 
     Args:
         app: the kind's command group.
-        kind: the prefix of the client methods to call, KIND_states and KIND_status.
+        kind: the singular name of the kind.
         columns: the columns of the table that lists all resources.
         words: the help text of the command.
         lines: formats the status of one resource for display.
     """
+    plural = f"{kind[:-1]}ies" if kind.endswith("y") else f"{kind}s"
 
     @app.command(help=words)
     def status(
@@ -98,8 +100,8 @@ def add_status(
     ) -> None:
         with connected(context) as client:
             if not name:
-                states = getattr(client, f"{kind}_states")()
+                states = client.api.request("GET", f"/api/v1/{plural}/-/status")[plural]
                 show(states, output, rows(states, columns))
                 return
-            state = getattr(client, f"{kind}_status")(name)
+            state = client.api.request("GET", f"/api/v1/{plural}/{name}/-/status")
         show(state, output, lines(state))

@@ -13,9 +13,9 @@ from app.cli.logins import token_of
 from app.client.client import Client
 from app.client.errors import ApiError, Unreachable
 from app.client.hearing import hearing, warning_words
-from app.client.transport import TIMEOUT_S
 from app.config.environment import client_environment
 from app.formats.text import NotUnicode
+from app.sdk.chronos_client.client import TIMEOUT_S
 from engine.core.errors import InvalidDocument
 
 DONE: Final = 0

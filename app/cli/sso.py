@@ -10,7 +10,7 @@ import queue
 import threading
 import webbrowser
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from typing import Final
+from typing import Any, Final
 from urllib.parse import parse_qsl, urlsplit
 
 import typer
@@ -19,7 +19,6 @@ from app.auth.oidc_failures import LOGIN_FAILURES
 from app.cli.session import print_notice, refuse
 from app.client.client import Client
 from app.client.logins import question
-from app.client.transport import Json
 
 LOGIN_TIMEOUT_S: Final = 300
 _RESULT_PAGE: Final = "<!doctype html><meta charset=utf-8><title>Chronos</title><p>{}</p>"
@@ -31,13 +30,15 @@ _HEADERS: Final = {
 }
 
 
-def log_in(client: Client, *, by_browser: bool) -> Json:
+def log_in(client: Client, *, by_browser: bool) -> dict[str, Any]:
     """Log in through the identity provider and return the session, or exit on failure."""
-    provider = client.identity_provider()
-    if provider is None:
+    provider = client.api.request("GET", "/auth/provider")
+    if not provider:
         refuse("this node has no identity provider; set one in auth.oidc of its configuration")
     code, verifier = (_by_browser if by_browser else _by_hand)(provider["login_url"])
-    return client.exchange_code(code, verifier)
+    proof = {"code": code, "verifier": verifier}
+    session: dict[str, Any] = client.api.request("POST", "/auth/session", document=proof)
+    return session
 
 
 def _by_hand(login_url: str) -> tuple[str, str]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import streamlit as st
 
@@ -14,6 +14,9 @@ from app.console.session import TOKEN, WHO, Console, show_failure
 from app.console.widgets.format import plain
 from app.console.widgets.layout import not_permitted
 from app.console.widgets.provider import provider_login_button
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 WIDTH_PX: Final = 380
 FIRST_LOGIN_HELP: Final = (
@@ -35,7 +38,7 @@ def is_authenticated(console: Console) -> bool:
     if WHO in st.session_state:
         return True
     try:
-        st.session_state[WHO] = console.client.whoami()
+        st.session_state[WHO] = console.client.api.auth.whoami()
     except Unreachable:
         pass  # the page reports the outage
     except ApiError as error:
@@ -65,7 +68,9 @@ def login_page(console: Console) -> None:
             submitted = st.form_submit_button("Log in", type="primary", width="stretch")
         if submitted:
             try:
-                session = console.client.log_in(name.strip(), password)
+                session = console.client.api.auth.log_in(
+                    {"user": name.strip(), "password": password}
+                )
             except (ApiError, Unreachable) as error:
                 show_failure(error)
             else:
@@ -93,7 +98,10 @@ def account_menu(console: Console) -> None:
             new = st.text_input("New password", type="password", autocomplete="new-password")
             submitted = st.form_submit_button("Change it", width="stretch")
         if submitted:
-            changed = console.attempt(lambda: console.client.set_password(name, new, old))
+            change: types.NewPassword = {"password": new}
+            if old:
+                change["old_password"] = old
+            changed = console.attempt(lambda: console.client.api.users.set_password(name, change))
             if changed is not None:
                 _set_session_token(changed["token"])
                 console.flash("Your password has been changed")
@@ -102,7 +110,7 @@ def account_menu(console: Console) -> None:
 
 def show_missing_permission(page: Page, console: Console) -> None:
     """Show which permission a page needs, or rerun if it has been granted in the meantime."""
-    check = console.client.can_i(page.needs)
+    check = console.client.api.auth.can_i(permission=page.needs)
     if check["allowed"]:
         st.session_state.pop(WHO, None)
         st.rerun()
@@ -119,7 +127,7 @@ def sync_session_cookie() -> None:
         _browser(data=data, key="kept_session")
 
 
-def _set_session_token(token: str) -> None:
+def _set_session_token(token: str | None) -> None:
     """Use this session token for requests to the node. An empty token means logged out."""
     st.session_state[TOKEN] = token
     st.session_state[_PENDING_COOKIE] = {"token": token}
@@ -128,7 +136,7 @@ def _set_session_token(token: str) -> None:
 
 def _log_out(console: Console, *, everywhere: bool) -> None:
     try:
-        console.client.log_out(everywhere=everywhere)
+        console.client.api.auth.log_out(everywhere=everywhere or None)
     except ApiError as error:
         if not error.is_of_stranger:  # otherwise the session has already ended
             show_failure(error)

@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from typing import Any, Protocol
+from typing import Any, Protocol, TypeVar
 
 import streamlit as st
 
 from app.client.errors import ApiError, Unreachable
 from app.client.hearing import hearing
+from app.client.saving import create_or_replace
 from app.console.session import SERVER_FAULT, Console
 
-Json = dict[str, Any]
+T = TypeVar("T")
 
 
 class Form(Protocol):
@@ -21,8 +22,8 @@ class Form(Protocol):
 
 
 def save_form(
-    console: Console, form: Form, name: str, write: Callable[[str], Json]
-) -> tuple[Json, list[Json]]:
+    console: Console, form: Form, name: str, write: Callable[[str], T]
+) -> tuple[T, list[dict[str, Any]]]:
     """Save a form, and return the saved document and any policy warnings.
 
     If saving fails, the page is rerun with the errors beside the fields.
@@ -55,7 +56,7 @@ def save_resource(
     """Create or replace a resource and rerun the page, or show the error if that fails."""
     saved = console.carry_out(
         f"{plural}_{sorted(document.items())}",
-        lambda key: console.client.save_resource(plural, document, idempotency_key=key),
+        lambda key: create_or_replace(console.client, plural, document, idempotency_key=key),
         success,
     )
     if saved is not None:

@@ -7,7 +7,7 @@ returns with.
 from __future__ import annotations
 
 from contextlib import closing
-from typing import Final
+from typing import Any, Final
 from urllib.parse import quote, unquote, urlencode, urlsplit
 
 import anyio
@@ -19,7 +19,6 @@ from app.auth.oidc_failures import LOGIN_FAILURES
 from app.client.client import Client
 from app.client.errors import ApiError, Unreachable
 from app.client.logins import question
-from app.client.transport import Json
 from app.config.environment import client_environment
 from app.console.cookie import is_https_request, set_session_cookie
 
@@ -39,7 +38,7 @@ async def begin(request: Request) -> Response:
         provider = await anyio.to_thread.run_sync(_provider)
     except (ApiError, Unreachable):
         provider = None
-    if provider is None:
+    if not provider:
         return _redirect_home("away")
     login = question(provider["login_url"], _own_address(request, provider["console_url"]) + END)
     response = RedirectResponse(login.url, 303, _HEADERS)
@@ -71,14 +70,16 @@ async def end(request: Request) -> Response:
 ROUTES: Final = (Route(BEGIN, begin), Route(END, end))
 
 
-def _provider() -> Json | None:
+def _provider() -> Any:
     with closing(Client(client_environment()[0])) as client:
-        return client.identity_provider()
+        return client.api.request("GET", "/auth/provider")
 
 
-def _session(code: str, verifier: str) -> Json:
+def _session(code: str, verifier: str) -> Any:
     with closing(Client(client_environment()[0])) as client:
-        return client.exchange_code(code, verifier)
+        return client.api.request(
+            "POST", "/auth/session", document={"code": code, "verifier": verifier}
+        )
 
 
 def _own_address(request: Request, configured_url: str) -> str:

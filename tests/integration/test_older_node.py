@@ -82,10 +82,10 @@ def test_the_tag_selector_works_when_the_node_lists_no_tags(url: str) -> None:
 
 def test_bulk_actions_work(url: str) -> None:
     with closing(Client(url)) as client:
-        jobs = [client.job("default/a"), client.job("default/b")]
+        jobs = [client.api.jobs.read("default/a"), client.api.jobs.read("default/b")]
         enable = next(action for action in ACTIONS if action.do == "enable")
         Pages(client).open_part("jobs.bulk", "confirm_bulk_action", enable, jobs).button(
             key="bulk_really"
         ).click().run()
-        assert [client.job(job["id"])["enabled"] for job in jobs] == [True, True]
+        assert [client.api.jobs.read(job["id"])["enabled"] for job in jobs] == [True, True]
         assert not Pages(client).open_part("jobs.bulk", "undoable_changes").exception

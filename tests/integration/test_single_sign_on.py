@@ -100,7 +100,7 @@ async def test_the_console_gets_a_session_in_a_cookie(
         home = await browser.get(back)
         assert home.headers["location"] == "/jobs?status=failed"
         with closing(Client(node, browser.cookies[session_cookie_name(node)].strip('"'))) as ann:
-            assert ann.jobs()["total"] == 0
+            assert ann.api.jobs.list().first()["total"] == 0
         for address in (back, f"{END}?error=nonsense", END):
             assert (await browser.get(address)).headers["location"] == "../?sso=stale"
         refused = await browser.get(f"{END}?error=taken")

@@ -7,6 +7,7 @@ import sys
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -63,28 +64,27 @@ def test_a_built_in_query_returns_rows_for_the_demo_history(client: Client, name
     days = {"hours": 2160} if name == "failures-last-night" else {}
 
     def ran() -> dict[str, Any] | None:
-        result = client.run_query(name, parameters=days)
+        result = client.api.queries.run(name, {"parameters": days})
         return result if result["row_count"] else None
 
     result = wait_for(
         ran, what=f"{name} has rows; skips come of the demo's own jobs, after a while"
     )
     columns = [column["name"] for column in result["columns"]]
-    chart = client.saved_query(name)["chart"] or {}
+    chart = client.api.queries.read(name)["chart"] or {}
     assert {chart[key] for key in ("x", "y", "color") if chart.get(key)} <= set(columns)
 
 
 def test_parameters_are_bound_not_interpolated(client: Client) -> None:
     evil = "x' OR '1'='1"
-    result = client.sql(
-        "SELECT $Job, typeof($day), typeof($n), typeof($at)",
-        parameters={
-            "job": evil,
-            "day": "2026-01-31",
-            "n": {"type": "integer", "value": "7"},
-            "at": "2026-01-31T10:00:00+01:00",
-        },
-    )
+    sql = "SELECT $Job, typeof($day), typeof($n), typeof($at)"
+    parameters = {
+        "job": evil,
+        "day": "2026-01-31",
+        "n": {"type": "integer", "value": "7"},
+        "at": "2026-01-31T10:00:00+01:00",
+    }
+    result = client.api.sql.run({"sql": sql, "parameters": parameters})
     assert result["rows"] == [[evil, "DATE", "INTEGER", "TIMESTAMP"]]
 
 
@@ -102,7 +102,7 @@ def test_an_invalid_parameter_is_named(
     client: Client, given: dict[str, Any], field: str, reason: str
 ) -> None:
     with pytest.raises(ApiError) as caught:
-        client.sql("SELECT $n", parameters=given)
+        client.api.sql.run({"sql": "SELECT $n", "parameters": given})
     (detail,) = caught.value.details
     assert detail["field"] == field
     assert reason in detail["reason"]
@@ -111,17 +111,17 @@ def test_an_invalid_parameter_is_named(
 @pytest.mark.parametrize(("sql", "line"), [("SELECT 1,\n nope FROM jobs", 2), ("SELECT a b c", 1)])
 def test_an_error_marks_its_line(client: Client, sql: str, line: int) -> None:
     with pytest.raises(ApiError) as caught:
-        client.sql(sql)
+        client.api.sql.run({"sql": sql})
     assert f"LINE {line}: " in caught.value.details[0]["reason"]
     assert "^" in caught.value.details[0]["reason"]
 
 
 def test_a_plan_is_a_tree_and_a_text(client: Client) -> None:
     sql = "SELECT status, count(*) FROM executions WHERE job_name <> $job GROUP BY ALL"
-    plan = client.sql(sql, parameters={"job": "x"}, explain=True)["plan"]
+    plan = client.api.sql.run({"sql": sql, "parameters": {"job": "x"}, "explain": True})["plan"]
     assert plan["time_ms"] is None
     assert "read_parquet" in plan["text"]
-    ran = client.sql(sql, parameters={"job": "x"}, analyze=True)["plan"]
+    ran = client.api.sql.run({"sql": sql, "parameters": {"job": "x"}, "analyze": True})["plan"]
     assert ran["time_ms"] > 0
     assert ran["tree"]["rows"] is not None
     assert "/executions/" not in str(ran)
@@ -129,22 +129,24 @@ def test_a_plan_is_a_tree_and_a_text(client: Client) -> None:
 
 def test_a_running_query_is_cancelled_by_its_id(node: Node, client: Client) -> None:
     with ThreadPoolExecutor(1) as pool, closing(Client(node.url, timeout_s=120)) as second_client:
-        future = pool.submit(second_client.sql, ENDLESS, id="long-one")
+        future = pool.submit(second_client.api.sql.run, {"sql": ENDLESS, "id": "long-one"})
 
         def running() -> bool:
-            return "long-one" in [query["id"] for query in client.sql_running()["queries"]]
+            return "long-one" in [query["id"] for query in client.api.sql.list_running()["queries"]]
 
         wait_for(running, what="the query is running")
-        assert client.cancel_sql("long-one") == {"id": "long-one", "cancelled": True}
+        assert client.api.sql.cancel("long-one") == {"id": "long-one", "cancelled": True}
         with pytest.raises(ApiError, match="was cancelled"):
             future.result(60)
     with pytest.raises(ApiError) as caught:
-        client.cancel_sql("long-one")
+        client.api.sql.cancel("long-one")
     assert caught.value.status == 404
 
 
 def test_the_schema_includes_table_statistics_on_request(client: Client) -> None:
-    tables = {table["name"]: table for table in client.sql_schema(facts=True)["tables"]}
+    tables = {
+        table["name"]: table for table in client.api.sql.describe_tables(facts=True)["tables"]
+    }
     assert tables["executions"]["rows"] > 1000
     assert tables["executions"]["first_at"] < tables["executions"]["last_at"]
     statuses = next(c for c in tables["executions"]["columns"] if c["name"] == "status")
@@ -154,7 +156,7 @@ def test_the_schema_includes_table_statistics_on_request(client: Client) -> None
 def test_other_processes_read_the_export_while_the_engine_writes(
     node: Node, client: Client
 ) -> None:
-    job = client.create_job(
+    job = client.api.jobs.create(
         {
             "name": "beat",
             "schedule": "@every 1s",
@@ -168,7 +170,7 @@ def test_other_processes_read_the_export_while_the_engine_writes(
     )
     assert read.returncode == 0, read.stderr
     assert int(read.stdout) > 1000
-    client.delete_job(job["id"])
+    client.api.jobs.delete(job["id"])
 
 
 def test_a_saved_query_rejects_stale_edits_and_survives_a_restart(
@@ -180,22 +182,23 @@ def test_a_saved_query_rejects_stale_edits_and_survives_a_restart(
         "parameters": [{"name": "n", "type": "integer", "default": 4}],
         "chart": {"kind": "bar", "x": "more", "y": "more"},
     }
-    first = client.create_query(document)
+    first = client.api.queries.create(document)
     assert (first["version"], first["built_in"]) == (1, False)
-    assert client.update_query({**first, "title": "Mine"})["version"] == 2
-    for write, reason in ((client.create_query, "already"), (client.update_query, "version 2")):
+    assert client.api.queries.update("mine", {**first, "title": "Mine"})["version"] == 2
+    update = partial(client.api.queries.update, "mine")
+    for write, reason in ((client.api.queries.create, "already"), (update, "version 2")):
         with pytest.raises(ApiError, match=reason) as caught:
             write(first)
         assert caught.value.status == 409
     node.stop()
     node.start()
     wait_for(node.healthy, what="the node is back")
-    saved = client.saved_query("mine")
+    saved = client.api.queries.read("mine")
     assert (saved["version"], saved["title"]) == (2, "Mine")
-    assert client.run_query("mine")["rows"] == [[5]]
-    assert client.run_query("mine", parameters={"N": "41"})["rows"] == [[42]]
-    client.delete_query("mine")
+    assert client.api.queries.run("mine", {})["rows"] == [[5]]
+    assert client.api.queries.run("mine", {"parameters": {"N": "41"}})["rows"] == [[42]]
+    client.api.queries.delete("mine")
     with pytest.raises(ApiError, match="no saved query"):
-        client.saved_query("mine")
+        client.api.queries.read("mine")
     with pytest.raises(ApiError, match="built in"):
-        client.delete_query("slowest-jobs")
+        client.api.queries.delete("slowest-jobs")

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
 import streamlit as st
 
@@ -13,6 +12,9 @@ from app.console.widgets.changes import redraw_on_changes
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card
 from engine.guard.caller import ANONYMOUS
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 PACE_S: Final = 2.0
 _DRAFT_KEY_PREFIX: Final = "comment_of_"
@@ -24,7 +26,7 @@ def comments(console: Console, about: str, namespace: str) -> None:
     if not console.may("discussion:read", namespace):
         return
     try:
-        thread = console.client.comments(about)["comments"]
+        thread = console.client.api.comments.list(about=about)["comments"]
     except ApiError:  # older nodes do not support comments
         return
     with card("Comments", key="comments"):
@@ -37,7 +39,7 @@ def comments(console: Console, about: str, namespace: str) -> None:
         redraw_on_changes("comment_changes", pace_s=PACE_S, filters={"kind": "resource"})
 
 
-def _comment(console: Console, about: str, comment: Mapping[str, Any]) -> None:
+def _comment(console: Console, about: str, comment: types.Comment) -> None:
     with st.container(horizontal=True, vertical_alignment="top", key=f"said_{comment['id']}"):
         with st.container(gap=None, width="stretch"):
             st.caption(f"**{plain(comment['by'])}** · {clock(comment['at'], console.zone)}")
@@ -47,8 +49,8 @@ def _comment(console: Console, about: str, comment: Mapping[str, Any]) -> None:
         ):
             done = console.carry_out(
                 f"unsay_{comment['id']}",
-                lambda key: console.client.remove_comment(
-                    about, comment["id"], idempotency_key=key
+                lambda key: console.client.api.comments.remove(
+                    comment["id"], about=about, idempotency_key=key
                 ),
             )
             if done is not None:
@@ -70,7 +72,9 @@ def _comment_form(console: Console, about: str) -> None:
         text = st.session_state[key]
         posted = console.carry_out(
             f"say_{about}_{hash(text)}",
-            lambda sent: console.client.add_comment(about, text, idempotency_key=sent),
+            lambda sent: console.client.api.comments.add(
+                {"about": about, "text": text}, idempotency_key=sent
+            ),
         )
         if posted is not None:
             st.session_state[key] = ""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime
 from typing import Any, Final
 from zoneinfo import ZoneInfo
@@ -105,7 +105,7 @@ def format_time_range(since: str, until: str, zone: str) -> str:
     return f"{begin:{day + time}} – {last}"
 
 
-def fire_times(fires: list[dict[str, str]], zone: str, viewer: str) -> dict[str, list[str]]:
+def fire_times(fires: Sequence[Mapping[str, Any]], zone: str, viewer: str) -> dict[str, list[str]]:
     """Return table columns of upcoming fire times, in the job's and the user's time zones.
 
     The user's zone is left out if it is the same as the job's. Extra columns show start times that

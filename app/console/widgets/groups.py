@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import Any, Final, Literal
 
 import streamlit as st
 
@@ -12,7 +12,8 @@ from app.console.widgets.format import counted
 
 NOT_FOUND: Final = 404
 JOBS_OFFERED: Final = 200
-KINDS: Final = {"Tag": "tags", "Namespace": "namespaces"}
+GroupKind = Literal["tags", "namespaces"]
+KINDS: Final[dict[str, GroupKind]] = {"Tag": "tags", "Namespace": "namespaces"}
 
 
 def group_choice(console: Console, label: str, *, key: str, **options: Any) -> str | None:
@@ -50,7 +51,7 @@ def job_choice(console: Console, *, key: str, **options: Any) -> str:
         key: the Streamlit key of the field.
         options: more arguments for `st.selectbox`.
     """
-    jobs = console.client.jobs(limit=JOBS_OFFERED)["jobs"]
+    jobs = console.client.api.jobs.list(limit=JOBS_OFFERED).first()["jobs"]
     chosen: str | None = st.selectbox(
         "Job",
         [f"{job['namespace']}/{job['name']}" for job in jobs],
@@ -62,9 +63,9 @@ def job_choice(console: Console, *, key: str, **options: Any) -> str:
     return (chosen or "").strip()
 
 
-def _sizes(console: Console, kind: str) -> dict[str, int]:
+def _sizes(console: Console, kind: GroupKind) -> dict[str, int]:
     try:
-        return {group["name"]: group["jobs"] for group in console.client.groups()[kind]}
+        return {group["name"]: group["jobs"] for group in console.client.api.list_groups()[kind]}
     except ApiError as error:
         if error.status != NOT_FOUND:
             raise

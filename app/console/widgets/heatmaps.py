@@ -13,7 +13,6 @@ from typing import Any, Final
 from analytics.charts.units import milliseconds
 
 Spec = dict[str, Any]
-Json = dict[str, Any]
 
 MEASURES: Final = {
     "Load": "runs",
@@ -78,7 +77,7 @@ def profile_map(week: Sequence[Mapping[str, Any]], measure: str) -> Spec:
 
 
 def _hours(
-    hours: Sequence[Mapping[str, Any]], measure: str, describe: Callable[[Json], str]
+    hours: Sequence[Mapping[str, Any]], measure: str, describe: Callable[[Mapping[str, Any]], str]
 ) -> Spec:
     cells = [
         {
@@ -88,7 +87,7 @@ def _hours(
         for hour in hours
         if hour[measure]
     ]
-    axis: Json = {
+    axis: Spec = {
         "type": "category",
         "splitArea": {"show": False},
         "splitLine": {"show": True, "lineStyle": {"color": _LINE}},
@@ -105,7 +104,7 @@ def _hours(
     }
 
 
-def days_with(year: Mapping[str, Any], measure: str) -> list[Json]:
+def days_with(year: Mapping[str, Any], measure: str) -> list[Mapping[str, Any]]:
     """Return the days that the heat map draws, in order: those with a non-zero measure."""
     return [day for day in year["days"] if day[measure]]
 
@@ -120,7 +119,7 @@ def picked_day(year: Mapping[str, Any], measure: str, selection: Any) -> str | N
     return None
 
 
-def _series(cells: Sequence[Mapping[str, Any]]) -> Json:
+def _series(cells: Sequence[Mapping[str, Any]]) -> Spec:
     return {
         "type": "heatmap",
         "data": cells,

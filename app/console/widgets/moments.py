@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Any, Final
 
 import streamlit as st
@@ -44,7 +45,7 @@ def read_moment(text: str | None, zone: str) -> str | None:
     return rfc3339(time_us)
 
 
-def moment_choice(label: str, zone: str, known: list[str], *, key: str) -> str | None:
+def moment_choice(label: str, zone: str, known: Sequence[str], *, key: str) -> str | None:
     """Show a date and time field with suggested values. The choice is stored in the URL.
 
     Args:

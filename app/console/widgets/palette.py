@@ -57,13 +57,10 @@ def _store_query() -> None:
 def _search(console: Console, question: str) -> dict[str, Any]:
     empty = {**EMPTY_SEARCH, "question": question}
     try:
-        response = console.client.search(question, RESULTS)
+        response = console.client.api.search(q=question, limit=RESULTS)
     except ApiError as error:
         return {**empty, "error": error.message}
     except Unreachable as error:
         return {**empty, "error": f"No response from the node: {error.reason}"}
     # Older nodes return neither filters nor notes.
-    return {
-        **empty,
-        **{key: response[key] for key in ("results", "filters", "note") if key in response},
-    }
+    return empty | {key: value for key, value in response.items() if key in empty}

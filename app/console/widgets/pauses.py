@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final, cast
 
 import streamlit as st
 
 from app.console.session import Console
 from app.console.widgets.format import clock, plain
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 PAUSE_DURATIONS: Final = ("30m", "1h", "4h", "1d", "7d")
 OPEN_END: Final = "until resumed"
@@ -48,18 +51,19 @@ def end_pause(console: Console, pause: Mapping[str, Any]) -> None:
     """End an active pause or cancel a planned one. Show the error if that fails."""
     done = console.carry_out(
         f"resume_{pause['id']}",
-        lambda key: console.client.resume_jobs(pause["id"], idempotency_key=key),
+        lambda key: console.client.api.pauses.end(pause["id"], idempotency_key=key),
         "Resumed" if pause["state"] == "active" else "Cancelled",
     )
     if done is not None:
         st.rerun()
 
 
-def pause_jobs(console: Console, document: dict[str, str]) -> None:
+def pause_jobs(console: Console, document: Mapping[str, Any]) -> None:
     """Create a pause and confirm it to the user. Show the error if that fails."""
+    request = cast("types.PauseRequest", document)
     created = console.carry_out(
         f"pause_{sorted(document.items())}",
-        lambda key: console.client.pause_jobs(document, idempotency_key=key),
+        lambda key: console.client.api.pauses.jobs(request, idempotency_key=key),
         "Paused",
     )
     if created is not None:

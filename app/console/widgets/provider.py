@@ -20,9 +20,9 @@ def provider_login_button(console: Console) -> None:
     if failure := LOGIN_FAILURES.get(st.query_params.get(FAILURE, "")):
         st.warning(failure)
     try:
-        provider = console.client.identity_provider()
+        provider = console.client.api.request("GET", "/auth/provider")
     except (ApiError, Unreachable):
         return
-    if provider is not None:
+    if provider:
         # Streamlit's own link would open a new tab and leave this one behind.
         st.html(_LINK.format(BEGIN.removeprefix("/"), escape(provider["title"])))

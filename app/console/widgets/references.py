@@ -8,7 +8,6 @@ from typing import Any, Final
 from zoneinfo import available_timezones
 
 from app.client.errors import ApiError
-from app.client.resources import name_of
 from app.console.session import Console
 from app.console.widgets.schema_form import Choices
 from engine.guard.roles import BUILT_IN
@@ -20,7 +19,7 @@ JOBS_OFFERED: Final = 200
 def reference_choices(
     console: Console,
     namespace: str,
-    fits: Callable[[dict[str, Any]], bool] = lambda _: True,
+    fits: Callable[[Mapping[str, Any]], bool] = lambda _: True,
 ) -> Choices:
     """Return a function that lists the names a field can refer to from a namespace.
 
@@ -34,11 +33,14 @@ def reference_choices(
             return sorted(available_timezones())
         try:
             if name == "namespace":
-                return [group["name"] for group in console.client.groups()["namespaces"]]
+                return [group["name"] for group in console.client.api.list_groups()["namespaces"]]
             if name == "job":
-                jobs = console.client.jobs(limit=JOBS_OFFERED)["jobs"]
+                jobs = console.client.api.jobs.list(limit=JOBS_OFFERED).first()["jobs"]
                 return [f"{job['namespace']}/{job['name']}" for job in jobs]
-            resources = console.client.resources(KINDS[name].plural) if name in KINDS else []
+            if name not in KINDS:
+                return []
+            plural = KINDS[name].plural
+            resources = console.client.api.request("GET", f"/api/v1/{plural}")[plural]
         except ApiError:  # the user may not list this kind, but can still type a name
             return []
         built_in = list(BUILT_IN) if name == "role" else []
@@ -50,7 +52,7 @@ def reference_choices(
     return lambda kinds: [choice for kind in kinds for choice in named(kind)]
 
 
-def has_scheme(schemes: Collection[str]) -> Callable[[dict[str, Any]], bool]:
+def has_scheme(schemes: Collection[str]) -> Callable[[Mapping[str, Any]], bool]:
     """Return a predicate that tests whether a connection's URL has one of these schemes."""
     return lambda connection: str(connection.get("url", "")).partition("://")[0].lower() in schemes
 
@@ -58,5 +60,5 @@ def has_scheme(schemes: Collection[str]) -> Callable[[dict[str, Any]], bool]:
 def _relative_name(resource: Mapping[str, Any], namespace: str) -> str:
     """Return a resource's name, prefixed with its namespace if that is a different one."""
     own_namespace = resource.get("namespace")
-    name = name_of(resource)
+    name: str = resource.get("id") or resource["name"]
     return name if own_namespace in (None, namespace) else f"{own_namespace}/{name}"

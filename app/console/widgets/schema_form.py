@@ -202,7 +202,8 @@ class _Field:
             typed = st.session_state[self._key]
             self._writing.put_secret(self._name, typed, is_stored=is_stored)
 
-        arguments |= {
+        arguments = {
+            **arguments,
             "placeholder": "unchanged" if is_stored and value else "",
             "key": self._key,
             "on_change": take,

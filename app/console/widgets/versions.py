@@ -15,7 +15,7 @@ from engine.model.credentials.redaction import HIDDEN
 
 def earlier_version(
     versions: Sequence[Mapping[str, Any]],
-    lines: Callable[[dict[str, Any]], list[str]],
+    lines: Callable[[Mapping[str, Any]], Sequence[str]],
     *,
     key: str,
     zone: str,

@@ -194,7 +194,7 @@ async def test_the_client_reconnects_with_new_permissions_and_reports_a_deleted_
     monkeypatch.setattr("app.sdk.chronos_client.events.RECONNECT_S", 0.0)
     key = await issue_key(node.client, "ci", ["viewer"], "other")
     with closing(Client(node.served.url, key["Authorization"].removeprefix("Bearer "))) as client:
-        events = client.follow_events("0-0", kind="job_created")
+        events = client.api.follow_events(after="0-0", kind=["job_created"])
         following = asyncio.create_task(asyncio.to_thread(next, events))
         await node.checked("key:ci")
         await node.call("PATCH", "keys/ci", {"namespaces": ["default"]})

@@ -14,8 +14,9 @@ import yaml
 from typer.testing import CliRunner, Result
 
 from app.cli.main import app
-from app.client.client import Client
 from app.config.load import load_config
+from app.sdk.chronos_client.calls import Jobs
+from app.sdk.chronos_client.client import Client
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.state.messages.executions import RecordExecutions
 from tests.kit.cluster import wait_for
@@ -94,13 +95,13 @@ def test_apply_batches_many_jobs_into_few_requests(
     run: Run, tmp_path: Path, monkeypatch: Any
 ) -> None:
     sent: list[int] = []
-    apply_jobs = Client.apply_jobs
+    apply_jobs = Jobs.apply
 
-    def counted(client: Client, documents: list[Any], **options: Any) -> Any:
-        sent.append(len(documents))
-        return apply_jobs(client, documents, **options)
+    def counted(jobs: Jobs, document: Any, **options: Any) -> Any:
+        sent.append(len(document["jobs"]))
+        return apply_jobs(jobs, document, **options)
 
-    monkeypatch.setattr(Client, "apply_jobs", counted)
+    monkeypatch.setattr(Jobs, "apply", counted)
     text = "".join(f"---\n{TWO.split('---')[0]}".replace("nightly", f"n{n}") for n in range(501))
     result = run("job", "apply", "-f", write_jobs_file(tmp_path, text))
     assert result.stdout.count("created") == 501

@@ -65,8 +65,8 @@ def test_user_logs_in_and_out_of_a_console_without_a_key(
     monkeypatch.setenv("CHRONOS_URL", guarded.url)
     monkeypatch.delenv("CHRONOS_API_KEY", raising=False)
     root = Client(guarded.url, "k" * 32)
-    root.save_resource("users", {"name": "ann", "roles": ["viewer"]})
-    root.set_password("ann", PASSWORD)
+    root.api.users.create({"name": "ann", "roles": ["viewer"]})
+    root.api.users.set_password("ann", {"password": PASSWORD})
     page = AppTest.from_file(str(SCRIPT), default_timeout=60).run()
     assert not page.sidebar.markdown
     for password, expected in (("wrong", "the name or the password is wrong"), (PASSWORD, "")):

@@ -68,7 +68,9 @@ def test_forbidden_page_names_who_can_grant_the_permission(
     messages: list[str] = []
     monkeypatch.setattr(login, "not_permitted", lambda *words: messages.extend(words))
     st.session_state[WHO] = {"name": "ann", "permissions": SOME}
-    console.client = SimpleNamespace(can_i=lambda _: {"allowed": False, "ask": ["bob"]})
+    auth = SimpleNamespace(can_i=lambda **_: {"allowed": False, "ask": ["bob"]})
+    console.client = SimpleNamespace()
+    console.client.api = SimpleNamespace(auth=auth)
     audit = next(entry.page for entry in find_pages() if entry.path == "audit")
     login.show_missing_permission(audit, console)
     assert messages == ["Audit needs admin:audit, which ann lacks", "bob can grant it"]
