@@ -1,35 +1,49 @@
-"""Tests that every page renders and gives its charts and tables alternative text."""
+"""Tests that every page renders and gives its charts and tables alternative text.
+
+The pages that analyse a long history are in `test_pages.py`.
+"""
 
 from __future__ import annotations
 
 import ast
+import asyncio
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+import httpx
 import pytest
+
+from tests.kit.page_node import (
+    PageNode,
+    assert_rendered,
+    press,
+    texts,
+)
+from tests.kit.routes.data import Data
 
 ROOT = Path(__file__).parents[3]
 ALL = [
     ("overview.overview", {}),
     ("jobs.jobs", {}),
-    ("jobs.job", {"id": "job_a"}),
-    ("jobs.job", {"id": "job_a", "job_tab": "Statistics"}),
+    ("jobs.job", {"id": "$job"}),
+    ("jobs.job", {"id": "$job", "job_tab": "Statistics"}),
     ("executions.executions", {}),
-    ("executions.execution", {"id": "exe_a"}),
-    ("executions.again", {"id": "exe_a"}),
+    ("executions.execution", {"id": "$run"}),
+    ("executions.again", {"id": "$run"}),
     ("overview.timeline", {}),
     ("overview.calendar", {}),
     ("overview.live", {}),
-    ("jobs.job", {"id": "job_a", "job_tab": "Why"}),
+    ("jobs.job", {"id": "$job", "job_tab": "Why"}),
     ("pauses.pauses", {}),
     ("targets.targets", {}),
     ("triggers.triggers", {}),
     ("subscriptions.subscriptions", {}),
-    ("fleet.fleet", {"cluster": "eu"}),
+    ("fleet.fleet", {"cluster": "$resource:cluster"}),
     ("fleet.fleet", {"fleet_view": "Upgrades"}),
     ("fleet.fleet", {"fleet_view": "Baselines"}),
     ("regions.regions", {}),
-    ("regions.regions", {"regions_of": "us"}),
+    ("regions.regions", {"regions_of": "$resource:region"}),
     ("gitops.repositories", {}),
     ("backups.backups", {}),
     ("regions.conflicts", {}),
@@ -38,15 +52,15 @@ ALL = [
     ("plugins.plugins", {}),
     ("autoscaling.capacity", {}),
     ("chaos.experiments", {}),
-    ("chaos.experiments", {"experiment": "default/slow"}),
+    ("chaos.experiments", {"experiment": "default/$resource:experiment"}),
     ("calendars.calendars", {}),
     ("webhook_studio.webhooks", {}),
-    ("webhook_studio.webhooks", {"capture": "1798129073473441-chronos-1"}),
+    ("webhook_studio.webhooks", {"capture": "$capture"}),
     ("secrets.secrets", {}),
     ("resources.resources", {}),
     ("resources.resources", {"kind": "Rotas"}),
-    ("resources.resources", {"id": "rota/default/week"}),
-    ("resources.resources", {"id": "secret/default/slack"}),
+    ("resources.resources", {"id": "rota/default/$resource:rota"}),
+    ("resources.resources", {"id": "secret/default/$resource:secret"}),
     ("resources.resources", {"id": "robot/default/r2"}),
     ("resources.resources", {"new": "rule"}),
     ("resources.resources", {"new": "baseline"}),
@@ -55,56 +69,71 @@ ALL = [
     ("backfills.catch_up", {}),
     ("cluster.cluster", {}),
     ("jobs.editor", {}),
-    ("jobs.editor", {"id": "job_a"}),
-    ("sql.sql", {}),
-    ("sql.sql", {"query": "lateness-by-minute"}),
+    ("jobs.editor", {"id": "$job"}),
     ("jobs.editor", {"writes": "weekly"}),
-    ("reports.reports", {}),
-    ("reports.reports", {"reports_view": "Written by jobs"}),
-    ("anomalies.anomalies", {}),
-    ("anomalies.anomalies", {"job": "job_a"}),
-    ("anomalies.anomalies", {"job": "job_a", "detector": "level_shift"}),
-    ("anomalies.anomalies", {"finding": "fin_a"}),
     ("costs.costs", {}),
     ("costs.costs", {"cost_why": "true", "cost_savings": "true", "cost_group": "Job"}),
-    ("advice.schedules", {}),
-    ("advice.schedules", {"job": "job_a"}),
-    ("advice.schedules", {"schedules_view": "Crowded minutes"}),
-    ("forecasts.forecasts", {}),
-    ("forecasts.forecasts", {"job": "job_a"}),
-    ("forecasts.forecasts", {"model": "mdl_a"}),
     ("templates.marketplace", {}),
     ("templates.marketplace", {"market_view": "Installed"}),
     ("templates.template", {"ref": "notification/slack-message"}),
-    ("templates.upgrade", {"id": "job_a"}),
+    ("templates.upgrade", {"id": "$installed_job"}),
     ("imports.import_crontab", {}),
     ("imports.import_jobs", {}),
     ("imports.import_jobs", {"import_system": "systemd"}),
     ("access.people", {}),
-    ("access.people", {"person": "ann"}),
+    ("access.people", {"person": "$resource:user"}),
     ("access.people", {"people_view": "Roles"}),
-    ("access.people", {"people_view": "Keys", "key": "ci"}),
+    ("access.people", {"people_view": "Keys", "key": "$resource:key"}),
     ("compliance.compliance", {}),
 ]
+"""Pages and their URL parameters, with the placeholders of `Data`."""
 
 
-@pytest.mark.parametrize(("name", "params"), ALL)
+@pytest.fixture(scope="module")
+def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[PageNode]:
+    with PageNode().serve(tmp_path_factory.mktemp("node")) as node:
+        yield node
+
+
+@pytest.fixture(scope="module")
+def filled(node: PageNode, tmp_path_factory: pytest.TempPathFactory) -> list[Any]:
+    """Create data of every kind, and return `ALL` with its placeholders replaced."""
+
+    async def populate() -> Any:
+        async with httpx.AsyncClient(base_url=node.url, trust_env=False, timeout=60) as client:
+            data = Data(node.door, client, tmp_path_factory.mktemp("files"), "http://127.0.0.1:9")
+            await data.fill(["$calendar", "$backfill", "$comment", "$redrive", "$worker"])
+            pages = await data.fill(ALL)
+            await data.populate()
+            return pages
+
+    return asyncio.run(populate())
+
+
+@pytest.mark.parametrize("index", range(len(ALL)), ids=[name for name, _ in ALL])
 def test_a_page_renders_without_errors_and_describes_its_charts_and_tables(
-    pages: Any, name: str, params: dict[str, str]
+    node: PageNode, filled: list[Any], index: int
 ) -> None:
-    app = pages.open(name, **params)
+    name, params = filled[index]
+    assert_rendered(node.pages.open(name, **params))
+
+
+@pytest.mark.parametrize("name", ["jobs.job", "executions.execution"])
+def test_detail_page_without_an_id_points_to_the_list(node: PageNode, name: str) -> None:
+    app = node.pages.open(name)
     assert not app.exception
-    assert not app.error
-    kinds = (
-        "vega_lite_chart",
-        "echarts_chart",
-        "plotly_chart",
-        "dataframe",
-        "arrow_table",
-        "table",
-    )
-    drawn = [element for kind in kinds for element in app.get(kind)]
-    assert [element for element in drawn if not element.proto.alt.strip()] == []
+    assert "Open one from" in texts(app)
+
+
+@pytest.mark.usefixtures("filled")
+def test_pause_tag_is_chosen_from_a_list(node: PageNode) -> None:
+    node.create_job("tagged", tags={"team": "data"})
+    app = node.pages.open("pauses.pauses")
+    app.selectbox(key="pause_kind").set_value("tag").run()
+    app.selectbox(key="pause_tag").set_value("team:data").run()
+    press(app, "Pause")
+    assert "tag:team=data" in [pause["scope"] for pause in node.client.api.pauses.list()["pauses"]]
+    assert "tag team:data" in app.dataframe[0].value["what"].tolist()
 
 
 def test_every_chart_and_table_call_passes_alt_text() -> None:

@@ -1,0 +1,94 @@
+"""Tests of the Cluster page."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import pytest
+
+from app.api.problems import answer, failure
+from app.console.widgets.format import plain
+from engine.raft.pysync.node import PeerStatus
+from tests.kit.page_node import (
+    PageNode,
+    assert_rendered,
+    buttons,
+    press,
+    texts,
+)
+
+pytestmark = pytest.mark.slow
+
+HANDOVER = "Hand over leadership"
+PEERS = (
+    PeerStatus(address="chronos-2", connected=True, match_index=1, clock_offset_us=-1_500_000),
+    PeerStatus(address="chronos-3", connected=False, match_index=None, clock_offset_us=None),
+)
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[PageNode]:
+    with PageNode().serve(tmp_path_factory.mktemp("node")) as node:
+        yield node
+
+
+def test_single_node_offers_no_leadership_transfer_and_no_release(node: PageNode) -> None:
+    node.set_status()
+    app = node.pages.open("cluster.cluster")
+    assert_rendered(app)
+    assert not {HANDOVER, "Release"} & set(buttons(app))
+    assert "no other node to hand leadership over to" in texts(app)
+
+
+def test_alarms_clock_offsets_and_clock_steps_are_shown(node: PageNode) -> None:
+    alarm = "chronos-1 writes nothing: DiskFault: raft.journal: No space left on device"
+    step = {"at": "2026-11-25T14:30:00Z", "seconds": -90.0}
+    node.set_status(PEERS, alarms=[alarm], clock_steps=[step])
+    app = node.pages.open("cluster.cluster")
+    assert plain(alarm) in app.error[0].value
+    assert "The clock was adjusted by -90 s while this node was the leader" in app.warning[0].value
+    assert list(app.dataframe[0].value["clock"]) == ["+0.000 s", "-1.500 s", "–"]
+
+
+def test_workers_and_runs_without_a_worker_are_shown(node: PageNode) -> None:
+    node.set_status()
+    worker = {"session": "s", "labels": {"host": "db1"}, "places": 16}
+    node.client.api.request("PUT", "/api/v1/workers/db1", document=worker)
+    # A run only counts as unserved after it has waited for a while.
+    missing = [{"labels": "host=web", "runs": 3, "since": "2026-12-01T00:00:00Z"}]
+    workers = node.client.api.list_workers() | {"missing": missing}
+    with node.overriding("GET", "workers", answer(workers)):
+        app = node.pages.open("cluster.cluster")
+    assert "host=web" in app.warning[0].value
+    assert app.dataframe[1].value["running"].tolist() == ["0 of 16"]
+    with node.overriding("GET", "workers", failure("NOT_FOUND", "an older node")):
+        assert_rendered(node.pages.open("cluster.cluster"))
+
+
+def test_standby_node_is_released_with_the_chosen_option(node: PageNode) -> None:
+    node.set_status()
+    run = node.start_run(node.create_job("open"))
+    node.door.is_held = True
+    assert "Release" in buttons(node.pages.open("cluster.cluster"))
+    app = node.pages.open_part("cluster.cluster", "release")
+    app.radio(key="release_from_now").set_value(False)
+    press(app, "Release")
+    assert not node.door.is_held
+    assert node.client.api.executions.read(run)["status"] == "running"
+
+
+def test_leadership_transfer_offers_reachable_nodes_and_reports_its_outcome(
+    node: PageNode, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("pages.cluster.cluster.HANDOVER_POLL_S", 0)
+    node.set_status(PEERS)
+    app = press(node.pages.open("cluster.cluster"), HANDOVER)
+    assert app.selectbox(key="handover_to").options == ["the most current node", "chronos-2"]
+    assert node.door.transferred == []
+
+    app = node.pages.open_part("cluster.cluster", "hand_over", "chronos-1", ["chronos-2"])
+    assert "is still the leader" in press(app, "Hand over").warning[0].value
+    node.set_status(PEERS, leader="chronos-2")
+    app.selectbox(key="handover_to").set_value("chronos-2")
+    assert "chronos-2 leads now" in press(app, "Hand over").toast[0].value
+    assert node.door.transferred == [None, "chronos-2"]

@@ -1,0 +1,158 @@
+"""Tests of the pages that list runs, show one run and run it again."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+from streamlit.testing.v1 import AppTest
+
+from app.api.problems import answer
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
+from engine.state.messages.executions import RecordExecutions
+from tests.kit.page_node import (
+    URL,
+    PageNode,
+    buttons,
+    field,
+    press,
+    texts,
+    unescaped_texts,
+)
+
+pytestmark = pytest.mark.slow
+
+SETTINGS = {
+    "dispatcher": {"commands": {"modes": ["host"]}},
+    "traces": {"endpoint": "http://127.0.0.1:9", "link": "http://traces.example/{trace_id}"},
+}
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[PageNode]:
+    with PageNode().serve(tmp_path_factory.mktemp("node"), **SETTINGS) as node:
+        yield node
+
+
+def show(node: PageNode, run: str) -> AppTest:
+    app = node.pages.open("executions.execution", id=run)
+    assert not app.exception
+    return app
+
+
+def only_replay(node: PageNode, run: str) -> Any:
+    node.wait_for_history()
+    (replay,) = node.client.api.executions.read(run)["replays"]
+    assert node.pages.went[-1] == ("execution", {"id": replay["id"]})
+    return node.client.api.executions.read(replay["id"])
+
+
+def test_runs_are_filtered_by_status_and_by_a_listed_or_typed_job(node: PageNode) -> None:
+    job = node.create_job("filtered")
+    node.finished_run(job)
+    node.finished_run(job, AttemptOutcome.SUCCESS)
+    node.finished_run(node.create_job("other", namespace="ops"))
+    app = node.pages.open("executions.executions", executions_job=job["id"])
+    assert app.dataframe[0].value["job"].tolist() == ["filtered"] * 2
+    app.selectbox(key="executions_job").select("ops/other").run()
+    assert app.dataframe[0].value["job"].tolist() == ["other"]
+    app = node.pages.open(
+        "executions.executions", executions_job=job["id"], executions_status="failed"
+    )
+    assert app.dataframe[0].value["status"].tolist() == [["failed"]]
+
+
+def test_only_an_open_run_can_be_cancelled_and_it_needs_confirmation(node: PageNode) -> None:
+    job = node.create_job("cancelled")
+    run = node.client.api.jobs.trigger(job["id"])["id"]
+    assert "Cancel now" in buttons(show(node, run))
+    node.door.begin(run)
+    app = show(node, run)
+    assert "is not undone" in texts(app)
+    press(app, "Cancel now")
+    assert node.client.api.executions.read(run)["status"] == "cancelled"
+
+
+@pytest.mark.parametrize("status", ["success", "skipped", "unknown"])
+def test_finished_run_cannot_be_cancelled(node: PageNode, status: str) -> None:
+    run = node.finished_run(node.create_job(status), AttemptOutcome.SUCCESS)
+    execution = node.client.api.executions.read(run) | {"status": status, "attempts_detail": []}
+    with node.overriding("GET", f"executions/{run}", answer(execution)):
+        assert "Cancel now" not in buttons(show(node, run))
+
+
+def test_failed_run_shows_its_error_as_text_and_links_to_its_trace(node: PageNode) -> None:
+    run, now_us = node.start_run(node.create_job("beacon")), node.door.store.now_us()
+    result = AttemptResult(
+        execution_id=run,
+        attempt=1,
+        outcome=AttemptOutcome.FAILED,
+        started_us=now_us,
+        finished_us=now_us,
+        error="![x](http://127.0.0.1:9/pixel)",
+    )
+    node.door.store.apply(RecordExecutions(results=(result,)))
+    node.wait_for_history()
+    app = show(node, run)
+    assert "![x](" not in texts(app)
+    assert "pixel" in texts(app)
+    (link,) = app.get("link_button")
+    assert link.proto.label == "Trace"
+    assert re.fullmatch("http://traces.example/[0-9a-f]{32}", link.proto.url)
+
+
+def test_running_command_shows_its_output(node: PageNode) -> None:
+    job = node.create_job(
+        "dump",
+        dispatch={"type": "command", "command": {"run": "/dump", "mode": "host"}},
+        retry_policy={"max_attempts": 2},
+    )
+    run, now_us = node.start_run(job), node.door.store.now_us()
+    result = AttemptResult(
+        execution_id=run,
+        attempt=1,
+        outcome=AttemptOutcome.FAILED,
+        started_us=now_us,
+        finished_us=now_us,
+        trace='[["response",10,{"exit_status":3}]]',
+    )
+    node.door.store.apply(RecordExecutions(results=(result,)))
+    node.door.begin(run)
+    node.wait_for_history()
+    node.door.services.outputs.put(run, 2, "42 % of <b>all</b>")
+    app = show(node, run)
+    assert "42 % of <b>all</b>" in [block.value for block in app.code]
+    assert "exit status 3" in unescaped_texts(app)
+
+
+def test_run_again_needs_confirmation_and_opens_the_replay(node: PageNode) -> None:
+    run = node.finished_run(node.create_job("again"))
+    press(show(node, run), "Run again")  # a keyboard shortcut also presses this button
+    node.wait_for_history()
+    execution = node.client.api.executions.read(run)
+    assert execution["replays"] == []
+    press(node.pages.open_part("executions.execution", "_confirm_again", execution), "Run")
+    assert only_replay(node, run)["change"] is None
+
+
+def test_run_again_sends_only_what_was_changed_and_shows_the_differences(node: PageNode) -> None:
+    run = node.finished_run(node.create_job("changed"))
+    app = node.pages.open("executions.again", id=run)
+    app.text_area(key=f"again_headers_{run}").set_value("X-Team data").run()
+    assert "has no colon" in texts(app)
+    assert not [label for label in buttons(app) if label.startswith("Run")]
+    app.text_area(key=f"again_headers_{run}").set_value("")
+    field(app, "URL").set_value(f"{URL}/other").run()
+    press(app, "Run with this change")
+    replay = only_replay(node, run)
+    assert replay["change"] == {"url": f"{URL}/other"}
+    assert f"- {URL}\n+ {URL}/other" in texts(show(node, replay["id"]))
+
+
+def test_report_run_cannot_be_replayed_with_changes(node: PageNode) -> None:
+    job = node.create_job("report", dispatch={"type": "report", "report": {"kind": "weekly"}})
+    run = node.finished_run(job)
+    assert "With a change" not in buttons(show(node, run))
+    assert "A report run cannot be modified" in texts(node.pages.open("executions.again", id=run))

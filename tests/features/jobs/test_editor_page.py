@@ -1,0 +1,181 @@
+"""Tests of the job editor."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import pytest
+from streamlit.testing.v1 import AppTest
+
+from app.api.problems import failure
+from app.client.errors import ApiError
+from app.console.widgets.format import plain
+from engine.core.errors import Problem
+from tests.kit.page_node import (
+    BAD_GATEWAY,
+    URL,
+    PageNode,
+    field,
+    press,
+    texts,
+    unescaped_texts,
+)
+
+pytestmark = pytest.mark.slow
+
+DRAFT = "Unsaved draft from before"
+WEBHOOK = {"url": URL, "auth": {"type": "bearer", "token": "stored-token"}}
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[PageNode]:
+    with PageNode().serve(tmp_path_factory.mktemp("node")) as node:
+        yield node
+
+
+def new_job_form(node: PageNode, name: str, url: str = URL) -> AppTest:
+    app = node.pages.open("jobs.editor")
+    field(app, "Name").set_value(name)
+    return field(app, "URL").set_value(url).run()
+
+
+def leave_and_return(node: PageNode, app: AppTest) -> AppTest:
+    return node.pages.come_back(node.pages.leave(app))
+
+
+def session_dump(app: AppTest) -> str:
+    return repr(app.session_state._state._state)  # the whole session state, including hidden fields
+
+
+def test_schedule_is_previewed_or_explained_before_it_is_saved(node: PageNode) -> None:
+    app = node.pages.open("jobs.editor")
+    field(app, "Schedule").set_value("*/5 * * * *").run()
+    assert "every 5 minutes" in texts(app).lower()
+    field(app, "Schedule").set_value("never").run()
+    with pytest.raises(ApiError) as refused:
+        node.client.api.preview_schedule(schedule="never")
+    (detail,) = refused.value.details
+    assert detail["reason"] in unescaped_texts(app)
+    assert detail["hint"] in unescaped_texts(app)
+
+
+def test_editor_offers_the_nodes_echo_url(node: PageNode) -> None:
+    app = press(node.pages.open("jobs.editor"), "Only trying? Use this node's own echo")
+    assert field(app, "URL").value == f"{node.url}/echo"
+
+
+def test_rejected_job_keeps_the_input_and_shows_reasons_and_hints(node: PageNode) -> None:
+    went = len(node.pages.went)
+    app = press(new_job_form(node, "a b", "nowhere"), "Save")
+    assert (field(app, "Name").value, field(app, "URL").value) == ("a b", "nowhere")
+    assert len(node.pages.went) == went
+    with pytest.raises(ApiError) as refused:
+        node.create_job("a b", webhook={"url": "nowhere"})
+    for detail in refused.value.details:
+        assert plain(f"{detail['reason']} ({detail['hint']})") in texts(app)
+    assert not app.error
+
+
+def test_errors_are_shown_if_they_share_a_field_or_the_form_lacks_it(node: PageNode) -> None:
+    problems = [
+        Problem("webhook.url", "is not a valid URL", ""),
+        Problem("webhook.url", "names no host", ""),
+        Problem("dispatch.type", "is not known", ""),
+    ]
+    with node.overriding("POST", "jobs", failure("VALIDATION_ERROR", "not valid", problems)):
+        app = press(node.pages.open("jobs.editor"), "Save")
+    assert "is not a valid URL" in texts(app)
+    assert "names no host" in texts(app)
+    assert "dispatch" in app.error[0].value
+
+
+def test_draft_survives_an_unreachable_node_and_is_cleared_after_saving(node: PageNode) -> None:
+    app = new_job_form(node, "invoices")
+    with node.overriding("POST", "jobs", BAD_GATEWAY):
+        assert "Not saved" in press(app, "Save").error[0].value
+    assert field(app, "Name").value == "invoices"
+    node.pages.come_back(press(app, "Save"))
+    assert field(app, "Name").value == ""
+    assert DRAFT not in texts(app)
+
+    first = node.client.api.jobs.delete("default/invoices")
+    field(app, "Name").set_value("invoices")
+    press(field(app, "URL").set_value(URL).run(), "Save")
+    assert node.client.api.jobs.read("default/invoices")["id"] != first["id"]
+
+
+def test_report_job_is_saved_with_its_report_options(node: PageNode) -> None:
+    app = node.pages.open("jobs.editor")
+    (target,) = (group for group in app.button_group if group.label == "Each fire")
+    target.set_value("Write a report").run()
+    field(app, "Name").set_value("weekly")
+    press(field(app, "Span").set_value("12h").run(), "Save")
+    job = node.client.api.jobs.read("default/weekly")
+    report = job["dispatch"]["report"]
+    assert not job.get("webhook")
+    assert (report["kind"], report["span"], report["slo"]) == ("weekly", "12h", 0.99)
+
+
+def test_draft_survives_a_visit_to_another_page_until_it_is_discarded(node: PageNode) -> None:
+    app = node.pages.open("jobs.editor", id=node.create_job("discarded", webhook=WEBHOOK)["id"])
+    field(app, "Description").set_value("half a thought")
+    field(app, "Token").set_value("hunter2").run()
+    assert DRAFT not in texts(app)  # the user has not left the page yet
+    leave_and_return(node, app)
+    assert field(app, "Description").value == "half a thought"
+    assert DRAFT in texts(app)
+    press(app, "Discard")
+    assert (field(app, "Description").value, field(app, "Token").value) == ("", "***")
+    assert DRAFT not in texts(app)
+    assert "half a thought" not in session_dump(app)
+    assert "hunter2" not in session_dump(app)
+
+
+def test_saving_a_draft_preserves_a_redacted_secret(node: PageNode) -> None:
+    job = node.create_job("secret", webhook=WEBHOOK)["id"]
+    app = node.pages.open("jobs.editor", id=job)
+    field(app, "Description").set_value("changed").run()
+    assert field(leave_and_return(node, app), "Token").value == "***"
+    press(app, "Save")
+    assert node.client.api.jobs.read(job)["description"] == "changed"
+    # Setting the same token again is not a change.
+    assert node.client.api.jobs.patch(job, {"webhook": WEBHOOK})["version"] == 2
+
+
+def test_form_follows_other_edits_but_a_draft_does_not_overwrite_them(node: PageNode) -> None:
+    job = node.create_job("contested")["id"]
+    app = node.pages.leave(node.pages.open("jobs.editor", id=job))
+    node.client.api.jobs.patch(job, {"description": "by another"})
+    assert field(node.pages.come_back(app), "Description").value == "by another"
+    assert DRAFT not in texts(app)
+
+    field(app, "Description").set_value("mine").run()
+    node.client.api.jobs.patch(job, {"description": "by a third"})
+    assert field(leave_and_return(node, app), "Description").value == "mine"
+    assert "version 3 was saved meanwhile" in texts(app)
+    assert "Not saved" in texts(press(app, "Save"))
+    assert node.client.api.jobs.read(job)["description"] == "by a third"
+
+
+@pytest.mark.parametrize(
+    ("name", "fields", "expanded"),
+    [
+        ("defaults", {}, [False, False]),
+        ("dialect", {"dialect": "robfig"}, [True, False]),
+        ("overlapping", {"concurrency": "allow"}, [False, True]),
+    ],
+)
+def test_editor_expands_sections_with_non_default_values(
+    node: PageNode, name: str, fields: dict[str, str], expanded: list[bool]
+) -> None:
+    job = node.create_job(name, retry_policy={"max_attempts": 3}, **fields)
+    app = node.pages.open("jobs.editor", id=job["id"])
+    assert [expander.proto.expanded for expander in app.expander] == expanded
+
+
+def test_failure_notifications_are_saved_as_a_separate_alert_rule(node: PageNode) -> None:
+    node.client.api.channels.create({"name": "ops", "address": URL})
+    app = node.pages.open("jobs.editor", id=node.create_job("watched")["id"])
+    (channels,) = (widget for widget in app.multiselect if widget.label == "Tell")
+    press(channels.set_value(["default/ops"]).run(), "Save")
+    assert node.client.api.rules.read("default/job.watched")["channels"] == ["default/ops"]

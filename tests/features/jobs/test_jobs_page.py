@@ -1,0 +1,170 @@
+"""Tests of the job list and of the page of one job."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+from streamlit.testing.v1 import AppTest
+
+from app.api.problems import answer, failure
+from pages.jobs.bulk import ACTIONS
+from pages.jobs.jobs import SORTS
+from tests.kit.page_node import (
+    BAD_GATEWAY,
+    PageNode,
+    assert_rendered,
+    buttons,
+    field,
+    press,
+    texts,
+)
+from tests.kit.shapes import declared
+
+pytestmark = pytest.mark.slow
+
+CLEAR = "Clear the demo"
+AT = "2026-11-25T14:30:00Z"
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[PageNode]:
+    with PageNode().serve(tmp_path_factory.mktemp("node")) as node:
+        yield node
+
+
+def select(app: AppTest, jobs: list[Any], row: int) -> AppTest:
+    """Select a row of the table that lists exactly these jobs."""
+    key = f"jobs_table_{hash(''.join(job['id'] for job in jobs))}"
+    app.session_state[key] = {"selection": {"rows": [row], "columns": []}}
+    assert "**1** selected" in texts(app.run())
+    return app
+
+
+def listed(app: AppTest) -> list[str]:
+    return app.dataframe[0].value["job"].tolist()
+
+
+def test_bulk_action_needs_confirmation(node: PageNode) -> None:
+    jobs = [node.create_job(name, namespace="confirm") for name in ("backup", "invoices")]
+    app = node.pages.open("jobs.jobs", jobs_namespace="confirm")
+    assert app.button(key="bulk_delete").disabled
+    press(select(app, jobs, 1), "Delete")
+    assert "**invoices**" in texts(app)
+    assert "**backup**" not in texts(app)
+    assert node.client.api.jobs.list(namespace="confirm").first()["total"] == 2
+
+
+def test_selection_does_not_move_to_another_job_when_the_list_changes(node: PageNode) -> None:
+    job = node.create_job("backup", namespace="moving")
+    app = select(node.pages.open("jobs.jobs", jobs_namespace="moving"), [job], 0)
+    node.create_job("another", namespace="moving")
+    assert "**another**" not in texts(press(app, "Delete"))
+    assert listed(app) == ["another", "backup"]
+
+
+def test_bulk_change_is_previewed_applied_and_undone(node: PageNode) -> None:
+    job = node.create_job("moved")
+    app = node.pages.open_part("jobs.jobs", "confirm_bulk_action", ACTIONS[1], [job])
+    app.text_input(key="bulk_timezone").set_value("Asia/Tokyo").run()
+    assert app.dataframe[0].value["then"].tolist() == ["Asia/Tokyo"]
+    assert node.client.api.jobs.read(job["id"])["timezone"] == "UTC"
+    press(app, "Change · 1 job")
+    assert node.client.api.jobs.read(job["id"])["timezone"] == "Asia/Tokyo"
+
+    node.wait_for_history()
+    listing = node.pages.open("jobs.jobs")
+    listing.session_state["bulk_done"] = app.session_state["bulk_done"]
+    press(listing.run(), "Undo")
+    assert node.client.api.jobs.read(job["id"])["timezone"] == "UTC"
+
+
+def test_jobs_are_filtered_by_tag_and_sorted(node: PageNode) -> None:
+    tags = {"team": "data", "tier": "1"}
+    node.create_job("first", tags=tags)
+    node.create_job("second", tags=tags)
+    node.create_job("third", tags={"team": "data"})
+    app = node.pages.open("jobs.jobs", jobs_tag="team:data, tier:1", jobs_sort="Newest")
+    assert listed(app) == ["second", "first"]
+    assert list(app.dataframe[0].value["tags"][0]) == ["team:data", "tier:1"]
+
+
+def test_every_offered_sort_order_exists_in_the_api() -> None:
+    parameters = declared()["/api/v1/jobs"]["get"]["parameters"]
+    (sort,) = (parameter["schema"] for parameter in parameters if parameter["name"] == "sort")
+    assert set(SORTS) <= set(sort["enum"])
+
+
+def test_changing_a_filter_resets_pagination(
+    node: PageNode, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("pages.jobs.jobs.PAGE_SIZE", 1)
+    for name in ("a", "b"):
+        node.create_job(name, namespace="paged", tags={"team": "web"})
+    app = node.pages.open("jobs.jobs", jobs_namespace="paged")
+    assert listed(press(app, "More")) == ["b"]
+    assert listed(field(app, "Tag").set_value("team:web").run()) == ["a"]
+    press(app, "More").selectbox(key="jobs_sort").set_value("next_run").run()
+    assert "page 1" in texts(app)
+
+
+def test_invalid_tag_filter_is_explained(node: PageNode) -> None:
+    assert "**Tag:** team has no colon" in texts(node.pages.open("jobs.jobs", jobs_tag="team"))
+    app = node.pages.open("jobs.jobs", jobs_tag=":x")
+    assert not app.exception
+    assert app.error[0].value.count("has no key") == 1
+    assert field(app, "Tag").value == ":x"
+
+
+def test_the_demo_is_cleared_only_when_it_is_confirmed(node: PageNode) -> None:
+    assert CLEAR not in buttons(node.pages.open("jobs.jobs"))
+    node.create_job("demo", tags={"chronos-demo": "true"})
+    assert "**1** job with the tag" in texts(press(node.pages.open("jobs.jobs"), CLEAR))
+    app = press(node.pages.open_part("jobs.jobs", "clear_demo", 1), "Delete the demo jobs")
+    assert "1 deleted" in app.toast[0].value
+
+
+def test_run_now_needs_confirmation(node: PageNode) -> None:
+    job = node.create_job("run-now")
+    press(node.pages.open("jobs.job", id=job["id"]), "Run now")
+    assert not node.door.store.view.open_executions()
+    press(node.pages.open_part("jobs.job", "_confirm_run", job), "Run")
+    assert [run.job_id for run in node.door.store.view.open_executions()] == [job["id"]]
+
+
+def test_idempotency_key_is_reused_only_after_no_response(node: PageNode) -> None:
+    job = node.create_job("disabled", enabled=True)
+    app, path = node.pages.open("jobs.job", id=job["id"]), f"jobs/{job['id']}/disable"
+    with node.overriding("POST", path, BAD_GATEWAY):
+        assert "No response" in press(app, "Disable").error[0].value
+    with node.overriding("POST", path, failure("FORBIDDEN", "not yours")):
+        assert "not yours" in press(app, "Disable").error[0].value
+    press(app, "Disable")
+    assert not node.client.api.jobs.read(job["id"])["enabled"]
+    lost, refused, accepted = (
+        sent.headers["Idempotency-Key"] for sent in node.requests("POST", path)
+    )
+    assert lost == refused != accepted
+
+
+def test_rollback_restores_the_displayed_version(node: PageNode) -> None:
+    job = node.create_job("rolled-back", description="old")
+    node.client.api.jobs.patch(job["id"], {"description": "new"})
+    node.wait_for_history()
+    press(node.pages.open("jobs.job", id=job["id"], job_tab="Versions"), "Roll back to version 1")
+    assert node.client.api.jobs.read(job["id"])["description"] == "old"
+
+
+def test_why_tab_accepts_every_displayed_time_format_and_rejects_others(node: PageNode) -> None:
+    job = node.create_job("why")["id"]
+    formats = ["2026-11-25 14:30", "2026-11-25 14:30:00 UTC", "Wed 25 Nov 2026, 14:30", AT]
+    for params in ({}, *({"why_at": written} for written in formats)):
+        assert_rendered(node.pages.open("jobs.job", id=job, job_tab="Why", **params))
+    fires = node.client.api.jobs.next_fires(job) | {"past": [AT]}  # a new job has none
+    with node.overriding("GET", f"jobs/{job}/next", answer(fires)):
+        app = node.pages.open("jobs.job", id=job, job_tab="Why", why_at="at noon")
+    assert "is not a time" in texts(app)
+    assert app.selectbox(key="why_at").options[-1] == "2026-11-25 14:30:00"
+    times = [sent.query_params.get("at") for sent in node.requests("GET", f"jobs/{job}/why")]
+    assert times == [None, AT, AT, AT, AT]
