@@ -97,7 +97,7 @@ def sidebar_footer(console: Console) -> None:
     would not happen otherwise.
     """
     try:
-        status = console.client.api.cluster.status()
+        status = console.client.cluster.status()
     except Unreachable:
         st.markdown(":red-badge[:material/cloud_off: not reachable]")
         return

@@ -36,7 +36,7 @@ if TYPE_CHECKING:  # `_origins` reads these imports at run time
     from app.api.routing import ApiRouter, needs
     from app.cli.output import Output, OutputOption, rows, show
     from app.cli.session import connected
-    from app.client.client import Client
+    from app.client.api import ApiClient
     from app.client.errors import ApiError, Unreachable
     from app.console.page import Page
     from app.console.session import Console
@@ -74,6 +74,7 @@ if TYPE_CHECKING:  # `_origins` reads these imports at run time
     from engine.model.targets.server import hosts_of
 
 __all__ = [
+    "ApiClient",
     "ApiError",
     "ApiRouter",
     "AsyncDispatcher",
@@ -81,7 +82,6 @@ __all__ = [
     "Carrier",
     "ChatCommand",
     "ChatContext",
-    "Client",
     "Command",
     "Connection",
     "Console",
@@ -151,7 +151,7 @@ __all__ = [
 
 
 def call_api(
-    client: Client,
+    client: ApiClient,
     method: str,
     path: str,
     *,
@@ -164,7 +164,7 @@ def call_api(
         ApiError: the node rejected the request.
         Unreachable: no node responded.
     """
-    return client._data(client._call(method, path, params=params, json=json))
+    return client.request(method, path, params, document=json)
 
 
 @cache

@@ -171,12 +171,13 @@ async def read_fields(request: Request, allowed: Sequence[str]) -> Document:
 
 
 async def read_model(request: Request, model: type[M]) -> M:
-    """Parse a request body into its model. An empty body counts as `{}`.
+    """Parse a request body into its model. It may be empty if the route has an `optional_body`.
 
     Raises:
         InvalidDocument: a field is unknown, missing or of the wrong type.
     """
-    body = await read_object(request) if await body_of(request) else {}
+    is_required = request.scope["route"].openapi_extra["requestBody"]["required"]
+    body = await read_object(request) if is_required or await body_of(request) else {}
     try:
         return model.model_validate(body, strict=True, extra="forbid")
     except ValidationError as error:

@@ -2,6 +2,7 @@
 
 A handler that returns `Reply[Model]` is checked against the model by mypy, and is documented with
 it in `/openapi.json`. Response models are typed dictionaries, so they cost nothing at run time.
+`chronosctl` imports some models, so this module must not import the web framework.
 """
 
 from __future__ import annotations
@@ -9,11 +10,9 @@ from __future__ import annotations
 from typing import Annotated, Any, Final, Generic, Literal, NotRequired, TypeVar
 
 from pydantic import BaseModel, ConfigDict, Field, with_config
-from starlette.responses import Response
 from typing_extensions import TypedDict
 
 D = TypeVar("D")
-D_co = TypeVar("D_co", covariant=True)
 
 REQUEST_MODELS: Final[dict[str, type]] = {}
 """Request body models registered by `json_body`, which the OpenAPI generator must include."""
@@ -30,10 +29,6 @@ class ApiModel(BaseModel):
 @with_config(ConfigDict(extra="allow"))
 class ResponseModel(TypedDict):
     """Base class of the data in responses. Later versions of Chronos may add fields."""
-
-
-class Reply(Response, Generic[D_co]):
-    """A response with the success envelope around data of the given model."""
 
 
 class Detail(ResponseModel):

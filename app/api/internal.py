@@ -10,6 +10,7 @@ from starlette.requests import Request
 
 from app.api.deps import node_services
 from app.api.problems import Refusal
+from app.api.routing import TypedRoute
 from engine.core.errors import Problem
 
 
@@ -32,5 +33,8 @@ def confirm_peer(request: Request, x_chronos_peer: Annotated[str, Header()] = ""
 def internal_router() -> APIRouter:
     """Return a router under `/internal`, whose routes all require the cluster's peer token."""
     return APIRouter(
-        prefix="/internal", include_in_schema=False, dependencies=[Depends(confirm_peer)]
+        prefix="/internal",
+        route_class=TypedRoute,
+        include_in_schema=False,
+        dependencies=[Depends(confirm_peer)],
     )

@@ -9,7 +9,7 @@ import hashlib
 import json
 import logging
 from collections.abc import Iterable, Mapping
-from typing import Any, Final, TypeVar
+from typing import Any, Final, Generic, TypeVar
 
 import orjson
 from fastapi import FastAPI
@@ -19,7 +19,6 @@ from starlette.requests import ClientDisconnect, Request
 from starlette.responses import Response
 from starlette.routing import Match, Route
 
-from app.api.envelope import Reply
 from app.api.middleware.paths import original_path
 from app.api.middleware.refusals import REFUSAL_AUDITED
 from app.auth.throttle import LoginThrottled
@@ -30,6 +29,7 @@ from engine.core.extras import explain
 from engine.guard.policy.rules import Violation
 
 D = TypeVar("D")
+D_co = TypeVar("D_co", covariant=True)
 
 STATUS: Final[Mapping[str, int]] = {
     "INVALID_JSON": 400,
@@ -58,6 +58,10 @@ _JSON: Final = "application/json"
 _OPTIONS: Final = orjson.OPT_NAIVE_UTC | orjson.OPT_UTC_Z | orjson.OPT_NON_STR_KEYS
 _BODY_HINT: Final = "send a JSON object, such as {...}"
 _LOG = logging.getLogger(__name__)
+
+
+class Reply(Response, Generic[D_co]):
+    """A response with the success envelope around data of the given model."""
 
 
 class Refusal(ChronosError):

@@ -19,9 +19,9 @@ from starlette.responses import Response
 
 from app.api.body import refuse_body
 from app.api.deps import actor_of, node_services, services_of
-from app.api.envelope import Envelope, Reply, documents
+from app.api.envelope import Envelope, documents
 from app.api.middleware.paths import JOB_NAME_SEPARATOR, redacted_path
-from app.api.problems import Refusal
+from app.api.problems import Refusal, Reply
 from app.auth.audit_events import AccessEvent
 from app.writes.refused import Refused, forbidden
 from engine.core.errors import InvalidDocument, Problem

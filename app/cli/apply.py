@@ -8,9 +8,10 @@ from typing import TYPE_CHECKING, Any, Final, cast
 
 from app.cli.documents import reference
 from app.cli.session import print_notice
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.client.errors import ApiError
 from engine.core.errors import InvalidDocument, Problem
+from engine.core.ids import new_request_id
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -39,7 +40,7 @@ def reject_duplicate_jobs(documents: Sequence[Mapping[str, Any]]) -> None:
 
 
 def plan(
-    client: Client, documents: Sequence[Mapping[str, Any]], *, detail: bool = False
+    client: ApiClient, documents: Sequence[Mapping[str, Any]], *, detail: bool = False
 ) -> Iterator[types.AppliedJob]:
     """Yield what applying each job document would do, in order.
 
@@ -53,7 +54,7 @@ def plan(
 
 
 def write_changes(
-    client: Client, documents: Sequence[Mapping[str, Any]], plans: Sequence[Mapping[str, Any]]
+    client: ApiClient, documents: Sequence[Mapping[str, Any]], plans: Sequence[Mapping[str, Any]]
 ) -> None:
     """Apply only the job documents that would change something."""
     from engine.model.jobs.job_references import creation_order  # slow to import
@@ -65,20 +66,23 @@ def write_changes(
     ]
     ordered = [changed[index] for index in creation_order(changed)]
     for batch in _batches(ordered, "written"):
-        _apply(client, batch)
+        _apply(client, batch, key=new_request_id())
 
 
 def _apply(
-    client: Client,
+    client: ApiClient,
     batch: Sequence[Mapping[str, Any]],
     *,
+    key: str | None = None,
     dry_run: bool | None = None,
     detail: bool = False,
 ) -> list[types.AppliedJob]:
     """Apply a batch in one request, or job by job if the node runs an older release."""
     jobs = [_as_job(document) for document in batch]
     try:
-        return client.api.jobs.apply({"jobs": jobs}, dry_run=dry_run, detail=detail or None)["jobs"]
+        return client.jobs.apply(
+            {"jobs": jobs}, dry_run=dry_run, detail=detail or None, idempotency_key=key
+        )["jobs"]
     except ApiError as error:
         if error.status not in _UNSUPPORTED_STATUSES:
             raise _with_job_names(error, batch) from None
@@ -90,33 +94,33 @@ def _as_job(document: Mapping[str, Any]) -> types.JobDocument:
     return cast("types.JobDocument", document)
 
 
-def _apply_one(client: Client, document: types.JobDocument, *, dry_run: bool | None) -> Any:
+def _apply_one(client: ApiClient, document: types.JobDocument, *, dry_run: bool | None) -> Any:
     """Create or update one job, and return a result in the format of `jobs.apply`."""
     live = None
     if isinstance(document.get("name"), str):
         try:
-            live = client.api.jobs.read(reference(document))
+            live = client.jobs.read(reference(document))
         except ApiError as error:
             if error.code != "NOT_FOUND":
                 raise
     if live is None:
-        result, after = "created", client.api.jobs.create(document, dry_run=dry_run)
+        result, after = "created", client.jobs.create(document, dry_run=dry_run)
     else:
         version = live["version"]
-        after = client.api.jobs.update(live["id"], document, if_match=version, dry_run=dry_run)
+        after = client.jobs.update(live["id"], document, if_match=version, dry_run=dry_run)
         result = "unchanged" if after["version"] == version else "updated"
     details = {"before": live, "after": after, "effect": after.get("effect")}
     return {"job": reference(document), "result": result, **details}
 
 
-def check_new(client: Client, documents: Sequence[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
+def check_new(client: ApiClient, documents: Sequence[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
     """Return the jobs that the documents would create, without creating them.
 
     Raises:
         ApiError: a document is invalid, or a name is already taken.
     """
     if len(documents) == 1:
-        return [client.api.jobs.create(_as_job(documents[0]), dry_run=True)]
+        return [client.jobs.create(_as_job(documents[0]), dry_run=True)]
     reject_duplicate_jobs(documents)
     plans = list(plan(client, documents, detail=True))
     taken_names = [planned["job"] for planned in plans if planned["result"] != "created"]
@@ -126,12 +130,12 @@ def check_new(client: Client, documents: Sequence[Mapping[str, Any]]) -> list[Ma
     return [job for planned in plans if (job := planned["after"])]
 
 
-def jobs_of(client: Client, ids: Sequence[str]) -> list[types.Job | types.ListedJob]:
+def jobs_of(client: ApiClient, ids: Sequence[str]) -> list[types.Job | types.ListedJob]:
     """Fetch jobs by ID, in order. For many IDs, page through the job list instead."""
     if len(ids) <= _FETCH_SINGLY_MAX:
-        return [client.api.jobs.read(identity) for identity in ids]
+        return [client.jobs.read(identity) for identity in ids]
     wanted_ids, jobs_by_id = set(ids), {}
-    for job in client.api.jobs.list(limit=_PAGE, sort="-created_at"):
+    for job in client.jobs.list(limit=_PAGE, sort="-created_at"):
         if job["id"] in wanted_ids:
             jobs_by_id[job["id"]] = job
         if len(jobs_by_id) == len(wanted_ids):

@@ -6,7 +6,7 @@ import difflib
 from collections.abc import Mapping
 from typing import Any
 
-from app.client.jobs import SET_BY_CHRONOS
+from app.client.documents import SET_BY_CHRONOS
 from app.formats.document import write_yaml
 from app.formats.workflow_text import workflow_source_text
 from engine.model.jobs.job import WORKFLOW

@@ -11,13 +11,14 @@ import yaml
 from app.cli.changes import difference_lines
 from app.cli.output import write
 from app.cli.session import print_notice, refuse
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.client.saving import apply_plan
+from engine.core.ids import new_request_id
 
 _VERBS: Final = {"create": ("Create it?", "is created"), "update": ("Change it?", "is changed")}
 
 
-def confirm_and_apply(client: Client, plan: Mapping[str, Any], *, yes: bool) -> None:
+def confirm_and_apply(client: ApiClient, plan: Mapping[str, Any], *, yes: bool) -> None:
     """Show a plan and apply exactly that plan once the user confirms. Exit if it is refused."""
     for line in plan_lines(plan):
         write(line)
@@ -35,7 +36,7 @@ def confirm_and_apply(client: Client, plan: Mapping[str, Any], *, yes: bool) -> 
     question, done = _VERBS[plan["action"]]
     if not yes:
         typer.confirm(question, abort=True)
-    job = apply_plan(client, plan)
+    job = apply_plan(client, plan, idempotency_key=new_request_id())
     write(f"{job['namespace']}/{job['name']} {done}")
 
 

@@ -41,7 +41,7 @@ def commands_of(name: str, plural: str, columns: Sequence[str], words: str) -> t
     ) -> None:
         """List the resources of this kind, sorted by namespace and name."""
         with connected(context) as client:
-            resources = client.api.request("GET", path, {"namespace": namespace})[plural]
+            resources = client.request("GET", path, {"namespace": namespace})[plural]
         data = {plural: resources, "total": len(resources)}
         show(data, output, rows(resources, ("namespace", "name", *columns)))
 
@@ -49,7 +49,7 @@ def commands_of(name: str, plural: str, columns: Sequence[str], words: str) -> t
     def show_one(context: typer.Context, ref: str, output: OutputOption = Output.YAML) -> None:
         """Show one resource, given by name or as namespace/name."""
         with connected(context) as client:
-            data = client.api.request("GET", f"{path}/{ref}")
+            data = client.request("GET", f"{path}/{ref}")
         show(data, output, fields(data))
 
     @app.command()
@@ -66,7 +66,7 @@ def commands_of(name: str, plural: str, columns: Sequence[str], words: str) -> t
     def delete(context: typer.Context, ref: str) -> None:
         """Delete a resource, provided that nothing else refers to it."""
         with connected(context) as client:
-            client.api.request("DELETE", f"{path}/{ref}")
+            client.request("DELETE", f"{path}/{ref}")
         write(f"{ref} deleted")
 
     return app
@@ -100,8 +100,8 @@ def add_status(
     ) -> None:
         with connected(context) as client:
             if not name:
-                states = client.api.request("GET", f"/api/v1/{plural}/-/status")[plural]
+                states = client.request("GET", f"/api/v1/{plural}/-/status")[plural]
                 show(states, output, rows(states, columns))
                 return
-            state = client.api.request("GET", f"/api/v1/{plural}/{name}/-/status")
+            state = client.request("GET", f"/api/v1/{plural}/{name}/-/status")
         show(state, output, lines(state))

@@ -10,9 +10,9 @@ from typing import Annotated, Final, NoReturn
 import typer
 
 from app.cli.logins import token_of
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.client.errors import ApiError, Unreachable
-from app.client.hearing import hearing, warning_words
+from app.client.policy_warnings import collect_warnings, format_warning
 from app.config.environment import client_environment
 from app.formats.text import NotUnicode
 from app.sdk.chronos_client.client import TIMEOUT_S
@@ -65,7 +65,7 @@ def store_client_options(
 @contextmanager
 def connected(
     context: typer.Context, *, patience_s: float = 0.0, confirmed: bool = False
-) -> Iterator[Client]:
+) -> Iterator[ApiClient]:
     """Provide an API client, and turn its errors into messages and exit codes.
 
     Args:
@@ -78,12 +78,12 @@ def connected(
     timeout_s = TIMEOUT_S + patience_s
     try:
         with (
-            closing(Client(url, api_key, timeout_s=timeout_s, confirmed=confirmed)) as client,
-            hearing() as violations,
+            closing(ApiClient(url, api_key, timeout_s=timeout_s, confirmed=confirmed)) as client,
+            collect_warnings() as violations,
         ):
             yield client
         for violation in violations:
-            print_notice(f"warning: {warning_words(violation)}")
+            print_notice(f"warning: {format_warning(violation)}")
     except ApiError as error:
         is_unknown = error.code == "UNAUTHENTICATED" and not api_key
         message = f"you are not logged in at {url}" if is_unknown else error.message

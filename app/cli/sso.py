@@ -17,7 +17,7 @@ import typer
 
 from app.auth.oidc_failures import LOGIN_FAILURES
 from app.cli.session import print_notice, refuse
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.client.logins import question
 
 LOGIN_TIMEOUT_S: Final = 300
@@ -30,14 +30,14 @@ _HEADERS: Final = {
 }
 
 
-def log_in(client: Client, *, by_browser: bool) -> dict[str, Any]:
+def log_in(client: ApiClient, *, by_browser: bool) -> dict[str, Any]:
     """Log in through the identity provider and return the session, or exit on failure."""
-    provider = client.api.request("GET", "/auth/provider")
+    provider = client.request("GET", "/auth/provider")
     if not provider:
         refuse("this node has no identity provider; set one in auth.oidc of its configuration")
     code, verifier = (_by_browser if by_browser else _by_hand)(provider["login_url"])
     proof = {"code": code, "verifier": verifier}
-    session: dict[str, Any] = client.api.request("POST", "/auth/session", document=proof)
+    session: dict[str, Any] = client.request("POST", "/auth/session", document=proof)
     return session
 
 

@@ -1,22 +1,34 @@
-"""The SDK's client, as `chronosctl`, the console and the fleet configure it."""
+"""The SDK's client, as `chronosctl` and the console configure it."""
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Mapping
+from typing import Any
+
 import httpx
 
-from app.client.hearing import hear
-from app.client.reaching import reaching
+from app.client.connection import connection_options
+from app.client.policy_warnings import record_warnings
 from app.sdk.chronos_client.calls import Calls
 from app.sdk.chronos_client.client import TIMEOUT_S, Client, ConnectionSettings
-from app.sdk.chronos_client.course import Patience
+from app.sdk.chronos_client.course import Patience, refused
+from app.sdk.chronos_client.errors import Unreachable
+
+__all__ = ["TIMEOUT_S", "ApiClient"]
 
 
-class Api(Client):
-    """A client for one node, for programs with a user who is waiting.
+class ApiClient(Client):
+    """A client for one node, for programs whose user is waiting.
 
-    Unlike the SDK's default, it retries only a broken connection, and only once. It never takes a
-    key from the environment, which could be meant for another cluster. Policy warnings go to
-    `hearing` instead of the log.
+    It differs from the SDK's defaults in three ways. It retries once, only after a broken
+    connection, and a write only if the caller gave it an idempotency key. It takes no API key from
+    the environment. Policy warnings go to `collect_warnings` instead of the log.
+
+    Args:
+        url: the node's base URL. The scheme defaults to `http://`.
+        api_key: sent as a bearer token.
+        timeout_s: the timeout of each call, in seconds.
+        confirmed: whether reads are linearizable, including those that are sent with POST.
     """
 
     def __init__(
@@ -25,13 +37,27 @@ class Api(Client):
         api_key: str | None = None,
         *,
         timeout_s: float = TIMEOUT_S,
-        is_confirmed: bool = False,
+        confirmed: bool = False,
     ):
-        patience = Patience(1, after_answers=False)
-        self._settings = ConnectionSettings([url], api_key, timeout_s, patience, is_confirmed)
+        retry_once = Patience(1, after_answers=False)
+        self._settings = ConnectionSettings(
+            [url], api_key, timeout_s, retry_once, confirmed, adds_keys=False
+        )
         self.url = self._settings.nodes.current
-        self.http = httpx.Client(**reaching(self.url))
+        self.http = httpx.Client(params=self._settings.consistency, **connection_options(self.url))
         Calls.__init__(self, self.request)
 
+    def download(self, path: str, params: Mapping[str, Any]) -> Iterator[bytes]:
+        """Yield the body of a GET response as it arrives, without holding all of it in memory."""
+        options = self._settings.request("GET", path, params, None, None, None)
+        try:
+            with self.http.stream("GET", self.url + path, **options) as response:
+                if not response.is_success:
+                    response.read()
+                    raise refused(response)
+                yield from response.iter_bytes()
+        except httpx.HTTPError as error:
+            raise Unreachable(self.url, str(error) or type(error).__name__) from error
+
     def _report_warnings(self, header: str | None) -> None:
-        hear(header)
+        record_warnings(header)

@@ -18,11 +18,6 @@ class ExecutionCalls(Transport):
         """Return a run with its attempts and steps."""
         return self._get(f"/api/v1/executions/{execution_id}")
 
-    def execution_output(self, execution_id: str, after: str = "", wait: str = "0s") -> Json:
-        """Return a command's output since the cursor `after`, as `{text, next, status, ...}`."""
-        path = f"/api/v1/executions/{execution_id}/output"
-        return self._get(path, {"after": after, "wait": wait})
-
     def replay_execution(
         self,
         job_ref: str,

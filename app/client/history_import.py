@@ -7,13 +7,14 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from pathlib import PurePath
-from typing import TYPE_CHECKING, Any, Final, cast
+from typing import TYPE_CHECKING, Any, Final
 
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.client.columns import Plan
 from app.client.past_runs import Reading, to_document
 from app.formats.csv_rows import Line
 from engine.core.errors import InvalidDocument, Problem
+from engine.core.ids import new_request_id
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -76,7 +77,7 @@ class Account:
 
 
 def import_lines(
-    client: Client,
+    client: ApiClient,
     label: str,
     lines: Iterable[Line],
     plan: Plan,
@@ -97,9 +98,10 @@ def import_lines(
     reading = replace(reading, seen=account.words)
     for numbers, documents in _batches(lines, plan, reading, account):
         if documents:
-            runs = cast("list[types.FinishedExecution]", documents)
-            response = client.api.import_history(
-                {"label": label, "executions": runs, "dry_run": dry_run}
+            # Not `import_history`: scripts may pass the first release's client.
+            body = {"label": label, "executions": documents, "dry_run": dry_run}
+            response = client.request(
+                "POST", "/api/v1/history/import", document=body, key=new_request_id()
             )
             account.add(response, numbers)
         yield account

@@ -3,18 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import Any
 
+from app.client.documents import SET_BY_CHRONOS as SET_BY_CHRONOS
 from app.client.transport import Json, Transport
-
-SET_BY_CHRONOS: Final = frozenset(
-    {
-        *("id", "version", "created_at", "updated_at", "updated_by"),
-        *("next_run", "last_run", "last_status", "ping", "waited_for_by"),
-        *("words", "next", "clock_change", "effect", "paused", "canary", "suspended_reason"),
-    }
-)
-"""Read-only fields of a job document, which Chronos sets itself."""
 
 
 class JobCalls(Transport):
@@ -23,24 +15,6 @@ class JobCalls(Transport):
     def jobs(self, **filters: Any) -> Json:
         """Return a page of jobs as `{jobs, total, next_cursor}`, using the API's filters."""
         return self._get("/api/v1/jobs", filters)
-
-    def act_on_jobs(
-        self, request: Json, *, dry_run: bool = False, idempotency_key: str | None = None
-    ) -> Json:
-        """Apply one action to many jobs, and return `{changed, skipped, undo}`.
-
-        To revert the action, send `undo` as a new request.
-        """
-        params = {"dry_run": "true"} if dry_run else {}
-        return self._write("POST", "/api/v1/bulk", request, params, key=idempotency_key)
-
-    def bulk_changes(self) -> Json:
-        """List the bulk job changes that can still be undone, as `{batches}`."""
-        return self._get("/api/v1/bulk")
-
-    def groups(self) -> Json:
-        """List the namespaces and tags that jobs use, largest first: `{namespaces, tags}`."""
-        return self._get("/api/v1/groups")
 
     def job(self, ref: str) -> Json:
         """Return a job by its ID or namespace/name."""
@@ -57,24 +31,6 @@ class JobCalls(Transport):
         """Create several jobs atomically (all or none), and return `{created, ids}`."""
         body = {"jobs": documents}
         return self._write("POST", "/api/v1/jobs/batch", body, key=idempotency_key)
-
-    def apply_jobs(
-        self,
-        documents: list[Json],
-        *,
-        dry_run: bool = False,
-        detail: bool = False,
-        idempotency_key: str | None = None,
-    ) -> Json:
-        """Create or update up to 1,000 jobs by name, and return `{jobs: [{job, result, id}]}`.
-
-        A dry run with `detail` shows each changed job before and after the change.
-        """
-        params = {"dry_run": "true"} if dry_run else {}
-        if detail:
-            params["detail"] = "true"
-        body = {"jobs": documents}
-        return self._write("POST", "/api/v1/jobs/apply", body, params, key=idempotency_key)
 
     def update_job(
         self,
@@ -96,27 +52,6 @@ class JobCalls(Transport):
             params["dry_run"] = "true"
         path = f"/api/v1/jobs/{ref}"
         return self._write("PUT", path, document, params, key=idempotency_key, headers=headers)
-
-    def patch_job(
-        self,
-        ref: str,
-        patch: Json,
-        *,
-        if_match: str | None = None,
-        comment: str = "",
-        dry_run: bool = False,
-        idempotency_key: str | None = None,
-    ) -> Json:
-        """Change only the given fields of a job. A null value resets a field to its default.
-
-        The other arguments are the same as for `update_job`.
-        """
-        headers = {"If-Match": if_match} if if_match else {}
-        params = {"comment": comment} if comment else {}
-        if dry_run:
-            params["dry_run"] = "true"
-        path = f"/api/v1/jobs/{ref}"
-        return self._write("PATCH", path, patch, params, key=idempotency_key, headers=headers)
 
     def delete_job(self, ref: str, *, idempotency_key: str | None = None) -> Json:
         """Delete a job. Its run history is kept."""
@@ -164,38 +99,6 @@ class JobCalls(Transport):
     def rollback_job(self, ref: str, number: int, *, idempotency_key: str | None = None) -> Json:
         """Roll a job back by making an earlier version the newest one."""
         return self._write("POST", f"/api/v1/jobs/{ref}/rollback/{number}", key=idempotency_key)
-
-    def start_canary(self, ref: str, request: Json, *, idempotency_key: str | None = None) -> Json:
-        """Start a canary rollout, which tries a new job version on a share of the runs.
-
-        The request has `changes`, `steps` and the conditions that end each step.
-        """
-        return self._write("POST", f"/api/v1/jobs/{ref}/canary", request, key=idempotency_key)
-
-    def canary(self, ref: str) -> Json:
-        """Compare the results of a job's canary version with those of the previous version."""
-        return self._get(f"/api/v1/jobs/{ref}/canary")
-
-    def raise_canary(
-        self, ref: str, reason: str = "", *, idempotency_key: str | None = None
-    ) -> Json:
-        """Advance a canary rollout to its next step, giving the new version more runs."""
-        path = f"/api/v1/jobs/{ref}/canary/next"
-        return self._write("POST", path, {"reason": reason}, key=idempotency_key)
-
-    def promote_canary(
-        self, ref: str, reason: str = "", *, idempotency_key: str | None = None
-    ) -> Json:
-        """Promote a job's canary version, so that it handles all runs."""
-        path = f"/api/v1/jobs/{ref}/canary/promote"
-        return self._write("POST", path, {"reason": reason}, key=idempotency_key)
-
-    def roll_back_canary(
-        self, ref: str, reason: str = "", *, idempotency_key: str | None = None
-    ) -> Json:
-        """Roll back a canary rollout, so that the job's previous version handles all runs."""
-        path = f"/api/v1/jobs/{ref}/canary/rollback"
-        return self._write("POST", path, {"reason": reason}, key=idempotency_key)
 
     def job_next(self, ref: str, count: int = 10, past: int = 0) -> Json:
         """Return a job's upcoming fire times and its most recent past ones."""

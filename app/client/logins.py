@@ -8,29 +8,12 @@ import secrets
 from typing import NamedTuple
 from urllib.parse import urlencode
 
-from app.client.transport import Json, Transport
-
 
 class Question(NamedTuple):
     """A pending login: the client's secret verifier and the URL that the user must open."""
 
     verifier: str
     url: str
-
-
-class LoginCalls(Transport):
-    """API calls that get a session for a user who logs in at the identity provider."""
-
-    def identity_provider(self) -> Json | None:
-        """Return the identity provider's title and login URL, or None if none is configured."""
-        return self._get("/auth/provider") or None
-
-    def exchange_code(self, code: str, verifier: str) -> Json:
-        """Exchange a login code for a session and the identity of its user.
-
-        A code works once, within a minute, and only for the client that started the login.
-        """
-        return self._write("POST", "/auth/session", {"code": code, "verifier": verifier})
 
 
 def question(login_url: str, return_to: str = "") -> Question:

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from urllib.parse import quote
-
 from app.client.transport import Json, Transport
 
 
@@ -13,7 +11,3 @@ class SearchCalls(Transport):
     def search(self, question: str, limit: int = 20) -> Json:
         """Run a search, and return `{results, total, filters, note}` with the best match first."""
         return self._get("/api/v1/search", {"q": question, "limit": limit})
-
-    def manual(self, name: str) -> Json:
-        """Return a page of the manual, such as how-to/install, as `{name, title, text}`."""
-        return self._get(f"/api/v1/manual/{quote(name)}")

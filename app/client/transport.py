@@ -1,8 +1,4 @@
-"""HTTP transport for one node's REST API: unwraps responses, raises errors and retries.
-
-Requests are sent with the SDK's code, which also supports clusters. A read is retried once if the
-connection breaks. A write is retried only if it has an idempotency key.
-"""
+"""Base class of the first release's client, which sends its requests through `ApiClient`."""
 
 from __future__ import annotations
 
@@ -10,11 +6,8 @@ from typing import Any, Final
 
 import httpx
 
-from app.client.api import Api
-from app.client.hearing import HEADER, hear
-from app.client.reaching import reaching
-from app.sdk.chronos_client.course import Nodes, Patience, data_of, refused
-from app.sdk.chronos_client.sending import send
+from app.client.api import ApiClient
+from app.sdk.chronos_client.course import data_of
 
 Json = dict[str, Any]
 TIMEOUT_S: Final = 30.0
@@ -43,22 +36,13 @@ class Transport:
         timeout_s: float = TIMEOUT_S,
         confirmed: bool = False,
     ):
-        self._nodes = Nodes([url])
-        self.url = self._nodes.current
-        self.api = Api(url, api_key, timeout_s=timeout_s, is_confirmed=confirmed)
-        headers = {"Authorization": f"Bearer {api_key}"} if api_key else {}
-        self._http = httpx.Client(
-            base_url=self.url,
-            headers=headers,
-            params={"consistency": "linearizable"} if confirmed else {},
-            timeout=timeout_s,
-            **reaching(self.url),
-        )
+        self._api = ApiClient(url, api_key, timeout_s=timeout_s, confirmed=confirmed)
+        self.url = self._api.url
+        self.request = self._api.request
 
     def close(self) -> None:
         """Close the client's HTTP connections."""
-        self._http.close()
-        self.api.close()
+        self._api.close()
 
     def _get(self, path: str, params: Json | None = None) -> Json:
         query = {key: value for key, value in (params or {}).items() if value is not None}
@@ -82,19 +66,8 @@ class Transport:
         )
 
     def _call(self, method: str, path: str, **how: Any) -> httpx.Response:
-        retry_policy = Patience(TRIES - 1, after_answers=False)
-        safe = method == "GET" or "Idempotency-Key" in how.get("headers", {})
-        response = send(
-            self._http, self._nodes, retry_policy, method, path, how, is_repeatable=safe
-        )
-        if not response.is_success:
-            raise refused(response)
-        hear(response.headers.get(HEADER))
-        return response
+        return self._api.send(method, path, **how)
 
     def _data(self, answer: httpx.Response) -> Json:
         data: Json = data_of(answer)
         return data
-
-    def _refusal(self, answer: httpx.Response) -> Exception:
-        return refused(answer)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from typing import Any
+from typing import Any, cast
 
 from app.client.transport import Json, Transport
 from app.sdk.chronos_client.events import (
@@ -11,8 +11,6 @@ from app.sdk.chronos_client.events import (
     RECONNECTS,
     SILENCE_S,
     EventReader,
-    Place,
-    follow,
 )
 
 __all__ = ["RECONNECTS", "RECONNECT_S", "SILENCE_S", "ViewCalls", "events_of"]
@@ -32,14 +30,6 @@ class ViewCalls(Transport):
     def transfer(self, to: str | None = None) -> Json:
         """Transfer leadership to another node."""
         return self._write("POST", "/api/v1/cluster/transfer", {"to": to})
-
-    def release(self, *, from_now: bool = False) -> Json:
-        """Take a node out of standby so it runs jobs. `from_now` skips earlier fire times."""
-        return self._write("POST", "/api/v1/cluster/release", {"from_now": from_now})
-
-    def set_time_back(self) -> Json:
-        """Reset schedules to the cluster's time after a wrong clock has moved them ahead."""
-        return self._write("POST", "/api/v1/cluster/set-time-back")
 
     def overview(self, window: str = "1h", *, timeline: bool = True) -> Json:
         """Summarize the runs in a time window. `timeline` adds the busiest jobs' latest runs."""
@@ -69,8 +59,7 @@ class ViewCalls(Transport):
 
         If events were lost, `{"kind": "gap", "text": ...}` is yielded in their place.
         """
-        params = {key: value for key, value in filters.items() if value is not None}
-        return follow(self._http, Place(self._nodes, params, after))
+        return cast("Iterator[Json]", self._api.follow_events(after=after, **filters))
 
 
 def events_of(lines: Iterable[str]) -> Iterator[tuple[str, Json | None]]:

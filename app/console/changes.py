@@ -14,7 +14,7 @@ import httpx
 from starlette.requests import Request
 from starlette.responses import StreamingResponse
 
-from app.client.reaching import reaching
+from app.client.connection import connection_options
 from app.config.environment import client_environment
 from app.console.cookie import session_cookie_name
 
@@ -75,7 +75,7 @@ async def _listen(query: str, token: str, news: asyncio.Event) -> None:
     address = f"{url.rstrip('/')}/api/v1/events?{query}"
     try:
         async with (
-            httpx.AsyncClient(timeout=_TIMEOUT, **reaching(address)) as client,
+            httpx.AsyncClient(timeout=_TIMEOUT, **connection_options(address)) as client,
             client.stream("GET", address, headers=headers) as response,
         ):
             if response.is_success:

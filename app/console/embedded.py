@@ -18,7 +18,7 @@ from typing import Final
 
 import httpx
 
-from app.client.reaching import reaching
+from app.client.connection import connection_options
 from app.config.environment import DEFAULT_NODE_URL, node_environment, use_node
 from app.config.load import HttpServerSettings, load_config
 from app.node.datadir import running_node_address
@@ -163,7 +163,7 @@ def is_healthy_node(address: str) -> bool:
     """Return whether a healthy Chronos node, not just any server, responds at an address."""
     url = url_of(address)
     try:
-        body = httpx.get(f"{url}/health", timeout=2, **reaching(url)).json()
+        body = httpx.get(f"{url}/health", timeout=2, **connection_options(url)).json()
     except (httpx.HTTPError, ValueError):
         return False
     data = body.get("data") if isinstance(body, dict) else None

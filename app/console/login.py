@@ -38,7 +38,7 @@ def is_authenticated(console: Console) -> bool:
     if WHO in st.session_state:
         return True
     try:
-        st.session_state[WHO] = console.client.api.auth.whoami()
+        st.session_state[WHO] = console.client.auth.whoami()
     except Unreachable:
         pass  # the page reports the outage
     except ApiError as error:
@@ -68,9 +68,7 @@ def login_page(console: Console) -> None:
             submitted = st.form_submit_button("Log in", type="primary", width="stretch")
         if submitted:
             try:
-                session = console.client.api.auth.log_in(
-                    {"user": name.strip(), "password": password}
-                )
+                session = console.client.auth.log_in({"user": name.strip(), "password": password})
             except (ApiError, Unreachable) as error:
                 show_failure(error)
             else:
@@ -101,7 +99,7 @@ def account_menu(console: Console) -> None:
             change: types.NewPassword = {"password": new}
             if old:
                 change["old_password"] = old
-            changed = console.attempt(lambda: console.client.api.users.set_password(name, change))
+            changed = console.attempt(lambda: console.client.users.set_password(name, change))
             if changed is not None:
                 _set_session_token(changed["token"])
                 console.flash("Your password has been changed")
@@ -110,7 +108,7 @@ def account_menu(console: Console) -> None:
 
 def show_missing_permission(page: Page, console: Console) -> None:
     """Show which permission a page needs, or rerun if it has been granted in the meantime."""
-    check = console.client.api.auth.can_i(permission=page.needs)
+    check = console.client.auth.can_i(permission=page.needs)
     if check["allowed"]:
         st.session_state.pop(WHO, None)
         st.rerun()
@@ -136,7 +134,7 @@ def _set_session_token(token: str | None) -> None:
 
 def _log_out(console: Console, *, everywhere: bool) -> None:
     try:
-        console.client.api.auth.log_out(everywhere=everywhere or None)
+        console.client.auth.log_out(everywhere=everywhere or None)
     except ApiError as error:
         if not error.is_of_stranger:  # otherwise the session has already ended
             show_failure(error)

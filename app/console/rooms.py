@@ -15,7 +15,7 @@ from websockets.asyncio.client import ClientConnection, connect
 from websockets.exceptions import ConnectionClosed, InvalidStatus, WebSocketException
 
 from app.api.websocket_limits import FRAME_MAX
-from app.client.reaching import reaching
+from app.client.connection import connection_options
 from app.config.environment import client_environment
 from app.console.cookie import session_cookie_name
 
@@ -30,7 +30,7 @@ async def proxy_room(socket: WebSocket) -> None:
     """Forward frames between a browser and a collaboration room until one disconnects."""
     url, api_key = client_environment()
     credential = api_key or socket.cookies.get(session_cookie_name(url), "")
-    options = reaching(url)
+    options = connection_options(url)
     room = quote(socket.path_params["room"])
     try:
         async with connect(

@@ -8,7 +8,7 @@ from typing import Any, Protocol, TypeVar
 import streamlit as st
 
 from app.client.errors import ApiError, Unreachable
-from app.client.hearing import hearing
+from app.client.policy_warnings import collect_warnings
 from app.client.saving import create_or_replace
 from app.console.session import SERVER_FAULT, Console
 
@@ -35,7 +35,7 @@ def save_form(
         write: saves the form, given that idempotency key.
     """
     try:
-        with hearing() as warnings:
+        with collect_warnings() as warnings:
             saved = write(console.intent(name))
     except ApiError as error:
         if error.status < SERVER_FAULT:

@@ -8,9 +8,9 @@ from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 import streamlit as st
 
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.client.errors import ApiError, Unreachable
-from app.client.hearing import hearing, warning_words
+from app.client.policy_warnings import collect_warnings, format_warning
 from app.config.environment import client_environment
 from app.console.cookie import session_cookie_name
 from app.console.widgets.format import clock, plain
@@ -44,7 +44,7 @@ class Console:
         pages: the st.Page of every page, by URL path.
     """
 
-    def __init__(self, client: Client, pages: Mapping[str, Any]):
+    def __init__(self, client: ApiClient, pages: Mapping[str, Any]):
         self.client = client
         self.zone = viewer_zone()
         self.by_job = False
@@ -175,7 +175,7 @@ class Console:
 
     def attempt(self, action: Callable[[], T], success: str = "") -> T | None:
         """Perform a write. If it fails, show the error with fields and hints, and return None."""
-        with hearing() as warnings:
+        with collect_warnings() as warnings:
             try:
                 result = action()
             except (ApiError, Unreachable) as error:
@@ -187,7 +187,7 @@ class Console:
 
     def flash_with_warnings(self, text: str, warnings: Sequence[Mapping[str, Any]]) -> None:
         """Queue a toast message for after the next rerun, together with any policy warnings."""
-        messages = [plain(warning_words(warning)) for warning in warnings]
+        messages = [plain(format_warning(warning)) for warning in warnings]
         icon = ":material/warning:" if messages else ":material/check:"
         self.flash("\n\n".join(filter(None, [text, *messages])), icon)
 
@@ -240,16 +240,16 @@ def viewer_zone() -> str:
     return str(name)
 
 
-@st.cache_resource(max_entries=CLIENTS_MAX, show_spinner=False, on_release=Client.close)
-def shared_client(url: str, api_key: str | None) -> Client:
+@st.cache_resource(max_entries=CLIENTS_MAX, show_spinner=False, on_release=ApiClient.close)
+def shared_client(url: str, api_key: str | None) -> ApiClient:
     """Return the API client shared by all sessions that use the same credential.
 
     An httpx client is safe to share between threads.
     """
-    return Client(url, api_key)
+    return ApiClient(url, api_key)
 
 
-def connect() -> Client:
+def connect() -> ApiClient:
     """Return a client for the node that the environment names, or for the embedded node.
 
     It authenticates with the API key from the environment, or else with the user's session.

@@ -16,7 +16,7 @@ from starlette.responses import RedirectResponse, Response
 from starlette.routing import Route
 
 from app.auth.oidc_failures import LOGIN_FAILURES
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.client.errors import ApiError, Unreachable
 from app.client.logins import question
 from app.config.environment import client_environment
@@ -71,13 +71,13 @@ ROUTES: Final = (Route(BEGIN, begin), Route(END, end))
 
 
 def _provider() -> Any:
-    with closing(Client(client_environment()[0])) as client:
-        return client.api.request("GET", "/auth/provider")
+    with closing(ApiClient(client_environment()[0])) as client:
+        return client.request("GET", "/auth/provider")
 
 
 def _session(code: str, verifier: str) -> Any:
-    with closing(Client(client_environment()[0])) as client:
-        return client.api.request(
+    with closing(ApiClient(client_environment()[0])) as client:
+        return client.request(
             "POST", "/auth/session", document={"code": code, "verifier": verifier}
         )
 

@@ -22,7 +22,7 @@ _ALWAYS: Final = ("kind", "name", "namespace", "nodes")
 _DOCUMENT_SEPARATOR: Final = re.compile(r"^---[ \t]*(?:#.*)?\r?\n", re.MULTILINE)
 
 
-def workflow_source_text(stored: Json) -> str:
+def workflow_source_text(stored: Mapping[str, Any]) -> str:
     """Return the YAML text of a stored workflow.
 
     Changes that were made by other means since it was written, such as through the API, are applied
@@ -94,12 +94,12 @@ def _arrow(edge: Mapping[str, str]) -> str:
     )
 
 
-def _non_default_fields(document: Json) -> Json:
+def _non_default_fields(document: Mapping[str, Any]) -> Json:
     """Return a workflow's fields, without those that have their default value."""
     usual = _normalized({"name": "any", "nodes": {"one": {"type": "join"}}})
     return {
         name: value
-        for name, value in _normalized(document).items()
+        for name, value in _normalized(dict(document)).items()
         if name in _ALWAYS
         or (name != SOURCE and value != usual.get(name) and value not in ({}, []))
     }

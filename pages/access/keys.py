@@ -29,7 +29,7 @@ _SECRET: Final = "_key_secret"  # a session state key
 
 def keys(console: Console, *, is_admin: bool) -> None:
     """Show the API keys that the user may see, and the form that creates a new one."""
-    keys_by_name = {key["name"]: key for key in console.client.api.keys.list()}
+    keys_by_name = {key["name"]: key for key in console.client.keys.list()}
     left, right = st.columns([3, 2])
     with right:
         _form(console, is_admin=is_admin)
@@ -90,7 +90,7 @@ def _form(console: Console, *, is_admin: bool) -> None:
             if lasts != LIFETIMES[-1]:
                 ends = SystemClock().now_us() + parse_duration(lasts)
                 document["expires_at"] = rfc3339(ends // 1_000_000 * 1_000_000)
-            _issue_secret(console, f"key_{name}", partial(console.client.api.keys.create, document))
+            _issue_secret(console, f"key_{name}", partial(console.client.keys.create, document))
         if new_secret := st.session_state.get(_SECRET):
             st.markdown(
                 f"The secret of **{plain(new_secret[0])}**. Copy it now, because it is shown only "
@@ -111,7 +111,7 @@ def _key_details(console: Console, key: types.KeySecret) -> None:
         )
         with row:
             if st.button("Rotate", icon=":material/sync:"):
-                rotate = partial(console.client.api.keys.rotate, name, overlap=overlap)
+                rotate = partial(console.client.keys.rotate, name, overlap=overlap)
                 _issue_secret(console, f"rotate_{name}_{key['version']}", rotate)
             effect = f"The key **{plain(name)}** stops working immediately."
             delete = partial(_delete, console, name)
@@ -119,7 +119,7 @@ def _key_details(console: Console, key: types.KeySecret) -> None:
 
 
 def _delete(console: Console, name: str) -> None:
-    delete = partial(console.client.api.keys.delete, name)
+    delete = partial(console.client.keys.delete, name)
     if console.carry_out(f"delete_key_{name}", lambda key: delete(idempotency_key=key), "Deleted"):
         st.rerun()
 

@@ -29,8 +29,8 @@ _PASSWORD: Final = "_first_password"  # a session state key
 
 def members(console: Console) -> None:
     """Show the form that grants access, the list of users and the selected user's details."""
-    users = {user["name"]: user for user in console.client.api.users.list()}
-    teams = console.client.api.teams.list()
+    users = {user["name"]: user for user in console.client.users.list()}
+    teams = console.client.teams.list()
     access = _roles_by_user(users, teams)
     left, right = st.columns([3, 2])
     with right:
@@ -106,14 +106,14 @@ def _grant_access(
         if name not in users:
             create_or_replace(client, "users", {"name": name}, idempotency_key=f"{key}-user")
         if team is not None:
-            client.api.teams.patch(
+            client.teams.patch(
                 team["name"], {"members": {name: role}}, idempotency_key=f"{key}-team"
             )
         else:
             new = {"name": namespace, "namespaces": [namespace], "members": {name: role}}
             create_or_replace(client, "teams", new, idempotency_key=f"{key}-team")
         if password:
-            client.api.users.set_password(name, {"password": password})
+            client.users.set_password(name, {"password": password})
         return True
 
     message = f"{name} now has the role {role} in {namespace}"
@@ -168,7 +168,7 @@ def _user_details(
     console: Console, name: str, user: types.User | None, teams: list[types.Team]
 ) -> None:
     with card(plain(name), plain(user["title"]) if user else "", key="person_chosen"):
-        if owned := console.client.api.owners.list_owned_resources(owner=name)["total"]:
+        if owned := console.client.owners.list_owned_resources(owner=name)["total"]:
             st.info(
                 f"{plain(name)} owns {counted(owned, 'resource')}. To keep them running, "
                 "transfer them under Owners before you revoke access."
@@ -178,9 +178,7 @@ def _user_details(
             namespaces = ", ".join(team["namespaces"])
             row.markdown(f"{plain(team['members'][name])} in {plain(namespaces)}", width="stretch")
             if row.button("Take away", key=f"leave_{team['name']}"):
-                leave = partial(
-                    console.client.api.teams.patch, team["name"], {"members": {name: None}}
-                )
+                leave = partial(console.client.teams.patch, team["name"], {"members": {name: None}})
                 _apply_change(console, f"leave_{name}_{team['name']}", leave, "Taken away")
         if user is None:
             return
@@ -191,9 +189,7 @@ def _user_details(
                 icon=":material/lock:",
                 help="Locking a user immediately ends their sessions and disables their API keys",
             ):
-                switch = partial(
-                    console.client.api.users.patch, name, {"enabled": not user["enabled"]}
-                )
+                switch = partial(console.client.users.patch, name, {"enabled": not user["enabled"]})
                 _apply_change(console, f"lock_{name}_{user['version']}", switch, f"{label}ed")
             if st.button("New password", icon=":material/password:"):
                 _new_password(console, name)
@@ -205,7 +201,7 @@ def _user_details(
 def _new_password(console: Console, name: str) -> None:
     password = secrets.token_urlsafe(PASSWORD_BYTES)
     if (
-        console.attempt(lambda: console.client.api.users.set_password(name, {"password": password}))
+        console.attempt(lambda: console.client.users.set_password(name, {"password": password}))
         is not None
     ):
         st.session_state[_PASSWORD] = name, password
@@ -221,8 +217,8 @@ def _remove(console: Console, name: str, teams: list[types.Team]) -> None:
     def remove(key: str) -> bool:
         for team in teams:
             if name in team["members"]:
-                console.client.api.teams.patch(team["name"], {"members": {name: None}})
-        console.client.api.users.delete(name, idempotency_key=key)
+                console.client.teams.patch(team["name"], {"members": {name: None}})
+        console.client.users.delete(name, idempotency_key=key)
         return True
 
     if console.carry_out(f"delete_{name}", remove, "Deleted"):

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 def owners(console: Console) -> None:
     """Show the owned resources, suspended ones first, and the form that transfers them."""
-    entries = console.client.api.owners.list_owned_resources()["resources"]
+    entries = console.client.owners.list_owned_resources()["resources"]
     if not entries:
         text = "Workflows, triggers and subscriptions that cross namespaces are listed here."
         empty_state("Nothing needs an owner", text, key="owners")
@@ -48,7 +48,7 @@ def _transfer_form(console: Console, entries: list[types.OwnedResource]) -> None
         ).strip()
         if st.button("Transfer resources", type="primary", disabled=not (names and owner)):
             transfer = partial(
-                console.client.api.owners.transfer_ownership, {"to": owner, "resources": names}
+                console.client.owners.transfer_ownership, {"to": owner, "resources": names}
             )
             intent = f"transfer_{owner}_{','.join(names)}"
             if console.carry_out(intent, lambda key: transfer(idempotency_key=key), "Transferred"):

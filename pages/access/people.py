@@ -29,7 +29,7 @@ OWNERS: Final = "Owners"
 
 
 def render(console: Console) -> None:
-    is_admin = console.client.api.auth.can_i(permission="admin:users")["allowed"]
+    is_admin = console.client.auth.can_i(permission="admin:users")["allowed"]
     about = (
         "users, roles and their permissions in each namespace"
         if is_admin

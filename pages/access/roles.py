@@ -49,7 +49,7 @@ def roles(console: Console) -> None:
             "Permission", every, every.index(DEFAULT_PERMISSION), key="who_permission"
         )
         namespace = group_choice(console, "Namespace", key="who_place")
-        holders = console.client.api.auth.who_can(permission=permission, namespace=namespace)
+        holders = console.client.auth.who_can(permission=permission, namespace=namespace)
         names = [*holders["users"], *(f"{key} (key)" for key in holders["keys"])]
         scope = f"in {plain(namespace)}" if namespace else "in the whole cluster"
         st.caption(f"{plain(permission)} {scope}, not counting identity provider groups")
@@ -57,7 +57,7 @@ def roles(console: Console) -> None:
 
 
 def _roles(console: Console) -> dict[str, Mapping[str, Any]]:
-    custom_roles = {role["name"]: role for role in console.client.api.roles.list()}
+    custom_roles = {role["name"]: role for role in console.client.roles.list()}
     return {**{name: role.model_dump() for name, role in BUILT_IN.items()}, **custom_roles}
 
 

@@ -37,7 +37,7 @@ def render(console: Console) -> None:
     if view == VIEWS[1]:
         _herd(console)
         return
-    jobs = console.client.api.jobs.list(limit=JOBS_MAX, sort="name").first()["jobs"]
+    jobs = console.client.jobs.list(limit=JOBS_MAX, sort="name").first()["jobs"]
     if not jobs:
         first_job(console)
         return
@@ -67,7 +67,7 @@ def _selected_job(jobs: list[types.ListedJob]) -> str:
 
 def _job_advice(console: Console, ref: str) -> None:
     try:
-        advice = console.client.api.jobs.recommendations(ref)
+        advice = console.client.jobs.recommendations(ref)
     except ApiError as error:
         show_error(error)
         return
@@ -80,7 +80,7 @@ def _job_advice(console: Console, ref: str) -> None:
             _slots(advice)
         if advice["suggested_schedule"]:
             _what_if(
-                console.client.api.jobs.preview_recommendations(advice["job_id"]),
+                console.client.jobs.preview_recommendations(advice["job_id"]),
                 advice["timezone"],
             )
     with right:
@@ -226,7 +226,7 @@ def _apply(
 ) -> None:
     done = console.carry_out(
         f"advice_{advice['job_id']}_{part}_{advice['version']}",
-        lambda key: console.client.api.jobs.apply_recommendations(
+        lambda key: console.client.jobs.apply_recommendations(
             advice["job_id"], part=part, if_match=advice["version"], idempotency_key=key
         ),
         "The job has a new version",
@@ -237,7 +237,7 @@ def _apply(
 
 def _undo(console: Console, job_id: str) -> None:
     """Offer to undo a recommendation while the job's newest version is the one that applied it."""
-    versions = console.client.api.jobs.list_versions(job_id)["versions"]
+    versions = console.client.jobs.list_versions(job_id)["versions"]
     if len(versions) < 2 or not versions[0]["comment"].startswith(ADVICE_COMMENT_PREFIX):
         return
     newest, before = (version["version"] for version in versions[:2])
@@ -246,7 +246,7 @@ def _undo(console: Console, job_id: str) -> None:
         if st.button("Undo", icon=":material/undo:"):
             back = console.carry_out(
                 f"advice_undo_{job_id}_{newest}",
-                lambda key: console.client.api.jobs.roll_back(job_id, before, idempotency_key=key),
+                lambda key: console.client.jobs.roll_back(job_id, before, idempotency_key=key),
                 f"Rolled back to version {before}",
             )
             if back is not None:
@@ -255,7 +255,7 @@ def _undo(console: Console, job_id: str) -> None:
 
 def _herd(console: Console) -> None:
     switched_off = st.toggle("Include disabled jobs", key="schedules_off", bind="query-params")
-    plan = console.client.api.balance.read(switched_off=switched_off)
+    plan = console.client.balance.read(switched_off=switched_off)
     _batches(console, plan)
     if not plan["jobs"]:
         empty_state(
@@ -326,7 +326,7 @@ def _moves(console: Console, plan: types.BalancePlan, switched_off: bool) -> Non
 def _move(console: Console, chosen: list[dict[str, Any]], switched_off: bool) -> None:
     done = console.carry_out(
         f"balance_{hash(str(chosen))}",
-        lambda key: console.client.api.balance.apply(
+        lambda key: console.client.balance.apply(
             {"jobs": chosen, "switched_off": switched_off}, idempotency_key=key
         ),
     )
@@ -349,7 +349,7 @@ def _batches(console: Console, plan: types.BalancePlan) -> None:
 def _undo_batch(console: Console, batch: str) -> None:
     done = console.carry_out(
         f"balance_undo_{batch}",
-        lambda key: console.client.api.balance.undo({"batch": batch}, idempotency_key=key),
+        lambda key: console.client.balance.undo({"batch": batch}, idempotency_key=key),
     )
     if done is not None:
         _flash_result(console, done, "undone")

@@ -64,7 +64,7 @@ def render(console: Console) -> None:
         key="anomalies_state",
         bind="query-params",
     )
-    page = console.client.api.findings.list(state=",".join(states) or None, limit=200).first()
+    page = console.client.findings.list(state=",".join(states) or None, limit=200).first()
     latest = ""
     if page["findings"]:
         _list(console, page["findings"], page["total"])
@@ -77,7 +77,7 @@ def render(console: Console) -> None:
 
 def _empty_list(console: Console, states: list[str]) -> None:
     """Show the empty state, mentioning any anomalies that the state filter hides."""
-    hidden = console.client.api.findings.list(limit=1).first()["total"] if states else 0
+    hidden = console.client.findings.list(limit=1).first()["total"] if states else 0
     if not hidden:
         empty_state(
             "Nothing unusual found so far",
@@ -100,7 +100,7 @@ def _empty_list(console: Console, states: list[str]) -> None:
 def _await_findings(console: Console) -> None:
     """Redraw the page when the first anomaly is detected."""
     redraw_on_changes("findings_changes", pace_s=PACE_S, filters={"kind": "finding"})
-    if console.client.api.findings.list(limit=1).first()["total"]:
+    if console.client.findings.list(limit=1).first()["total"]:
         st.rerun()
 
 
@@ -147,7 +147,7 @@ def _linked(console: Console, identity: str) -> None:
 def _show_anomaly(console: Console, identity: str) -> None:
     """Show an anomaly, with a chart of the affected runs and its comments."""
     try:
-        finding = console.client.api.findings.read(identity)
+        finding = console.client.findings.read(identity)
     except ApiError as error:
         show_error(error)
         return
@@ -195,9 +195,7 @@ def _finding(console: Console, finding: types.Finding) -> None:
 def _change_state(console: Console, identity: str, action: Action, note: str) -> None:
     done = console.carry_out(
         f"{action}_{identity}_{note}",
-        lambda key: console.client.api.findings.judge(
-            identity, action, note=note, idempotency_key=key
-        ),
+        lambda key: console.client.findings.judge(identity, action, note=note, idempotency_key=key),
         ACTIONS[action][1].capitalize(),
     )
     if done is not None:
@@ -206,7 +204,7 @@ def _change_state(console: Console, identity: str, action: Action, note: str) ->
 
 def _job(console: Console, identity: str) -> None:
     try:
-        job = console.client.api.jobs.anomalies(identity, runs=1)
+        job = console.client.jobs.anomalies(identity, runs=1)
     except ApiError as error:
         show_error(error)
         return
@@ -226,7 +224,7 @@ def _job(console: Console, identity: str) -> None:
 def _chart(console: Console, job_id: str, usual: str | None = None) -> None:
     """Chart a job's runs and expected range, using the URL's detector or else `usual`."""
     try:
-        data = console.client.api.jobs.anomalies(
+        data = console.client.jobs.anomalies(
             job_id, detector=st.query_params.get(DETECTOR) or usual
         )
     except ApiError as error:

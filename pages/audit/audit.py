@@ -53,7 +53,7 @@ def render(console: Console) -> None:
     filters = _filters()
     with exporting:
         _export(console, filters)
-    response = console.client.api.audit.list(**filters, limit=RECORDS_SHOWN).first()
+    response = console.client.audit.list(**filters, limit=RECORDS_SHOWN).first()
     left, right = st.columns([3, 2])
     with left:
         if response["records"]:
@@ -200,7 +200,7 @@ def _record(console: Console, record: types.AuditRecord) -> None:
 
 
 def _proof(console: Console) -> None:
-    state, status = console.client.api.audit.show_head(), console.client.api.audit.show_status()
+    state, status = console.client.audit.show_head(), console.client.audit.show_status()
     head = state["head"]
     with card("Proof", counted(state["size"], "record"), key="proof"):
         st.markdown(f"{VERDICTS[status['verified']]} {plain(status['reason'])}")
@@ -217,7 +217,7 @@ def _proof(console: Console) -> None:
 
 def _holds(console: Console) -> None:
     try:
-        holds = console.client.api.holds.list()
+        holds = console.client.holds.list()
     except ApiError:  # users limited to some namespaces cannot list holds
         return
     with card("Legal holds", "data under a hold is retained until the hold is lifted", key="holds"):
@@ -251,7 +251,7 @@ def _protection(hold: types.Hold) -> str:
 
 def _lift_button(console: Console, name: str) -> None:
     def lift() -> None:
-        act = partial(console.client.api.holds.delete, name)
+        act = partial(console.client.holds.delete, name)
         done = console.carry_out(f"lift_{name}", lambda key: act(idempotency_key=key), "Lifted")
         if done is not None:
             st.rerun()

@@ -41,7 +41,7 @@ def render(console: Console) -> None:
             st.rerun()
         console.link("New scaler", "resources", kind="Scalers")
     scaler = _scaler(console)
-    plan = console.client.api.capacity.plan(scaler=scaler)
+    plan = console.client.capacity.plan(scaler=scaler)
     _plan(console, plan)
     _hours(console, plan["hours"])
     _backtest(console, scaler)
@@ -50,7 +50,7 @@ def render(console: Console) -> None:
 def _scaler(console: Console) -> str | None:
     """Return the selected autoscaler, or None to plan all jobs with one worker per run."""
     autoscalers = (
-        console.client.api.scalers.list_states()["scalers"] if console.may("scaler:read") else []
+        console.client.scalers.list_states()["scalers"] if console.may("scaler:read") else []
     )
     if not autoscalers:
         st.caption(
@@ -121,7 +121,7 @@ def _backtest(console: Console, scaler: str | None) -> None:
     with card("Would it have paid?", "a simulation of the last seven days", key="capacity_past"):
         if st.button("Play them through", icon=":material/replay:", key="capacity_play"):
             with st.spinner("Simulating the runs of the last seven days"):
-                played = console.client.api.capacity.backtest(scaler=scaler)
+                played = console.client.capacity.backtest(scaler=scaler)
             st.session_state[BACKTEST_RESULT] = scaler, played
         tested_scaler, backtest = st.session_state.get(BACKTEST_RESULT, (scaler, None))
         if backtest is None or tested_scaler != scaler:

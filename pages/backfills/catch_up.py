@@ -45,7 +45,7 @@ def render(console: Console) -> None:
 
 
 def _missed(console: Console) -> None:
-    response = console.client.api.list_missed()
+    response = console.client.list_missed()
     rows = response["missed"]
     caption = "fire times that were due while no leader could run them, and were not caught up"
     with card("Missed in the last 7 days", caption, key="missed"):
@@ -95,7 +95,7 @@ def _prefill_form(console: Console, row: types.MissedStretch) -> None:
 
 
 def _backfills(console: Console) -> None:
-    rows = console.client.api.backfills.list()["backfills"]
+    rows = console.client.backfills.list()["backfills"]
     with card("Backfills", key="backfills"):
         if not rows:
             empty_state(
@@ -141,7 +141,7 @@ def _cancel_button(console: Console, row: types.Backfill) -> None:
     def cancel() -> None:
         done = console.carry_out(
             f"cancel_{row['id']}",
-            lambda key: console.client.api.backfills.cancel(row["id"], idempotency_key=key),
+            lambda key: console.client.backfills.cancel(row["id"], idempotency_key=key),
             "Cancelled",
         )
         if done is not None:
@@ -177,7 +177,7 @@ def _form(console: Console) -> None:
         if until:
             request["until"] = until
         try:
-            preview = console.client.api.jobs.start_backfill(ref, request, dry_run=True)
+            preview = console.client.jobs.start_backfill(ref, request, dry_run=True)
         except ApiError as error:
             show_failure(error)
             return
@@ -185,9 +185,7 @@ def _form(console: Console) -> None:
         if st.button("Start", type="primary", icon=":material/play_arrow:"):
             started = console.carry_out(
                 f"backfill_{sorted(request.items())}_{ref}",
-                lambda key: console.client.api.jobs.start_backfill(
-                    ref, request, idempotency_key=key
-                ),
+                lambda key: console.client.jobs.start_backfill(ref, request, idempotency_key=key),
                 "Started",
             )
             if started is not None:

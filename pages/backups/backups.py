@@ -33,7 +33,7 @@ def render(console: Console) -> None:
         if st.button("Refresh", icon=":material/refresh:"):
             st.rerun()
         console.link("New backup", "resources", kind="Backups")
-    backups = console.client.api.backups.list_states()["backups"]
+    backups = console.client.backups.list_states()["backups"]
     if not backups:
         empty_state(
             "No backup yet",
@@ -67,7 +67,7 @@ def _backup_details(console: Console, backup: types.BackupStatus) -> None:
                 "To restore the cluster to any point in this period, run this on a new machine:"
             )
             st.code(
-                _restore_command(console.client.api.backups.read(name), backup["through"]),
+                _restore_command(console.client.backups.read(name), backup["through"]),
                 "bash",
             )
         elif backup["state"] == "new":
@@ -75,7 +75,7 @@ def _backup_details(console: Console, backup: types.BackupStatus) -> None:
         if st.button("Back up now", icon=":material/backup:", key="backup_now"):
             done = console.carry_out(
                 f"backup_{name}",
-                lambda key: console.client.api.backups.run(name, idempotency_key=key),
+                lambda key: console.client.backups.run(name, idempotency_key=key),
                 "The state is being backed up and verified",
             )
             if done is not None:

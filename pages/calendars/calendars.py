@@ -38,7 +38,7 @@ _SAVED: Final = "_calendar_saved"
 
 
 def render(console: Console) -> None:
-    calendars = console.client.api.calendars.list()["calendars"]
+    calendars = console.client.calendars.list()["calendars"]
     names = [calendar["name"] for calendar in calendars]
     if saved := st.session_state.pop(_SAVED, None):
         st.session_state["calendar_name"] = saved  # must be set before the select box is drawn
@@ -50,7 +50,7 @@ def render(console: Console) -> None:
             bind="query-params",
             label_visibility="collapsed",
         )
-    stored = None if chosen == NEW else console.client.api.calendars.read(chosen)
+    stored = None if chosen == NEW else console.client.calendars.read(chosen)
     left, right = st.columns([1, 1])
     with left:
         _form(console, stored)
@@ -113,7 +113,7 @@ def _using_jobs(console: Console, calendar: types.BusinessCalendar) -> None:
             def delete() -> None:
                 done = console.carry_out(
                     f"delete_calendar_{calendar['name']}",
-                    lambda key: console.client.api.calendars.delete(
+                    lambda key: console.client.calendars.delete(
                         calendar["name"], idempotency_key=key
                     ),
                     "Deleted",
@@ -164,7 +164,7 @@ def _fields(
     )
     countries = {
         country["code"]: country
-        for country in console.client.api.calendars.list_countries()["countries"]
+        for country in console.client.calendars.list_countries()["countries"]
     }
     row = st.columns(2)
     codes = ["", *countries]
@@ -219,7 +219,7 @@ def _fields(
 
 def _preview(console: Console, document: types.CalendarRequest) -> None:
     try:
-        preview = console.client.api.calendars.create(document, dry_run=True)
+        preview = console.client.calendars.create(document, dry_run=True)
     except ApiError as error:
         show_failure(error)
         return
@@ -233,8 +233,8 @@ def _save(
 ) -> None:
     def write(key: str) -> types.BusinessCalendar:
         if stored is None:
-            return console.client.api.calendars.create(document, idempotency_key=key)
-        return console.client.api.calendars.update(
+            return console.client.calendars.create(document, idempotency_key=key)
+        return console.client.calendars.update(
             stored["name"], document, if_match=stored["version"], idempotency_key=key
         )
 

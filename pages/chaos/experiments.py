@@ -51,7 +51,7 @@ MEASURES: Final[dict[str, Any]] = {
 
 
 def render(console: Console) -> None:
-    experiments = console.client.api.experiments.list_states()["experiments"]
+    experiments = console.client.experiments.list_states()["experiments"]
     with header(
         "Experiments", f"chaos experiments: injected faults and their results · {console.times}"
     ):
@@ -62,7 +62,7 @@ def render(console: Console) -> None:
                 console,
                 "",
                 "Stop all",
-                lambda key: console.client.api.experiments.stop_all(idempotency_key=key),
+                lambda key: console.client.experiments.stop_all(idempotency_key=key),
             )
         if st.button("Refresh", icon=":material/refresh:"):
             st.rerun()
@@ -102,8 +102,8 @@ def render(console: Console) -> None:
 def _report(console: Console, name: str, runs: bool) -> None:
     """Show a chaos experiment's verdict and measurements, updating while it runs."""
     try:
-        status = console.client.api.experiments.status(name)
-        over_time = console.client.api.experiments.timeline(name)
+        status = console.client.experiments.status(name)
+        over_time = console.client.experiments.timeline(name)
     except Unreachable as error:  # the experiment may be disrupting this very node
         unreachable(error)
         return
@@ -133,7 +133,7 @@ def _report(console: Console, name: str, runs: bool) -> None:
             console,
             name,
             "Stop",
-            lambda key: console.client.api.experiments.stop(name, idempotency_key=key),
+            lambda key: console.client.experiments.stop(name, idempotency_key=key),
         )
 
 
@@ -141,7 +141,7 @@ def _begin(console: Console, name: str) -> None:
     """Describe what a chaos experiment will do, and start it after confirmation."""
     if not console.may("experiment:run"):
         return
-    spec = console.client.api.experiments.read(name)
+    spec = console.client.experiments.read(name)
     effect = FAULTS[spec["fault"]].words.format(
         jobs=plain(", ".join(spec["jobs"][:SHOWN])),
         node=plain(NODES.get(spec["node"], spec["node"])),
@@ -153,7 +153,7 @@ def _begin(console: Console, name: str) -> None:
             console,
             name,
             "Begin",
-            lambda key: console.client.api.experiments.run(name, idempotency_key=key),
+            lambda key: console.client.experiments.run(name, idempotency_key=key),
         )
 
     confirm_button("Begin", "begin", f"For {spec['duration']}, {effect}.", begin)

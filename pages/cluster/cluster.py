@@ -27,7 +27,7 @@ HANDOVER_POLL_S = 0.25
 
 
 def render(console: Console) -> None:
-    status = console.client.api.cluster.status()
+    status = console.client.cluster.status()
     with header("Cluster", "the cluster's nodes, Raft log and history"):
         if status.get("held") and st.button("Release", icon=":material/play_arrow:"):
             st.dialog("Release this node?")(release)(console)
@@ -49,7 +49,7 @@ def release(console: Console) -> None:
         "calls them too."
     )
     if st.button("Release", type="primary", icon=":material/play_arrow:"):
-        write = functools.partial(console.client.api.cluster.release_node, {"from_now": from_now})
+        write = functools.partial(console.client.cluster.release_node, {"from_now": from_now})
         if console.attempt(write, "This node now runs jobs") is not None:
             st.rerun()
 
@@ -83,7 +83,7 @@ def hand_over(console: Console, leader: str, successors: list[str]) -> None:
     if not st.button("Hand over", type="primary", icon=":material/swap_horiz:"):
         return
     successor = None if to == MOST_CURRENT else to
-    transfer = functools.partial(console.client.api.cluster.transfer_leadership, {"to": successor})
+    transfer = functools.partial(console.client.cluster.transfer_leadership, {"to": successor})
     if console.attempt(transfer) is None:
         return
     with st.spinner("Handing over"):
@@ -103,7 +103,7 @@ def _leader_after(console: Console, former: str) -> str:
     """Poll until the leader is no longer `former` and return it, or `former` on a timeout."""
     for _ in range(HANDOVER_POLLS):
         with contextlib.suppress(Unreachable):
-            leader = console.client.api.cluster.status()["leader"]
+            leader = console.client.cluster.status()["leader"]
             if leader and leader != former:
                 return leader
         time.sleep(HANDOVER_POLL_S)
@@ -113,7 +113,7 @@ def _leader_after(console: Console, former: str) -> str:
 @st.fragment(run_every="2s", key="cluster_live")
 def _live(console: Console) -> None:
     try:
-        status = console.client.api.cluster.status()
+        status = console.client.cluster.status()
     except Unreachable as error:
         unreachable(error)
         return
@@ -218,7 +218,7 @@ def _workers(console: Console) -> None:
     if not console.may("job:read"):
         return
     try:
-        response = console.client.api.list_workers()
+        response = console.client.list_workers()
     except (ApiError, Unreachable):  # the node is from an earlier release, or has just gone down
         return
     for unserved in response["missing"]:

@@ -29,7 +29,7 @@ def render(console: Console) -> None:
         if st.button("Refresh", icon=":material/refresh:"):
             st.rerun()
         console.link("New depot", "resources", kind="Depots")
-    depots = console.client.api.depots.list_states()["depots"]
+    depots = console.client.depots.list_states()["depots"]
     if not depots:
         empty_state(
             "All attempts are on the nodes' own disks",

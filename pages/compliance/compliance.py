@@ -45,7 +45,7 @@ def render(console: Console) -> None:
         "Compliance", "framework controls, checked against the current state of this cluster"
     ):
         pass
-    summaries = console.client.api.compliance.list_frameworks()["frameworks"]
+    summaries = console.client.compliance.list_frameworks()["frameworks"]
     frameworks = {summary["framework"]: summary for summary in summaries}
     chosen = st.segmented_control(
         "Framework",
@@ -57,7 +57,7 @@ def render(console: Console) -> None:
         required=True,
         label_visibility="collapsed",
     )
-    report = console.client.api.compliance.read_framework(chosen)
+    report = console.client.compliance.read_framework(chosen)
     left, right = st.columns([3, 1])
     with left:
         _controls(report)

@@ -14,7 +14,7 @@ from engine.core.errors import InvalidDocument
 
 def compare_bill(console: Console) -> None:
     """Compare an uploaded bill with a rate's calculated cost, and offer to adjust the rate."""
-    names = [rate_document["name"] for rate_document in console.client.api.rates.list()]
+    names = [rate_document["name"] for rate_document in console.client.rates.list()]
     if not names:
         return
     with card("Compare with a bill", "FOCUS, or AWS' Cost and Usage Report", key="bill"):
@@ -39,7 +39,7 @@ def compare_bill(console: Console) -> None:
         except InvalidDocument as error:
             show_file_problems(error)
             return
-        calibration = console.client.api.cost.calibrate_rate(
+        calibration = console.client.cost.calibrate_rate(
             rate=rate,
             billed=float(charge.billed),
             since=charge.since.isoformat(),
@@ -54,7 +54,7 @@ def compare_bill(console: Console) -> None:
         if st.button(f"Set a discount of {discount} %", type="primary", key="bill_use"):
             saved = console.carry_out(
                 f"calibrate_{rate}_{discount}",
-                lambda key: console.client.api.rates.patch(
+                lambda key: console.client.rates.patch(
                     rate, {"discount": discount}, idempotency_key=key
                 ),
                 "The rate now matches the bill",

@@ -9,7 +9,7 @@ import streamlit as st
 
 from analytics.charts import figures
 from analytics.charts.units import dollars
-from app.client.errors import ApiError
+from app.client.saving import create_or_replace
 from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets import descriptions
@@ -59,7 +59,7 @@ def render(console: Console) -> None:
         )
         console.link("New rate", "resources", kind="Rates")
     period = PERIODS[chosen]
-    summary = console.client.api.cost.summary(period=period, timezone=console.zone)
+    summary = console.client.cost.summary(period=period, timezone=console.zone)
     if not summary["total_cost"] and summary["unpriced_jobs"]:
         _first_rate(console, summary)
         return
@@ -88,7 +88,7 @@ def _first_rate(console: Console, summary: types.CostSummary) -> None:
         f"Set a price to see the cost of {counted(summary['unpriced_executions'], 'run')}.",
         key="costs",
     )
-    prices = console.client.api.cost.list_prices()["services"]
+    prices = console.client.cost.list_prices()["services"]
     services = {price["title"]: price["name"] for price in prices}
     with card("What do your jobs run on?", "published prices, without free tiers", key="rate"):
         with st.container(horizontal=True, vertical_alignment="bottom"):
@@ -104,7 +104,7 @@ def _first_rate(console: Console, summary: types.CostSummary) -> None:
         if st.button("Use these prices", type="primary", icon=":material/check:"):
             saved = console.carry_out(
                 "first_rate",
-                lambda key: _save_rate(console, rate, key),
+                lambda key: create_or_replace(console.client, "rates", rate, idempotency_key=key),
                 "Prices saved",
             )
             if saved is not None:
@@ -112,16 +112,6 @@ def _first_rate(console: Console, summary: types.CostSummary) -> None:
         st.caption(
             "To set other prices, or prices for particular jobs, create a `rate` under Resources."
         )
-
-
-def _save_rate(console: Console, rate: types.RateRequest, key: str) -> types.Rate:
-    """Replace a price, or create it if it does not exist."""
-    try:
-        return console.client.api.rates.update(rate["name"], rate, idempotency_key=key)
-    except ApiError as error:
-        if error.code != "NOT_FOUND":
-            raise
-        return console.client.api.rates.create(rate, idempotency_key=key)
 
 
 def _totals(summary: types.CostSummary) -> None:
@@ -153,7 +143,7 @@ def _change_reasons(console: Console, period: str, summary: types.CostSummary) -
     )
     if not is_open:
         return
-    causes = console.client.api.cost.reasons(period=period, timezone=console.zone)
+    causes = console.client.cost.reasons(period=period, timezone=console.zone)
     caption = (
         f"{dollars(causes['total_cost'])}, compared with {dollars(causes['previous_cost'])} "
         f"in the same part of {causes['previous_period']}"
@@ -204,7 +194,7 @@ def _groups(console: Console, period: str) -> None:
             key="cost_group",
             bind="query-params",
         )
-        chargeback = console.client.api.cost.chargeback(
+        chargeback = console.client.cost.chargeback(
             group_by=GROUPS[group], period=period, timezone=console.zone
         )
         entries = chargeback["entries"][:SHOWN_MAX]
@@ -233,7 +223,7 @@ def _budgets(console: Console) -> None:
     with card(
         "Budgets", "projected from upcoming fire times and the cost of runs so far", key="budgets"
     ):
-        for budget in console.client.api.cost.list_budget_states()["budgets"]:
+        for budget in console.client.cost.list_budget_states()["budgets"]:
             with st.container(horizontal=True, vertical_alignment="center"):
                 st.badge(budget["state"], color=STATES[budget["state"]])
                 st.markdown(f"**{plain(budget['name'])}** &nbsp; {plain(budget['words'])}")
@@ -244,7 +234,7 @@ def _savings(console: Console) -> None:
     with card("What would save how much", "in the last 28 days", key="savings"):
         if not st.toggle("Look for savings", key="cost_savings", bind="query-params"):
             return
-        savings = console.client.api.cost.list_savings()["savings"]
+        savings = console.client.cost.list_savings()["savings"]
         if not savings:
             st.caption("No savings were found that also held up when tested on later runs.")
         for saving in savings:

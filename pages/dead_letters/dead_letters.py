@@ -39,7 +39,7 @@ def render(console: Console) -> None:
     filters = _filters(console)
     if filters is None:
         return
-    response = console.client.api.list_dead_letters(
+    response = console.client.list_dead_letters(
         namespace=filters["namespace"],
         target=filters["target"],
         recovered=filters["recovered"],
@@ -149,7 +149,7 @@ def _form(console: Console, chosen: types.RedriveRequest) -> None:
         note = st.text_input("Note", key="dead_note", max_chars=200)
     request: types.RedriveRequest = {**chosen, "per_minute": pace, "note": note}
     try:
-        preview = console.client.api.redrives.start(request, dry_run=True)
+        preview = console.client.redrives.start(request, dry_run=True)
     except ApiError as error:
         show_failure(error)
         return
@@ -161,7 +161,7 @@ def _form(console: Console, chosen: types.RedriveRequest) -> None:
     if st.button(label, type="primary", icon=":material/replay:", key="dead_start"):
         started = console.carry_out(
             f"redrive_{sorted(request.items())}",
-            lambda key: console.client.api.redrives.start(request, idempotency_key=key),
+            lambda key: console.client.redrives.start(request, idempotency_key=key),
             "Started",
         )
         if started is not None:
@@ -169,7 +169,7 @@ def _form(console: Console, chosen: types.RedriveRequest) -> None:
 
 
 def _redrives(console: Console) -> None:
-    rows = console.client.api.redrives.list()["redrives"]
+    rows = console.client.redrives.list()["redrives"]
     if not rows:
         return
     with card("Sent again", key="redrives"):
@@ -206,7 +206,7 @@ def _cancel_button(console: Console, row: types.Redrive) -> None:
     def cancel() -> None:
         done = console.carry_out(
             f"cancel_{row['id']}",
-            lambda key: console.client.api.redrives.cancel(row["id"], idempotency_key=key),
+            lambda key: console.client.redrives.cancel(row["id"], idempotency_key=key),
             "Cancelled",
         )
         if done is not None:

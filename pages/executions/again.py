@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Any, Final
 
 import streamlit as st
 
-from app.client.answered import is_call, takes_change
 from app.client.errors import ApiError
+from app.client.run_summary import is_call, takes_change
 from app.console.page import Page
 from app.console.session import Console, show_error
 from app.console.widgets.differences import differences_table
@@ -33,7 +33,7 @@ def render(console: Console) -> None:
     if not identity:
         empty_state("No run chosen", "Open a run and press With a change.", key="again")
         return
-    original = console.client.api.executions.read(identity)
+    original = console.client.executions.read(identity)
     if not takes_change(original):
         empty_state(
             "A report run cannot be modified",
@@ -41,7 +41,7 @@ def render(console: Console) -> None:
             key="again",
         )
         return
-    job = console.client.api.jobs.read(original["job_id"])
+    job = console.client.jobs.read(original["job_id"])
     protocol = _protocol(console, job)
     if is_call(original) is not (protocol is None):
         text = "Run it again with the job's current definition, or edit the job."
@@ -56,7 +56,7 @@ def render(console: Console) -> None:
             requested = _options(console, identity, original, job, protocol)
         else:
             requested = _form(identity, original, job)
-    unchanged = console.client.api.jobs.replay_execution(job["id"], identity, dry_run=True)
+    unchanged = console.client.jobs.replay_execution(job["id"], identity, dry_run=True)
     sent: Mapping[str, Any] = unchanged["request"] or {}
     usual = {**sent, "timeout": job["timeout"]}
     change = _changed_options(requested, usual, protocol) if protocol else _change(requested, usual)
@@ -70,7 +70,7 @@ def _protocol(console: Console, job: types.Job) -> types.ProtocolOfJobs | None:
     """Return the node's description of a job's protocol, or None for an HTTP job."""
     dispatch = job.get("dispatch")
     kind = dispatch and dispatch["type"]
-    protocols = console.client.api.list_protocols()["protocols"] if kind else ()
+    protocols = console.client.list_protocols()["protocols"] if kind else ()
     return next((protocol for protocol in protocols if protocol["name"] == kind), None)
 
 
@@ -166,7 +166,7 @@ def _change(requested: Mapping[str, Any], usual: Mapping[str, Any]) -> dict[str,
 def _preview_and_run(console: Console, job_id: str, identity: str, change: dict[str, Any]) -> None:
     request = replay_request(change or None)
     try:
-        preview = console.client.api.jobs.replay_execution(job_id, identity, request, dry_run=True)
+        preview = console.client.jobs.replay_execution(job_id, identity, request, dry_run=True)
     except ApiError as error:
         show_error(error)
         return
@@ -179,7 +179,7 @@ def _preview_and_run(console: Console, job_id: str, identity: str, change: dict[
         intention = f"again_{identity}_{json.dumps(change, sort_keys=True)}"
         replay = console.carry_out(
             intention,
-            lambda key: console.client.api.jobs.replay_execution(
+            lambda key: console.client.jobs.replay_execution(
                 job_id, identity, request, idempotency_key=key
             ),
             "Running again",

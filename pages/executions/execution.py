@@ -10,8 +10,14 @@ import pandas as pd
 import streamlit as st
 
 from analytics.charts.units import duration
-from app.client.answered import answer_words, is_call, progress_words, runs_a_command, takes_change
 from app.client.errors import ApiError, Unreachable
+from app.client.run_summary import (
+    answer_words,
+    is_call,
+    progress_words,
+    runs_a_command,
+    takes_change,
+)
 from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.comments import comments
@@ -51,7 +57,7 @@ def render(console: Console) -> None:
     if not identity:
         empty_state("No run chosen", "Open one from the Executions page.", key="execution")
         return
-    execution = console.client.api.executions.read(identity)
+    execution = console.client.executions.read(identity)
     with header(execution["job_name"] or execution["job_id"], f"execution {identity}"):
         _actions(console, execution)
     if chaos := execution.get("injected"):
@@ -83,7 +89,7 @@ def render(console: Console) -> None:
 def _watch(console: Console, execution: types.ExecutionDetail) -> None:
     """Show an open run's progress, and redraw the page when its status changes."""
     try:
-        now = console.client.api.executions.read(execution["id"])
+        now = console.client.executions.read(execution["id"])
     except Unreachable:  # try again at the next refresh
         return
     if now["status"] != execution["status"]:
@@ -98,7 +104,7 @@ def _watch(console: Console, execution: types.ExecutionDetail) -> None:
 def _output(console: Console, identity: str) -> None:
     """Show the output that a running command has written so far."""
     try:
-        written = console.client.api.executions.read_output(identity)
+        written = console.client.executions.read_output(identity)
     except (ApiError, Unreachable):  # try again at the next refresh
         return
     with card("Output so far", written["node_id"], key="output"):
@@ -152,7 +158,7 @@ def _confirm_again(console: Console, execution: types.ExecutionDetail) -> None:
     if st.button("Run", type="primary", icon=":material/replay:", key="really_again"):
         replay = console.carry_out(
             f"replay_{identity}",
-            lambda key: console.client.api.jobs.replay_execution(
+            lambda key: console.client.jobs.replay_execution(
                 execution["job_id"], identity, idempotency_key=key
             ),
             "Running again",
@@ -169,7 +175,7 @@ def _failing_step(console: Console, identity: str) -> int:
 def _cancel(console: Console, identity: str) -> None:
     cancelled = console.carry_out(
         f"cancel_{identity}",
-        lambda key: console.client.api.executions.cancel(identity, idempotency_key=key),
+        lambda key: console.client.executions.cancel(identity, idempotency_key=key),
         "Execution cancelled",
     )
     if cancelled is not None:

@@ -38,7 +38,7 @@ def render(console: Console) -> None:
     cursors = st.session_state["executions_cursors"]
     query = filters | {"limit": PAGE_SIZE, "cursor": cursors[-1]}
     # The SDK's list cannot start at a cursor.
-    page: types.Executions = console.client.api.request("GET", "/api/v1/executions", query)
+    page: types.Executions = console.client.request("GET", "/api/v1/executions", query)
     rows = page["executions"]
     if not rows:
         empty_state("No runs found", "No run matches these filters yet.", key="executions")

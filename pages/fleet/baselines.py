@@ -27,7 +27,7 @@ COLORS: Final = {
 
 def baselines(console: Console) -> None:
     """Show the selected baseline with its clusters and, on request, its push plan."""
-    names = [baseline["name"] for baseline in console.client.api.baselines.list()]
+    names = [baseline["name"] for baseline in console.client.baselines.list()]
     if not names:
         empty_state(
             "No baselines yet",
@@ -37,13 +37,13 @@ def baselines(console: Console) -> None:
         )
         return
     name = st.selectbox("Baseline", names, key="baseline", bind="query-params")
-    status = console.client.api.baselines.status(name)
+    status = console.client.baselines.status(name)
     st.caption(_summary(status))
     _clusters(console, status)
     with st.container(horizontal=True):
         if st.button("Plan", icon=":material/difference:"):
             with st.spinner("Querying each cluster"):
-                st.session_state[PLAN] = console.client.api.baselines.plan(name)
+                st.session_state[PLAN] = console.client.baselines.plan(name)
         console.link("Edit it", "resources", id=f"baseline/{name}")
     if st.session_state.get(PLAN, {}).get("baseline") == name:
         _plan(console, name)
@@ -99,7 +99,7 @@ def _plan(console: Console, name: str) -> None:
         version, plan_id = plan["version"], plan.get("plan_id")
         done = console.carry_out(
             f"push_{name}_{version}_{plan_id}",
-            lambda key: console.client.api.baselines.push(
+            lambda key: console.client.baselines.push(
                 name, {"version": version, "plan_id": plan_id}, idempotency_key=key
             ),
             "Pushed",

@@ -28,7 +28,7 @@ NOTICES_MAX: Final = 10
 def clusters(console: Console) -> None:
     """Show all clusters, unhealthy ones first, and the details of the selected cluster."""
     try:
-        fleet = console.client.api.fleet.show()["clusters"]
+        fleet = console.client.fleet.show()["clusters"]
     except Unreachable as error:
         unreachable(error)
         return

@@ -20,7 +20,7 @@ def upgrades(console: Console) -> None:
         "Version", key="version", bind="query-params", placeholder="this cluster's version"
     )
     try:
-        order = console.client.api.fleet.upgrade_order(version=target_version.strip() or None)
+        order = console.client.fleet.upgrade_order(version=target_version.strip() or None)
     except ApiError as error:
         show_error(error)
         return

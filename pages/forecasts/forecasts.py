@@ -58,7 +58,7 @@ def render(console: Console) -> None:
             help="Retrain the forecast models now, on the leader",
         ):
             _train(console, st.query_params.get("job"))
-    models = console.client.api.models.list(limit=1000).first()
+    models = console.client.models.list(limit=1000).first()
     if models["training"]:
         since = clock(models["training"][0]["requested_at"], console.zone)
         st.info(f"Training has been in progress since {since}.", icon=":material/hourglass_top:")
@@ -79,7 +79,7 @@ def _names(model: types.ModelCard) -> tuple[str, str]:
 def _train(console: Console, job: str | None) -> None:
     done = console.carry_out(
         f"train_{job}",
-        lambda key: console.client.api.models.train({"job": job or None}, idempotency_key=key),
+        lambda key: console.client.models.train({"job": job or None}, idempotency_key=key),
         "Training requested",
     )
     if done is not None:
@@ -104,7 +104,7 @@ def _load(console: Console) -> None:
             bind="query-params",
             required=True,
         )
-    forecast = console.client.api.forecasts.load(horizon=horizon)
+    forecast = console.client.forecasts.load(horizon=horizon)
     selected = next(
         candidate for candidate in forecast["measures"] if candidate["kind"] == MEASURES[measure]
     )
@@ -167,7 +167,7 @@ def _batch(console: Console) -> None:
                 "Over by", key="batch_by", bind="query-params", placeholder="06:00", width=100
             )
         forecast_batch = partial(
-            console.client.api.forecasts.batch,
+            console.client.forecasts.batch,
             tag=[tag] if tag else None,
             namespace=namespace or None,
             since=begin.isoformat(timespec="seconds"),
@@ -233,7 +233,7 @@ def _finish(console: Console, forecast: types.BatchForecast) -> None:
 
 
 def _risks(console: Console) -> None:
-    response = console.client.api.list_risks(limit=200).first()
+    response = console.client.list_risks(limit=200).first()
     caption = counted(response["total"], "risk") + (" · choose one" if response["risks"] else "")
     with card("Risks of the next runs", caption, key="risks"):
         if not response["risks"]:
@@ -275,7 +275,7 @@ def _risk_table(console: Console, risks: list[types.JobRisk]) -> pd.DataFrame:
 def _risk(console: Console, risk: types.JobRisk) -> None:
     """Show one risk, with its reasons on the left and its model's calibration on the right."""
     assert risk["card"] is not None  # only a model makes a prediction
-    numbers = console.client.api.models.read(risk["card"]["id"])["numbers"]
+    numbers = console.client.models.read(risk["card"]["id"])["numbers"]
     name = f"{plain(risk['job_name'])}: risk of {OUTCOMES[risk['outcome']]}"
     with st.container(horizontal=True, key="beside_risk"):
         with card(name, f"{percent(risk['probability'])} for the next run", key="reasons"):
@@ -301,7 +301,7 @@ def _risk(console: Console, risk: types.JobRisk) -> None:
 
 
 def _job(console: Console, identity: str) -> None:
-    forecast = console.client.api.jobs.forecast(identity, horizon="48h")
+    forecast = console.client.jobs.forecast(identity, horizon="48h")
     with st.container(horizontal=True, vertical_alignment="center"):
         name = f"**{plain(forecast['job_name'])}** :gray[{plain(forecast['namespace'])}]"
         st.markdown(name, width="stretch")
@@ -322,7 +322,7 @@ def _job(console: Console, identity: str) -> None:
             _no_forecast_notice(forecast["duration_card"])
     with card("Load of the coming hours", f"busy seconds · {times}", key="job_load"):
         _load_chart(forecast["load"], zone, "job_load")
-    risks = console.client.api.jobs.risk(identity)["risks"]
+    risks = console.client.jobs.risk(identity)["risks"]
     for risk in risks:
         if risk["probability"] is not None:
             _risk(console, risk)
@@ -380,7 +380,7 @@ def _verdict_label(verdict: str) -> str:
 
 def _model(console: Console, identity: str) -> None:
     try:
-        model = console.client.api.models.read(identity)
+        model = console.client.models.read(identity)
     except ApiError as error:
         show_error(error)
         return

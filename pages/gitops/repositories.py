@@ -49,7 +49,7 @@ def render(console: Console) -> None:
         if st.button("Refresh", icon=":material/refresh:"):
             st.rerun()
         console.link("New repository", "resources", kind="Repositories")
-    repositories = console.client.api.repositories.list_states()["repositories"]
+    repositories = console.client.repositories.list_states()["repositories"]
     if not repositories:
         empty_state(
             "No Git repository yet",
@@ -70,7 +70,7 @@ def render(console: Console) -> None:
     chosen = select_from_state_table(
         "repository", columns, STATES, "repositories with their commits"
     )
-    _repository_details(console, console.client.api.repositories.status(chosen))
+    _repository_details(console, console.client.repositories.status(chosen))
 
 
 def _repository_details(console: Console, status: types.RepositoryStatus) -> None:
@@ -79,7 +79,7 @@ def _repository_details(console: Console, status: types.RepositoryStatus) -> Non
     def sync(agreed: str = "") -> None:
         done = console.carry_out(
             f"sync_{name}_{agreed}",
-            lambda key: console.client.api.repositories.sync(
+            lambda key: console.client.repositories.sync(
                 name, {"agreed": agreed}, idempotency_key=key
             ),
             "Sync requested",
@@ -116,7 +116,7 @@ def _plan(console: Console, name: str) -> None:
         branch = st.text_input("Branch", placeholder="the latest commit")
         if st.form_submit_button("Show the plan", icon=":material/difference:"):
             plan = console.attempt(
-                lambda: console.client.api.repositories.plan(name, branch=branch or None)
+                lambda: console.client.repositories.plan(name, branch=branch or None)
             )
             st.session_state[PLANNED] = name, branch, plan
     planned, branch, plan = st.session_state.get(PLANNED, ("", "", None))
@@ -145,7 +145,7 @@ def _plan(console: Console, name: str) -> None:
 def _promote(console: Console, name: str, branch: str, *, merge: bool) -> None:
     done = console.carry_out(
         f"promote_{name}_{branch}_{merge}",
-        lambda key: console.client.api.repositories.promote_branch(
+        lambda key: console.client.repositories.promote_branch(
             name, {"branch": branch, "merge": merge}, idempotency_key=key
         ),
     )

@@ -176,7 +176,7 @@ def _host(console: Console) -> str:
     host = st.text_input("Host", key="crontab_host", placeholder="db1").strip()
     with contextlib.suppress(ApiError):  # the caller may not be allowed to list workers
         hosts = [
-            worker["labels"].get("host") for worker in console.client.api.list_workers()["workers"]
+            worker["labels"].get("host") for worker in console.client.list_workers()["workers"]
         ]
         if host and host not in hosts:
             st.caption("This host has no worker yet, so its runs would wait. Start a worker there:")

@@ -55,7 +55,7 @@ def render(console: Console) -> None:
         console.link("Import a crontab", "import_crontab")
         _export_jobs(console)
     systems = {
-        system["system"]: system for system in console.client.api.imports.list_systems()["systems"]
+        system["system"]: system for system in console.client.imports.list_systems()["systems"]
     }
     chosen = st.pills(
         "From",
@@ -157,7 +157,7 @@ def _options(console: Console, system: types.ImportSystem) -> dict[str, Any]:
 def _connection(console: Console, scheme: str) -> str:
     connections = [
         f"{connection['namespace']}/{connection['name']}"
-        for connection in console.client.api.connections.list()
+        for connection in console.client.connections.list()
         if connection["url"].startswith(scheme)
     ]
     if not connections:

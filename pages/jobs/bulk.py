@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final, Literal
 import pandas as pd
 import streamlit as st
 
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.client.errors import ApiError, Unreachable
 from app.console.session import Console, show_failure
 from app.console.widgets.format import clock, counted, plain
@@ -108,16 +108,16 @@ def confirm_bulk_action(console: Console, action: Action, jobs: Sequence[types.J
             st.rerun()
 
 
-def _apply_bulk_action(client: Client, request: types.BulkRequest, key: str) -> types.BulkDone:
+def _apply_bulk_action(client: ApiClient, request: types.BulkRequest, key: str) -> types.BulkDone:
     """Apply a bulk action, job by job if the node is too old to have the bulk API."""
     single_job_calls: dict[str, Callable[..., object]] = {
-        "run": client.api.jobs.trigger,
-        "enable": client.api.jobs.enable,
-        "disable": client.api.jobs.disable,
-        "delete": client.api.jobs.delete,
+        "run": client.jobs.trigger,
+        "enable": client.jobs.enable,
+        "disable": client.jobs.disable,
+        "delete": client.jobs.delete,
     }
     try:
-        return client.api.bulk.act_on_many(request, idempotency_key=key)
+        return client.bulk.act_on_many(request, idempotency_key=key)
     except ApiError as error:
         if error.status != _NOT_FOUND or request["do"] not in single_job_calls:
             raise
@@ -157,7 +157,7 @@ def _change() -> dict[str, Any] | None:
 def _preview(console: Console, request: types.BulkRequest) -> bool:
     """Show a preview of a bulk change, and return whether any job would change."""
     try:
-        plan = console.client.api.bulk.act_on_many(request, dry_run=True)
+        plan = console.client.bulk.act_on_many(request, dry_run=True)
     except (ApiError, Unreachable) as error:
         show_failure(error)
         return False
@@ -208,7 +208,7 @@ def last_action(console: Console) -> None:
 def _undo(console: Console, request: types.BulkRequest) -> None:
     done = console.carry_out(
         f"bulk_undo_{hash(json.dumps(request, sort_keys=True))}",
-        lambda key: console.client.api.bulk.act_on_many(request, idempotency_key=key),
+        lambda key: console.client.bulk.act_on_many(request, idempotency_key=key),
     )
     if done is not None:
         _remember("taken back", {**done, "undo": None})
@@ -218,7 +218,7 @@ def _undo(console: Console, request: types.BulkRequest) -> None:
 def undoable_changes(console: Console) -> None:
     """List the bulk changes by any user that can still be undone."""
     try:
-        batches = console.client.api.bulk.list_batches()["batches"]
+        batches = console.client.bulk.list_batches()["batches"]
     except ApiError as error:
         if error.status != _NOT_FOUND:
             raise

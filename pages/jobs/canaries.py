@@ -25,7 +25,7 @@ def canary_card(console: Console, job: types.Job) -> None:
     if not job.get("canary"):
         return
     try:
-        canary = console.client.api.jobs.read_canary(job["id"])
+        canary = console.client.jobs.read_canary(job["id"])
     except ApiError as error:
         if error.status != CONFLICT:
             raise
@@ -70,16 +70,16 @@ def _action_buttons(console: Console, job_id: str, canary: types.Canary) -> None
     if step < len(canary["steps"]):
         share = f"{canary['steps'][step]} %"
         actions[f"Raise to {share}"] = (
-            client.api.jobs.raise_canary,
+            client.jobs.raise_canary,
             ":material/trending_up:",
             f"Now {share}",
         )
     actions["Promote"] = (
-        client.api.jobs.promote_canary,
+        client.jobs.promote_canary,
         ":material/check:",
         "The new version now handles all runs",
     )
-    actions["Roll back"] = (client.api.jobs.roll_back_canary, ":material/undo:", "Rolled back")
+    actions["Roll back"] = (client.jobs.roll_back_canary, ":material/undo:", "Rolled back")
     with st.container(horizontal=True, vertical_alignment="bottom"):
         reason = st.text_input(
             "Reason",
@@ -152,7 +152,7 @@ def canary_form(console: Console, job: types.Job) -> None:
     }
     begun = console.carry_out(
         f"canary_{job['id']}_{job['version']}_{json.dumps(request)}",
-        lambda key: console.client.api.jobs.start_canary(job["id"], request, idempotency_key=key),
+        lambda key: console.client.jobs.start_canary(job["id"], request, idempotency_key=key),
         "The canary rollout starts at the next fire time",
     )
     if begun is not None:

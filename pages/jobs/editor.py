@@ -70,7 +70,7 @@ def render(console: Console) -> None:
     identity = st.query_params.get("id", "")
     report = st.query_params.get("writes", "")
     stored: Mapping[str, Any] = (
-        console.client.api.jobs.read(identity) if identity else new_job_document(report, console)
+        console.client.jobs.read(identity) if identity else new_job_document(report, console)
     )
     draft = draft_of(f"job_{identity}{report}", stored)
     base = draft.base
@@ -155,10 +155,8 @@ def _save(
     def write(key: str) -> types.Job:
         edited = cast("types.JobDocument", document)
         if not identity:
-            return console.client.api.jobs.create(edited, idempotency_key=key)
-        return console.client.api.jobs.update(
-            identity, edited, if_match=version, idempotency_key=key
-        )
+            return console.client.jobs.create(edited, idempotency_key=key)
+        return console.client.jobs.update(identity, edited, if_match=version, idempotency_key=key)
 
     intent = f"save_{identity}_{version}_{hash(str(document))}"
     job, warnings = save_form(console, draft, intent, write)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
@@ -58,9 +58,9 @@ def render(console: Console) -> None:
     if not identity:
         empty_state("No job chosen", "Open one from the Jobs page.", key="job")
         return
-    job = console.client.api.jobs.read(identity)
+    job = console.client.jobs.read(identity)
     state = "enabled" if job["enabled"] else "disabled"
-    schedule_text = console.client.api.jobs.next_fires(job["id"], count=1)["words"]
+    schedule_text = console.client.jobs.next_fires(job["id"], count=1)["words"]
     dialect = "" if job["dialect"] == "debian" else f" ({job['dialect']})"
     caption = f"{schedule_text} · {job['schedule']}{dialect} · in {job['namespace']} · {state}"
     with header(job["name"], caption):
@@ -121,9 +121,9 @@ def _actions(console: Console, job: types.Job) -> None:
         if console.may("job:disable", namespace) and st.button(
             "Disable", icon=":material/toggle_off:"
         ):
-            _switch(console, "disable", ref, console.client.api.jobs.disable)
+            _switch(console, "disable", ref, console.client.jobs.disable)
     elif console.may("job:enable", namespace) and st.button("Enable", icon=":material/toggle_on:"):
-        _switch(console, "enable", ref, console.client.api.jobs.enable)
+        _switch(console, "enable", ref, console.client.jobs.enable)
     if not job.get("paused") and console.may("pause:create", namespace):
         pause_button(console, job)
     if console.may("job:delete", namespace) and st.button("Delete", icon=":material/delete:"):
@@ -152,7 +152,7 @@ def _confirm_run(console: Console, job: types.Job) -> None:
     if st.button("Run", type="primary", icon=":material/play_arrow:", key="really_run"):
         started = console.carry_out(
             f"run_{job['id']}",
-            lambda key: console.client.api.jobs.trigger(job["id"], idempotency_key=key),
+            lambda key: console.client.jobs.trigger(job["id"], idempotency_key=key),
             "Started",
         )
         if started is not None:
@@ -166,7 +166,7 @@ def _confirm_delete(console: Console, job: types.Job) -> None:
     if st.button("Delete", type="primary", key="really_delete"):
         deleted = console.carry_out(
             f"delete_{job['id']}",
-            lambda key: console.client.api.jobs.delete(job["id"], idempotency_key=key),
+            lambda key: console.client.jobs.delete(job["id"], idempotency_key=key),
             "Job deleted",
         )
         if deleted is not None:
@@ -174,7 +174,7 @@ def _confirm_delete(console: Console, job: types.Job) -> None:
 
 
 def _metrics(console: Console, job: types.Job) -> None:
-    stats = console.client.api.jobs.stats(job["id"], window="24h")
+    stats = console.client.jobs.stats(job["id"], window="24h")
     row = st.columns(4)
     row[0].metric("Runs, 24 h", stats["runs"], border=True)
     row[1].metric("Success rate", percent(stats["success_rate"]), border=True)
@@ -187,7 +187,7 @@ def _history(console: Console, job: types.Job) -> None:
     redraw_on_changes(
         "job_changes", pace_s=PACE_S, filters={"q": job["name"], "namespace": job["namespace"]}
     )
-    rows = console.client.api.jobs.list_executions(job["id"], limit=50).first()["executions"]
+    rows = console.client.jobs.list_executions(job["id"], limit=50).first()["executions"]
     if not rows:
         coming = f" Its first run is at {clock(job['next_run'], zone)}." if job["next_run"] else ""
         st.caption(f"It has not run yet.{coming}")
@@ -221,14 +221,14 @@ def _history(console: Console, job: types.Job) -> None:
 
 def _statistics(console: Console, job: types.Job) -> None:
     """Show statistics of a job's scheduled runs: totals, latest runs and a weekly heatmap."""
-    stats = console.client.api.jobs.read_statistics(job["id"])
+    stats = console.client.jobs.read_statistics(job["id"])
     if not stats["runs"]:
         st.caption("No scheduled run has ended yet.")
         return
     st.markdown(_statistics_summary(stats))
     zone, times = console.zone_of(job), console.times_of(job)
     with card("Latest runs", f"{stats['drift_words']} · {times}", key="job_latest"):
-        series = console.client.api.jobs.stats(job["id"], window="31d")["series"]
+        series = console.client.jobs.stats(job["id"], window="31d")["series"]
         if timed := [run for run in series if run["duration_ms"] is not None]:
             explore_runs(
                 console,
@@ -298,7 +298,7 @@ def _statistics_summary(stats: types.JobStatistics) -> str:
 
 
 def _next_runs(console: Console, job: types.Job) -> None:
-    coming = console.client.api.jobs.next_fires(job["id"])
+    coming = console.client.jobs.next_fires(job["id"])
     st.markdown(f"**{coming['words']}**")
     if not job["enabled"]:
         st.caption("The job is disabled. If it were enabled, it would run at these times.")
@@ -311,20 +311,20 @@ def _next_runs(console: Console, job: types.Job) -> None:
 
 def _versions(console: Console, job: types.Job) -> None:
     canary_form(console, job)
-    versions = console.client.api.jobs.list_versions(job["id"])["versions"]
+    versions = console.client.jobs.list_versions(job["id"])["versions"]
     number = earlier_version(versions, _version_lines, key="job", zone=console.zone_of(job))
     if not number:
         return
     rolled = console.carry_out(
         f"rollback_{job['id']}_{job['version']}_{number}",
-        lambda key: console.client.api.jobs.roll_back(job["id"], number, idempotency_key=key),
+        lambda key: console.client.jobs.roll_back(job["id"], number, idempotency_key=key),
         f"Rolled back to version {number}",
     )
     if rolled is not None:
         st.rerun()
 
 
-def _version_lines(config: dict[str, Any]) -> list[str]:
+def _version_lines(config: Mapping[str, Any]) -> list[str]:
     """Return a job version's JSON lines, without the fields that change in every version."""
     fields = {key: value for key, value in config.items() if key not in VOLATILE_FIELDS}
     return json.dumps(fields, indent=2).splitlines()

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 import streamlit as st
 
 from app.client.errors import ApiError
+from app.client.saving import create_or_replace
 from app.console.drafts import Draft
 from app.console.session import Console
 from app.console.widgets.layout import card
@@ -22,9 +23,9 @@ NAME_MAX: Final = 128
 def alert_channels_card(console: Console, draft: Draft) -> list[str] | None:
     """Show the notification card, and return the selected channels, or None if unavailable."""
     try:
-        channels = console.client.api.channels.list()
-        rules = console.client.api.rules.list()
-        rotas = console.client.api.rotas.list()
+        channels = console.client.channels.list()
+        rules = console.client.rules.list()
+        rotas = console.client.rotas.list()
     except ApiError:  # older nodes do not support alert rules
         return None
     with card("When it fails", "or does not run", key="telling"):
@@ -63,10 +64,10 @@ def save_job_alert_rule(
     """
     if chosen is None:
         return
-    job_rule = _rule_of(console.client.api.rules.list(), before)
+    job_rule = _rule_of(console.client.rules.list(), before)
     is_moved = job_rule is not None and _rule_identity(before) != _rule_identity(job)
     if job_rule is not None and (is_moved or not chosen):
-        console.attempt(partial(console.client.api.rules.delete, "/".join(_rule_identity(before))))
+        console.attempt(partial(console.client.rules.delete, "/".join(_rule_identity(before))))
     if chosen and (job_rule is None or is_moved or job_rule["channels"] != chosen):
         namespace, name = _rule_identity(job)
         rule: types.RuleRequest = {
@@ -78,17 +79,7 @@ def save_job_alert_rule(
         }
         if job_rule and job_rule.get("remind_every"):
             rule["remind_every"] = job_rule["remind_every"]
-        console.attempt(partial(_save_rule, console, rule))
-
-
-def _save_rule(console: Console, rule: types.RuleRequest) -> types.Rule:
-    """Replace an alert rule, or create it if it does not exist."""
-    try:
-        return console.client.api.rules.update(f"{rule['namespace']}/{rule['name']}", rule)
-    except ApiError as error:
-        if error.code != "NOT_FOUND":
-            raise
-        return console.client.api.rules.create(rule)
+        console.attempt(partial(create_or_replace, console.client, "rules", rule))
 
 
 def _rule_identity(job: Mapping[str, Any]) -> tuple[str, str]:

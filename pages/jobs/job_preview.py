@@ -18,7 +18,7 @@ def show_schedule_preview(console: Console, timing: dict[str, Any], identity: st
     with card("Schedule", key="preview"):
         fields = {name: text for name, text in timing.items() if text or name == "schedule"}
         try:
-            preview = console.client.api.preview_schedule(**fields, job=identity or None)
+            preview = console.client.preview_schedule(**fields, job=identity or None)
         except ApiError as error:
             for detail in error.details:
                 st.markdown(f":red[{plain(detail['reason'])}]")
@@ -41,7 +41,7 @@ def show_schedule_preview(console: Console, timing: dict[str, Any], identity: st
 def show_save_plan(console: Console, document: dict[str, Any], identity: str) -> None:
     """Show what saving the job would change, if the node can compute that."""
     try:
-        plan = console.client.api.assistant.plan_job({"document": document, "job": identity})
+        plan = console.client.assistant.plan_job({"document": document, "job": identity})
     except (ApiError, Unreachable):
         return
     with card("If you save it", key="plan"):

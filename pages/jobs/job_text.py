@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, cast
 
 import streamlit as st
 
+from app.client.documents import SET_BY_CHRONOS
 from app.client.errors import ApiError, Unreachable
-from app.client.jobs import SET_BY_CHRONOS
 from app.console.page import Page
 from app.console.saving import save_form
 from app.console.session import Console
@@ -31,7 +31,7 @@ def render(console: Console) -> None:
     if not identity:
         empty_state("No job chosen", "Open one from the Jobs page.", key="job_text")
         return
-    job = console.client.api.jobs.read(identity)
+    job = console.client.jobs.read(identity)
     # Show all fields, because any that are left out get the node's defaults when the job is saved.
     document = {name: value for name, value in job.items() if name not in SET_BY_CHRONOS}
     writing = yaml_draft_for(f"job {job['id']}", write_yaml(document), job["version"])
@@ -75,7 +75,7 @@ def _plan(console: Console, identity: str, writing: YamlDraft) -> None:
         st.caption(f":red[:material/error: {plain(unreadable)}]")
         return
     try:
-        plan = console.client.api.assistant.plan_job({"document": document, "job": identity})
+        plan = console.client.assistant.plan_job({"document": document, "job": identity})
     except ApiError as error:
         for detail in error.details:
             st.markdown(f":red[{plain(detail['field'])}] {plain(detail['reason'])}")
@@ -95,7 +95,7 @@ def _save(console: Console, job: types.Job, writing: YamlDraft) -> None:
         st.rerun()
 
     def write(key: str) -> types.Job:
-        return console.client.api.jobs.update(
+        return console.client.jobs.update(
             job["id"], document, if_match=writing.version, idempotency_key=key
         )
 

@@ -112,7 +112,7 @@ def _schedule_fields(draft: Draft, timezone: str) -> dict[str, Any]:
 def _calendar_fields(console: Console, draft: Draft) -> dict[str, Any]:
     """Draw the fields for the business calendar."""
     stored = draft.base
-    names = [calendar["name"] for calendar in console.client.api.calendars.list()["calendars"]]
+    names = [calendar["name"] for calendar in console.client.calendars.list()["calendars"]]
     choices = list(dict.fromkeys(["", *names, stored["calendar"]]))
     row = st.columns(2)
     with row[0]:

@@ -48,7 +48,7 @@ def render(console: Console) -> None:
     try:
         # The SDK's method cannot start at a cursor.
         paging = {"sort": sort, "recent": RUNS, "limit": PAGE_SIZE, "cursor": cursors[-1]}
-        page: types.Jobs = console.client.api.request("GET", "/api/v1/jobs", filters | paging)
+        page: types.Jobs = console.client.request("GET", "/api/v1/jobs", filters | paging)
     except ApiError as error:
         show_error(error)
         return
@@ -80,12 +80,12 @@ def _all_that_match(
     most = min(total, SELECTED_MAX)
     if not st.checkbox(f"all {most:,}", key=f"jobs_all_{hash(filter_key)}"):
         return []
-    return console.client.api.jobs.list(**filters, limit=most).first()["jobs"]
+    return console.client.jobs.list(**filters, limit=most).first()["jobs"]
 
 
 def _offer_to_clear_demo(console: Console) -> None:
     """Show a button that deletes the demo jobs, if there are any."""
-    count = console.client.api.jobs.list(tag=[DEMO_TAG], limit=1).first()["total"]
+    count = console.client.jobs.list(tag=[DEMO_TAG], limit=1).first()["total"]
     if count and st.button("Clear the demo", icon=":material/delete_sweep:"):
         st.dialog("Clear the demo workspace?")(clear_demo)(console, count)
 
@@ -98,7 +98,7 @@ def clear_demo(console: Console, count: int) -> None:
     if not st.button("Delete the demo jobs", type="primary", icon=":material/delete_sweep:"):
         return
     cleared = console.carry_out(
-        "clear_demo", lambda key: console.client.api.demo.clear(idempotency_key=key)
+        "clear_demo", lambda key: console.client.demo.clear(idempotency_key=key)
     )
     if cleared is not None:
         console.flash(f"{cleared['deleted']} deleted")

@@ -80,7 +80,7 @@ def job_description_input(console: Console, draft: Draft) -> None:
 
 def _parse(console: Console, sentence: str) -> Any:
     body: types.Sentence = {"input": sentence, "timezone": console.zone}
-    response = console.client.api.send(
+    response = console.client.send(
         "POST", "/api/v1/assistant/parse", document=body, timeout=MODEL_TIMEOUT_S
     )
     return data_of(response)

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 def show_placement(console: Console, job: types.Job) -> None:
     """Show where a job runs as a link to the Regions page, if regions share the job."""
     try:
-        placements = console.client.api.regions.placed_jobs(job=job["id"])["jobs"]
+        placements = console.client.regions.placed_jobs(job=job["id"])["jobs"]
     except ApiError:  # older nodes do not support regions
         return
     for placement in placements:

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Final
 
 import pandas as pd
 import streamlit as st
 
+from app.client.saving import apply_plan
 from app.console.session import Console
 from app.console.widgets.differences import differences_table
 from app.console.widgets.format import counted, fire_times, plain
@@ -57,18 +58,8 @@ def confirm_plan(console: Console, plan: types.JobPlan) -> None:
     if st.button(_VERBS[plan["action"]], type="primary", key="plan_yes"):
         done = console.carry_out(
             f"plan_{plan['job_id']}_{plan['version']}_{plan['document']}",
-            lambda key: _apply_plan(console, plan, key),
+            lambda key: apply_plan(console.client, plan, idempotency_key=key),
             "Job saved",
         )
         if done is not None:
             console.go("job", id=done["id"])
-
-
-def _apply_plan(console: Console, plan: types.JobPlan, key: str) -> types.Job:
-    """Save a planned job. This fails if the job has changed since it was planned."""
-    document: Any = plan["document"]  # a whole job if it is new, otherwise a merge patch
-    if plan["job_id"] is None:
-        return console.client.api.jobs.create(document, idempotency_key=key)
-    return console.client.api.jobs.patch(
-        plan["job_id"], document, if_match=plan["version"], idempotency_key=key
-    )

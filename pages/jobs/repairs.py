@@ -19,7 +19,7 @@ COLORS: Final = {"high": "red", "medium": "orange", "low": "gray"}
 
 def repairs(console: Console, job: types.Job) -> None:
     """Show suggested fixes for a job's recent failures, most helpful first."""
-    advice = console.client.api.assistant.troubleshoot({"job_id": job["id"]})
+    advice = console.client.assistant.troubleshoot({"job_id": job["id"]})
     latest = advice["latest"]
     if latest is None:
         st.caption(f"None of this job's runs failed in the last {advice['days']} days.")
@@ -54,6 +54,4 @@ def repairs(console: Console, job: types.Job) -> None:
 @st.dialog("Change this job?")
 def _plan(console: Console, job: types.Job, change: dict[str, Any]) -> None:
     st.markdown(f"**{plain(job['name'])}** in {plain(job['namespace'])}")
-    confirm_plan(
-        console, console.client.api.assistant.plan_job({"document": change, "job": job["id"]})
-    )
+    confirm_plan(console, console.client.assistant.plan_job({"document": change, "job": job["id"]}))

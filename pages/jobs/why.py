@@ -35,13 +35,11 @@ BADGES: Final = {
 def why(console: Console, job: types.Job) -> None:
     """Let the user choose a time, by default the latest fire time, and explain what happened."""
     zone = console.zone_of(job)
-    fires = console.client.api.jobs.next_fires(job["id"], count=1, past=FIRES_OFFERED).get(
-        "past", []
-    )
+    fires = console.client.jobs.next_fires(job["id"], count=1, past=FIRES_OFFERED).get("past", [])
     selected_time = moment_choice("Moment", zone, fires, key="why_at")
     if selected_time is None:
         return
-    explanation = console.client.api.jobs.explain(job["id"], at=selected_time or None)
+    explanation = console.client.jobs.explain(job["id"], at=selected_time or None)
     color, label = BADGES[explanation["verdict"]]
     st.markdown(f"**{clock(explanation['at'], zone)}** :{color}-badge[{label}]")
     st.markdown(plain(localize_timestamps(explanation["words"], zone)))

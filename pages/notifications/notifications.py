@@ -60,7 +60,7 @@ ADDRESSES: Final = """
 
 
 def render(console: Console) -> None:
-    channels = console.client.api.channels.list()
+    channels = console.client.channels.list()
     with header("Notifications", f"incidents and their notifications · {console.times}"):
         pass
     left, right = st.columns([3, 2])
@@ -77,7 +77,7 @@ def render(console: Console) -> None:
     with right:
         _channels(console, channels)
         if channels:
-            rotas = console.client.api.rotas.list()
+            rotas = console.client.rotas.list()
             names = [channel["name"] for channel in channels]
             _rules(console, [*names, *(f"@{schedule['name']}" for schedule in rotas)])
             _on_call_schedules(console, rotas)
@@ -85,7 +85,7 @@ def render(console: Console) -> None:
 
 
 def _incidents(console: Console) -> None:
-    incidents = console.client.api.incidents.list(limit=200)["incidents"]
+    incidents = console.client.incidents.list(limit=200)["incidents"]
     if not incidents:
         empty_state(
             "No incidents",
@@ -118,7 +118,7 @@ def _incidents(console: Console) -> None:
         )
     try:
         _incident(
-            console, console.client.api.incidents.read(st.query_params.get(CHOSEN, identities[0]))
+            console, console.client.incidents.read(st.query_params.get(CHOSEN, identities[0]))
         )
     except ApiError as error:
         show_error(error)
@@ -186,7 +186,7 @@ def _incident_actions(console: Console, incident: types.Incident) -> None:
 def _update_incident(
     console: Console, incident: types.Incident, action: Literal["acknowledge", "resolve"], note: str
 ) -> None:
-    act = partial(console.client.api.incidents.answer, incident["id"], action, note=note)
+    act = partial(console.client.incidents.answer, incident["id"], action, note=note)
     name = f"{action}_{incident['id']}_{note}"
     if console.carry_out(name, lambda key: act(idempotency_key=key), f"{action}d") is not None:
         st.rerun()
@@ -218,7 +218,7 @@ def _channel(console: Console, channel: types.Channel) -> None:
             f"**{plain(channel['name'])}** :gray[{plain(channel['where'])}]", width="stretch"
         )
         is_asked = st.button("Test", key=f"test_{ref}", icon=":material/send:")
-        if is_asked and console.attempt(partial(console.client.api.channels.test, ref)) is not None:
+        if is_asked and console.attempt(partial(console.client.channels.test, ref)) is not None:
             st.toast(f"{plain(ref)} accepted the test message", icon=":material/check:")
         _edit(console, "channel", channel)
 
@@ -230,7 +230,7 @@ def _edit(console: Console, kind: str, resource: types.Channel | types.Rule | ty
 
 
 def _rules(console: Console, receivers: list[str]) -> None:
-    rules = console.client.api.rules.list()
+    rules = console.client.rules.list()
     with card("Rules", "which alerts go to which channels", key="rules"):
         if all((rule["namespace"], rule["name"]) != ("default", "default") for rule in rules):
             st.caption(

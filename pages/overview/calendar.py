@@ -44,7 +44,7 @@ def render(console: Console) -> None:
             icon=":material/schedule:",
         )
         return
-    year = console.client.api.read_year(**filters)
+    year = console.client.read_year(**filters)
     if not year["days"]:
         empty_state(
             f"Nothing ran in {year['year']}",

@@ -103,9 +103,7 @@ def _feed(console: Console, feed: Feed, paused: bool) -> None:
         redraw_on_changes("live_changes", pace_s=PACE_S, filters=feed.filters)
     if feed.newest is None or not paused:
         try:
-            feed.hear(
-                console.client.api.events.recent(after=feed.newest, limit=SHOWN, **feed.filters)
-            )
+            feed.hear(console.client.events.recent(after=feed.newest, limit=SHOWN, **feed.filters))
         except Unreachable as error:
             unreachable(error)
             return

@@ -36,7 +36,7 @@ PACE_S = 5.0
 
 
 def render(console: Console) -> None:
-    status = console.client.api.cluster.status()
+    status = console.client.cluster.status()
     if not status["jobs_total"]:
         with header("Welcome", "no jobs yet: three ways to get started"):
             pass
@@ -65,8 +65,8 @@ def _live(console: Console, window: str) -> None:
     # the viewer's clock, only used for display, as in "2 min ago"
     now = datetime.now(UTC)  # noqa: TID251
     try:
-        data = console.client.api.overview(window=window, timeline=False)
-        board = console.client.api.timeline(
+        data = console.client.overview(window=window, timeline=False)
+        board = console.client.timeline(
             since=(now - SPANS[window]).isoformat(), until=now.isoformat(), lanes=LANES_MAX
         )
     except Unreachable as error:
@@ -199,7 +199,7 @@ def _attention(console: Console, data: types.Overview, now: datetime) -> None:
 
 def _anomalies(console: Console) -> None:
     """Show the latest open anomalies, such as slowdowns or failures at a particular hour."""
-    response = console.client.api.findings.list(state="open", limit=UNUSUAL_MAX).first()
+    response = console.client.findings.list(state="open", limit=UNUSUAL_MAX).first()
     if not response["findings"]:
         return
     more = response["total"] - len(response["findings"])

@@ -127,9 +127,7 @@ def _board(
     since, until = chosen or (now - length, now + length / LOOKAHEAD_DIVISOR)
     _navigation(since, until, follow=chosen is None)
     try:
-        board = console.client.api.timeline(
-            since=since.isoformat(), until=until.isoformat(), **filters
-        )
+        board = console.client.timeline(since=since.isoformat(), until=until.isoformat(), **filters)
     except Unreachable as error:
         unreachable(error)
         return

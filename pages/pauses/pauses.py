@@ -34,7 +34,7 @@ COLORS: Final = {"active": "orange", "planned": "blue", "over": "gray"}
 def render(console: Console) -> None:
     with header("Pauses", f"what is paused, and why · {console.times}"):
         past = st.toggle("Include past pauses", key="pauses_past", bind="query-params")
-    pauses = console.client.api.pauses.list(past=past)["pauses"]
+    pauses = console.client.pauses.list(past=past)["pauses"]
     left, right = st.columns([2, 1])
     with left:
         if not pauses:

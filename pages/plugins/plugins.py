@@ -40,7 +40,7 @@ NUMBERS: Final = {
 
 
 def render(console: Console) -> None:
-    data = console.client.api.plugins.list_states()
+    data = console.client.plugins.list_states()
     with header("Plugins", "modules that validate jobs and transform their requests and responses"):
         if st.button("Refresh", icon=":material/refresh:"):
             st.rerun()
@@ -131,7 +131,7 @@ def _switch(console: Console, plugin: types.PluginState) -> None:
         patch: types.PluginRequestPatch = {"enabled": not is_on}
         console.carry_out(
             f"switch_{key}",
-            lambda key: console.client.api.plugins.patch(name, patch, idempotency_key=key),
+            lambda key: console.client.plugins.patch(name, patch, idempotency_key=key),
             f"{name} is {'off' if is_on else 'on'}",
         )
 
@@ -151,9 +151,9 @@ def _upload(console: Console, existing_name: str) -> None:
     def add(key: str) -> types.Plugin:
         module = upload_module(console.client, file.getvalue())["module"]
         try:
-            return console.client.api.plugins.patch(name, {"module": module})
+            return console.client.plugins.patch(name, {"module": module})
         except NotFound:
-            return console.client.api.plugins.create({"name": name, "module": module})
+            return console.client.plugins.create({"name": name, "module": module})
 
     with st.spinner("Compiling the module and sending it to the nodes"):
         saved = console.carry_out(f"add_{name}_{file.file_id}", add, "Added")

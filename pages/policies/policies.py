@@ -54,9 +54,9 @@ _ADVICE: Final = {
 
 
 def render(console: Console) -> None:
-    policies = console.client.api.policies.list()
+    policies = console.client.policies.list()
     library = {
-        policy["id"]: policy for policy in console.client.api.policies.list_library()["policies"]
+        policy["id"]: policy for policy in console.client.policies.list_library()["policies"]
     }
     by_id = {policy["id"]: policy for policy in policies}
     with header("Policies", "rules that jobs, runs and other resources must follow"):
@@ -144,7 +144,7 @@ def _editor(
             )
         if document is not None and is_tried:
             policy = cast("types.PolicyRequest", document)  # the node validates it
-            preview = console.attempt(lambda: console.client.api.policies.preview(policy))
+            preview = console.attempt(lambda: console.client.policies.preview(policy))
             st.session_state[PREVIEW_RESULT] = (text, preview)
         seen_of, preview = st.session_state.get(PREVIEW_RESULT, ("", None))
         if preview is not None and seen_of == text:
@@ -186,7 +186,7 @@ def _delete_button(console: Console, name: str) -> None:
     def delete() -> None:
         done = console.carry_out(
             f"delete_policy_{name}",
-            lambda key: console.client.api.policies.delete(name, idempotency_key=key),
+            lambda key: console.client.policies.delete(name, idempotency_key=key),
             "Deleted",
         )
         if done is not None:
@@ -240,7 +240,7 @@ def _short(value: Any) -> str:
 
 def _exceptions(console: Console, policies: list[str]) -> None:
     try:
-        exceptions = console.client.api.exceptions.list()
+        exceptions = console.client.exceptions.list()
     except (ApiError, Unreachable) as error:
         show_failure(error)
         return
@@ -299,7 +299,7 @@ def _approval(console: Console, name: str) -> None:
     if st.button("Approve", icon=":material/how_to_reg:", key=f"approve_{name}"):
         done = console.carry_out(
             f"approve_{name}",
-            lambda key: console.client.api.exceptions.approve(name, idempotency_key=key),
+            lambda key: console.client.exceptions.approve(name, idempotency_key=key),
             "Approved",
         )
         if done is not None:

@@ -39,7 +39,7 @@ MB: Final = 1_000_000
 
 
 def render(console: Console) -> None:
-    namespaces = console.client.api.namespaces.use_of()["namespaces"]
+    namespaces = console.client.namespaces.use_of()["namespaces"]
     with header("Limits", "namespace quotas, and semaphores that limit concurrent runs"):
         pass
     left, right = st.columns([3, 2])
@@ -53,7 +53,7 @@ def render(console: Console) -> None:
                 "to give it quotas.",
                 key="namespaces",
             )
-        _semaphores(console, console.client.api.semaphores.use_of()["semaphores"])
+        _semaphores(console, console.client.semaphores.use_of()["semaphores"])
     with right:
         if console.may("namespace:update"):
             _namespace_form(console, {namespace["name"]: namespace for namespace in namespaces})
@@ -161,7 +161,7 @@ def _namespace_form(console: Console, namespaces: dict[str, types.NamespaceUse])
 
 def _namespace_resource(console: Console, name: str) -> dict[str, Any]:
     try:
-        return dict(console.client.api.namespaces.read(name))
+        return dict(console.client.namespaces.read(name))
     except ApiError as error:
         if error.code not in ("NOT_FOUND", "FORBIDDEN"):
             raise
@@ -260,7 +260,7 @@ def _delete_button(console: Console, plural: str, name: str) -> None:
     def delete() -> None:
         done = console.carry_out(
             f"delete_{plural}_{name}",
-            lambda key: console.client.api.request("DELETE", f"/api/v1/{plural}/{name}", key=key),
+            lambda key: console.client.request("DELETE", f"/api/v1/{plural}/{name}", key=key),
             "Deleted",
         )
         if done is not None:

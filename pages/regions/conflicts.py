@@ -32,7 +32,7 @@ SHOWN: Final = 200
 
 
 def render(console: Console) -> None:
-    response = console.client.api.regions.conflicts(limit=SHOWN)
+    response = console.client.regions.conflicts(limit=SHOWN)
     with header("Conflicts", f"concurrent edits in different regions · {console.times}"):
         if st.button("Refresh", icon=":material/refresh:"):
             st.rerun()
@@ -117,7 +117,7 @@ def _button(
     name = conflict["conflict"]
     if not st.button(plain(label), key=f"{take}_{name}", width="stretch"):
         return
-    act = partial(console.client.api.regions.decide_conflict, {"conflict": name, "take": take})
+    act = partial(console.client.regions.decide_conflict, {"conflict": name, "take": take})
     done = console.carry_out(
         f"{take}_{name}", lambda key: act(idempotency_key=key), "Conflict resolved for all regions"
     )

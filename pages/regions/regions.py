@@ -66,7 +66,7 @@ def _live(console: Console) -> None:
 def _regions(console: Console) -> list[str]:
     """Show the state of all regions, and return their names."""
     try:
-        response = console.client.api.regions.states()
+        response = console.client.regions.states()
     except Unreachable as error:
         unreachable(error)
         return []
@@ -203,7 +203,7 @@ def _jobs(console: Console, regions: Sequence[str]) -> None:
         key = f"regions_page_{hash(str(filters))}"
         page = st.session_state.get(key, 1)
         paging = {"limit": PAGE_SIZE, "offset": (page - 1) * PAGE_SIZE}
-        response: types.PlacedJobs = console.client.api.request(
+        response: types.PlacedJobs = console.client.request(
             "GET", "/api/v1/regions/-/jobs", filters | paging
         )
         jobs, total = response["jobs"], response["total"]

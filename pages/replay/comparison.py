@@ -53,7 +53,7 @@ def compare(console: Console, identity: str, facts: Mapping[str, Any]) -> None:
             return
         st.query_params["other"] = chosen
         try:
-            compared = console.client.api.executions.compare(identity, chosen)
+            compared = console.client.executions.compare(identity, chosen)
         except ApiError as error:
             show_error(error)
             return
@@ -62,7 +62,7 @@ def compare(console: Console, identity: str, facts: Mapping[str, Any]) -> None:
 
 def _other_runs(console: Console, identity: str, facts: Mapping[str, Any]) -> dict[str, str]:
     """Return labels for the job's other runs, keyed by run ID, newest first."""
-    page = console.client.api.executions.list(job_id=facts["job_id"], limit=OTHERS_MAX).first()
+    page = console.client.executions.list(job_id=facts["job_id"], limit=OTHERS_MAX).first()
     return {
         row["id"]: " · ".join(
             [row["status"], console.time_of(row, row["scheduled_time"]), row["trigger"], row["id"]]
@@ -179,7 +179,7 @@ def _recorded_detail(console: Console, identity: str, row: Mapping[str, Any], si
             if difference[side] is not None
         }
         return fields if row["kind"] in ("outcome", "attempt") else None
-    position = console.client.api.evaluate_replay({"execution_id": identity, "cursor": row[side]})
+    position = console.client.evaluate_replay({"execution_id": identity, "cursor": row[side]})
     if row["kind"] == "response":
         return position["state"]["response"]
     return position["step"] and position["step"]["detail"]

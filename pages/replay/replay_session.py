@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final, Literal, Protocol, TypeVar, Unpack
 import streamlit as st
 from streamlit.runtime.uploaded_file_manager import UploadedFile
 
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.client.errors import ApiError, Unreachable
 from app.console.session import Console, show_failure
 from app.formats.document import parse_json
@@ -32,7 +32,7 @@ STEPS_AROUND_CURSOR: Final = 60
 class Source(Protocol):
     """The recording that a replay session steps through."""
 
-    def ask(self, client: Client, question: types.ReplayQuestion) -> types.ReplayPlace:
+    def ask(self, client: ApiClient, question: types.ReplayQuestion) -> types.ReplayPlace:
         """Send a replay query about this recording to the node, and return the response."""
         ...
 
@@ -43,9 +43,9 @@ class RecordedRunSource:
 
     identity: str
 
-    def ask(self, client: Client, question: types.ReplayQuestion) -> types.ReplayPlace:
+    def ask(self, client: ApiClient, question: types.ReplayQuestion) -> types.ReplayPlace:
         """Send a replay query about this run to the node, and return the response."""
-        return client.api.evaluate_replay(question | {"execution_id": self.identity})
+        return client.evaluate_replay(question | {"execution_id": self.identity})
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,16 +54,16 @@ class UploadedSessionSource:
 
     file: UploadedFile
 
-    def ask(self, client: Client, question: types.ReplayQuestion) -> types.ReplayPlace:
+    def ask(self, client: ApiClient, question: types.ReplayQuestion) -> types.ReplayPlace:
         """Send a replay query about this file to the node, uploading the file if necessary."""
         if name := st.session_state.get(self._key):
             try:
-                return client.api.evaluate_replay(question | {"recording": name})
+                return client.evaluate_replay(question | {"recording": name})
             except ApiError as error:
                 # A node drops uploads when it restarts or has received many newer ones.
                 if error.code != "NOT_FOUND":
                     raise
-        position = client.api.evaluate_replay(question | {"session": self.session()})
+        position = client.evaluate_replay(question | {"session": self.session()})
         st.session_state[self._key] = position["recording"]
         return position
 
@@ -85,10 +85,10 @@ class UploadedSessionSource:
         return f"replay_sent_{self.file.file_id}"
 
 
-def failing_step(client: Client, execution_id: str) -> int:
+def failing_step(client: ApiClient, execution_id: str) -> int:
     """Return the number of a run's last failed step, or 0 if no step failed."""
-    total = client.api.evaluate_replay({"execution_id": execution_id})["total"]
-    position = client.api.evaluate_replay(
+    total = client.evaluate_replay({"execution_id": execution_id})["total"]
+    position = client.evaluate_replay(
         {"execution_id": execution_id, "cursor": total, "around": STEPS_AROUND_CURSOR}
     )
     return max((step["number"] for step in position["around"] if step["failed"]), default=0)

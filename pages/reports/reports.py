@@ -61,7 +61,7 @@ def render(console: Console) -> None:
 
 
 def _on_demand_report(console: Console) -> None:
-    kinds = {report["kind"]: report for report in console.client.api.reports.list()["reports"]}
+    kinds = {report["kind"]: report for report in console.client.reports.list()["reports"]}
     with st.container(horizontal=True, horizontal_alignment="distribute"):
         kind = st.segmented_control(
             "Report",
@@ -89,7 +89,7 @@ def _on_demand_report(console: Console) -> None:
 
 def _scheduled_reports(console: Console) -> None:
     """List the reports that jobs generated, newest first, and show the selected one."""
-    reports = console.client.api.reports.list_written(limit=100)["reports"]
+    reports = console.client.reports.list_written(limit=100)["reports"]
     if not reports:
         st.info(
             "No job has generated a report yet. To schedule one, open Write now and "

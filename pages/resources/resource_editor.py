@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import streamlit as st
 
-from app.client.resources import as_written, name_of
+from app.client.documents import as_written, name_of
 from app.console.saving import save_form
 from app.console.session import Console
 from app.console.together.text import text_editor
@@ -76,7 +76,7 @@ def resource_editor(console: Console, kind: types.KindOfThing, key: str) -> None
         key: the resource's key, or "" for a new resource.
     """
     ref = key.partition("/")[2].strip("/")
-    stored = console.client.api.request("GET", path_of(kind, ref)) if ref else None
+    stored = console.client.request("GET", path_of(kind, ref)) if ref else None
     if stored:
         writing = yaml_draft_for(key, write_yaml(as_written(stored)), stored["version"])
         changed = f"{clock(stored['updated_at'], console.zone)} by {stored['updated_by']}"
@@ -227,9 +227,9 @@ def _save(
 
     def write(key: str) -> Any:
         if not stored:
-            return client.api.request("POST", path_of(kind), document=document, key=key)
+            return client.request("POST", path_of(kind), document=document, key=key)
         path = path_of(kind, ref_of(stored))
-        return client.api.request("PUT", path, document=document, key=key, if_match=writing.version)
+        return client.request("PUT", path, document=document, key=key, if_match=writing.version)
 
     intent = f"save_{writing.name}_{writing.version}_{hash((writing.text, str(writing.secrets)))}"
     saved, warnings = save_form(console, writing, intent, write)
@@ -246,8 +246,8 @@ def _test(console: Console, kind: str, ref: str) -> None:
 
     def log_in() -> Mapping[str, Any]:
         if kind == VAULT:
-            return console.client.api.vaults.ask(name=ref)["vaults"][0]
-        return console.client.api.connections.test(ref)
+            return console.client.vaults.ask(name=ref)["vaults"][0]
+        return console.client.connections.test(ref)
 
     with st.spinner("Connecting"):
         tried = console.attempt(log_in)
@@ -274,7 +274,7 @@ def _deletion(console: Console, kind: types.KindOfThing, stored: Json) -> None:
     def delete() -> None:
         done = console.carry_out(
             f"delete_{id_of(stored)}",
-            lambda key: console.client.api.request("DELETE", path_of(kind, ref), key=key),
+            lambda key: console.client.request("DELETE", path_of(kind, ref), key=key),
             "Deleted",
         )
         if done is not None:
@@ -289,7 +289,7 @@ def _deletion(console: Console, kind: types.KindOfThing, stored: Json) -> None:
 
 def _versions(console: Console, kind: types.KindOfThing, stored: Json) -> None:
     path = path_of(kind, ref_of(stored), "-")
-    versions = console.client.api.request("GET", f"{path}/versions")["versions"]
+    versions = console.client.request("GET", f"{path}/versions")["versions"]
     number = earlier_version(
         versions,
         lambda config: write_yaml(config).splitlines(),
@@ -301,7 +301,7 @@ def _versions(console: Console, kind: types.KindOfThing, stored: Json) -> None:
         return
     done = console.carry_out(
         f"rollback_{id_of(stored)}_{stored['version']}_{number}",
-        lambda key: console.client.api.request("POST", f"{path}/rollback/{number}", key=key),
+        lambda key: console.client.request("POST", f"{path}/rollback/{number}", key=key),
         f"Rolled back to version {number}. Secrets are unchanged",
     )
     if done is not None:

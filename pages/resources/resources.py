@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 import pandas as pd
 import streamlit as st
 
-from app.client.resources import as_written
+from app.client.documents import as_written
 from app.console.navigation import find_pages
 from app.console.page import Page
 from app.console.session import Console
@@ -40,7 +40,7 @@ Json = dict[str, Any]
 
 
 def render(console: Console) -> None:
-    response = console.client.api.list_kinds()
+    response = console.client.list_kinds()
     kinds = {kind["name"]: kind for kind in response["kinds"]}
     new, key = st.query_params.get("new", ""), st.query_params.get("id", "")
     name = new or key.partition("/")[0]
@@ -96,7 +96,7 @@ def _list(
 
 
 def _table(console: Console, kind: types.KindOfThing) -> None:
-    resources = console.client.api.request("GET", path_of(kind))[kind["plural"]]
+    resources = console.client.request("GET", path_of(kind))[kind["plural"]]
     if not resources:
         text = "Create one here, or with `chronosctl apply -f FILE`."
         empty_state(f"No {plain(kind['name'])} yet", text, key="resources")

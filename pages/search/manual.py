@@ -22,7 +22,7 @@ _LINK: Final = re.compile(r"\[([^\]]+)\]\((?!https?://)([^)#]*)(#[^)]*)?\)")
 
 def render(console: Console) -> None:
     name = st.query_params.get("topic", DEFAULT_TOPIC)
-    title, _, text = console.client.api.read_manual(quote(name))["text"].partition("\n")
+    title, _, text = console.client.read_manual(quote(name))["text"].partition("\n")
     with header(title.removeprefix("# "), ""):
         pass
     st.markdown(rewrite_links(text, name))

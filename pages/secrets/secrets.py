@@ -29,7 +29,7 @@ NEW: Final = "new secret"
 
 
 def render(console: Console) -> None:
-    secrets = console.client.api.secrets.list()
+    secrets = console.client.secrets.list()
     with header("Secrets", "values that jobs refer to by name, and that are never displayed"):
         pass
     if console.may("secret:create"):
@@ -55,10 +55,10 @@ def render(console: Console) -> None:
 def _vaults(console: Console) -> None:
     """Show the external vaults, and whether the node can access each."""
     with card("Vaults", "external secret stores that jobs can refer to", key="secrets_vaults"):
-        vaults = console.client.api.vaults.list()
+        vaults = console.client.vaults.list()
         if vaults:
             with st.spinner("Checking the vaults ..."):
-                checks = console.client.api.vaults.ask()["vaults"]
+                checks = console.client.vaults.ask()["vaults"]
             error_by_vault = {check["vault"]: check["fault"] for check in checks}
             errors = [error_by_vault.get(vault["name"]) for vault in vaults]
             table = pd.DataFrame(
@@ -85,7 +85,7 @@ def _vaults(console: Console) -> None:
 
 def _inline_secrets(console: Console) -> None:
     """Offer to move secrets that are written directly in jobs into secret resources."""
-    inline = console.client.api.secrets.move({}, dry_run=True)["moved"]
+    inline = console.client.secrets.move({}, dry_run=True)["moved"]
     if not inline:
         return
     jobs = sorted({secret["job"] for secret in inline})
@@ -102,7 +102,7 @@ def _inline_secrets(console: Console) -> None:
         def move() -> None:
             done = console.carry_out(
                 f"move_secrets_{len(inline)}",
-                lambda key: console.client.api.secrets.move({}, idempotency_key=key),
+                lambda key: console.client.secrets.move({}, idempotency_key=key),
                 "Moved",
             )
             if done is not None:
@@ -181,7 +181,7 @@ def _usage(console: Console, secret: types.Secret) -> None:
     def delete() -> None:
         done = console.carry_out(
             f"delete_secret_{_full_name(secret)}",
-            lambda key: console.client.api.secrets.delete(_full_name(secret), idempotency_key=key),
+            lambda key: console.client.secrets.delete(_full_name(secret), idempotency_key=key),
             "Deleted",
         )
         if done is not None:

@@ -39,7 +39,7 @@ LINK_MAX: Final = 2_000
 
 
 def render(console: Console) -> None:
-    saved = {query["name"]: query for query in console.client.api.queries.list()["queries"]}
+    saved = {query["name"]: query for query in console.client.queries.list()["queries"]}
     above, question_area = st.container(), st.container()
     with question_area:  # before the saved query selector, which the response may set
         _ask(console)
@@ -195,7 +195,7 @@ def _start(
 
     def ask() -> None:
         try:
-            request["answer"] = client.api.sql.run(
+            request["answer"] = client.sql.run(
                 {**options, "sql": sql, "limit": ROWS_MAX, "id": request["id"]}
             )
         except (ApiError, Unreachable) as error:
@@ -225,7 +225,7 @@ def _running(console: Console) -> None:
     with st.container(border=True, horizontal=True, vertical_alignment="center", key="running"):
         st.markdown(":material/hourglass_top: Running", width="stretch")
         if st.button("Cancel", icon=":material/stop:", key="sql_cancel"):
-            console.attempt(lambda: console.client.api.sql.cancel(request["id"]))
+            console.attempt(lambda: console.client.sql.cancel(request["id"]))
 
 
 def _outcome(console: Console) -> None:
@@ -286,9 +286,9 @@ def _save(console: Console, sql: str, values: dict[str, Any], query: types.Query
     }
     if editable and editable["name"] == name:
         document["chart"] = editable["chart"]
-        write = partial(console.client.api.queries.update, name, if_match=editable["version"])
+        write = partial(console.client.queries.update, name, if_match=editable["version"])
     else:
-        write = partial(console.client.api.queries.create)
+        write = partial(console.client.queries.create)
     saved = console.carry_out(
         "save_query", lambda key: write(document, idempotency_key=key), f"{name} saved"
     )
@@ -304,7 +304,7 @@ def _delete(console: Console, name: str) -> None:
     if st.button("Delete", type="primary", key="delete_it"):
         deleted = console.carry_out(
             "delete_query",
-            lambda key: console.client.api.queries.delete(name, idempotency_key=key),
+            lambda key: console.client.queries.delete(name, idempotency_key=key),
             f"{name} deleted",
         )
         if deleted is not None:
@@ -373,6 +373,6 @@ def _describe_column(column: dict[str, Any]) -> str:
 def _table_statistics(console: Console) -> list[dict[str, Any]]:
     """Return the history's tables with their statistics, cached for the session."""
     if "sql_facts" not in st.session_state:
-        st.session_state["sql_facts"] = console.client.api.sql.describe_tables(facts=True)["tables"]
+        st.session_state["sql_facts"] = console.client.sql.describe_tables(facts=True)["tables"]
     tables: list[dict[str, Any]] = st.session_state["sql_facts"]
     return tables

@@ -39,7 +39,7 @@ def render(console: Console) -> None:
             st.rerun()
         if console.may("subscription:create"):
             console.link("New subscription", "resources", kind="Subscriptions")
-    subscriptions = console.client.api.subscriptions.list()
+    subscriptions = console.client.subscriptions.list()
     if not subscriptions:
         empty_state(
             "No subscription yet",
@@ -50,7 +50,7 @@ def render(console: Console) -> None:
         return
     states = {
         status["subscription"]: status
-        for status in console.client.api.subscriptions.list_states()["subscriptions"]
+        for status in console.client.subscriptions.list_states()["subscriptions"]
     }
     names = [
         f"{subscription['namespace']}/{subscription['name']}" for subscription in subscriptions
@@ -79,7 +79,7 @@ def render(console: Console) -> None:
 
 
 def _undelivered(console: Console, name: str) -> None:
-    status = console.client.api.subscriptions.status(name, limit=SHOWN)
+    status = console.client.subscriptions.status(name, limit=SHOWN)
     lost = status["undelivered"]
     with card(
         f"Not delivered to {plain(name)}",
@@ -118,7 +118,7 @@ def _resend(console: Console, name: str, status: types.SubscriptionStatus) -> No
     def send(since: str) -> None:
         done = console.carry_out(
             f"resend_{name}_{since}",
-            lambda key: console.client.api.subscriptions.resend_events(
+            lambda key: console.client.subscriptions.resend_events(
                 name, {"since": since}, idempotency_key=key
             ),
             "The events are being sent again",

@@ -32,7 +32,7 @@ def render(console: Console) -> None:
     with header("Targets", f"what jobs called in the last 15 minutes · {console.times}"):
         if console.may("target:create"):
             console.link("Limits", "resources", kind="Targets")
-    targets = console.client.api.targets.use_of()["targets"]
+    targets = console.client.targets.use_of()["targets"]
     if not targets:
         empty_state(
             "No target was called recently",
@@ -130,7 +130,7 @@ def _carry_out(
 ) -> None:
     done = console.carry_out(
         f"{action}_{sorted(document.items())}",
-        lambda key: console.client.api.targets.switch(action, document, idempotency_key=key),
+        lambda key: console.client.targets.switch(action, document, idempotency_key=key),
         "Opened" if action == "open" else "Closed",
     )
     if done is not None:

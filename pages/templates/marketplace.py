@@ -41,7 +41,7 @@ STATES = {
 
 
 def render(console: Console) -> None:
-    installed = console.client.api.templates.list_instances()
+    installed = console.client.templates.list_instances()
     with header("Marketplace", "ready-made job templates for commonly scheduled services"):
         if installed["upgradable"]:
             st.markdown(f":orange-badge[:material/upgrade: {installed['upgradable']} to upgrade]")
@@ -79,7 +79,7 @@ def _templates(console: Console) -> None:
             "Category", list(CATEGORY_LABELS), key="market_category", bind="query-params"
         )
     try:
-        matches = console.client.api.templates.list(
+        matches = console.client.templates.list(
             q=search or None, category=category or None, tag=tag.strip() or None
         )["templates"]
     except ApiError as error:

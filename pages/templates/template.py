@@ -31,7 +31,7 @@ def render(console: Console) -> None:
     namespace = st.query_params.get("namespace") or None
     try:
         template = (
-            console.client.api.templates.read(*split_ref(ref), namespace=namespace) if ref else None
+            console.client.templates.read(*split_ref(ref), namespace=namespace) if ref else None
         )
     except ApiError as error:
         if error.code != "NOT_FOUND":
@@ -106,7 +106,7 @@ def _preview(
     """Preview the job that the values produce, or show what is wrong with them."""
     with card("Preview", key="template_preview"):
         try:
-            preview = console.client.api.templates.preview(*split_ref(ref), request)
+            preview = console.client.templates.preview(*split_ref(ref), request)
         except ApiError as error:
             errors = {detail["field"]: _format_detail(detail) for detail in error.details}
             other_errors = form.say(errors, missing=pressed)
@@ -170,9 +170,7 @@ def _format_detail(detail: Mapping[str, Any]) -> str:
 def _install(console: Console, ref: str, request: types.TemplateRequest, draft: Draft) -> None:
     job = console.carry_out(
         f"install_{ref}_{hash(str(request))}",
-        lambda key: console.client.api.templates.install(
-            *split_ref(ref), request, idempotency_key=key
-        ),
+        lambda key: console.client.templates.install(*split_ref(ref), request, idempotency_key=key),
         "Job created",
     )
     if job is not None:
@@ -220,7 +218,7 @@ def _confirm_withdraw(console: Console, template: types.TemplateDetail) -> None:
         ref = f"{template['category']}/{template['name']}"
         done = console.carry_out(
             f"withdraw_{template['namespace']}_{ref}",
-            lambda key: console.client.api.templates.withdraw(
+            lambda key: console.client.templates.withdraw(
                 template["category"],
                 template["name"],
                 namespace=template["namespace"],

@@ -36,8 +36,8 @@ def render(console: Console) -> None:
         empty_state("No job chosen", "Open one from the Marketplace.", key="upgrade")
         console.link("Installed jobs", "marketplace", market_view="Installed")
         return
-    job = console.client.api.jobs.read(identity)
-    first = console.client.api.jobs.upgrade(identity, {"dry_run": True})
+    job = console.client.jobs.read(identity)
+    first = console.client.jobs.upgrade(identity, {"dry_run": True})
     draft = draft_of(f"upgrade_{identity}", job)
     form = Form(draft)
     span = f"{first['template']} · {first['from_version']} → {first['to_version']}"
@@ -56,7 +56,7 @@ def render(console: Console) -> None:
                 st.caption(plain(variable["reason"]))
     plan = first
     if form.values:
-        plan = console.client.api.jobs.upgrade(identity, {"values": form.values, "dry_run": True})
+        plan = console.client.jobs.upgrade(identity, {"values": form.values, "dry_run": True})
     decided = _changes(plan)
     draft.drawn()
     open_ones = [name for name in plan["conflicts"] if name not in decided]
@@ -75,7 +75,7 @@ def render(console: Console) -> None:
     if pressed:
         done = console.carry_out(
             f"upgrade_{identity}_{job['version']}_{hash(str((form.values, decided)))}",
-            lambda key: console.client.api.jobs.upgrade(
+            lambda key: console.client.jobs.upgrade(
                 identity, {"values": form.values, "resolve": decided}, idempotency_key=key
             ),
             f"Upgraded to {plan['to_version']}",

@@ -55,7 +55,7 @@ def message_trigger_dialog(console: Console) -> None:
     }
     created = console.carry_out(
         "read_messages",
-        lambda key: console.client.api.triggers.create(trigger, idempotency_key=key),
+        lambda key: console.client.triggers.create(trigger, idempotency_key=key),
         f"Messages on {topic} now start {job}",
     )
     if created is not None:

@@ -52,7 +52,7 @@ def render(console: Console) -> None:
             if st.button("Read messages", icon=":material/move_to_inbox:"):
                 st.dialog("Start a job by messages")(message_trigger_dialog)(console)
             console.link("New trigger", "resources", new="trigger")
-    triggers = console.client.api.triggers.list()
+    triggers = console.client.triggers.list()
     if not triggers:
         empty_state(
             "No trigger yet",
@@ -95,7 +95,7 @@ def render(console: Console) -> None:
 def _sources(console: Console) -> None:
     """Show errors of the brokers that triggers read from, and their unread message counts."""
     try:
-        sources = console.client.api.triggers.list_sources()["sources"]
+        sources = console.client.triggers.list_sources()["sources"]
     except ApiError as error:  # there is no leader, so no node is reading the sources
         show_error(error)
         return
@@ -147,7 +147,7 @@ def _start_condition(trigger: types.Trigger) -> str:
 
 
 def _events(console: Console, name: str) -> None:
-    events = console.client.api.triggers.list_events(name, limit=100)["events"]
+    events = console.client.triggers.list_events(name, limit=100)["events"]
     with card(f"Latest events of {plain(name)}", "and what each started", key="trigger_events"):
         if not events:
             st.caption("No matching event has arrived yet.")

@@ -39,7 +39,7 @@ def show_capture(console: Console, request_bin: types.Bin, identity: str) -> Non
     name, namespace = f"{request_bin['namespace']}/{request_bin['name']}", request_bin["namespace"]
     revealed = st.session_state.get("capture_revealed", False)
     try:
-        capture = console.client.api.bins.read_capture(name, identity, revealed=revealed)
+        capture = console.client.bins.read_capture(name, identity, revealed=revealed)
     except ApiError as error:
         show_error(error)
         return
@@ -137,7 +137,7 @@ def _signature(console: Console, request_bin: types.Bin, name: str, identity: st
         "computed": computed,
     }
     diagnosis = console.attempt(
-        lambda: console.client.api.bins.diagnose_capture(name, identity, request)
+        lambda: console.client.bins.diagnose_capture(name, identity, request)
     )
     if diagnosis is None:
         return
@@ -190,9 +190,7 @@ def _send(console: Console, request_bin: types.Bin, name: str, identity: str) ->
         "sign": sign,
         "secret": secret or None,
     }
-    response = console.attempt(
-        lambda: console.client.api.bins.send_capture(name, identity, request)
-    )
+    response = console.attempt(lambda: console.client.bins.send_capture(name, identity, request))
     if response is None:
         return
     took = f"{response['duration'] / 1e6:,.0f} ms"
@@ -208,7 +206,7 @@ def _compare(console: Console, name: str, identity: str) -> None:
     """Let the user select another captured request, and show how the two differ."""
     other_captures = [
         capture
-        for capture in console.client.api.bins.list_captures(name, limit=100)["captures"]
+        for capture in console.client.bins.list_captures(name, limit=100)["captures"]
         if capture["id"] != identity
     ]
     if not other_captures:
@@ -221,7 +219,7 @@ def _compare(console: Console, name: str, identity: str) -> None:
         for capture in other_captures
     }
     other_id = st.selectbox("With", [*labels], format_func=labels.__getitem__, key="compared_with")
-    comparison = console.client.api.bins.compare_captures(name, identity, other=other_id)
+    comparison = console.client.bins.compare_captures(name, identity, other=other_id)
     if not comparison["differences"]:
         st.success("The two requests are identical, byte for byte.", icon=":material/check:")
         return
@@ -251,7 +249,7 @@ def _convert(console: Console, request_bin: types.Bin, name: str, identity: str)
     else:
         url = st.text_input("URL", key="turned_url", placeholder="the bin")
     try:
-        converted = console.client.api.bins.turn_capture(
+        converted = console.client.bins.turn_capture(
             name, identity, form, name=new_name, url=url, job=job
         )
     except ApiError as error:
@@ -272,7 +270,7 @@ def _convert(console: Console, request_bin: types.Bin, name: str, identity: str)
 def _create_job(console: Console, document: types.JobDocument) -> None:
     created = console.carry_out(
         "turned_job",
-        lambda key: console.client.api.jobs.create(document, idempotency_key=key),
+        lambda key: console.client.jobs.create(document, idempotency_key=key),
         f"Created {document['name']}. It is disabled until you enable it",
     )
     if created is not None:
@@ -282,7 +280,7 @@ def _create_job(console: Console, document: types.JobDocument) -> None:
 def _create_trigger(console: Console, document: types.TriggerRequest) -> None:
     created = console.carry_out(
         "turned_trigger",
-        lambda key: console.client.api.triggers.create(document, idempotency_key=key),
+        lambda key: console.client.triggers.create(document, idempotency_key=key),
         f"Webhooks like this one now start {document['job']}",
     )
     if created is not None:

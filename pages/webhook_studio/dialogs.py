@@ -46,7 +46,7 @@ def new_bin_dialog(console: Console) -> None:
         document |= {"webhook": sender, "secret": secret}
     created = console.carry_out(
         "new_bin",
-        lambda key: console.client.api.bins.create(document, idempotency_key=key),
+        lambda key: console.client.bins.create(document, idempotency_key=key),
         f"{name} is ready to receive requests",
     )
     if created is not None:
@@ -64,7 +64,7 @@ def capture_job_dialog(console: Console, name: str) -> None:
     )
     if st.button("Take it", type="primary", disabled=not job):
         capture = console.attempt(
-            lambda: console.client.api.bins.capture_job_request(name, {"job": job})
+            lambda: console.client.bins.capture_job_request(name, {"job": job})
         )
         if capture is not None:
             st.query_params["capture"] = capture["id"]

@@ -36,7 +36,7 @@ def render(console: Console) -> None:
     with header("Webhooks", f"captured requests, exactly as received · {console.times}"):
         if console.may("bin:create") and st.button("New bin", icon=":material/add:"):
             st.dialog("New bin")(new_bin_dialog)(console)
-    bins = console.client.api.bins.list()
+    bins = console.client.bins.list()
     if not bins:
         empty_state(
             "No request bin yet",
@@ -75,7 +75,7 @@ def destructive_actions(console: Console, name: str) -> None:
     def clear() -> None:
         if console.carry_out(
             f"clear_{name}",
-            lambda key: console.client.api.bins.clear(name, idempotency_key=key),
+            lambda key: console.client.bins.clear(name, idempotency_key=key),
             f"{name} is empty",
         ):
             st.query_params.pop(CHOSEN, None)
@@ -84,7 +84,7 @@ def destructive_actions(console: Console, name: str) -> None:
     def renew() -> None:
         if console.carry_out(
             f"renew_{name}",
-            lambda key: console.client.api.bins.renew_address(name, idempotency_key=key),
+            lambda key: console.client.bins.renew_address(name, idempotency_key=key),
             f"{name} has a new address",
         ):
             st.rerun()
@@ -102,7 +102,7 @@ def destructive_actions(console: Console, name: str) -> None:
 
 def _captures(console: Console, name: str) -> str:
     """Show a request bin's captured requests, and return the id of the latest."""
-    response = console.client.api.bins.list_captures(name, limit=SHOWN)
+    response = console.client.bins.list_captures(name, limit=SHOWN)
     captures = response["captures"]
     with card("Captures", counted(len(captures), "request"), key="webhooks_captures"):
         if response["missing"]:
@@ -139,6 +139,6 @@ def _captures(console: Console, name: str) -> str:
 def _poll_for_captures(console: Console, name: str, latest: str) -> None:
     """Redraw the page when a new request has been captured."""
     with suppress(ApiError, Unreachable):  # the node may be reachable at the next poll
-        captures = console.client.api.bins.list_captures(name, limit=1)["captures"]
+        captures = console.client.bins.list_captures(name, limit=1)["captures"]
         if captures and captures[0]["id"] != latest:
             st.rerun()

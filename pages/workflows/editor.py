@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final, cast
 import streamlit as st
 
 from analytics.charts.units import milliseconds
-from app.client.done_by import done_by
+from app.client.actors import done_by
 from app.client.errors import ApiError, Unreachable
 from app.console.saving import save_form
 from app.console.session import Console
@@ -111,7 +111,7 @@ def _plan(
     if not document.get("nodes"):
         return None, []
     try:
-        return console.client.api.workflows.plan(_as_request(document), by=deadline), []
+        return console.client.workflows.plan(_as_request(document), by=deadline), []
     except ApiError as error:
         errors = [(detail["field"], detail["reason"]) for detail in error.details]
         return None, errors or [("", error.message)]
@@ -182,8 +182,8 @@ def _save(console: Console, writing: YamlDraft, stored: types.Workflow | None) -
 
     def write(key: str) -> types.Workflow:
         if not stored:
-            return console.client.api.workflows.create(document, idempotency_key=key)
-        return console.client.api.workflows.update(
+            return console.client.workflows.create(document, idempotency_key=key)
+        return console.client.workflows.update(
             stored["id"], document, if_match=writing.version, idempotency_key=key
         )
 
@@ -207,7 +207,7 @@ def _run(console: Console, stored: types.Workflow, *, is_changed: bool) -> None:
         return
     run = console.carry_out(
         f"run_{stored['id']}_{inputs}",
-        lambda key: console.client.api.workflows.trigger(
+        lambda key: console.client.workflows.trigger(
             stored["id"], {"inputs": inputs}, idempotency_key=key
         ),
         "Running",
@@ -220,7 +220,7 @@ def _deletion(console: Console, stored: types.Workflow) -> None:
     def delete() -> None:
         done = console.carry_out(
             f"delete_{stored['id']}",
-            lambda key: console.client.api.workflows.delete(stored["id"], idempotency_key=key),
+            lambda key: console.client.workflows.delete(stored["id"], idempotency_key=key),
             "Deleted",
         )
         if done is not None:

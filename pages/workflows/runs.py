@@ -35,7 +35,7 @@ _RESUME_AGAIN: Final = "This run was already resumed. Resuming it again sends th
 
 def workflow_run(console: Console, workflow: types.Workflow, identity: str) -> None:
     """Show a workflow run, refreshing it every second while it is in progress."""
-    run = console.client.api.workflows.read_run(workflow["id"], identity)
+    run = console.client.workflows.read_run(workflow["id"], identity)
     if run["status"] in OPEN:
         _live(console, workflow, identity)
     else:
@@ -44,7 +44,7 @@ def workflow_run(console: Console, workflow: types.Workflow, identity: str) -> N
 
 @st.fragment(run_every="1s")
 def _live(console: Console, workflow: types.Workflow, identity: str) -> None:
-    run = console.client.api.workflows.read_run(workflow["id"], identity)
+    run = console.client.workflows.read_run(workflow["id"], identity)
     if run["status"] not in OPEN:
         st.rerun()
     _draw(console, workflow, run)
@@ -150,7 +150,7 @@ def _approval_form(
         _submit(
             console,
             f"Approve_{run['id']}_{name}",
-            lambda key: console.client.api.workflows.approve_step(
+            lambda key: console.client.workflows.approve_step(
                 *step, {"note": note}, idempotency_key=key
             ),
         )
@@ -158,7 +158,7 @@ def _approval_form(
         _submit(
             console,
             f"Reject_{run['id']}_{name}",
-            lambda key: console.client.api.workflows.reject_step(
+            lambda key: console.client.workflows.reject_step(
                 *step, {"note": note}, idempotency_key=key
             ),
         )
@@ -168,7 +168,7 @@ def _actions(console: Console, workflow: types.Workflow, run: types.WorkflowRun)
     ref, identity = workflow["id"], run["id"]
 
     def cancel(key: str) -> types.WorkflowRun:
-        return console.client.api.workflows.cancel_run(ref, identity, idempotency_key=key)
+        return console.client.workflows.cancel_run(ref, identity, idempotency_key=key)
 
     if run["status"] in OPEN:
         if console.may("execution:cancel", run["namespace"]):
@@ -199,7 +199,7 @@ def _actions(console: Console, workflow: types.Workflow, run: types.WorkflowRun)
         request["force"] = True
     fresh = console.carry_out(
         f"restart_{identity}_{inputs}_{force}_{len(run.get('resumed_as', ()))}",
-        lambda key: console.client.api.workflows.restart_run(
+        lambda key: console.client.workflows.restart_run(
             ref, identity, request, idempotency_key=key
         ),
         "Resumed",

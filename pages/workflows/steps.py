@@ -103,7 +103,7 @@ def _schema_for_type(console: Console, kind: str) -> tuple[Json | None, Sequence
     if kind == "http":
         return TypeAdapter(Webhook).json_schema(), ("http", "https")
     protocol_name = "command" if kind == SCRIPT else kind
-    for protocol in console.client.api.list_protocols()["protocols"]:
+    for protocol in console.client.list_protocols()["protocols"]:
         if protocol["name"] == protocol_name:
             return protocol["schema"], protocol["schemes"]
     return None, ()

@@ -37,7 +37,7 @@ def render(console: Console) -> None:
     if not identity and "new" not in st.query_params:
         _list(console)
         return
-    stored = console.client.api.workflows.read(identity) if identity else None
+    stored = console.client.workflows.read(identity) if identity else None
     if stored and run:
         workflow_run(console, stored, run)
         return
@@ -47,7 +47,7 @@ def render(console: Console) -> None:
 
 
 def _list(console: Console) -> None:
-    page = console.client.api.workflows.list(limit=SHOWN)
+    page = console.client.workflows.list(limit=SHOWN)
     workflows, total = page["workflows"], page["total"]
     with header("Workflows", "jobs with several steps that depend on each other"):
         if st.button("New", type="primary", icon=":material/add:"):
@@ -80,7 +80,7 @@ def _list(console: Console) -> None:
 def _runs(console: Console, workflow: types.Workflow) -> None:
     """Show a workflow's latest runs, updating as new ones start."""
     identity = workflow["id"]
-    runs = console.client.api.workflows.list_runs(identity, limit=RUNS_SHOWN).first()["runs"]
+    runs = console.client.workflows.list_runs(identity, limit=RUNS_SHOWN).first()["runs"]
     named = {"q": workflow["name"], "namespace": workflow["namespace"]}
     with card("Runs", console.times, key="workflow_runs"):
         redraw_on_changes("workflow_changes", pace_s=PACE_S, filters=named)

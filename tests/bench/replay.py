@@ -24,7 +24,7 @@ from analytics.replay.breakpoints import parse_breakpoint
 from analytics.replay.export import STEPS_MAX, read_session, session_document, session_html
 from analytics.replay.recording import recording_of
 from analytics.replay.session import Move, Session
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.features.replay.stepper import Stepper
 from tests.bench.table import Row
 from tests.kit.cluster import Node, cluster, job
@@ -97,9 +97,9 @@ def _terminal(session: Session, times: int) -> Iterator[Row]:
 
 
 def _rest(node: Node, document: dict[str, Any], times: int) -> Iterator[Row]:
-    client = Client(node.url)
+    client = ApiClient(node.url)
     before = _rss_mib(node)
-    position, sent_ms = _timed(lambda: client.api.evaluate_replay({"session": document}))
+    position, sent_ms = _timed(lambda: client.evaluate_replay({"session": document}))
     # Freeze this process's objects, or its garbage collections would count as the node's latency.
     gc.collect()
     gc.freeze()
@@ -109,7 +109,7 @@ def _rest(node: Node, document: dict[str, Any], times: int) -> Iterator[Row]:
     yield _figures(f"{LABEL}, REST: a jump", figures)
     for condition in NEVER:
         question = {**source, "breakpoints": [condition], "move": "continue"}
-        yield _scan("REST", condition, lambda request=question: client.api.evaluate_replay(request))
+        yield _scan("REST", condition, lambda request=question: client.evaluate_replay(request))
     yield Row(f"{LABEL}, REST: the node keeps", f"{_rss_mib(node) - before:,} MiB more")
     client.close()
 
@@ -121,8 +121,8 @@ def _longest_recorded(node: Node, times: int) -> Iterator[Row]:
     created = node.request("POST", "/api/v1/jobs", json=document)
     url = f"/api/v1/jobs/{created['id']}/trigger"
     identity = node.request("POST", url, params={"wait": "120s"})["id"]
-    client = Client(node.url)
-    position, first_ms = _timed(lambda: client.api.evaluate_replay({"execution_id": identity}))
+    client = ApiClient(node.url)
+    position, first_ms = _timed(lambda: client.evaluate_replay({"execution_id": identity}))
     label = f"an execution of 100 attempts, {position['total']} steps, REST"
     yield Row(f"{label}: the first look", f"{first_ms:.0f} ms")
     jump = _rest_jump(client, {"execution_id": identity, "around": 60})
@@ -207,9 +207,9 @@ def _clicks(page: Page, times: int) -> Iterator[float]:
 Jump = Callable[[int, str, int], Any]
 
 
-def _rest_jump(client: Client, source: dict[str, Any]) -> Jump:
+def _rest_jump(client: ApiClient, source: dict[str, Any]) -> Jump:
     def jump(cursor: int, move: str, to: int) -> None:
-        client.api.evaluate_replay({**source, "cursor": cursor, "move": move, "to": to})
+        client.evaluate_replay({**source, "cursor": cursor, "move": move, "to": to})
 
     return jump
 

@@ -13,10 +13,10 @@ from tests.budgets.counts import DETAILS, measure, per_fire
 
 BUDGETS = {
     "calls per fire": 196,
-    "empty node: own modules": 901,
+    "empty node: own modules": 902,
     "empty node: libraries": 50,
     "empty node: library modules": 795,
-    "chronosctl job list: own modules": 168,
+    "chronosctl job list: own modules": 128,
     "chronosctl job list: libraries": 23,
     "chronosctl job list: library modules": 289,
 }

@@ -210,7 +210,7 @@ def test_the_page_works_next_to_broken_ones(node):
     assert "overview" in pages
     assert "parts" not in pages
     assert feature.failed_parts() == [(name, "page parts") for name in sorted(WELL_FORMED)]
-    with closing(plugin.Client(node.url)) as client:
+    with closing(plugin.ApiClient(node.url)) as client:
         page = AppTest.from_function(script, args=(pages["notes"].render, client))
         assert page.run(timeout=PATIENCE_S).metric[0].value == "1"
 

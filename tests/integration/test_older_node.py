@@ -9,7 +9,7 @@ import pytest
 from typer.testing import CliRunner
 
 from app.cli.main import app
-from app.client.client import Client
+from app.client.api import ApiClient
 from pages.jobs.bulk import ACTIONS
 from tests.kit.fixtures.cli import server
 from tests.kit.fixtures.pages import Pages
@@ -66,14 +66,14 @@ def test_responses_with_fewer_fields_are_shown(url: str, given: tuple[str, ...],
     ],
 )
 def test_pages_render(url: str, page: str, params: dict[str, str]) -> None:
-    with closing(Client(url)) as client:
+    with closing(ApiClient(url)) as client:
         app_test = Pages(client).open(page, **params)
         assert not app_test.exception
         assert not app_test.error
 
 
 def test_the_tag_selector_works_when_the_node_lists_no_tags(url: str) -> None:
-    with closing(Client(url)) as client:
+    with closing(ApiClient(url)) as client:
         app_test = Pages(client).open("pauses.pauses")
         app_test.selectbox(key="pause_kind").set_value("tag").run()
         assert not app_test.exception
@@ -81,11 +81,11 @@ def test_the_tag_selector_works_when_the_node_lists_no_tags(url: str) -> None:
 
 
 def test_bulk_actions_work(url: str) -> None:
-    with closing(Client(url)) as client:
-        jobs = [client.api.jobs.read("default/a"), client.api.jobs.read("default/b")]
+    with closing(ApiClient(url)) as client:
+        jobs = [client.jobs.read("default/a"), client.jobs.read("default/b")]
         enable = next(action for action in ACTIONS if action.do == "enable")
         Pages(client).open_part("jobs.bulk", "confirm_bulk_action", enable, jobs).button(
             key="bulk_really"
         ).click().run()
-        assert [client.api.jobs.read(job["id"])["enabled"] for job in jobs] == [True, True]
+        assert [client.jobs.read(job["id"])["enabled"] for job in jobs] == [True, True]
         assert not Pages(client).open_part("jobs.bulk", "undoable_changes").exception

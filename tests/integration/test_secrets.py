@@ -24,7 +24,7 @@ import pytest
 from streamlit.testing.v1 import AppTest
 
 from app.api.main import describe_app
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.node.datadir import back_up, restore
 from engine.core.version import VERSION
 from tests.kit.certificates import Authority
@@ -387,7 +387,7 @@ def pages(node: Node) -> Iterator[tuple[str, bytes]]:
         for name in ("executions.execution", "replay.replay")
     ]
     to_open += [(f"{name}.{name}", "") for name in ("executions", "dead_letters", "notifications")]
-    with closing(Client(node.url)) as client:
+    with closing(ApiClient(node.url)) as client:
         for name, identity in to_open:
             page = Pages(client).open(name, id=identity)  # type: ignore[arg-type]
             assert not page.exception, name

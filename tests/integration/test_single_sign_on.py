@@ -16,7 +16,7 @@ from typer.testing import CliRunner
 
 from app.cli import sso
 from app.cli.main import app
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.console.cookie import session_cookie_name
 from app.console.sso import BEGIN, END, ROUTES
 from tests.kit.provider import node_with_provider, submit_login_form
@@ -78,7 +78,7 @@ def test_the_cli_without_a_browser_accepts_a_pasted_code(
         return page.partition("<code>")[2].partition("</code>")[0] + " "
 
     monkeypatch.setattr(typer, "prompt", typed)
-    with closing(Client(node)) as client:
+    with closing(ApiClient(node)) as client:
         assert sso.log_in(client, by_browser=False)["user"] == "ann"
 
 
@@ -99,8 +99,8 @@ async def test_the_console_gets_a_session_in_a_cookie(
         assert back.startswith(f"http://localhost:8501{END}?code=")
         home = await browser.get(back)
         assert home.headers["location"] == "/jobs?status=failed"
-        with closing(Client(node, browser.cookies[session_cookie_name(node)].strip('"'))) as ann:
-            assert ann.api.jobs.list().first()["total"] == 0
+        with closing(ApiClient(node, browser.cookies[session_cookie_name(node)].strip('"'))) as ann:
+            assert ann.jobs.list().first()["total"] == 0
         for address in (back, f"{END}?error=nonsense", END):
             assert (await browser.get(address)).headers["location"] == "../?sso=stale"
         refused = await browser.get(f"{END}?error=taken")

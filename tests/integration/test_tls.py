@@ -17,7 +17,7 @@ from app.api import tls as secured
 from app.api.limits.buckets import Limit
 from app.api.limits.lending import TokenBorrower
 from app.cli.main import app
-from app.client.reaching import reaching
+from app.client.connection import connection_options
 from app.config.load import load_config
 from app.node.keyring import Keyring
 from app.node.peers import Peers
@@ -210,7 +210,7 @@ def test_the_cli_takes_its_ca_and_client_certificate_from_the_environment(
     certificate, key = node.authority.issue("cli")
     assert run(CLIENT_CERT=certificate, CLIENT_KEY=key)[0] == 0
     assert run(CLIENT_KEY=node.files[1])[0] == 2
-    assert reaching("http://chronos.example")["verify"].get_ca_certs() == []
+    assert connection_options("http://chronos.example")["verify"].get_ca_certs() == []
 
 
 def test_a_required_client_certificate_is_enforced(node: Node) -> None:

@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.client.errors import ApiError
 from app.features.sql.saved_queries import built_in_queries
 from tests.kit.cluster import Cluster, Node, wait_for
@@ -54,28 +54,28 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
 
 
 @pytest.fixture
-def client(node: Node) -> Iterator[Client]:
-    with closing(Client(node.url, timeout_s=120)) as client:
+def client(node: Node) -> Iterator[ApiClient]:
+    with closing(ApiClient(node.url, timeout_s=120)) as client:
         yield client
 
 
 @pytest.mark.parametrize("name", sorted(built_in_queries()))
-def test_a_built_in_query_returns_rows_for_the_demo_history(client: Client, name: str) -> None:
+def test_a_built_in_query_returns_rows_for_the_demo_history(client: ApiClient, name: str) -> None:
     days = {"hours": 2160} if name == "failures-last-night" else {}
 
     def ran() -> dict[str, Any] | None:
-        result = client.api.queries.run(name, {"parameters": days})
+        result = client.queries.run(name, {"parameters": days})
         return result if result["row_count"] else None
 
     result = wait_for(
         ran, what=f"{name} has rows; skips come of the demo's own jobs, after a while"
     )
     columns = [column["name"] for column in result["columns"]]
-    chart = client.api.queries.read(name)["chart"] or {}
+    chart = client.queries.read(name)["chart"] or {}
     assert {chart[key] for key in ("x", "y", "color") if chart.get(key)} <= set(columns)
 
 
-def test_parameters_are_bound_not_interpolated(client: Client) -> None:
+def test_parameters_are_bound_not_interpolated(client: ApiClient) -> None:
     evil = "x' OR '1'='1"
     sql = "SELECT $Job, typeof($day), typeof($n), typeof($at)"
     parameters = {
@@ -84,7 +84,7 @@ def test_parameters_are_bound_not_interpolated(client: Client) -> None:
         "n": {"type": "integer", "value": "7"},
         "at": "2026-01-31T10:00:00+01:00",
     }
-    result = client.api.sql.run({"sql": sql, "parameters": parameters})
+    result = client.sql.run({"sql": sql, "parameters": parameters})
     assert result["rows"] == [[evil, "DATE", "INTEGER", "TIMESTAMP"]]
 
 
@@ -99,54 +99,55 @@ def test_parameters_are_bound_not_interpolated(client: Client) -> None:
     ],
 )
 def test_an_invalid_parameter_is_named(
-    client: Client, given: dict[str, Any], field: str, reason: str
+    client: ApiClient, given: dict[str, Any], field: str, reason: str
 ) -> None:
     with pytest.raises(ApiError) as caught:
-        client.api.sql.run({"sql": "SELECT $n", "parameters": given})
+        client.sql.run({"sql": "SELECT $n", "parameters": given})
     (detail,) = caught.value.details
     assert detail["field"] == field
     assert reason in detail["reason"]
 
 
 @pytest.mark.parametrize(("sql", "line"), [("SELECT 1,\n nope FROM jobs", 2), ("SELECT a b c", 1)])
-def test_an_error_marks_its_line(client: Client, sql: str, line: int) -> None:
+def test_an_error_marks_its_line(client: ApiClient, sql: str, line: int) -> None:
     with pytest.raises(ApiError) as caught:
-        client.api.sql.run({"sql": sql})
+        client.sql.run({"sql": sql})
     assert f"LINE {line}: " in caught.value.details[0]["reason"]
     assert "^" in caught.value.details[0]["reason"]
 
 
-def test_a_plan_is_a_tree_and_a_text(client: Client) -> None:
+def test_a_plan_is_a_tree_and_a_text(client: ApiClient) -> None:
     sql = "SELECT status, count(*) FROM executions WHERE job_name <> $job GROUP BY ALL"
-    plan = client.api.sql.run({"sql": sql, "parameters": {"job": "x"}, "explain": True})["plan"]
+    plan = client.sql.run({"sql": sql, "parameters": {"job": "x"}, "explain": True})["plan"]
     assert plan["time_ms"] is None
     assert "read_parquet" in plan["text"]
-    ran = client.api.sql.run({"sql": sql, "parameters": {"job": "x"}, "analyze": True})["plan"]
+    ran = client.sql.run({"sql": sql, "parameters": {"job": "x"}, "analyze": True})["plan"]
     assert ran["time_ms"] > 0
     assert ran["tree"]["rows"] is not None
     assert "/executions/" not in str(ran)
 
 
-def test_a_running_query_is_cancelled_by_its_id(node: Node, client: Client) -> None:
-    with ThreadPoolExecutor(1) as pool, closing(Client(node.url, timeout_s=120)) as second_client:
-        future = pool.submit(second_client.api.sql.run, {"sql": ENDLESS, "id": "long-one"})
+def test_a_running_query_is_cancelled_by_its_id(node: Node, client: ApiClient) -> None:
+    with (
+        ThreadPoolExecutor(1) as pool,
+        closing(ApiClient(node.url, timeout_s=120)) as second_client,
+    ):
+        future = pool.submit(second_client.sql.run, {"sql": ENDLESS, "id": "long-one"})
 
         def running() -> bool:
-            return "long-one" in [query["id"] for query in client.api.sql.list_running()["queries"]]
+            return "long-one" in [query["id"] for query in client.sql.list_running()["queries"]]
 
         wait_for(running, what="the query is running")
-        assert client.api.sql.cancel("long-one") == {"id": "long-one", "cancelled": True}
+        assert client.sql.cancel("long-one") == {"id": "long-one", "cancelled": True}
         with pytest.raises(ApiError, match="was cancelled"):
             future.result(60)
     with pytest.raises(ApiError) as caught:
-        client.api.sql.cancel("long-one")
+        client.sql.cancel("long-one")
     assert caught.value.status == 404
 
 
-def test_the_schema_includes_table_statistics_on_request(client: Client) -> None:
-    tables = {
-        table["name"]: table for table in client.api.sql.describe_tables(facts=True)["tables"]
-    }
+def test_the_schema_includes_table_statistics_on_request(client: ApiClient) -> None:
+    tables = {table["name"]: table for table in client.sql.describe_tables(facts=True)["tables"]}
     assert tables["executions"]["rows"] > 1000
     assert tables["executions"]["first_at"] < tables["executions"]["last_at"]
     statuses = next(c for c in tables["executions"]["columns"] if c["name"] == "status")
@@ -154,9 +155,9 @@ def test_the_schema_includes_table_statistics_on_request(client: Client) -> None
 
 
 def test_other_processes_read_the_export_while_the_engine_writes(
-    node: Node, client: Client
+    node: Node, client: ApiClient
 ) -> None:
-    job = client.api.jobs.create(
+    job = client.jobs.create(
         {
             "name": "beat",
             "schedule": "@every 1s",
@@ -170,11 +171,11 @@ def test_other_processes_read_the_export_while_the_engine_writes(
     )
     assert read.returncode == 0, read.stderr
     assert int(read.stdout) > 1000
-    client.api.jobs.delete(job["id"])
+    client.jobs.delete(job["id"])
 
 
 def test_a_saved_query_rejects_stale_edits_and_survives_a_restart(
-    node: Node, client: Client
+    node: Node, client: ApiClient
 ) -> None:
     document = {
         "name": "mine",
@@ -182,23 +183,23 @@ def test_a_saved_query_rejects_stale_edits_and_survives_a_restart(
         "parameters": [{"name": "n", "type": "integer", "default": 4}],
         "chart": {"kind": "bar", "x": "more", "y": "more"},
     }
-    first = client.api.queries.create(document)
+    first = client.queries.create(document)
     assert (first["version"], first["built_in"]) == (1, False)
-    assert client.api.queries.update("mine", {**first, "title": "Mine"})["version"] == 2
-    update = partial(client.api.queries.update, "mine")
-    for write, reason in ((client.api.queries.create, "already"), (update, "version 2")):
+    assert client.queries.update("mine", {**first, "title": "Mine"})["version"] == 2
+    update = partial(client.queries.update, "mine")
+    for write, reason in ((client.queries.create, "already"), (update, "version 2")):
         with pytest.raises(ApiError, match=reason) as caught:
             write(first)
         assert caught.value.status == 409
     node.stop()
     node.start()
     wait_for(node.healthy, what="the node is back")
-    saved = client.api.queries.read("mine")
+    saved = client.queries.read("mine")
     assert (saved["version"], saved["title"]) == (2, "Mine")
-    assert client.api.queries.run("mine", {})["rows"] == [[5]]
-    assert client.api.queries.run("mine", {"parameters": {"N": "41"}})["rows"] == [[42]]
-    client.api.queries.delete("mine")
+    assert client.queries.run("mine", {})["rows"] == [[5]]
+    assert client.queries.run("mine", {"parameters": {"N": "41"}})["rows"] == [[42]]
+    client.queries.delete("mine")
     with pytest.raises(ApiError, match="no saved query"):
-        client.api.queries.read("mine")
+        client.queries.read("mine")
     with pytest.raises(ApiError, match="built in"):
-        client.api.queries.delete("slowest-jobs")
+        client.queries.delete("slowest-jobs")

@@ -43,7 +43,7 @@ GO_TO = """url => {
 """Changes the page as the browser's Back and Forward buttons do."""
 CONSOLE_MODULES = (
     *("streamlit.web.cli", "uvicorn", "httpx", "pandas", "pyarrow", "plotly.graph_objects"),
-    *("app.features.jobs.schemas", "app.client.client", "app.config.load", "app.node.datadir"),
+    *("app.features.jobs.schemas", "app.client.api", "app.config.load", "app.node.datadir"),
     "engine.guard.caller",
 )
 """The modules that take most of a console's start-up.

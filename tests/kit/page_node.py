@@ -101,11 +101,11 @@ class PageNode:
         """Create a job that calls a URL every night, without retries."""
         job = {"name": name, "schedule": "30 2 * * *", "retry_policy": {"max_attempts": 1}}
         target = {} if "dispatch" in fields else {"webhook": {"url": URL}}
-        return self.client.api.jobs.create(job | target | fields)
+        return self.client.jobs.create(job | target | fields)
 
     def start_run(self, job: Any) -> str:
         """Start a run of a job, and return its ID."""
-        run = self.client.api.jobs.trigger(job["id"])["id"]
+        run = self.client.jobs.trigger(job["id"])["id"]
         self.door.begin(run)
         return run
 

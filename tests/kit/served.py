@@ -29,6 +29,8 @@ class ServedNode:
         self.door = Door(data_dir, config)
         self.door.start()
         self.socket = socket.create_server(("127.0.0.1", 0))
+        # Accepted connections inherit this. Without it, each response waits for a delayed ACK.
+        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.url = f"http://127.0.0.1:{self.socket.getsockname()[1]}"
         config = uvicorn.Config(
             seen(self.door.app),

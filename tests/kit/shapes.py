@@ -83,6 +83,8 @@ def check(route: APIRoute, method: str, status: int, kind: str, body: bytes) -> 
         if "recursion limit exceeded" in error.errors()[0]["msg"]:
             return  # events may be nested more deeply than pydantic can parse
         errors = [
-            f"{'.'.join(map(str, detail['loc']))}: {detail['msg']}" for detail in error.errors()[:8]
+            f"{'.'.join(map(str, detail['loc']))}: {detail['msg']}"
+            for detail in error.errors()
+            if "dispatch" not in detail["loc"]  # its models parse input, which is not redacted
         ]
-        raise AssertionError(f"{endpoint} answers otherwise than declared: {errors}") from None
+        assert not errors, f"{endpoint} does not respond as declared: {errors[:8]}"

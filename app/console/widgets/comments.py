@@ -26,7 +26,7 @@ def comments(console: Console, about: str, namespace: str) -> None:
     if not console.may("discussion:read", namespace):
         return
     try:
-        thread = console.client.api.comments.list(about=about)["comments"]
+        thread = console.client.comments.list(about=about)["comments"]
     except ApiError:  # older nodes do not support comments
         return
     with card("Comments", key="comments"):
@@ -49,7 +49,7 @@ def _comment(console: Console, about: str, comment: types.Comment) -> None:
         ):
             done = console.carry_out(
                 f"unsay_{comment['id']}",
-                lambda key: console.client.api.comments.remove(
+                lambda key: console.client.comments.remove(
                     comment["id"], about=about, idempotency_key=key
                 ),
             )
@@ -72,7 +72,7 @@ def _comment_form(console: Console, about: str) -> None:
         text = st.session_state[key]
         posted = console.carry_out(
             f"say_{about}_{hash(text)}",
-            lambda sent: console.client.api.comments.add(
+            lambda sent: console.client.comments.add(
                 {"about": about, "text": text}, idempotency_key=sent
             ),
         )

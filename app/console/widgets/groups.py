@@ -51,7 +51,7 @@ def job_choice(console: Console, *, key: str, **options: Any) -> str:
         key: the Streamlit key of the field.
         options: more arguments for `st.selectbox`.
     """
-    jobs = console.client.api.jobs.list(limit=JOBS_OFFERED).first()["jobs"]
+    jobs = console.client.jobs.list(limit=JOBS_OFFERED).first()["jobs"]
     chosen: str | None = st.selectbox(
         "Job",
         [f"{job['namespace']}/{job['name']}" for job in jobs],
@@ -65,7 +65,7 @@ def job_choice(console: Console, *, key: str, **options: Any) -> str:
 
 def _sizes(console: Console, kind: GroupKind) -> dict[str, int]:
     try:
-        return {group["name"]: group["jobs"] for group in console.client.api.list_groups()[kind]}
+        return {group["name"]: group["jobs"] for group in console.client.list_groups()[kind]}
     except ApiError as error:
         if error.status != NOT_FOUND:
             raise

@@ -81,7 +81,7 @@ def first_job(console: Console) -> None:
     with explore, _getting_started_card("Look around", caption, key="look"):
         if st.button("Load the demo workspace", icon=":material/science:"):
             with st.spinner("Loading jobs and 90 days of history"):
-                load = partial(console.client.api.demo.load, history=DEMO_HISTORY)
+                load = partial(console.client.demo.load, history=DEMO_HISTORY)
                 loaded = console.attempt(load, "Demo workspace loaded")
             if loaded is not None:
                 st.rerun()

@@ -57,7 +57,7 @@ def _store_query() -> None:
 def _search(console: Console, question: str) -> dict[str, Any]:
     empty = {**EMPTY_SEARCH, "question": question}
     try:
-        response = console.client.api.search(q=question, limit=RESULTS)
+        response = console.client.search(q=question, limit=RESULTS)
     except ApiError as error:
         return {**empty, "error": error.message}
     except Unreachable as error:

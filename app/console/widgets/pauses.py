@@ -51,7 +51,7 @@ def end_pause(console: Console, pause: Mapping[str, Any]) -> None:
     """End an active pause or cancel a planned one. Show the error if that fails."""
     done = console.carry_out(
         f"resume_{pause['id']}",
-        lambda key: console.client.api.pauses.end(pause["id"], idempotency_key=key),
+        lambda key: console.client.pauses.end(pause["id"], idempotency_key=key),
         "Resumed" if pause["state"] == "active" else "Cancelled",
     )
     if done is not None:
@@ -63,7 +63,7 @@ def pause_jobs(console: Console, document: Mapping[str, Any]) -> None:
     request = cast("types.PauseRequest", document)
     created = console.carry_out(
         f"pause_{sorted(document.items())}",
-        lambda key: console.client.api.pauses.jobs(request, idempotency_key=key),
+        lambda key: console.client.pauses.jobs(request, idempotency_key=key),
         "Paused",
     )
     if created is not None:

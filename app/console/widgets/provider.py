@@ -20,7 +20,7 @@ def provider_login_button(console: Console) -> None:
     if failure := LOGIN_FAILURES.get(st.query_params.get(FAILURE, "")):
         st.warning(failure)
     try:
-        provider = console.client.api.request("GET", "/auth/provider")
+        provider = console.client.request("GET", "/auth/provider")
     except (ApiError, Unreachable):
         return
     if provider:

@@ -33,14 +33,14 @@ def reference_choices(
             return sorted(available_timezones())
         try:
             if name == "namespace":
-                return [group["name"] for group in console.client.api.list_groups()["namespaces"]]
+                return [group["name"] for group in console.client.list_groups()["namespaces"]]
             if name == "job":
-                jobs = console.client.api.jobs.list(limit=JOBS_OFFERED).first()["jobs"]
+                jobs = console.client.jobs.list(limit=JOBS_OFFERED).first()["jobs"]
                 return [f"{job['namespace']}/{job['name']}" for job in jobs]
             if name not in KINDS:
                 return []
             plural = KINDS[name].plural
-            resources = console.client.api.request("GET", f"/api/v1/{plural}")[plural]
+            resources = console.client.request("GET", f"/api/v1/{plural}")[plural]
         except ApiError:  # the user may not list this kind, but can still type a name
             return []
         built_in = list(BUILT_IN) if name == "role" else []

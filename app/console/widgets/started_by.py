@@ -16,7 +16,7 @@ def started_by(console: Console, job: Mapping[str, Any]) -> None:
     """Show links to a job's triggers and to a new one, as the user's permissions allow."""
     ref = f"{job['namespace']}/{job['name']}"
     try:
-        triggers = console.client.api.triggers.list() if console.may("trigger:read") else []
+        triggers = console.client.triggers.list() if console.may("trigger:read") else []
     except ApiError:  # older nodes do not support triggers
         return
     names = [

@@ -38,7 +38,7 @@ def target(console: Console, draft: Draft, namespace: str) -> dict[str, Any]:
     """Show the Target card, and return the `webhook` or `dispatch` part of the job."""
     stored = draft.base.get("dispatch") or {}
     protocols = {
-        protocol["name"]: protocol for protocol in console.client.api.list_protocols()["protocols"]
+        protocol["name"]: protocol for protocol in console.client.list_protocols()["protocols"]
     }
     acts = TARGET_LABELS | {
         name: protocol["title"] for name, protocol in protocols.items() if name not in TARGET_LABELS
@@ -80,7 +80,7 @@ def target(console: Console, draft: Draft, namespace: str) -> dict[str, Any]:
 
 
 def _report(console: Console, draft: Draft, ordered: Mapping[str, Any]) -> dict[str, Any]:
-    kinds = {report["kind"]: report for report in console.client.api.reports.list()["reports"]}
+    kinds = {report["kind"]: report for report in console.client.reports.list()["reports"]}
     names = list(dict.fromkeys([ordered.get("kind", "weekly"), *kinds]))
     row = st.columns([2, 1, 1])
     with row[0]:

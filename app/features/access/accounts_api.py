@@ -8,9 +8,9 @@ from starlette.requests import Request
 
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, node_services, services_of
-from app.api.envelope import Reply, errors, json_body
+from app.api.envelope import errors, json_body
 from app.api.middleware.authenticate import presented_credential
-from app.api.problems import Refusal, answer, invalid, not_found
+from app.api.problems import Refusal, Reply, answer, invalid, not_found
 from app.api.routing import ApiRouter
 from app.auth.passwords import validate_new_password
 from app.auth.sessions import SESSION_LIFETIME_US, all_sessions_key

@@ -8,8 +8,8 @@ from fastapi import Query
 from starlette.requests import Request
 
 from app.api.deps import actor_of, services_of
-from app.api.envelope import Reply, errors
-from app.api.problems import fetched, invalid
+from app.api.envelope import errors
+from app.api.problems import Reply, fetched, invalid
 from app.api.routing import ApiRouter, needs
 from app.features.access.schemas import CanI, Where, WhoAmI, WhoCan
 from engine.guard.caller import access_of

@@ -31,7 +31,7 @@ Namespace = Annotated[
 def whoami(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """Show your identity and the namespaces in which you have each permission."""
     with connected(context) as client:
-        identity = client.api.auth.whoami()
+        identity = client.auth.whoami()
     rows = [
         [permission, _format_scope(scope)] for permission, scope in identity["permissions"].items()
     ]
@@ -42,7 +42,7 @@ def whoami(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
 def can_i(context: typer.Context, permission: Permission, namespace: Namespace = "") -> None:
     """Check whether you have a permission. Exits with code 1 if you do not."""
     with connected(context) as client:
-        decision = client.api.auth.can_i(permission=permission, namespace=namespace or None)
+        decision = client.auth.can_i(permission=permission, namespace=namespace or None)
     if not decision["allowed"]:
         granters = ", ".join(decision["ask"]) or "a user with admin:users"
         write(f"no; {granters} can grant it")
@@ -59,7 +59,7 @@ def who_can(
 ) -> None:
     """List the users and API keys that have a permission."""
     with connected(context) as client:
-        holders = client.api.auth.who_can(permission=permission, namespace=namespace or None)
+        holders = client.auth.who_can(permission=permission, namespace=namespace or None)
     names = [*holders["users"], *(f"key:{name}" for name in holders["keys"])]
     show(holders, output, names or ["(none)"])
 
@@ -73,13 +73,11 @@ def password(
 ) -> None:
     """Set a user's password. This ends all of the user's existing sessions."""
     with connected(context) as client:
-        name = client.api.auth.whoami()["name"]
+        name = client.auth.whoami()["name"]
         is_own = user in (None, name)
         old = read_password("Old password") if is_own else ""
         new = read_password("New password", is_new=True)
-        session = client.api.users.set_password(
-            user or name, {"password": new, "old_password": old}
-        )
+        session = client.users.set_password(user or name, {"password": new, "old_password": old})
         if session["token"]:
             save_session(client.url, session)
     write(f"password of {user or name} changed")

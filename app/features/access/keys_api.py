@@ -10,8 +10,8 @@ from starlette.requests import Request
 
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, services_of
-from app.api.envelope import Reply, errors, json_body
-from app.api.problems import answer, invalid
+from app.api.envelope import errors, json_body
+from app.api.problems import Reply, answer, invalid
 from app.api.resource_schemas import shapes_of
 from app.api.resources import find_resource, resource_response
 from app.api.routing import ApiRouter

@@ -24,7 +24,7 @@ Name = Annotated[str, typer.Argument(metavar="KEY", help="Name of the API key.")
 def list_keys(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List the API keys that you may see, and when each was last used."""
     with connected(context) as client:
-        keys = client.api.keys.list()
+        keys = client.keys.list()
     lines = [
         {**key, "roles": ", ".join(key["roles"]), "namespaces": ", ".join(key["namespaces"])}
         for key in keys
@@ -69,7 +69,7 @@ def create(
     if description:
         document["description"] = description
     with connected(context) as client:
-        created = client.api.keys.create(document)
+        created = client.keys.create(document)
     _print(created, "is made")
 
 
@@ -81,7 +81,7 @@ def rotate(
 ) -> None:
     """Give an API key a new secret, and print it."""
     with connected(context) as client:
-        rotated_key = client.api.keys.rotate(name, overlap=overlap)
+        rotated_key = client.keys.rotate(name, overlap=overlap)
     _print(rotated_key, f"has a new secret; the old one works for {overlap}")
 
 
@@ -89,7 +89,7 @@ def rotate(
 def delete(context: typer.Context, name: Name) -> None:
     """Delete an API key, which revokes it immediately."""
     with connected(context) as client:
-        client.api.keys.delete(name)
+        client.keys.delete(name)
     write(f"{name} deleted")
 
 

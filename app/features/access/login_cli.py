@@ -51,7 +51,7 @@ def login(
         session = (
             log_in(client, by_browser=by_browser)
             if by_provider
-            else client.api.auth.log_in({"user": name, "password": read_password()})
+            else client.auth.log_in({"user": name, "password": read_password()})
         )
         save_session(client.url, session)
     write(f"{session['user']} is logged in at {client.url} until {session['expires_at']}")
@@ -71,7 +71,7 @@ def logout(
     """Log out, ending your session on this machine."""
     with connected(context) as client:
         try:
-            client.api.auth.log_out(everywhere=everywhere)
+            client.auth.log_out(everywhere=everywhere)
         except ApiError as error:
             if not error.is_of_stranger:  # the session has already ended
                 raise

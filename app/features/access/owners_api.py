@@ -10,8 +10,8 @@ from starlette.requests import Request
 
 from app.api.body import read_fields
 from app.api.deps import Key, actor_of, confirm_read, node_services, services_of
-from app.api.envelope import Reply, errors, json_body
-from app.api.problems import answer, fetched, invalid, not_found
+from app.api.envelope import errors, json_body
+from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.access.owner_writes import OwnershipWrites
 from app.features.access.owners_schemas import OwnedResource, OwnedResources, TransferRequest

@@ -31,7 +31,7 @@ def list_owned(
 ) -> None:
     """List the jobs and resources that act with their owner's permissions."""
     with connected(context) as client:
-        data = client.api.owners.list_owned_resources(owner=owner, suspended=suspended)
+        data = client.owners.list_owned_resources(owner=owner, suspended=suspended)
     _show(data, output)
 
 
@@ -52,7 +52,7 @@ def transfer(
 ) -> None:
     """Transfer jobs and resources to a new owner, and resume any that were suspended."""
     with connected(context) as client:
-        data = client.api.owners.transfer_ownership(
+        data = client.owners.transfer_ownership(
             {"to": to, "resources": resources or [], "from": previous}
         )
     _show(data, output)

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import math
 from dataclasses import replace
-from typing import Annotated, Final, Literal, cast
+from typing import Annotated, Final, Literal
 
 import numpy as np
 from fastapi import Depends, Query
@@ -26,14 +26,13 @@ from app.api.deps import (
     actor_of,
     confirm_read,
     find_job,
-    job_response,
     services_of,
 )
-from app.api.envelope import Reply, errors
-from app.api.problems import Refusal, answer, fetched
+from app.api.envelope import errors
+from app.api.problems import Refusal, Reply, answer, fetched
 from app.api.routing import ApiRouter, needs
 from app.features.advice.schemas import AppliedAdvice, Outlook, Recommendations, WhatIf
-from app.features.jobs.schemas import Job as JobShape
+from app.features.jobs.documents import job_model
 from app.features.jobs.schemas import RetryPolicy as RetryPolicyShape
 from app.node.services import Services
 from engine.core.clock import rfc3339
@@ -136,7 +135,7 @@ async def apply_recommendations(
     )
     return answer(
         {
-            "job": cast("JobShape", job_response(services, changed)),
+            "job": job_model(services, changed),
             "previous_version": job.version,
             "new_version": changed.version,
             "rolled_back_by": f"POST /api/v1/jobs/{job.id}/rollback/{job.version}",

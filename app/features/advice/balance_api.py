@@ -13,8 +13,8 @@ from starlette.requests import Request
 from analytics.advice.balance import HERD_MIN_STARTS, Balance, BalancedJob, Counts, Move, balance
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, services_of
-from app.api.envelope import Reply, errors, json_body
-from app.api.problems import answer, fetched, invalid, not_found
+from app.api.envelope import errors, json_body
+from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.advice.schemas import (
     BalanceDone,
@@ -230,7 +230,11 @@ def _move_document(services: Services, move: Move) -> BalanceMove:
 
 
 def _result_document(done: BatchResult) -> BalanceDone:
-    return {"batch": done.batch, "changed": done.changed, "skipped": done.skipped}
+    return {
+        "batch": done.batch,
+        "changed": [dict(job) for job in done.changed],
+        "skipped": [dict(job) for job in done.skipped],
+    }
 
 
 def _reject_unknown_fields(document: Document, names: tuple[str, ...]) -> None:

@@ -45,15 +45,15 @@ def advice(
     with connected(context) as client:
         if apply:
             selected = cast("Literal['all', 'schedule', 'retry']", part)  # the node validates it
-            done = client.api.jobs.apply_recommendations(job, part=selected, note=note)
+            done = client.jobs.apply_recommendations(job, part=selected, note=note)
             summary = f"version {done['new_version']}: {done['job']['schedule']}"
             undo = f"chronosctl job rollback {done['job']['id']} {done['previous_version']}"
             show(done, output, [summary, f"undo it with: {undo}"])
         elif preview:
-            comparison = client.api.jobs.preview_recommendations(job)
+            comparison = client.jobs.preview_recommendations(job)
             show(comparison, output, _preview_lines(comparison))
         else:
-            result = client.api.jobs.recommendations(job)
+            result = client.jobs.recommendations(job)
             show(result, output, _advice_lines(result))
 
 
@@ -119,17 +119,17 @@ def balance(
         raise typer.BadParameter("choose one", param_hint="--apply or --undo")
     with connected(context) as client:
         if undo:
-            _show_result(client.api.balance.undo({"batch": undo}), output)
+            _show_result(client.balance.undo({"batch": undo}), output)
         elif apply:
             chosen = [{"id": job_id} for job_id in job] if job else None
-            done = client.api.balance.apply(
+            done = client.balance.apply(
                 {"jobs": chosen, "switched_off": switched_off, "namespace": namespace}
             )
             _show_result(done, output)
             if done["changed"]:
                 print_notice(f"undo it with: chronosctl balance --undo {done['batch']}")
         else:
-            plan = client.api.balance.read(switched_off=switched_off, namespace=namespace)
+            plan = client.balance.read(switched_off=switched_off, namespace=namespace)
             moves = [
                 {**move, "job": f"{move['namespace']}/{move['job_name']}"} for move in plan["moves"]
             ]

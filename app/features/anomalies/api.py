@@ -17,9 +17,9 @@ from analytics.models.detector import judge as judge_runs
 from analytics.models.runs import Runs
 from analytics.models.selection import SUSTAINED_DETECTORS, back_test, detectors_for
 from app.api.deps import Cursor, Key, Limit, Offset, actor_of, confirm_read, find_job, services_of
-from app.api.envelope import Reply, errors
+from app.api.envelope import errors
 from app.api.paging import page_of
-from app.api.problems import answer, fetched, invalid, not_found
+from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.anomalies.schemas import Anomalies, Findings, Signal, Verdict
 from app.features.anomalies.schemas import Finding as FindingShape

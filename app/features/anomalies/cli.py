@@ -40,9 +40,7 @@ def list_findings(
 ) -> None:
     """List anomalies, newest first."""
     with connected(context) as client:
-        findings = client.api.findings.list(state=state, job_id=job, limit=limit).first()[
-            "findings"
-        ]
+        findings = client.findings.list(state=state, job_id=job, limit=limit).first()["findings"]
     show(findings, output, rows(findings, COLUMNS))
 
 
@@ -50,7 +48,7 @@ def list_findings(
 def show_finding(context: typer.Context, identity: Id, output: OutputOption = Output.YAML) -> None:
     """Show an anomaly: its evidence, when it started, and how users triaged it."""
     with connected(context) as client:
-        finding = client.api.findings.read(identity)
+        finding = client.findings.read(identity)
     show(finding, output, (f"{name}: {value}" for name, value in finding.items()))
 
 
@@ -85,6 +83,6 @@ def _triage(
     note: str,
 ) -> None:
     with connected(context) as client:
-        finding = client.api.findings.judge(identity, action, note=note)
+        finding = client.findings.judge(identity, action, note=note)
     name = f"{finding['namespace']}/{finding['job_name']}"
     write(f"{finding['title']} of {name} is {finding['state']}")

@@ -6,8 +6,8 @@ from starlette.requests import Request
 
 from app.api.body import read_object
 from app.api.deps import find_job, services_of
-from app.api.envelope import Reply, errors, json_body
-from app.api.problems import answer, invalid
+from app.api.envelope import errors, json_body
+from app.api.problems import Reply, answer, invalid
 from app.api.routing import ApiRouter
 from app.features.assistant.drafting import DraftRequest, draft_job_from_sentence, job_plan
 from app.features.assistant.schemas import JobPlan, Parsed, ParseResult, Sentence, ToPlan

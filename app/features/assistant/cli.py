@@ -11,7 +11,7 @@ from app.cli.documents import job_ref
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.plans import confirm_and_apply
 from app.cli.session import REFUSED, connected, refuse
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.features.sql.calls import MODEL_TIMEOUT_S, translate_question
 from app.features.sql.cli import show_sql_result
 from app.sdk.chronos_client.course import data_of
@@ -65,7 +65,7 @@ def ask(
         if parsed["about"] == "past":
             _answer_question(client, text, timezone, output)
         elif parsed["about"] == "failure":
-            _show_fixes(client.api.assistant.suggest_fix({"problem": text}), output)
+            _show_fixes(client.assistant.suggest_fix({"problem": text}), output)
         elif output is not Output.TABLE:
             show(parsed, output, ())
         else:
@@ -76,10 +76,10 @@ def ask(
             confirm_and_apply(client, parsed["plan"], yes=yes)
 
 
-def _parse_sentence(client: Client, sentence: types.Sentence) -> types.Parsed:
+def _parse_sentence(client: ApiClient, sentence: types.Sentence) -> types.Parsed:
     path = "/api/v1/assistant/parse"
     parsed: types.Parsed = data_of(
-        client.api.send("POST", path, document=sentence, timeout=MODEL_TIMEOUT_S)
+        client.send("POST", path, document=sentence, timeout=MODEL_TIMEOUT_S)
     )
     return parsed
 
@@ -94,15 +94,17 @@ def _refuse_unclear(message: str, choices: Sequence[str], missing: Sequence[str]
     raise typer.Exit(REFUSED)
 
 
-def _answer_question(client: Client, question: str, timezone: str | None, output: Output) -> None:
+def _answer_question(
+    client: ApiClient, question: str, timezone: str | None, output: Output
+) -> None:
     """Translate a question into SQL, then print the SQL and its result."""
     statement = translate_question(client, question, timezone or "UTC")
     _refuse_unclear(statement["message"], statement["choices"])
     typer.echo(statement["sql"], err=True)
     if statement["query"]:
-        show_sql_result(client.api.queries.run(statement["query"], {}), output)
+        show_sql_result(client.queries.run(statement["query"], {}), output)
     else:
-        show_sql_result(client.api.sql.run({"sql": statement["sql"]}), output)
+        show_sql_result(client.sql.run({"sql": statement["sql"]}), output)
 
 
 def troubleshoot(
@@ -119,7 +121,7 @@ def troubleshoot(
 ) -> None:
     """Explain why a job is failing and suggest fixes, based on its run history."""
     with connected(context) as client:
-        diagnosis = client.api.assistant.troubleshoot({"job_id": job_ref(job)})
+        diagnosis = client.assistant.troubleshoot({"job_id": job_ref(job)})
         if not fix:
             _show_fixes(diagnosis, output)
             return
@@ -133,7 +135,7 @@ def troubleshoot(
         if not chosen[0]["change"]:
             refuse(f"this fix must be applied manually: {chosen[0]['description']}")
         change: types.ToPlan = {"document": chosen[0]["change"], "job": diagnosis["job_id"] or ""}
-        confirm_and_apply(client, client.api.assistant.plan_job(change), yes=yes)
+        confirm_and_apply(client, client.assistant.plan_job(change), yes=yes)
 
 
 def _show_fixes(diagnosis: types.Repairs, output: Output) -> None:
@@ -164,7 +166,7 @@ def suggest(
 ) -> None:
     """Suggest a schedule for a job, based on its type of work and on quiet times."""
     with connected(context) as client:
-        result = client.api.assistant.suggest_schedule(
+        result = client.assistant.suggest_schedule(
             {"description": " ".join(description), "timezone": timezone or "UTC"}
         )
     show(result, output, rows(result["suggestions"], SLOTS))

@@ -13,8 +13,8 @@ from starlette.requests import Request
 
 from app.api.body import read_object
 from app.api.deps import services_of
-from app.api.envelope import Reply, errors, json_body
-from app.api.problems import answer
+from app.api.envelope import errors, json_body
+from app.api.problems import Reply, answer
 from app.api.routing import ApiRouter
 from app.features.assistant.model import ModelResponseError, ask_model
 from app.features.assistant.parsing import UnclearPhrase, UnknownWords

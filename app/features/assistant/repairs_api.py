@@ -15,8 +15,8 @@ from analytics.advice.repairs import FailingJob, Repair, repairs
 from analytics.models.runs import Runs
 from app.api.body import read_object
 from app.api.deps import find_job, services_of
-from app.api.envelope import Reply, errors, json_body
-from app.api.problems import answer
+from app.api.envelope import errors, json_body
+from app.api.problems import Reply, answer
 from app.api.routing import ApiRouter
 from app.features.assistant.schemas import LatestFailure, Repairs, Trouble
 from app.features.assistant.schemas import Problem as ProblemShape

@@ -9,8 +9,8 @@ from starlette.requests import Request
 
 from app.api.body import read_object
 from app.api.deps import services_of
-from app.api.envelope import Reply, errors, json_body
-from app.api.problems import answer
+from app.api.envelope import errors, json_body
+from app.api.problems import Reply, answer
 from app.api.routing import ApiRouter
 from app.features.assistant.drafting import schedule_preview
 from app.features.assistant.quiet_minutes import DAYS, quiet_slots

@@ -22,8 +22,8 @@ from app.api.deps import (
     node_services,
     services_of,
 )
-from app.api.envelope import Reply, documents, errors, json_body
-from app.api.problems import Refusal, answer, fetched, invalid, not_found
+from app.api.envelope import documents, errors, json_body
+from app.api.problems import Refusal, Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.auth.audit_events import AccessEvent
 from app.features.audit.formats import EXPORT_FORMATS, ExportFormat, public_record

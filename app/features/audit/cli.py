@@ -12,7 +12,7 @@ import typer
 
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import connected, refuse
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.client.errors import ApiError
 from app.features.audit.client import export_lines
 from engine.core.files import open_atomically
@@ -92,7 +92,7 @@ def list_records(
     """List audit records of changes, refused requests and reads, newest first."""
     filters = _filters(user, action, resource, namespace, address, refused, since, until, words)
     with connected(context) as client:
-        page = client.api.audit.list(**filters, limit=limit).first()
+        page = client.audit.list(**filters, limit=limit).first()
     table = [
         record
         | {
@@ -208,11 +208,11 @@ def verify(
         raise typer.Exit(1)
 
 
-def _add_cluster_status(client: Client, checker: Checker) -> None:
+def _add_cluster_status(client: ApiClient, checker: Checker) -> None:
     """Add the other nodes' audit results and any unresolved alarms to a verification."""
     try:
         # A thorough check makes the node raise its own alarm about the problems just found.
-        status = client.api.audit.show_status(thorough=bool(checker.faults))
+        status = client.audit.show_status(thorough=bool(checker.faults))
     except ApiError as error:
         checker.unverified.append(f"the other nodes were not checked: {error}")
         return
@@ -285,7 +285,7 @@ def resolve(
 ) -> None:
     """Resolve the alarms about an altered audit log. This is itself recorded in the log."""
     with connected(context) as client:
-        status = client.api.audit.resolve_alarm(
+        status = client.audit.resolve_alarm(
             {
                 "reason": reason,
                 "restart_signing": restart_signing,
@@ -300,7 +300,7 @@ def resolve(
 def head(context: typer.Context, output: OutputOption = Output.YAML) -> None:
     """Show the audit log's latest signed tree head. Save it elsewhere to compare later."""
     with connected(context) as client:
-        state = client.api.audit.show_head()
+        state = client.audit.show_head()
     show(state, output, _lines(state))
 
 
@@ -326,7 +326,7 @@ def erase(
     if not yes:
         typer.confirm(f"After this, nobody can trace what {person} did. Erase?", abort=True)
     with connected(context, patience_s=600) as client:
-        done = client.api.audit.erase_person({"person": person})
+        done = client.audit.erase_person({"person": person})
     matched = done.get("matched_records")  # an earlier release does not report it
     if matched == 0:
         write(f"No audit record names {person}: check the spelling, or it was erased before.")

@@ -5,34 +5,18 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-import httpx
-
-from app.client.client import Client
-from app.client.errors import Unreachable
-from app.sdk.chronos_client.course import refused
+from app.client.api import ApiClient
 
 
-def export_lines(client: Client, form: str, **filters: Any) -> Iterator[bytes]:
+def export_lines(client: ApiClient, form: str, **filters: Any) -> Iterator[bytes]:
     """Stream an audit export line by line, oldest first, as jsonl, csv, ocsf or proof."""
-    path = "/api/v1/audit/export"
-    # The SDK's `send` would read the whole export into memory.
-    options = client.api._settings.request(
-        "GET", path, filters | {"format": form}, None, None, None
-    )
-    try:
-        with client.api.http.stream("GET", client.url + path, **options) as response:
-            if not response.is_success:
-                response.read()
-                raise refused(response)
-            rest = b""
-            for part in response.iter_bytes():
-                *lines, rest = (rest + part).split(b"\n")
-                for line in lines:
-                    yield line + b"\n"
-            if rest:
-                yield rest
-    except httpx.HTTPError as error:
-        raise Unreachable(client.url, str(error) or type(error).__name__) from error
+    rest = b""
+    for part in client.download("/api/v1/audit/export", filters | {"format": form}):
+        *lines, rest = (rest + part).split(b"\n")
+        for line in lines:
+            yield line + b"\n"
+    if rest:
+        yield rest
 
 
 def describe_protection(hold: Mapping[str, Any]) -> str:

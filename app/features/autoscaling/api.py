@@ -13,8 +13,8 @@ from starlette.requests import Request
 from analytics.advice.capacity.planning import Strategy
 from analytics.advice.capacity.pool import SimulationResult
 from app.api.deps import confirm_read, services_of
-from app.api.envelope import Reply, errors
-from app.api.problems import fetched
+from app.api.envelope import errors
+from app.api.problems import Reply, fetched
 from app.api.resources import find_resource
 from app.api.routing import ApiRouter
 from app.features.autoscaling.capacity_plan import (

@@ -65,7 +65,7 @@ def plan(
 ) -> None:
     """Show how many workers are needed in the next 24 hours, and which jobs run when."""
     with connected(context) as client:
-        capacity = client.api.capacity.plan(
+        capacity = client.capacity.plan(
             scaler=scaler, namespace=namespace, tag=tag, runs_per_worker=runs_per_worker
         )
     cost = f", {capacity['cost']:.2f}" if capacity["cost"] is not None else ""
@@ -98,7 +98,7 @@ def backtest(
 ) -> None:
     """Simulate recent days to compare planned scaling with reactive scaling."""
     with connected(context) as client:
-        result = client.api.capacity.backtest(
+        result = client.capacity.backtest(
             scaler=scaler, namespace=namespace, tag=tag, runs_per_worker=runs_per_worker, days=days
         )
     lines = [result["why"]]

@@ -10,8 +10,8 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from app.api.deps import confirm_read, node_of, node_services, services_of
-from app.api.envelope import Reply, errors
-from app.api.problems import fetched
+from app.api.envelope import errors
+from app.api.problems import Reply, fetched
 from app.api.resources import find_resource
 from app.api.routing import ApiRouter
 from app.features.autoscaling.decisions import Decision, scope_of

@@ -17,8 +17,8 @@ from app.api.deps import (
     instant,
     services_of,
 )
-from app.api.envelope import Envelope, Reply, documents, errors, json_body
-from app.api.problems import Refusal, answer, fetched, not_found
+from app.api.envelope import Envelope, documents, errors, json_body
+from app.api.problems import Refusal, Reply, answer, fetched, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.backfills.planning import BackfillPlan, plan_backfill
 from app.features.backfills.schemas import Backfill as BackfillShape

@@ -49,7 +49,7 @@ def start(
     document |= {"until": until} if until else {}
     request = cast("types.BackfillRequest", document)  # the node validates `which`
     with connected(context) as client:
-        data = client.api.jobs.start_backfill(ref, request, dry_run=dry_run)
+        data = client.jobs.start_backfill(ref, request, dry_run=dry_run)
     if not dry_run:
         show(data, output, rows([data], COLUMNS))
         return
@@ -67,7 +67,7 @@ def list_backfills(
 ) -> None:
     """List backfills, newest first."""
     with connected(context) as client:
-        data = client.api.backfills.list(job=job)
+        data = client.backfills.list(job=job)
     show(data, output, rows(data["backfills"], COLUMNS))
 
 
@@ -75,7 +75,7 @@ def list_backfills(
 def get(context: typer.Context, identity: Identity, output: OutputOption = Output.TABLE) -> None:
     """Show the progress of a backfill."""
     with connected(context) as client:
-        data = client.api.backfills.read(identity)
+        data = client.backfills.read(identity)
     show(data, output, rows([data], COLUMNS))
 
 
@@ -83,7 +83,7 @@ def get(context: typer.Context, identity: Identity, output: OutputOption = Outpu
 def cancel(context: typer.Context, identity: Identity, output: OutputOption = Output.TABLE) -> None:
     """Cancel a backfill. Runs that have already started continue."""
     with connected(context) as client:
-        data = client.api.backfills.cancel(identity)
+        data = client.backfills.cancel(identity)
     show(data, output, rows([data], COLUMNS))
 
 
@@ -97,5 +97,5 @@ def missed(
 ) -> None:
     """List the fire times that the cluster missed and did not catch up on."""
     with connected(context) as client:
-        data = client.api.list_missed(since=since, job=job)
+        data = client.list_missed(since=since, job=job)
     show(data, output, rows(data["missed"], MISSED))

@@ -6,8 +6,8 @@ from fastapi import Depends
 from starlette.requests import Request
 
 from app.api.deps import Key, actor_of, confirm_read, node_services, services_of
-from app.api.envelope import Reply, errors
-from app.api.problems import answer, fetched
+from app.api.envelope import errors
+from app.api.problems import Reply, answer, fetched
 from app.api.resources import find_resource
 from app.api.routing import ApiRouter
 from app.features.backups.schemas import BackupStates, BackupStatus

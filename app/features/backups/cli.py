@@ -35,5 +35,5 @@ def run(
 ) -> None:
     """Take a full snapshot for a backup now, and verify it."""
     with connected(context) as client:
-        response = client.api.backups.run(name)
+        response = client.backups.run(name)
     show(response, output, [f"backup {name} started"])

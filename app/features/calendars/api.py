@@ -13,16 +13,9 @@ from starlette.requests import Request
 
 from app.api.body import read_object
 from app.api.deps import IfVersion, Key, actor_of, confirm_read, services_of
-from app.api.envelope import (
-    Envelope,
-    Reply,
-    documents,
-    errors,
-    json_body,
-    patch_body,
-)
+from app.api.envelope import Envelope, documents, errors, json_body, patch_body
 from app.api.merge import merged, retry_on_version_conflict
-from app.api.problems import Refusal, answer, fetched, not_found
+from app.api.problems import Refusal, Reply, answer, fetched, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.calendars.schemas import (
     BusinessCalendar,

@@ -31,7 +31,7 @@ Name = Annotated[str, typer.Argument(metavar="CALENDAR")]
 def list_calendars(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List business calendars and the number of jobs that use each one."""
     with connected(context) as client:
-        data = client.api.calendars.list()
+        data = client.calendars.list()
     lines = [
         {**calendar, "weekend": " ".join(calendar["weekend"]), "jobs": len(calendar["jobs"])}
         for calendar in data["calendars"]
@@ -48,7 +48,7 @@ def get(
 ) -> None:
     """Show a business calendar and its closed days and times."""
     with connected(context) as client:
-        data = client.api.calendars.read(name)
+        data = client.calendars.read(name)
     closures = [
         {"from": day["from"], "to": day["to"], "label": day["label"]} for day in data["closed"]
     ]
@@ -88,21 +88,19 @@ def apply(
             if text is not None:
                 document["ics"] = text
             if dry_run:
-                preview = client.api.calendars.create(document, dry_run=True)
+                preview = client.calendars.create(document, dry_run=True)
                 days, hours = len(preview["closed"]), len(preview["spans"])
                 write(f"{preview['name']} would close {days} date ranges and {hours} time ranges")
                 continue
             try:
-                existing = client.api.calendars.read(str(document.get("name", "")) or "-")
+                existing = client.calendars.read(str(document.get("name", "")) or "-")
             except ApiError as error:
                 if error.code != "NOT_FOUND":
                     raise
-                client.api.calendars.create(document)
+                client.calendars.create(document)
                 write(f"{document['name']} created")
             else:
-                client.api.calendars.update(
-                    existing["name"], document, if_match=existing["version"]
-                )
+                client.calendars.update(existing["name"], document, if_match=existing["version"])
                 write(f"{document['name']} updated; {len(existing['jobs'])} jobs observe it")
 
 
@@ -110,7 +108,7 @@ def apply(
 def delete(context: typer.Context, name: Name) -> None:
     """Delete a business calendar that no job uses."""
     with connected(context) as client:
-        client.api.calendars.delete(name)
+        client.calendars.delete(name)
     write(f"{name} deleted")
 
 
@@ -124,7 +122,7 @@ def countries(
 ) -> None:
     """List the countries whose public holidays are available, with their subdivision codes."""
     with connected(context) as client:
-        data = client.api.calendars.list_countries()
+        data = client.calendars.list_countries()
     term = q.casefold()
     matches = [
         {**country, "subdivisions": " ".join(country["subdivisions"])}

@@ -2,37 +2,29 @@
 
 from __future__ import annotations
 
-from typing import cast
-
 from fastapi import Depends
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from analytics.stats.canary import Interval, VersionStatistics, compare
 from app.api.body import body_of, read_object
-from app.api.deps import Key, actor_of, confirm_read, find_job, job_response, services_of
-from app.api.envelope import (
-    Reply,
-    errors,
-    json_body,
-    optional_body,
-)
+from app.api.deps import Key, actor_of, confirm_read, find_job, services_of
+from app.api.envelope import errors, json_body, optional_body
 from app.api.merge import merged
-from app.api.problems import Refusal, answer, fetched
+from app.api.problems import Refusal, Reply, answer, fetched
 from app.api.routing import ApiRouter, needs
 from app.features.canaries.queries import canary_version_runs
 from app.features.canaries.schemas import Canary, CanaryMove, CanaryRequest, CanarySide
 from app.features.canaries.schemas import Interval as IntervalShape
 from app.features.canaries.writes import CanaryWrites
+from app.features.jobs.documents import job_model
 from app.features.jobs.schemas import Job
 from app.features.jobs.versions_api import catch_up
-from app.node.services import Services
 from engine.core.clock import rfc3339
 from engine.core.durations import format_duration
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.canary_document import COMMENT_BYTES_MAX, parse_canary
 from engine.model.jobs.document import job_document
-from engine.model.jobs.job import Job as StoredJob
 from engine.model.validation.reader import Reader
 
 router = ApiRouter(
@@ -67,7 +59,7 @@ async def start_canary(request: Request, ref: str, key: Key) -> Reply[Job]:
         said=options.changes,
         canary=options.rule,
     )
-    return answer(_job_document(services, changed), 201)
+    return answer(job_model(services, changed), 201)
 
 
 @router.get("", responses=errors(404, 409))
@@ -118,7 +110,7 @@ async def raise_canary(request: Request, ref: str, key: Key) -> Reply[Job]:
     raised = await services.gate.writer(CanaryWrites).go_on(
         job.id, reason=reason, actor=actor_of(request), request_id=key
     )
-    return answer(_job_document(services, raised))
+    return answer(job_model(services, raised))
 
 
 @router.post(
@@ -149,7 +141,7 @@ async def _end_canary(request: Request, ref: str, key: str, *, is_promoted: bool
     ended = await services.gate.writer(CanaryWrites).end(
         job.id, is_promoted=is_promoted, reason=reason, actor=actor_of(request), request_id=key
     )
-    return answer(_job_document(services, ended))
+    return answer(job_model(services, ended))
 
 
 async def _read_reason(request: Request) -> str:
@@ -162,10 +154,6 @@ async def _read_reason(request: Request) -> str:
     if problems:
         raise InvalidDocument(problems)
     return reason
-
-
-def _job_document(services: Services, job: StoredJob) -> Job:
-    return cast("Job", job_response(services, job))
 
 
 def _version_document(version: int, side: VersionStatistics) -> CanarySide:

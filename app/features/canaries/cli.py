@@ -96,7 +96,7 @@ def start(
     if after:
         request["after"] = after
     with connected(context) as client:
-        job = client.api.jobs.start_canary(ref, request)
+        job = client.jobs.start_canary(ref, request)
     show(job, output, [_canary_summary(job)])
 
 
@@ -110,7 +110,7 @@ def _canary_summary(job: types.Job) -> str:
 def get(context: typer.Context, ref: Ref, output: OutputOption = Output.TABLE) -> None:
     """Compare the old and new versions of a job by their runs since the canary started."""
     with connected(context) as client:
-        data = client.api.jobs.read_canary(ref)
+        data = client.jobs.read_canary(ref)
     show(data, output, _comparison_lines(data))
 
 
@@ -144,7 +144,7 @@ def _interval(interval: types.Interval | None, times: int, unit: str) -> str:
 def go_on(context: typer.Context, ref: Ref, reason: Reason = "") -> None:
     """Advance a canary to its next percentage without waiting for its conditions."""
     with connected(context) as client:
-        job = client.api.jobs.raise_canary(ref, {"reason": reason})
+        job = client.jobs.raise_canary(ref, {"reason": reason})
     write(_canary_summary(job))
 
 
@@ -152,7 +152,7 @@ def go_on(context: typer.Context, ref: Ref, reason: Reason = "") -> None:
 def promote(context: typer.Context, ref: Ref, reason: Reason = "") -> None:
     """End a canary by using the new job version for all runs."""
     with connected(context) as client:
-        job = client.api.jobs.promote_canary(ref, {"reason": reason})
+        job = client.jobs.promote_canary(ref, {"reason": reason})
     write(f"{reference(job)}: version {job['version']} takes all runs")
 
 
@@ -160,5 +160,5 @@ def promote(context: typer.Context, ref: Ref, reason: Reason = "") -> None:
 def rollback(context: typer.Context, ref: Ref, reason: Reason = "") -> None:
     """End a canary by restoring the previous job version as the newest one."""
     with connected(context) as client:
-        job = client.api.jobs.roll_back_canary(ref, {"reason": reason})
+        job = client.jobs.roll_back_canary(ref, {"reason": reason})
     write(f"{reference(job)}: rolled back, as version {job['version']}")

@@ -11,7 +11,7 @@ import typer
 from app.cli.output import Output, OutputOption, fields, rows, show
 from app.cli.resources import add_status, commands_of
 from app.cli.session import REFUSED, connected, refuse
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.client.errors import ApiError, Unreachable
 
 if TYPE_CHECKING:
@@ -59,14 +59,14 @@ def run(
     """Start a chaos experiment."""
     if not wait:
         with connected(context) as client:
-            response = client.api.experiments.run(name)
+            response = client.experiments.run(name)
         show(response, output, [f"{name} is starting; to end it, run: chronosctl experiment stop"])
         return
     # Use linearizable reads, because a node that the experiment isolates or restarts may still have
     # an earlier result.
     with connected(context, confirmed=True) as client:
-        previous = client.api.experiments.status(name)["begun_at"]
-        client.api.experiments.run(name)
+        previous = client.experiments.status(name)["begun_at"]
+        client.experiments.run(name)
         result = _wait_for_result(client, name)
     if result["begun_at"] == previous:
         refuse(f"{name} did not start: it was stopped first")
@@ -75,12 +75,12 @@ def run(
         raise typer.Exit(REFUSED)
 
 
-def _wait_for_result(client: Client, name: str) -> types.ExperimentStatus:
+def _wait_for_result(client: ApiClient, name: str) -> types.ExperimentStatus:
     """Poll until an experiment ends, tolerating faults that affect the polled node."""
     last_response = time.monotonic()
     while True:
         try:
-            status = client.api.experiments.status(name)
+            status = client.experiments.status(name)
         except (Unreachable, ApiError) as error:
             is_refused = isinstance(error, ApiError) and error.status < 500
             if is_refused or time.monotonic() - last_response > OUTAGE_S:
@@ -102,7 +102,7 @@ def stop(
 ) -> None:
     """Stop one chaos experiment, or all of them, immediately."""
     with connected(context) as client:
-        response = client.api.experiments.stop(name) if name else client.api.experiments.stop_all()
+        response = client.experiments.stop(name) if name else client.experiments.stop_all()
     show(response, output, [f"{name or 'every experiment'} ends"])
 
 

@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from typing import Final
+from collections.abc import Mapping
+from typing import Any, Final
 
 from analytics.charts.units import duration
 from app.features.chatops.registry import ChatContext
 from app.features.chatops.replies import ChatTime, Line, Link
-from engine.model.jobs.job import Document, Job
+from engine.model.jobs.job import Job
 
 REASON_LENGTH_MAX: Final = 200
 
 
-def run_line(context: ChatContext, run: Document) -> Line:
+def run_line(context: ChatContext, run: Mapping[str, Any]) -> Line:
     """Format a run's status, linked to its page, with its duration and error or reason."""
     status = Link(run["status"], context.page("execution", id=run["id"]))
     took = f" after {duration(run['duration'])}" if run["duration"] else ""

@@ -40,7 +40,7 @@ PROCEDURE: Final = (
 def status(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """Show the cluster's nodes, its leader and each node's replication lag."""
     with connected(context) as client:
-        data = client.api.cluster.status()
+        data = client.cluster.status()
     plain = {key: data.get(key) for key in _SHOWN if key in data}
     if dispatch := data.get("dispatch"):  # nodes on earlier releases omit this field
         plain["dispatch"] = _dispatch_summary(dispatch)
@@ -133,7 +133,7 @@ def transfer(
 ) -> None:
     """Transfer leadership of the cluster to another node."""
     with connected(context) as client:
-        client.api.cluster.transfer_leadership({"to": to})
+        client.cluster.transfer_leadership({"to": to})
     write(f"handover{f' to {to}' if to else ''} requested; see: chronosctl cluster status")
 
 
@@ -150,7 +150,7 @@ def release(
 ) -> None:
     """Release a standby node (started with --held) so that it runs jobs."""
     with connected(context) as client:
-        done = client.api.cluster.release_node({"from_now": from_now})
+        done = client.cluster.release_node({"from_now": from_now})
     cancelled = f"; {done['cancelled']} open runs were cancelled" if done["cancelled"] else ""
     write(f"the node now runs jobs{cancelled}")
 
@@ -163,5 +163,5 @@ def set_time_back(context: typer.Context) -> None:
     status.
     """
     with connected(context) as client:
-        seconds = client.api.cluster.set_time_back()["seconds"]
+        seconds = client.cluster.set_time_back()["seconds"]
     write(f"schedules were {seconds:g} s ahead of the clocks, and now follow them again")

@@ -7,8 +7,8 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from app.api.deps import node_services
-from app.api.envelope import Envelope, Reply, documents
-from app.api.problems import answer, failure
+from app.api.envelope import Envelope, documents
+from app.api.problems import Reply, answer, failure
 from app.api.routing import TypedRoute, operation_name
 from app.features.cluster.schemas import Alive, Health
 from app.node.health import time_alarm

@@ -6,8 +6,8 @@ from fastapi import Depends
 from starlette.requests import Request
 
 from app.api.deps import confirm_read, services_of
-from app.api.envelope import Reply, errors
-from app.api.problems import fetched
+from app.api.envelope import errors
+from app.api.problems import Reply, fetched
 from app.api.resources import find_resource
 from app.api.routing import ApiRouter
 from app.features.cold_storage.schemas import DepotStates, DepotStatus

@@ -10,9 +10,9 @@ from starlette.requests import Request
 
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, node_services, services_of
-from app.api.envelope import Reply, errors, json_body
+from app.api.envelope import errors, json_body
 from app.api.merge import retry_on_version_conflict
-from app.api.problems import answer, fetched, invalid, not_found
+from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.collaboration.schemas import Comment, Comments, NewComment, Said
 from app.features.collaboration.writes import CommentSubject, DiscussionWrites, comments_of

@@ -43,7 +43,7 @@ def list_comments(
 ) -> None:
     """List the comments on a job, run or anomaly, oldest first."""
     with connected(context) as client:
-        comments = client.api.comments.list(about=subject_reference(thing))["comments"]
+        comments = client.comments.list(about=subject_reference(thing))["comments"]
     show(comments, output, rows(comments, COLUMNS))
 
 
@@ -64,7 +64,7 @@ def add_comment(
     """Add a comment to a job, run or anomaly, and notify those mentioned in it."""
     content = sys.stdin.read() if text == "-" else text
     with connected(context) as client:
-        response = client.api.comments.add({"about": subject_reference(thing), "text": content})
+        response = client.comments.add({"about": subject_reference(thing), "text": content})
     write(f"comment added to {response['about']}: {response['comments'][-1]['id']}")
     for name in response["not_reached"]:
         write(f"@{name} was not notified: there is no channel or on-call schedule with that name")
@@ -78,5 +78,5 @@ def remove_comment(
 ) -> None:
     """Delete a comment from a job, run or anomaly."""
     with connected(context) as client:
-        client.api.comments.remove(identity, about=subject_reference(thing))
+        client.comments.remove(identity, about=subject_reference(thing))
     write(f"removed {identity}")

@@ -10,8 +10,8 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from app.api.deps import confirm_read, node_services
-from app.api.envelope import Envelope, Reply, documents
-from app.api.problems import fetched, invalid, not_found
+from app.api.envelope import Envelope, documents
+from app.api.problems import Reply, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.compliance.schemas import FrameworkReport, Frameworks, FrameworkSummary
 from app.features.reports.api import report_file

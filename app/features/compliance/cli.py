@@ -43,7 +43,7 @@ def compliance(
         raise typer.BadParameter("name a framework, such as soc2", param_hint="--file")
     with connected(context) as client:
         if framework:
-            report = client.api.compliance.read_framework(framework)
+            report = client.compliance.read_framework(framework)
             results: list[types.FrameworkSummary] = [report]
             if file is None:
                 show(report, output, _lines(report))
@@ -53,7 +53,7 @@ def compliance(
                 )
                 write(f"Wrote {file}: {totals(report)}")
         else:
-            results = client.api.compliance.list_frameworks()["frameworks"]
+            results = client.compliance.list_frameworks()["frameworks"]
             columns = ("framework", "title", "passed", "failed", "unknown")
             show(results, output, rows(results, columns))
     if check and any(result["failed"] for result in results):

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from app.client.client import Client
+from app.client.api import ApiClient
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 
-def download_report(client: Client, framework: str, form: str) -> bytes:
+def download_report(client: ApiClient, framework: str, form: str) -> bytes:
     """Download a compliance framework's report as a file in the given format."""
-    return client.api.send("GET", f"/api/v1/compliance/{framework}", {"format": form}).content
+    return client.send("GET", f"/api/v1/compliance/{framework}", {"format": form}).content
 
 
 def status_label(control: types.ControlResult) -> str:

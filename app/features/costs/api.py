@@ -10,8 +10,8 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from app.api.deps import confirm_read, find_job, instant, node_services, services_of
-from app.api.envelope import Reply, documents, errors
-from app.api.problems import fetched, not_found
+from app.api.envelope import documents, errors
+from app.api.problems import Reply, fetched, not_found
 from app.api.resources import find_resource
 from app.api.routing import ApiRouter, needs
 from app.features.costs.breakdown import (

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from datetime import datetime
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 from urllib.parse import urlsplit
 
 from analytics.cost.changes import JobCostChange, explain_cost_changes
@@ -13,17 +13,6 @@ from analytics.cost.money import DOLLAR, MICRODOLLAR, in_dollars, rounding_unit
 from analytics.cost.periods import Period, format_day, period_of
 from analytics.cost.prices import Rate, price_versions, single_run_charge
 from app.features.costs.price_books import cloud_services
-from app.features.costs.schemas import (
-    ChargebackEntry,
-    ChargebackReport,
-    CostBreakdown,
-    CostReason,
-    CostReasons,
-    CostSpan,
-    CostSummary,
-    ExecutionCost,
-    JobCost,
-)
 from engine.core.clock import from_datetime, rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
@@ -40,6 +29,19 @@ from engine.model.kinds.rate import RateSpec
 from engine.model.kinds.team import TeamSpec
 from engine.state.view import View
 from engine.timing.local_days import DAY_US
+
+if TYPE_CHECKING:
+    from app.features.costs.schemas import (
+        ChargebackEntry,
+        ChargebackReport,
+        CostBreakdown,
+        CostReason,
+        CostReasons,
+        CostSpan,
+        CostSummary,
+        ExecutionCost,
+        JobCost,
+    )
 
 CURRENCY: Final = "USD"
 GROUPS: Final = ("job", "team", "namespace", "target", "rate")

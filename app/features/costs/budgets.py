@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from analytics.charts.units import dollars
 from analytics.cost.ledger import Ledger, total_of
@@ -18,13 +18,15 @@ from app.features.costs.breakdown import (
     teams_of,
     workflow_step_costs,
 )
-from app.features.costs.schemas import AttributionAlert, BudgetState
 from app.features.notifications.alerts import COST_KEY_PREFIX
 from engine.core.clock import rfc3339
 from engine.core.ids import Instant
 from engine.model.kinds.budget import AMOUNT_MIN, BudgetSpec
 from engine.model.resource import Resource
 from engine.timing.local_days import DAY_US
+
+if TYPE_CHECKING:
+    from app.features.costs.schemas import AttributionAlert, BudgetState
 
 COST_LOOKBACK_US: Final = 28 * DAY_US
 """How much recent history is used to estimate the cost of future runs."""

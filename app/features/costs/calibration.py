@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 from decimal import Decimal
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from analytics.charts.units import dollars
 from analytics.cost.ledger import total_of
 from analytics.cost.money import DOLLAR, exact_decimal, in_dollars, rounding_unit
 from app.features.costs.breakdown import CURRENCY, CostSource, costs_between
-from app.features.costs.schemas import Calibration
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 from engine.model.kinds.rate import DISCOUNT_MIN, OWN_PRICES
+
+if TYPE_CHECKING:
+    from app.features.costs.schemas import Calibration
 
 TOLERANCE_PERCENT: Final = 0.5
 """A bill within this percentage of the computed cost counts as matching it."""

@@ -37,7 +37,7 @@ def show_cost(
 ) -> None:
     """Show the total cost of a period and its breakdown."""
     with connected(context) as client:
-        summary = client.api.cost.summary(period=period, timezone=timezone)
+        summary = client.cost.summary(period=period, timezone=timezone)
     trend, runs = summary["trend"], count_with_noun(summary["execution_count"], "run")
     lines = [
         (
@@ -64,7 +64,7 @@ def why(
 ) -> None:
     """Explain why a period cost more or less than the same part of the previous period."""
     with connected(context) as client:
-        result = client.api.cost.reasons(period=period, timezone=timezone)
+        result = client.cost.reasons(period=period, timezone=timezone)
     first = (
         f"{result['period']} costs {dollars(result['total_cost'])}; the same part of "
         f"{result['previous_period']} cost {dollars(result['previous_cost'])}"
@@ -92,7 +92,7 @@ def by_group(
 ) -> None:
     """Break down a period's total cost by group of jobs."""
     with connected(context) as client:
-        report = client.api.cost.chargeback(group_by=group, period=period, timezone=timezone)
+        report = client.cost.chargeback(group_by=group, period=period, timezone=timezone)
     table = [
         [
             dollars(entry["cost"]),
@@ -110,7 +110,7 @@ def by_group(
 def budgets(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """Show each budget's spending, and the day on which it will be exceeded."""
     with connected(context) as client:
-        states = client.api.cost.list_budget_states()["budgets"]
+        states = client.cost.list_budget_states()["budgets"]
     columns = ("name", "state", "amount", "current_spend", "forecast_spend", "exceeded_on")
     show(states, output, rows(states, columns))
 
@@ -119,7 +119,7 @@ def budgets(context: typer.Context, output: OutputOption = Output.TABLE) -> None
 def savings(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List recommendations and how much they would have saved in the last 28 days."""
     with connected(context) as client:
-        suggestions = client.api.cost.list_savings()["savings"]
+        suggestions = client.cost.list_savings()["savings"]
     table = [
         [dollars(saving["saves"]), job_label(saving), saving["words"], saving["tested"]]
         for saving in suggestions
@@ -140,7 +140,7 @@ def run(
 ) -> None:
     """Show the cost of one run and its breakdown."""
     with connected(context) as client:
-        result = client.api.cost.execution(execution)
+        result = client.cost.execution(execution)
     total = "no price applies" if result["total_cost"] is None else dollars(result["total_cost"])
     parts = _breakdown_rows(result["breakdown"])
     show(result, output, columns_of([["total", total], *parts]))
@@ -159,7 +159,7 @@ def export(
     """Export a period's costs as a CSV file in FOCUS 1.2 format, for FinOps tools."""
     with connected(context) as client:
         params = {"period": period, "timezone": timezone}
-        content = client.api.send("GET", "/api/v1/cost/export", params).content
+        content = client.send("GET", "/api/v1/cost/export", params).content
     if file is None:
         sys.stdout.write(content.decode())
     else:
@@ -188,7 +188,7 @@ def calibrate(
     with connected(context) as client:
         with opened(file) as stream:
             charge = read_bill(stream, file.name, where or (), encoding())
-        calibration = client.api.cost.calibrate_rate(
+        calibration = client.cost.calibrate_rate(
             rate=rate,
             billed=float(charge.billed),
             since=charge.since.isoformat(),
@@ -203,7 +203,7 @@ def calibrate(
             typer.confirm(
                 f"Change the discount from {calibration['discount']} to {discount}?", abort=True
             )
-        client.api.rates.patch(rate, {"discount": discount})
+        client.rates.patch(rate, {"discount": discount})
         write(f"{rate} has a discount of {discount} percent")
 
 
@@ -211,7 +211,7 @@ def calibrate(
 def prices(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List the cloud services whose published prices a `rate` can use."""
     with connected(context) as client:
-        services = client.api.cost.list_prices()["services"]
+        services = client.cost.list_prices()["services"]
     show(services, output, rows(services, ("name", "title", "since")))
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from analytics.anomaly_detection import seed_of
 from analytics.cost.ledger import Ledger, total_of
@@ -25,13 +25,15 @@ from analytics.models.runs import Runs
 from app.features.costs.breakdown import CURRENCY, CostSource, costs_between
 from app.features.costs.budgets import COST_LOOKBACK_US
 from app.features.costs.price_books import cloud_services
-from app.features.costs.schemas import Saving as SavingShape
-from app.features.costs.schemas import Savings
 from engine.core.ids import Instant, JobId
 from engine.history.queries.costs import CostSums
 from engine.history.queries.history import Queries
 from engine.history.storage.sqlfiles import sql
 from engine.timing.local_days import DAY_US
+
+if TYPE_CHECKING:
+    from app.features.costs.schemas import Saving as SavingShape
+    from app.features.costs.schemas import Savings
 
 JOBS_MAX: Final = 30
 RESCHEDULE_JOBS_MAX: Final = 5

@@ -11,8 +11,8 @@ from starlette.requests import Request
 
 from app.api.body import read_object
 from app.api.deps import Key, Limit, actor_of, confirm_read, instant, services_of
-from app.api.envelope import Envelope, Reply, documents, errors, json_body
-from app.api.problems import Refusal, answer, fetched, not_found
+from app.api.envelope import Envelope, documents, errors, json_body
+from app.api.problems import Refusal, Reply, answer, fetched, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.dead_letters.schemas import (
     DeadLetter,

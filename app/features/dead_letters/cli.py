@@ -60,7 +60,7 @@ def list_dead_letters(
 ) -> None:
     """List runs that failed permanently and were not run again, newest first."""
     with connected(context) as client:
-        data = client.api.list_dead_letters(
+        data = client.list_dead_letters(
             target=target,
             namespace=namespace,
             job=job,
@@ -115,7 +115,7 @@ def redrive(
         "per_minute": per_minute,
     }
     with connected(context) as client:
-        data = client.api.redrives.start(request, dry_run=dry_run)
+        data = client.redrives.start(request, dry_run=dry_run)
     if dry_run:
         runs = "1 run" if data["total"] == 1 else f"{data['total']:,} runs"
         show(data, output, [f"{runs}, in {data['lasts']}"])
@@ -127,7 +127,7 @@ def redrive(
 def redrives(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List redrives of dead letters and their progress, newest first."""
     with connected(context) as client:
-        data = client.api.redrives.list()
+        data = client.redrives.list()
     show(data["redrives"], output, rows(data["redrives"], REDRIVES))
 
 
@@ -139,5 +139,5 @@ def cancel(
 ) -> None:
     """Cancel a redrive. Runs that have already started continue."""
     with connected(context) as client:
-        data = client.api.redrives.cancel(identity)
+        data = client.redrives.cancel(identity)
     show(data, output, rows([data], REDRIVES))

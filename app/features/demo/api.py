@@ -12,8 +12,8 @@ from starlette.requests import Request
 from analytics.demo import facts
 from analytics.demo.generator import DAY_US, synthetic_history
 from app.api.deps import Key, actor_of, services_of
-from app.api.envelope import Reply, errors
-from app.api.problems import Refusal, answer, invalid
+from app.api.envelope import errors
+from app.api.problems import Refusal, Reply, answer, invalid
 from app.api.routing import ApiRouter, needs
 from app.config.load import HttpServerSettings, split_address
 from app.features.imports.history_schemas import DemoCleared, DemoHistory, DemoLoaded

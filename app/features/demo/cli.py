@@ -25,7 +25,7 @@ def load(
 ) -> None:
     """Create the example jobs in the namespace `demo`."""
     with connected(context, patience_s=HISTORY_TIMEOUT_S) as client:
-        data = client.api.demo.load(history=f"{days}d" if history else None)
+        data = client.demo.load(history=f"{days}d" if history else None)
     write(f"{data['created']} jobs created in namespace {data['namespace']}")
     if past := data["history"]:
         counts = f"{past['imported']} of {past['executions']} synthetic executions"
@@ -36,5 +36,5 @@ def load(
 def clear(context: typer.Context) -> None:
     """Delete only the example jobs. Their run history is retained."""
     with connected(context) as client:
-        data = client.api.demo.clear()
+        data = client.demo.clear()
     write(f"{data['deleted']} jobs deleted; their history stays")

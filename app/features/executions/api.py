@@ -23,9 +23,9 @@ from app.api.deps import (
     services_of,
     timeout_us,
 )
-from app.api.envelope import Envelope, Reply, documents, errors, optional_body
+from app.api.envelope import Envelope, documents, errors, optional_body
 from app.api.paging import decode_cursor, encode_cursor
-from app.api.problems import Refusal, answer, fetched, invalid, not_found
+from app.api.problems import Refusal, Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.executions.progress import progress_of
 from app.features.executions.rerun_schemas import FieldChanged, ReplayLink

@@ -21,7 +21,7 @@ from app.cli.changes import (
 from app.cli.output import Output, OutputOption, duration_words, fields, rows, show, write
 from app.cli.session import REFUSED, connected, print_notice
 from app.cli.times import TIME
-from app.client.answered import answer_words, is_call, progress_words, runs_a_command
+from app.client.run_summary import answer_words, is_call, progress_words, runs_a_command
 from app.features.executions.replay_requests import replay_request
 
 if TYPE_CHECKING:
@@ -62,7 +62,7 @@ def list_executions(
 ) -> None:
     """List runs, newest first."""
     with connected(context) as client:
-        page = client.api.executions.list(
+        page = client.executions.list(
             job_id=job,
             status=[status] if status else None,
             namespace=namespace,
@@ -79,7 +79,7 @@ def list_executions(
 def get(context: typer.Context, identity: Id, output: OutputOption = Output.TABLE) -> None:
     """Show a run with its attempts and their recorded steps."""
     with connected(context) as client:
-        execution = client.api.executions.read(identity)
+        execution = client.executions.read(identity)
     show(execution, output, _lines(execution))
 
 
@@ -118,14 +118,14 @@ def output(
     With --follow, exits with code 1 if the run does not succeed.
     """
     with connected(context) as client:
-        written = client.api.executions.read_output(identity)
+        written = client.executions.read_output(identity)
         if written["status"] not in OPEN and not written["text"]:
-            typer.echo(client.api.executions.read(identity)["response"], nl=False)
+            typer.echo(client.executions.read(identity)["response"], nl=False)
         while True:
             typer.echo(written["text"], nl=False)
             if not follow or written["status"] not in OPEN:
                 break
-            written = client.api.executions.read_output(identity, after=written["next"], wait="20s")
+            written = client.executions.read_output(identity, after=written["next"], wait="20s")
     if written["status"] in OPEN and not written["text"]:
         print_notice(
             "no output yet; live output is only available from the node that runs it: "
@@ -139,7 +139,7 @@ def output(
 def cancel(context: typer.Context, identity: Id) -> None:
     """Cancel a run that has not finished."""
     with connected(context) as client:
-        execution = client.api.executions.cancel(identity)
+        execution = client.executions.cancel(identity)
     write(f"{execution['id']} {execution['status']}")
 
 
@@ -158,10 +158,8 @@ def replay(
     """Run the job of a finished run again, optionally with changes for this run only."""
     with connected(context) as client:
         change = change_of(url, method, headers, body, timeout, assignments)
-        job = client.api.executions.read(identity)["job_id"]
-        data = client.api.jobs.replay_execution(
-            job, identity, replay_request(change), dry_run=dry_run
-        )
+        job = client.executions.read(identity)["job_id"]
+        data = client.jobs.replay_execution(job, identity, replay_request(change), dry_run=dry_run)
     write(data["message"])
     if dry_run:
         for line in difference_lines(data["differences"]):

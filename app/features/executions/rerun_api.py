@@ -8,8 +8,8 @@ from starlette.requests import Request
 
 from app.api.body import body_of, read_object
 from app.api.deps import Key, actor_of, find_job, services_of
-from app.api.envelope import Reply, errors, optional_body
-from app.api.problems import answer
+from app.api.envelope import errors, optional_body
+from app.api.problems import Reply, answer
 from app.api.routing import ApiRouter
 from app.features.executions.api import find_execution, find_job_execution, request_differences
 from app.features.executions.rerun_schemas import ReplayRequest

@@ -8,8 +8,8 @@ from fastapi import Depends, Query
 from starlette.requests import Request
 
 from app.api.deps import confirm_read, node_of, services_of
-from app.api.envelope import Reply, errors
-from app.api.problems import fetched, invalid
+from app.api.envelope import errors
+from app.api.problems import Reply, fetched, invalid
 from app.api.routing import ApiRouter
 from app.features.fleet.health import parse_version
 from app.features.fleet.schemas import Fleet, FleetCluster, UpgradeOrder

@@ -10,8 +10,8 @@ from starlette.requests import Request
 
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, node_of, node_services, services_of
-from app.api.envelope import Reply, errors, json_body
-from app.api.problems import Refusal, answer, fetched, invalid
+from app.api.envelope import errors, json_body
+from app.api.problems import Refusal, Reply, answer, fetched, invalid
 from app.api.resources import find_resource
 from app.api.routing import ApiRouter, needs
 from app.features.fleet.baselines import plan

@@ -31,7 +31,7 @@ def plan(context: typer.Context, name: Name, output: OutputOption = Output.TABLE
     Exits with code 1 if any cluster would refuse it.
     """
     with connected(context) as client:
-        planned = client.api.baselines.plan(name)
+        planned = client.baselines.plan(name)
     show(planned, output, _table(planned))
     if refusing := _refusing_clusters(planned):
         refuse(f"{name} would be refused by {refusing}")
@@ -48,14 +48,14 @@ def push(
 ) -> None:
     """Show a baseline's plan and, after confirmation, enforce it on the planned clusters."""
     with connected(context) as client:
-        planned = client.api.baselines.plan(name)
+        planned = client.baselines.plan(name)
         for line in _table(planned):
             write(line)
         if (refusing := _refusing_clusters(planned)) and not force:
             refuse(f"{name} was not pushed: {refusing} would refuse it. Fix that, or use --force")
         if not yes:
             typer.confirm(f"Push {name} to {len(planned['clusters'])} clusters?", abort=True)
-        client.api.baselines.push(
+        client.baselines.push(
             name, {"version": planned["version"], "plan_id": planned.get("plan_id")}
         )
     write(f"{name} pushed; check its progress with: chronosctl baseline status {name}")
@@ -65,7 +65,7 @@ def push(
 def status(context: typer.Context, name: Name, output: OutputOption = Output.TABLE) -> None:
     """Show whether each cluster matches the last push of a baseline."""
     with connected(context) as client:
-        report = client.api.baselines.status(name)
+        report = client.baselines.status(name)
     lines = [
         {**cluster, "drifted": ", ".join(cluster["drifted"])} for cluster in report["clusters"]
     ]

@@ -10,7 +10,7 @@ from app.cli.kind_options import fields_from_options, with_fields_of
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.resources import commands_of
 from app.cli.session import REFUSED, connected
-from app.cli.upsert import set_resource
+from app.client.saving import set_resource
 
 app = commands_of(
     "cluster",
@@ -36,7 +36,7 @@ Version = Annotated[
 def status(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """Show the health of each cluster in the fleet, unhealthy ones first."""
     with connected(context) as client:
-        clusters = client.api.fleet.show()["clusters"]
+        clusters = client.fleet.show()["clusters"]
     lines = [
         {
             **cluster,
@@ -54,7 +54,7 @@ def order(
 ) -> None:
     """Show the fleet's upgrade order: which clusters are next, and what the others wait for."""
     with connected(context) as client:
-        upgrade = client.api.fleet.upgrade_order(version=version)
+        upgrade = client.fleet.upgrade_order(version=version)
     show(upgrade, output, rows(upgrade["clusters"], UPGRADE_COLUMNS, whole=["why"]))
 
 
@@ -65,7 +65,7 @@ def next_clusters(context: typer.Context, version: Version = None) -> None:
     Exits with code 1 if all remaining clusters must wait.
     """
     with connected(context) as client:
-        upgrade = client.api.fleet.upgrade_order(version=version)
+        upgrade = client.fleet.upgrade_order(version=version)
     for name in upgrade["next"]:
         write(name)
     if not upgrade["next"] and not upgrade["done"]:

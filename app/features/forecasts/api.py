@@ -15,9 +15,9 @@ from analytics.models.predictions import PointForecast, Risk, duration_at, risk_
 from analytics.models.predictions import forecast_load as load_ahead
 from analytics.models.runs import Runs
 from app.api.deps import Cursor, Limit, Offset, confirm_read, find_job, services_of
-from app.api.envelope import Reply, errors
+from app.api.envelope import errors
 from app.api.paging import page_of
-from app.api.problems import fetched, invalid
+from app.api.problems import Reply, fetched, invalid
 from app.api.routing import ApiRouter
 from app.features.forecasts.models_api import card_document, job_identity
 from app.features.forecasts.schemas import (

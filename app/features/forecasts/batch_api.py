@@ -16,8 +16,8 @@ from starlette.requests import Request
 from analytics.models.batch_finish import JOBS_MAX, BatchFinish, BatchJob, JobEnd, batch_finish
 from analytics.models.batch_fires import HOUR_US, batch_fire_times, runs_all_day
 from app.api.deps import confirm_read, find_job, instant, services_of
-from app.api.envelope import Reply, errors
-from app.api.problems import fetched, invalid
+from app.api.envelope import errors
+from app.api.problems import Reply, fetched, invalid
 from app.api.routing import ApiRouter
 from app.features.forecasts.api import latest_runs_by_job
 from app.features.forecasts.batches import waits_for

@@ -38,10 +38,10 @@ def forecast(
     result: types.LoadForecast | types.JobForecast
     with connected(context) as client:
         if job is None:
-            result = client.api.forecasts.load(horizon=horizon)
+            result = client.forecasts.load(horizon=horizon)
             lines = [line for measure in result["measures"] for line in _load_lines(measure)]
         else:
-            result = client.api.jobs.forecast(job, horizon=horizon)
+            result = client.jobs.forecast(job, horizon=horizon)
             lines = _load_lines(result["load"]) + _duration_lines(result)
     show(result, output, lines)
 
@@ -75,10 +75,10 @@ def risk(context: typer.Context, job: Job = None, output: OutputOption = Output.
     """Rank upcoming runs by risk, or explain a JOB's risks of failing and of being slow."""
     with connected(context) as client:
         if job is not None:
-            of_job = client.api.jobs.risk(job)
+            of_job = client.jobs.risk(job)
             show(of_job, output, _risk_lines(of_job["risks"]))
             return
-        page = client.api.list_risks().first()
+        page = client.list_risks().first()
     none = f"(none: no model beats its base rate; {page['silent']} make no prediction)"
     show(page, output, _risk_lines(page["risks"]) if page["risks"] else [none])
 
@@ -145,7 +145,7 @@ def batch(
 ) -> None:
     """Forecast when the jobs that fire in a period will finish, and which finishes last."""
     with connected(context) as client:
-        result = client.api.forecasts.batch(
+        result = client.forecasts.batch(
             tag=tag,
             namespace=namespace,
             job=job,
@@ -208,7 +208,7 @@ def list_models(
 ) -> None:
     """List the latest forecast model of each kind and job."""
     with connected(context) as client:
-        page = client.api.models.list(kind=kind, verdict=verdict, job=job, limit=limit).first()
+        page = client.models.list(kind=kind, verdict=verdict, job=job, limit=limit).first()
     show(page["models"], output, rows(page["models"], COLUMNS))
 
 
@@ -220,7 +220,7 @@ def show_model(
 ) -> None:
     """Show a forecast model's card: how it was tested, and its earlier versions."""
     with connected(context) as client:
-        card = client.api.models.read(identity)
+        card = client.models.read(identity)
     short = {name: value for name, value in card.items() if name not in ("numbers", "versions")}
     lines = [*fields(short), "", *rows(card["versions"], ("version", "trained_at", "why"))]
     show(card, output, lines)
@@ -230,5 +230,5 @@ def show_model(
 def train(context: typer.Context, job: Job = None) -> None:
     """Ask the leader to train the forecast models of a JOB, or all models, now."""
     with connected(context) as client:
-        request = client.api.models.train({"job": job})
+        request = client.models.train({"job": job})
     write(f"training requested at {request['requested_at']}; see chronosctl model list")

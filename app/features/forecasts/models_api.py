@@ -18,9 +18,9 @@ from app.api.deps import (
     find_job,
     services_of,
 )
-from app.api.envelope import Reply, errors, json_body
+from app.api.envelope import errors, json_body
 from app.api.paging import page_of
-from app.api.problems import answer, fetched, invalid, not_found
+from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.forecasts.schemas import ForecastJob, ModelDetail, Models, Training, TrainingAsked
 from app.features.forecasts.schemas import ModelCard as ModelCardShape

@@ -11,8 +11,8 @@ from starlette.requests import Request
 
 from app.api.body import body_of, read_object
 from app.api.deps import Key, actor_of, confirm_read, node_of, node_services, services_of
-from app.api.envelope import Reply, documents, errors, json_body
-from app.api.problems import Refusal, answer, fetched, not_found
+from app.api.envelope import documents, errors, json_body
+from app.api.problems import Refusal, Reply, answer, fetched, not_found
 from app.api.resources import find_resource
 from app.api.routing import ApiRouter
 from app.features.gitops.comment import describe_run_count_change, summary

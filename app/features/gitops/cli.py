@@ -65,7 +65,7 @@ def plan(
     Exits with code 1 if the commit would be refused.
     """
     with connected(context) as client:
-        planned = client.api.repositories.plan(name, branch=ref or None)
+        planned = client.repositories.plan(name, branch=ref or None)
     show(planned, output, _plan_lines(planned))
     if planned["faults"]:
         raise typer.Exit(REFUSED)
@@ -95,7 +95,7 @@ def promote(
 ) -> None:
     """Promote another branch into a repository's synced branch through a pull request."""
     with connected(context) as client:
-        done = client.api.repositories.promote_branch(name, {"branch": branch, "merge": merge})
+        done = client.repositories.promote_branch(name, {"branch": branch, "merge": merge})
     outcome = f"merged as {done['commit'][:COMMIT_CHARS_SHOWN]}" if merge else done["url"]
     show(done, output, [*_plan_lines(done["plan"]), "", outcome])
 
@@ -104,7 +104,7 @@ def promote(
 def sync(context: typer.Context, name: Name, output: OutputOption = Output.TABLE) -> None:
     """Sync a Git repository now."""
     with connected(context) as client:
-        response = client.api.repositories.sync(name, {})
+        response = client.repositories.sync(name, {})
     show(response, output, [f"sync of {name} requested"])
 
 
@@ -117,11 +117,11 @@ def agree(
 ) -> None:
     """Confirm that a commit may delete the jobs and resources that it removes."""
     with connected(context) as client:
-        latest = client.api.repositories.status(name)["tried"]
+        latest = client.repositories.status(name)["tried"]
         full_commit = (
             latest if latest.startswith(commit) and len(commit) >= COMMIT_PREFIX_MIN else commit
         )
-        response = client.api.repositories.sync(name, {"agreed": full_commit})
+        response = client.repositories.sync(name, {"agreed": full_commit})
     show(response, output, [f"{name} may remove {len(response['removing'])} things"])
 
 

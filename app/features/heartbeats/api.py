@@ -12,8 +12,8 @@ from fastapi import Query
 from starlette.requests import Request
 
 from app.api.deps import actor_of, services_of
-from app.api.envelope import Envelope, Reply, documents
-from app.api.problems import Refusal, answer, invalid, not_found
+from app.api.envelope import Envelope, documents
+from app.api.problems import Refusal, Reply, answer, invalid, not_found
 from app.api.routing import ApiRouter, check
 from app.auth.scoped.capabilities import may_ping
 from app.features.heartbeats.pings_api import RUN_MAX, parse_ping_signal, take_ping

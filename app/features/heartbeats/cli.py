@@ -19,7 +19,7 @@ import typer
 
 from app.cli.output import Output, OutputOption, show
 from app.cli.session import WRONG_USAGE, connected, print_notice, refuse
-from app.client.reaching import reaching
+from app.client.connection import connection_options
 
 OUTPUT_BYTES_MAX: Final = 10_000
 """Number of bytes from the end of a command's output that are reported."""
@@ -49,7 +49,7 @@ def watch(
     """Create a heartbeat monitor that alerts when an external job stops pinging."""
     namespace, _, short = name.rpartition("/")
     with connected(context) as client:
-        job = client.api.jobs.create(
+        job = client.jobs.create(
             {
                 "name": short,
                 "namespace": namespace or "default",
@@ -166,7 +166,7 @@ def _send_ping(address: str, headers: dict[str, str], text: bytes, tries: int) -
             time.sleep(2 ** (number - 1))
         try:
             # send an API key with the same settings as other commands
-            options = reaching(address) if headers else {}
+            options = connection_options(address) if headers else {}
             response = httpx.post(
                 address, content=text, headers=headers, timeout=TIMEOUT_S, **options
             )

@@ -12,8 +12,8 @@ from starlette.requests import Request
 
 from app.api.body import body_of
 from app.api.deps import Key, actor_of, confirm_read, services_of
-from app.api.envelope import Reply, errors
-from app.api.problems import answer, fetched, invalid, not_found
+from app.api.envelope import errors
+from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.imports.importers import merge
 from app.features.imports.importers.files import unpack_files

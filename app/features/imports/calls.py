@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.sdk.chronos_client.course import data_of
 
 if TYPE_CHECKING:
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 
 def import_jobs(
-    client: Client,
+    client: ApiClient,
     system: str,
     data: bytes,
     options: Mapping[str, object],
@@ -29,7 +29,7 @@ def import_jobs(
             left out, so that the node's defaults apply.
         idempotency_key: identifies the request, so that a retry is not applied twice.
     """
-    response = client.api.send(
+    response = client.send(
         "POST",
         f"/api/v1/imports/{system}",
         {name: value for name, value in options.items() if value},
@@ -41,6 +41,6 @@ def import_jobs(
     return report
 
 
-def export_jobs(client: Client, form: str, namespace: str | None) -> bytes:
+def export_jobs(client: ApiClient, form: str, namespace: str | None) -> bytes:
     """Export jobs as a crontab (`crontab`) or as Kubernetes CronJobs (`kubernetes`)."""
-    return client.api.send("GET", f"/api/v1/exports/{form}", {"namespace": namespace}).content
+    return client.send("GET", f"/api/v1/exports/{form}", {"namespace": namespace}).content

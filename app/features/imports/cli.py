@@ -32,6 +32,7 @@ from app.features.imports.importers.crontab.rows import IMPORTED, REFUSED, Optio
 from app.features.imports.importers.importer import Importer, importers
 from app.formats.text import STDIN, read_bytes
 from engine.core.errors import InvalidDocument, Problem
+from engine.core.ids import new_request_id
 
 PROGRESS_LINES: Final = 20_000
 SHOWN: Final = 50
@@ -270,7 +271,13 @@ def _register_importer(system: str, importer: Importer) -> None:
         }
         with connected(context, patience_s=60) as client:
             data = pack_import_input(file)
-            report = import_jobs(client, system, data, options | {"encoding": encoding()})
+            report = import_jobs(
+                client,
+                system,
+                data,
+                options | {"encoding": encoding()},
+                idempotency_key=new_request_id(),
+            )
         show(report, output, item_lines(report["items"]))
         for remark in report["remarks"]:
             print_notice(remark)

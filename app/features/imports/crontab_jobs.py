@@ -7,10 +7,11 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final, cast
 
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.client.errors import ApiError
 from app.features.imports.importers.crontab.commands import CommandRunner
 from app.features.imports.importers.crontab.rows import REFUSED, Row, line_of
+from engine.core.ids import new_request_id
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -21,23 +22,23 @@ _PAGE: Final = 1_000
 _PLACE: Final = re.compile(r"jobs\[([0-9]+)\]\.(.+)")
 
 
-def present_jobs(client: Client, namespace: str) -> dict[str, str]:
+def present_jobs(client: ApiClient, namespace: str) -> dict[str, str]:
     """Map each job name in a namespace to the crontab line it was imported from, or ""."""
-    jobs = client.api.jobs.list(namespace=namespace, limit=_PAGE)
+    jobs = client.jobs.list(namespace=namespace, limit=_PAGE)
     return {job["name"]: line_of(job["description"]) for job in jobs}
 
 
-def over_ssh(client: Client) -> dict[str, CommandRunner]:
+def over_ssh(client: ApiClient) -> dict[str, CommandRunner]:
     """Return the command settings for each SSH connection, keyed by `namespace/name`."""
     usernames = {
         f"{connection['namespace']}/{connection['name']}": connection["username"]
-        for connection in client.api.connections.list()
+        for connection in client.connections.list()
         if connection["url"].startswith("ssh:")
     }
     return {ref: CommandRunner(connection=ref, user=user) for ref, user in usernames.items()}
 
 
-def create_jobs(client: Client, rows: Sequence[Row]) -> Iterator[list[tuple[Row, str]]]:
+def create_jobs(client: ApiClient, rows: Sequence[Row]) -> Iterator[list[tuple[Row, str]]]:
     """Create a job for each row that defines one. A rejected job does not block the rest.
 
     An interrupted import can be restarted and creates the remaining jobs, provided that
@@ -55,13 +56,15 @@ def create_jobs(client: Client, rows: Sequence[Row]) -> Iterator[list[tuple[Row,
         yield _create(client, chosen[start : start + BATCH])
 
 
-def _create(client: Client, rows: list[Row]) -> list[tuple[Row, str]]:
+def _create(client: ApiClient, rows: list[Row]) -> list[tuple[Row, str]]:
     done: list[tuple[Row, str]] = []
     remaining = rows
     while remaining:
         documents = [cast("types.JobDocument", row.document) for row in remaining]
         try:
-            ids = client.api.jobs.create_batch({"jobs": documents})["ids"]
+            ids = client.jobs.create_batch({"jobs": documents}, idempotency_key=new_request_id())[
+                "ids"
+            ]
         except ApiError as error:
             refused = _refused(remaining, error)
             done += [(row, "") for row in refused.values()]

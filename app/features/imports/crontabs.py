@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from app.cli.session import print_notice
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.client.errors import ApiError, Unreachable
 from app.features.imports.crontab_jobs import create_jobs, over_ssh, present_jobs
 from app.features.imports.importers.crontab.commands import CommandRunner
@@ -23,7 +23,7 @@ _ZONE: Final = Path("/etc/localtime")
 
 
 def command_location(
-    client: Client, *, here: bool, host: str, connection: str, user: str
+    client: ApiClient, *, here: bool, host: str, connection: str, user: str
 ) -> CommandRunner | None:
     """Return where crontab commands run unchanged, or None if jobs call a URL instead.
 
@@ -78,7 +78,7 @@ def local_timezone() -> str:
     return name if separator else "UTC"
 
 
-def existing_job_names(client: Client, namespace: str, *, dry_run: bool) -> dict[str, str]:
+def existing_job_names(client: ApiClient, namespace: str, *, dry_run: bool) -> dict[str, str]:
     """Return the jobs that exist in a namespace. A dry run tolerates an inaccessible node."""
     try:
         return present_jobs(client, namespace)
@@ -90,7 +90,7 @@ def existing_job_names(client: Client, namespace: str, *, dry_run: bool) -> dict
 
 
 def import_crontab_file(
-    client: Client, file: Path, data: bytes, options: Options, *, dry_run: bool
+    client: ApiClient, file: Path, data: bytes, options: Options, *, dry_run: bool
 ) -> list[dict[str, Any]]:
     """Import the lines of one crontab as jobs, and return the outcome of each line.
 
@@ -123,7 +123,7 @@ def _line(row: Row) -> dict[str, Any]:
     }
 
 
-def _create(client: Client, parsed: list[Row], report: list[dict[str, Any]]) -> None:
+def _create(client: ApiClient, parsed: list[Row], report: list[dict[str, Any]]) -> None:
     """Create the jobs for a crontab. A name that is already taken only refuses its own line."""
     positions = {row.number: index for index, row in enumerate(parsed)}
     total, done = sum(row.document is not None for row in parsed), 0

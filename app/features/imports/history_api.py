@@ -10,8 +10,8 @@ from starlette.requests import Request
 
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, services_of
-from app.api.envelope import Reply, errors, json_body
-from app.api.problems import answer
+from app.api.envelope import errors, json_body
+from app.api.problems import Reply, answer
 from app.api.routing import ApiRouter
 from app.features.imports.history_schemas import HistoryImport, HistoryImported, RefusedRow
 from app.features.imports.writes import Imported, ImportWrites

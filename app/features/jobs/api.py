@@ -28,11 +28,11 @@ from app.api.deps import (
     services_of,
     window_us,
 )
-from app.api.envelope import Envelope, Reply, documents, errors, json_body
+from app.api.envelope import Envelope, documents, errors, json_body
 from app.api.fire_time_explanations import explain_fire_time
 from app.api.fire_times import past_fires, timing_document, why_document
 from app.api.paging import decode_cursor, encode_cursor
-from app.api.problems import Refusal, answer, fetched, invalid
+from app.api.problems import Refusal, Reply, answer, fetched, invalid
 from app.api.routing import ApiRouter, needs
 from app.features.jobs.documents import dry_run_job, job_model
 from app.features.jobs.recent import add_recent_runs

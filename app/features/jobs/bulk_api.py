@@ -16,9 +16,9 @@ from starlette.requests import Request
 
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, services_of
-from app.api.envelope import Reply, errors, json_body
+from app.api.envelope import errors, json_body
 from app.api.merge import merged
-from app.api.problems import answer, fetched, invalid, not_found
+from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter
 from app.features.jobs.bulk_schemas import (
     BulkBatch,

@@ -93,7 +93,7 @@ def act(
 def list_batches(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List the bulk changes that can be undone, newest first."""
     with connected(context) as client:
-        batches = client.api.bulk.list_batches()["batches"]
+        batches = client.bulk.list_batches()["batches"]
     show(batches, output, rows(batches, ("batch", "at", "by", "note", "changed", "undoable")))
 
 
@@ -106,7 +106,7 @@ def undo(
 ) -> None:
     """Undo a bulk change. Jobs that have been edited since are skipped."""
     with connected(context) as client:
-        done = client.api.bulk.act_on_many({"do": "undo", "batch": batch}, dry_run=dry_run)
+        done = client.bulk.act_on_many({"do": "undo", "batch": batch}, dry_run=dry_run)
     show(done, output, _result_lines(done, "would be taken back" if dry_run else "taken back"))
 
 
@@ -123,7 +123,7 @@ def _act(
     with connected(context) as client:
         chosen = list(jobs or [])
         if any(filters.values()):
-            page = client.api.jobs.list(limit=JOBS_MAX, **filters).first()
+            page = client.jobs.list(limit=JOBS_MAX, **filters).first()
             if page["next_cursor"]:
                 refuse(
                     f"{page['total']:,} jobs match, but at most {JOBS_MAX:,} can be changed at once"
@@ -131,7 +131,7 @@ def _act(
             chosen += [job["id"] for job in page["jobs"]]
         if not chosen:
             refuse("no job matches")
-        done = client.api.bulk.act_on_many({**request, "jobs": chosen}, dry_run=dry_run)
+        done = client.bulk.act_on_many({**request, "jobs": chosen}, dry_run=dry_run)
     show(done, output, _result_lines(done, f"would {request['do']}" if dry_run else request["do"]))
 
 

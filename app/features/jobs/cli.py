@@ -80,7 +80,7 @@ def list_jobs(
         "sort": sort,
     }
     with connected(context) as client:
-        listing = client.api.jobs.list(limit=min(limit, PAGE_SIZE) or PAGE_SIZE, **filters)
+        listing = client.jobs.list(limit=min(limit, PAGE_SIZE) or PAGE_SIZE, **filters)
         jobs = list(islice(listing, limit if limit > 0 else None))
     show(jobs, output, rows(jobs, COLUMNS))
 
@@ -89,7 +89,7 @@ def list_jobs(
 def groups(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List the namespaces and tags in use by jobs, largest group first."""
     with connected(context) as client:
-        by_kind = client.api.list_groups()
+        by_kind = client.list_groups()
     table = [{"kind": "namespace", **group} for group in by_kind["namespaces"]]
     table += [{"kind": "tag", **group} for group in by_kind["tags"]]
     show(by_kind, output, rows(table, ("kind", "name", "jobs")))
@@ -99,7 +99,7 @@ def groups(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
 def get(context: typer.Context, ref: Ref, output: OutputOption = Output.YAML) -> None:
     """Show a job as a document that you can edit and apply."""
     with connected(context) as client:
-        job = client.api.jobs.read(ref)
+        job = client.jobs.read(ref)
     show(job, output, fields(job))
 
 
@@ -117,9 +117,9 @@ def create(
         new_jobs = cast("list[types.JobDocument]", documents)
         jobs: Sequence[Mapping[str, Any]]
         if len(new_jobs) == 1:
-            jobs = [client.api.jobs.create(new_jobs[0])]
+            jobs = [client.jobs.create(new_jobs[0])]
         else:
-            ids = client.api.jobs.create_batch({"jobs": new_jobs})["ids"]
+            ids = client.jobs.create_batch({"jobs": new_jobs})["ids"]
             jobs = jobs_of(client, ids)
     show(jobs, output, (f"{reference(job)} created ({job['id']})" for job in jobs))
 
@@ -161,9 +161,9 @@ def set_fields(
     For example: timeout=2m tags.team=data calendar=null
     """
     with connected(context) as client:
-        before = client.api.jobs.read(ref)
+        before = client.jobs.read(ref)
         patch = cast("types.JobDocumentPatch", patch_of(assignments))
-        after = client.api.jobs.patch(ref, patch, comment=comment or None, dry_run=dry_run)
+        after = client.jobs.patch(ref, patch, comment=comment or None, dry_run=dry_run)
     if after["version"] == before["version"]:
         write(f"{reference(after)} unchanged")
         return
@@ -184,7 +184,7 @@ def diff(context: typer.Context, file: File) -> None:
             if planned["result"] == "unchanged":
                 continue
             differs = True
-            for line in difference(planned["job"], planned["before"], planned["after"]):
+            for line in difference(planned["job"], planned["before"], planned["after"] or {}):
                 write(line)
             for impact in (planned["effect"], planned.get("cost")):
                 if impact:
@@ -197,7 +197,7 @@ def diff(context: typer.Context, file: File) -> None:
 def delete(context: typer.Context, ref: Ref) -> None:
     """Delete a job and cancel its unfinished runs. Its history is retained."""
     with connected(context) as client:
-        job = client.api.jobs.delete(ref)
+        job = client.jobs.delete(ref)
     write(f"{reference(job)} deleted")
 
 
@@ -205,7 +205,7 @@ def delete(context: typer.Context, ref: Ref) -> None:
 def enable(context: typer.Context, ref: Ref) -> None:
     """Enable a job, so that it runs on its schedule."""
     with connected(context) as client:
-        job = client.api.jobs.enable(ref)
+        job = client.jobs.enable(ref)
     write(f"{reference(job)} enabled, next run {job['next_run'] or 'never'}")
 
 
@@ -213,7 +213,7 @@ def enable(context: typer.Context, ref: Ref) -> None:
 def disable(context: typer.Context, ref: Ref) -> None:
     """Disable a job. Running attempts finish, and pending retries are cancelled."""
     with connected(context) as client:
-        job = client.api.jobs.disable(ref)
+        job = client.jobs.disable(ref)
     write(f"{reference(job)} disabled")
 
 
@@ -238,7 +238,7 @@ def trigger(
     """Run a job now. With --wait, exits with code 1 unless the run succeeds in time."""
     with connected(context) as client:
         body: types.RunInputs | None = {"inputs": patch_of(inputs)} if inputs else None
-        execution = client.api.jobs.trigger(ref, body, wait=wait or None, version=version or None)
+        execution = client.jobs.trigger(ref, body, wait=wait or None, version=version or None)
     show(execution, output, [f"{execution['id']} {execution['status']}"])
     if wait is not None and execution["status"] != "success":
         refuse(f"the run is {execution['status']}: {execution['error'] or execution['reason']}")
@@ -254,7 +254,7 @@ def next_runs(
 ) -> None:
     """Show a job's upcoming fire times, in UTC and in the job's time zone."""
     with connected(context) as client:
-        data = client.api.jobs.next_fires(ref, count=count, past=past or None)
+        data = client.jobs.next_fires(ref, count=count, past=past or None)
     show(data, output, [*_timing(data), *(f"passed: {fire}" for fire in data.get("past", []))])
 
 
@@ -304,7 +304,7 @@ def explain(
     Also shows how the next daylight saving time change affects it.
     """
     with connected(context) as client:
-        data = client.api.preview_schedule(
+        data = client.preview_schedule(
             schedule=schedule,
             timezone=timezone or None,
             dialect=dialect or None,
@@ -338,7 +338,7 @@ def _timing(data: types.NextFires | types.Preview) -> Iterator[str]:
 def statistics(context: typer.Context, ref: Ref, output: OutputOption = Output.TABLE) -> None:
     """Show statistics of a job's runs: totals, by hour of the week, and trend."""
     with connected(context) as client:
-        data = client.api.jobs.read_statistics(ref)
+        data = client.jobs.read_statistics(ref)
     quantiles = [
         {"of": "duration, ms", **data["duration_ms"]},
         {"of": "lateness, ms", **data["lateness_ms"]},
@@ -375,7 +375,7 @@ def anomalies(
 ) -> None:
     """Check a job's latest runs for anomalies, and list those outside the expected range."""
     with connected(context) as client:
-        data = client.api.jobs.anomalies(ref, detector=detector, runs=runs)
+        data = client.jobs.anomalies(ref, detector=detector, runs=runs)
     title = next(
         candidate["title"]
         for candidate in data["detectors"]
@@ -401,7 +401,7 @@ def _rounded(run: Mapping[str, Any]) -> dict[str, Any]:
 def history(context: typer.Context, ref: Ref, output: OutputOption = Output.TABLE) -> None:
     """List the versions of a job. To list its runs, use `execution list --job`."""
     with connected(context) as client:
-        versions = client.api.jobs.list_versions(ref)["versions"]
+        versions = client.jobs.list_versions(ref)["versions"]
     columns = ("version", "created_at", "created_by", "comment")
     show(versions, output, rows(versions, columns))
 
@@ -410,7 +410,7 @@ def history(context: typer.Context, ref: Ref, output: OutputOption = Output.TABL
 def rollback(context: typer.Context, ref: Ref, version: int) -> None:
     """Restore an earlier version of a job as its newest version."""
     with connected(context) as client:
-        data = client.api.jobs.roll_back(ref, version)
+        data = client.jobs.roll_back(ref, version)
     write(
         f"{reference(data['job'])} is now version {data['new_version']}, as version {version} was"
     )
@@ -428,5 +428,5 @@ def export(
     """Export jobs in another scheduler's format. Unsupported features become comments."""
     with connected(context) as client:
         filters = {"tag": tag, "namespace": namespace or None}
-        response = client.api.send("GET", f"/api/v1/exports/{form}", filters)
+        response = client.send("GET", f"/api/v1/exports/{form}", filters)
     sys.stdout.write(response.content.decode())

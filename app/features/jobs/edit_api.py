@@ -16,14 +16,9 @@ from app.api.deps import (
     find_job,
     services_of,
 )
-from app.api.envelope import (
-    Reply,
-    errors,
-    json_body,
-    patch_body,
-)
+from app.api.envelope import errors, json_body, patch_body
 from app.api.merge import merged, retry_on_version_conflict
-from app.api.problems import answer
+from app.api.problems import Reply, answer
 from app.api.routing import ApiRouter
 from app.features.jobs.documents import dry_run_job, edit_effect, job_model
 from app.features.jobs.schemas import EditedJob, JobDocument

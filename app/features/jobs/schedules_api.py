@@ -9,9 +9,9 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from app.api.deps import find_job, services_of
-from app.api.envelope import Reply, errors
+from app.api.envelope import errors
 from app.api.fire_times import timing_document
-from app.api.problems import fetched, invalid
+from app.api.problems import Reply, fetched, invalid
 from app.api.routing import ApiRouter
 from app.features.jobs.documents import edit_effect
 from app.features.jobs.schemas import Preview

@@ -13,8 +13,8 @@ from analytics.stats.job import describe_drift, job_statistics, moments_of
 from analytics.stats.moments import Moments
 from analytics.stats.trend import Trend
 from app.api.deps import confirm_read, find_job, services_of
-from app.api.envelope import Reply, errors
-from app.api.problems import fetched
+from app.api.envelope import errors
+from app.api.problems import Reply, fetched
 from app.api.routing import ApiRouter
 from app.features.jobs.statistics_schemas import Drift, JobStatistics, Summary, WeekHour
 from engine.core.clock import rfc3339

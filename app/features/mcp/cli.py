@@ -11,7 +11,7 @@ import typer
 
 from app.cli.logins import token_of
 from app.cli.session import print_notice, refuse
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.config.environment import client_environment
 
 
@@ -57,11 +57,11 @@ def mcp(
     url, _, confirmed = root.obj
     key = root.params["api_key"] or client_environment()[1]
 
-    def connect(callers_key: str | None) -> Client:
+    def connect(callers_key: str | None) -> ApiClient:
         if port is not None:  # HTTP callers must use their own key
-            return Client(url, callers_key, confirmed=confirmed)
+            return ApiClient(url, callers_key, confirmed=confirmed)
         # Read the token each time, because the user may log in again while the server runs.
-        return Client(url, key or token_of(url), confirmed=confirmed)
+        return ApiClient(url, key or token_of(url), confirmed=confirmed)
 
     assistant = Assistant(connect, read_only=read_only, by_code=by_code)
     if port is None:
@@ -76,5 +76,6 @@ def mcp(
         listening = socket.create_server(("127.0.0.1", port))
     except OSError as error:
         refuse(f"cannot listen on port {port}: {error.strerror}")
+    listening.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)  # connections inherit it
     print_notice(f"assistants can reach {url} at http://127.0.0.1:{port}/mcp")
     asyncio.run(serve_http(assistant, url, listening))

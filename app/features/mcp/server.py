@@ -21,9 +21,9 @@ from mcp.types.version import is_version_at_least
 from pydantic import BaseModel, ValidationError
 from pydantic.json_schema import GenerateJsonSchema
 
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.client.errors import ApiError, Unreachable
-from app.client.hearing import hearing, warning_words
+from app.client.policy_warnings import collect_warnings, format_warning
 from app.features.mcp import tools
 from app.features.mcp.answers import NOTICE, describe_tool_error, escape_hidden, truncate_result
 from app.features.mcp.codes import ConfirmationCodes
@@ -81,7 +81,7 @@ class Assistant:
 
     def __init__(
         self,
-        connect: Callable[[str | None], Client],
+        connect: Callable[[str | None], ApiClient],
         *,
         read_only: bool = False,
         by_code: bool = False,
@@ -109,7 +109,7 @@ class Assistant:
     ) -> types.ListToolsResult:
         available = list(self.tools.values())
         with suppress(ApiError, Unreachable, ValueError):  # each tool call will report the error
-            caller, _ = await self._run(context, lambda client: client.api.auth.whoami())
+            caller, _ = await self._run(context, lambda client: client.auth.whoami())
             available = [tool for tool in available if tool.is_for(caller["permissions"])]
         return types.ListToolsResult(tools=[describe_tool(tool) for tool in available])
 
@@ -133,13 +133,15 @@ class Assistant:
             return _error_result(describe_tool_error(error))
         return _tool_result(result, warnings)
 
-    async def _run(self, context: Context, call: Callable[[Client], Any]) -> tuple[Any, list[str]]:
+    async def _run(
+        self, context: Context, call: Callable[[ApiClient], Any]
+    ) -> tuple[Any, list[str]]:
         """Run an API call in a thread, returning its result and any policy warnings."""
 
         def run() -> tuple[Any, list[str]]:
-            with closing(self._connect(_key(context))) as client, hearing() as violations:
+            with closing(self._connect(_key(context))) as client, collect_warnings() as violations:
                 result = call(client)
-            return result, [warning_words(violation) for violation in violations]
+            return result, [format_warning(violation) for violation in violations]
 
         return await asyncio.to_thread(run)
 
@@ -147,7 +149,7 @@ class Assistant:
         self,
         context: Context,
         params: types.CallToolRequestParams,
-        plan: Callable[[Client], Change],
+        plan: Callable[[ApiClient], Change],
         code: str,
     ) -> types.CallToolResult | types.InputRequiredResult:
         """Plan a change, and apply it if the user has confirmed it. Otherwise, ask them."""

@@ -13,7 +13,7 @@ from typing import Annotated, Any, Final, Literal, get_type_hints
 
 from pydantic import BaseModel, ConfigDict, Field, create_model
 
-from app.client.client import Client
+from app.client.api import ApiClient
 from engine.model.permission import covers
 
 Json = dict[str, Any]
@@ -38,7 +38,7 @@ class Change:
     """
 
     words: str
-    carry_out: Callable[[Client, str], object] | None
+    carry_out: Callable[[ApiClient, str], object] | None
     details: str = ""
     basis: object = None
 
@@ -115,7 +115,7 @@ def tool(*needs: str, destroys: bool = False) -> Callable[[Callable[..., Any]], 
         takes: dict[str, Any] = {
             name: (hints[name], ... if parameter.default is parameter.empty else parameter.default)
             for name, parameter in inspect.signature(call).parameters.items()
-            if hints[name] is not Client
+            if hints[name] is not ApiClient
         }
         if gives is Change:
             gives, takes[CONFIRM] = Outcome, (_CONFIRM, "")

@@ -9,8 +9,8 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from app.api.deps import Key, Limit, actor_of, confirm_read, services_of
-from app.api.envelope import Reply, errors
-from app.api.problems import Refusal, answer, fetched, not_found
+from app.api.envelope import errors
+from app.api.problems import Refusal, Reply, answer, fetched, not_found
 from app.api.quota import count_test_request
 from app.api.routing import ApiRouter, check, needs
 from app.features.notifications.schemas import Incident as IncidentShape

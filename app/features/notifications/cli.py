@@ -77,11 +77,11 @@ def set_channel(
     }
     with connected(context) as client:
         try:
-            saved = client.api.channels.update(f"{namespace}/{name}", document)
+            saved = client.channels.update(f"{namespace}/{name}", document)
         except ApiError as error:
             if error.code != "NOT_FOUND":
                 raise
-            saved = client.api.channels.create(document)
+            saved = client.channels.create(document)
     write(f"{saved['namespace']}/{saved['name']} leads to {saved['where']}")
 
 
@@ -91,7 +91,7 @@ def test_channel(
 ) -> None:
     """Send a test message to a notification channel now."""
     with connected(context) as client:
-        client.api.channels.test(ref)
+        client.channels.test(ref)
     write(f"{ref} took a message")
 
 
@@ -116,7 +116,7 @@ def list_incidents(
 ) -> None:
     """List incidents, newest first."""
     with connected(context) as client:
-        incidents = client.api.incidents.list(state=state, job_id=job, limit=limit)["incidents"]
+        incidents = client.incidents.list(state=state, job_id=job, limit=limit)["incidents"]
     show(incidents, output, rows(incidents, COLUMNS))
 
 
@@ -126,7 +126,7 @@ def show_incident(
 ) -> None:
     """Show an incident with its jobs, its notifications, and who responded."""
     with connected(context) as client:
-        incident = client.api.incidents.read(identity)
+        incident = client.incidents.read(identity)
     jobs = ", ".join(incident["jobs"][:10])
     recovered = ", ".join(incident.get("recovered", [])[:10])
     lines = [
@@ -158,5 +158,5 @@ def _update_incident(
     context: typer.Context, identity: str, action: Literal["acknowledge", "resolve"], note: str
 ) -> None:
     with connected(context) as client:
-        incident = client.api.incidents.answer(identity, action, note=note)
+        incident = client.incidents.answer(identity, action, note=note)
     write(f"{incident['title']}: {incident['state']}")

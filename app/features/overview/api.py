@@ -10,8 +10,8 @@ from starlette.requests import Request
 
 from app.api.current_runs import count_open, upcoming_runs
 from app.api.deps import confirm_read, services_of, window_us
-from app.api.envelope import Reply, errors
-from app.api.problems import fetched
+from app.api.envelope import errors
+from app.api.problems import Reply, fetched
 from app.api.routing import ApiRouter
 from app.features.overview.schemas import Overview
 

@@ -46,7 +46,7 @@ def timeline(
     The JSON output includes every mark of the timeline.
     """
     with connected(context) as client:
-        board = client.api.timeline(
+        board = client.timeline(
             since=since, until=until, by=by, namespace=namespace, tag=tag, q=text, status=status
         )
     table = []
@@ -81,5 +81,5 @@ def calendar(
 ) -> None:
     """Show a year's runs by day. The JSON output also groups them by hour of the week."""
     with connected(context) as client:
-        heatmap = client.api.read_year(year=year, zone=zone, job_id=job, namespace=namespace)
+        heatmap = client.read_year(year=year, zone=zone, job_id=job, namespace=namespace)
     show(heatmap, output, rows(heatmap["days"], DAYS))

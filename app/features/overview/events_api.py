@@ -11,9 +11,9 @@ from starlette.requests import Request
 from starlette.responses import Response, StreamingResponse
 
 from app.api.deps import actor_of, services_of
-from app.api.envelope import Reply, documents, errors
+from app.api.envelope import documents, errors
 from app.api.middleware.timeouts import STALLED
-from app.api.problems import Refusal, answer, invalid
+from app.api.problems import Refusal, Reply, answer, invalid
 from app.api.routing import ApiRouter
 from app.auth.scoped.events import is_visible
 from app.features.overview.schemas import EventDocument, Events

@@ -44,13 +44,13 @@ def events(
     """Show the latest cluster events, oldest first. With --follow, also stream new ones."""
     filters = {"kind": kind, "namespace": namespace, "q": text}
     with connected(context) as client:
-        page = client.api.events.recent(after=after, limit=limit, **filters)
+        page = client.events.recent(after=after, limit=limit, **filters)
         recent = list(reversed(page["events"]))
         if not follow:
             show(recent, output, columns_of([_HEAD, *(_cells(event) for event in recent)]))
             return
         with suppress(KeyboardInterrupt):
-            for event in chain(recent, client.api.follow_events(after=page["newest"], **filters)):
+            for event in chain(recent, client.follow_events(after=page["newest"], **filters)):
                 write(_line(event, output))
                 sys.stdout.flush()  # the next event may not arrive for a long time
 

@@ -11,8 +11,8 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from app.api.deps import confirm_read, services_of
-from app.api.envelope import Reply, errors
-from app.api.problems import fetched
+from app.api.envelope import errors
+from app.api.problems import Reply, fetched
 from app.api.routing import ApiRouter
 from app.features.overview.schemas import Calendar
 from engine.core.clock import to_datetime

@@ -15,8 +15,8 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from app.api.deps import confirm_read, instant, parse_tag_filters, services_of
-from app.api.envelope import Reply, errors
-from app.api.problems import fetched, invalid
+from app.api.envelope import errors
+from app.api.problems import Reply, fetched, invalid
 from app.api.routing import ApiRouter
 from app.features.overview.schemas import Lane, Mark, Timeline
 from engine.core.clock import rfc3339

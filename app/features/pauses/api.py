@@ -9,8 +9,8 @@ from starlette.requests import Request
 
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, pause_response, services_of
-from app.api.envelope import Reply, errors, json_body
-from app.api.problems import answer, fetched
+from app.api.envelope import errors, json_body
+from app.api.problems import Reply, answer, fetched
 from app.api.routing import ApiRouter, needs
 from app.features.pauses.schemas import Pause, PauseRequest, Pauses
 from app.features.pauses.writes import PauseWrites

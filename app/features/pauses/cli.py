@@ -45,7 +45,7 @@ def pause(
         "note": note,
     }
     with connected(context) as client:
-        data = client.api.pauses.jobs(document)
+        data = client.pauses.jobs(document)
     show(data, output, rows([data], COLUMNS))
 
 
@@ -56,7 +56,7 @@ def resume(
 ) -> None:
     """End a pause now, or cancel it if it has not started yet."""
     with connected(context) as client:
-        data = client.api.pauses.end(identity)
+        data = client.pauses.end(identity)
     show(data, output, [f"{data['id']} ({data['scope']}) is over"])
 
 
@@ -67,7 +67,7 @@ def pauses(
 ) -> None:
     """List pauses, newest first."""
     with connected(context) as client:
-        data = client.api.pauses.list(past=past)
+        data = client.pauses.list(past=past)
     show(data, output, rows(data["pauses"], COLUMNS))
 
 
@@ -85,7 +85,7 @@ def why(
     The explanation is based on recorded events.
     """
     with connected(context) as client:
-        data = client.api.jobs.explain(ref, at=at or None)
+        data = client.jobs.explain(ref, at=at or None)
     lines = [f"{data['at']}: {data['words']}"]
     lines += [f"  {fact['at']}  {fact['words']}" for fact in data["facts"]]
     around = [data["before"] or "none", data["after"] or "none"]

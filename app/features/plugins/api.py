@@ -9,8 +9,8 @@ from starlette.requests import Request
 
 from app.api.body import body_of
 from app.api.deps import confirm_read, node_of, node_services, services_of
-from app.api.envelope import Reply, errors
-from app.api.problems import answer, fetched, invalid
+from app.api.envelope import errors
+from app.api.problems import Reply, answer, fetched, invalid
 from app.api.routing import ApiRouter, needs
 from app.features.plugins.protocol import MODULE_BYTES_MAX
 from app.features.plugins.schemas import PluginModule, PluginStates

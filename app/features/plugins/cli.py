@@ -13,7 +13,7 @@ from app.cli.kind_options import fields_from_options, with_fields_of
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.resources import commands_of
 from app.cli.session import REFUSED, WRONG_USAGE, connected, refuse
-from app.cli.upsert import set_resource
+from app.client.saving import set_resource
 from app.features.plugins.upload import upload_module
 from app.formats.text import read_bytes
 from engine.core.durations import parse_duration
@@ -47,7 +47,7 @@ Name = Annotated[str, typer.Argument(metavar="PLUGIN", help="Name of the plugin.
 def list_plugins(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List plugins with their status on all nodes and the time that their calls take."""
     with connected(context) as client:
-        data = client.api.plugins.list_states()
+        data = client.plugins.list_states()
     show(data, output, _table(data))
 
 
@@ -100,7 +100,7 @@ def set_plugin(context: typer.Context, name: Name, **given: Any) -> None:
     """Update the given settings of a plugin and leave the others unchanged."""
     with connected(context) as client:
         changes = cast("types.PluginRequestPatch", fields_from_options("plugin", given))
-        saved = client.api.plugins.patch(name, changes)
+        saved = client.plugins.patch(name, changes)
     write(f"{saved['name']} is at version {saved['version']}")
 
 
@@ -118,7 +118,7 @@ def disable(context: typer.Context, name: Name) -> None:
 
 def _switch(context: typer.Context, name: str, *, enabled: bool) -> None:
     with connected(context) as client:
-        client.api.plugins.patch(name, {"enabled": enabled})
+        client.plugins.patch(name, {"enabled": enabled})
     write(f"{name} is {'on' if enabled else 'off'}")
 
 

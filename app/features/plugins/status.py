@@ -4,12 +4,11 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Sequence
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import httpx
 
 from app.features.plugins.hooks import Plugins
-from app.features.plugins.schemas import InstalledExtension, PluginState
 from app.features.plugins.usage import merge_usage, summarize_hook_usage
 from app.node.leader_calls import call_node
 from app.writes.refused import Refused
@@ -17,6 +16,9 @@ from engine.core.extensions import installed
 from engine.model.jobs.job import Document
 from engine.model.kinds.plugin import PluginSpec
 from engine.model.resource import Resource
+
+if TYPE_CHECKING:
+    from app.features.plugins.schemas import InstalledExtension, PluginState
 
 PATH: Final = "/internal/plugins"
 TIMEOUT_S: Final = 2.0

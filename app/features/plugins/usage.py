@@ -9,16 +9,18 @@ import re
 import threading
 from collections import deque
 from collections.abc import Iterator, Mapping
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
 from app.features.plugins.protocol import PluginCallResult
-from app.features.plugins.schemas import PluginCalls
 from engine.core.clock import SECOND_US, Clock, rfc3339
 from engine.core.ids import Instant
 from engine.model.jobs.job import Document
+
+if TYPE_CHECKING:
+    from app.features.plugins.schemas import PluginCalls
 
 CONSECUTIVE_ERRORS_MAX: Final = 5
 """Number of consecutive errors after which a plugin is paused."""

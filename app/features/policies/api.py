@@ -14,8 +14,8 @@ from starlette.requests import Request
 
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, services_of
-from app.api.envelope import Reply, documents, errors, json_body
-from app.api.problems import answer, fetched, not_found
+from app.api.envelope import documents, errors, json_body
+from app.api.problems import Reply, answer, fetched, not_found
 from app.api.resource_schemas import shapes_of
 from app.api.routing import ApiRouter, check, needs
 from app.features.policies.builtin_policies import load_builtin_policies

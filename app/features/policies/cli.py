@@ -49,7 +49,7 @@ def preview(context: typer.Context, policy: Policy, output: OutputOption = Outpu
     """Preview a policy's effect on existing jobs and resources, without saving it."""
     with connected(context) as client:
         for document in _documents(context, policy):
-            result = client.api.policies.preview(cast("types.PolicyRequest", document))
+            result = client.policies.preview(cast("types.PolicyRequest", document))
             broken = [
                 {
                     "name": offender["name"],
@@ -131,7 +131,7 @@ def approve(
 ) -> None:
     """Approve a policy exception. Its requester or owner cannot approve it."""
     with connected(context) as client:
-        approved = client.api.exceptions.approve(ref)
+        approved = client.exceptions.approve(ref)
     write(f"{ref} holds until {approved['until']}, approved by {approved['approved_by']}")
 
 
@@ -146,7 +146,7 @@ def _documents(context: typer.Context, source: str) -> list[dict[str, Any]]:
         return [document for document in documents if document.get("kind", "policy") == "policy"]
     library = [dict(policy) for policy in load_builtin_policies() if policy["id"] == source]
     with connected(context) as client:
-        stored = [dict(policy) for policy in client.api.policies.list() if policy["id"] == source]
+        stored = [dict(policy) for policy in client.policies.list() if policy["id"] == source]
     if not stored and not library:
         refuse(f"there is no policy or file named {source}")
     return stored or library

@@ -7,8 +7,7 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from app.api.deps import confirm_read, services_of
-from app.api.envelope import Reply
-from app.api.problems import fetched
+from app.api.problems import Reply, fetched
 from app.api.routing import ApiRouter
 from app.features.quotas.schemas import NamespacesUse, SemaphoresUse
 from app.features.quotas.usage import namespaces_in_use, semaphores_in_use

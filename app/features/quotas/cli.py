@@ -10,7 +10,7 @@ import typer
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.resources import commands_of
 from app.cli.session import WRONG_USAGE, connected, refuse
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.client.errors import ApiError
 from app.client.saving import create_or_replace
 
@@ -36,7 +36,7 @@ QUOTA_BY_COUNTER: Final = {
 def list_quotas(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List namespaces with their usage of each quota."""
     with connected(context) as client:
-        usage = client.api.namespaces.use_of()["namespaces"]
+        usage = client.namespaces.use_of()["namespaces"]
     table = [
         entry | {name: _format_usage(entry, name) for name in QUOTA_BY_COUNTER} for entry in usage
     ]
@@ -91,9 +91,9 @@ def set_quotas(
     write(f"{namespace}: {summary or 'no quotas'}")
 
 
-def _namespace_document(client: Client, namespace: str) -> dict[str, Any]:
+def _namespace_document(client: ApiClient, namespace: str) -> dict[str, Any]:
     try:
-        return dict(client.api.namespaces.read(namespace))
+        return dict(client.namespaces.read(namespace))
     except ApiError as error:
         if error.code != "NOT_FOUND":
             raise
@@ -127,7 +127,7 @@ def set_semaphore(
 def who(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List the runs that hold a semaphore permit, and those that are waiting for one."""
     with connected(context) as client:
-        usage = client.api.semaphores.use_of()["semaphores"]
+        usage = client.semaphores.use_of()["semaphores"]
     table = [
         {"semaphore": f"{semaphore['namespace']}/{semaphore['name']}", "state": state, **run}
         for semaphore in usage

@@ -10,7 +10,7 @@ from app.cli.kind_options import fields_from_options, with_fields_of
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.resources import commands_of
 from app.cli.session import connected
-from app.cli.upsert import set_resource
+from app.client.saving import set_resource
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -36,7 +36,7 @@ JOB_COLUMNS: Final = ("job", "regions", "why", "owner", "placement")
 def status(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """Show each region's status, its number of jobs, and which regions took over its jobs."""
     with connected(context) as client:
-        states = client.api.regions.states()
+        states = client.regions.states()
     notes = []
     if not states["runs_jobs"]:
         notes.append(
@@ -76,7 +76,7 @@ def jobs(
     """Show the region in which each job runs, and the reason."""
     with connected(context) as client:
         filters = {"job": job, "q": words, "region": region, "owner": owner}
-        page: types.PlacedJobs = client.api.request(
+        page: types.PlacedJobs = client.request(
             "GET", "/api/v1/regions/-/jobs", {**filters, "limit": limit, "offset": offset}
         )
     lines = [
@@ -95,7 +95,7 @@ def conflicts(
 ) -> None:
     """List conflicts between concurrent edits, and what differs between regions."""
     with connected(context) as client:
-        page = client.api.regions.conflicts(limit=limit)
+        page = client.regions.conflicts(limit=limit)
     lines = [
         {**conflict, "fields": ", ".join(field["field"] for field in conflict["fields"])}
         for conflict in page["conflicts"]
@@ -124,7 +124,7 @@ def resolve(
     with connected(context) as client:
         # The node validates `take`, and reports the accepted values.
         decision = {"conflict": conflict, "take": take}
-        response = client.api.request("POST", "/api/v1/regions/-/conflicts", document=decision)
+        response = client.request("POST", "/api/v1/regions/-/conflicts", document=decision)
     show(response, output, [f"{conflict} is decided"])
 
 

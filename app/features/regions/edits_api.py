@@ -10,8 +10,8 @@ from starlette.requests import Request
 
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, node_services
-from app.api.envelope import Reply, errors, json_body
-from app.api.problems import answer, fetched, not_found
+from app.api.envelope import errors, json_body
+from app.api.problems import Reply, answer, fetched, not_found
 from app.api.routing import ApiRouter
 from app.features.regions.conflicts import conflicts_of, resolve_conflict
 from app.features.regions.edit_feed import DOCUMENTS_PER_REQUEST_MAX, documents_of, edits_after

@@ -4,13 +4,15 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
-from app.features.regions.schemas import PlacedJob
 from engine.core.ids import JobId
 from engine.federation.region_choice import RegionChoice
 from engine.model.jobs.job import Job, JobSpec
 from engine.state.view import View
+
+if TYPE_CHECKING:
+    from app.features.regions.schemas import PlacedJob
 
 NOWHERE: Final = "-"
 """The region filter for jobs that no region may run at the moment."""

@@ -8,8 +8,7 @@ from starlette.requests import Request
 
 from app.api.body import read_object
 from app.api.deps import node_of
-from app.api.envelope import Reply
-from app.api.problems import answer
+from app.api.problems import Reply, answer
 from app.api.routing import ApiRouter
 from app.features.regions.wiring import coordinator
 

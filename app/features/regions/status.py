@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, Final, cast
+from typing import TYPE_CHECKING, Any, Final, cast
 
 from app.features.regions.locator import JobLocator, RegionJobCounts
-from app.features.regions.schemas import RegionState, RegionStates, RegionStatus
 from engine.core.clock import Clock, rfc3339
 from engine.federation.members import AWAY, Member
 from engine.federation.peer import LOST_US
 from engine.model.resource import REGION
 from engine.state.view import View
+
+if TYPE_CHECKING:
+    from app.features.regions.schemas import RegionState, RegionStates, RegionStatus
 
 NEW: Final = "new"
 """The state of a region that is not part of the agreed membership yet."""
@@ -59,7 +61,7 @@ def _region(
     return {
         "region": name,
         "is_own": is_own,
-        "state": cast(RegionState, member.state) if member else NEW,
+        "state": cast("RegionState", member.state) if member else NEW,
         "is_responding": is_own or (None if silent_us is None else silent_us < LOST_US),
         "country": member.country if member else "",
         "latitude": member.latitude if member else None,

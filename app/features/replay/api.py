@@ -26,8 +26,8 @@ from analytics.replay.session import Move, Session
 from analytics.replay.view import views
 from app.api.body import read_object
 from app.api.deps import confirm_read, services_of
-from app.api.envelope import Reply, documents, errors, json_body
-from app.api.problems import answer, encode, fetched, not_found
+from app.api.envelope import documents, errors, json_body
+from app.api.problems import Reply, answer, encode, fetched, not_found
 from app.api.routing import ApiRouter
 from app.features.executions.api import find_execution
 from app.features.replay.schemas import (

@@ -101,7 +101,7 @@ def compare(
 ) -> None:
     """Compare two runs side by side. Exits with code 1 if they behaved differently."""
     with connected(context) as client:
-        data = client.api.executions.compare(left, right)
+        data = client.executions.compare(left, right)
     show(data, output, _comparison_lines(data))
     if data["first_difference"] is not None:
         raise typer.Exit(REFUSED)

@@ -11,7 +11,7 @@ import typer
 from app.cli.logins import token_of
 from app.cli.output import write
 from app.cli.session import print_notice, refuse
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.config.environment import client_environment
 from app.features.replay.debugger.extension import write_extension
 from app.features.replay.debugger.serving import HOST, DebugServer, serve_debug_session
@@ -45,14 +45,14 @@ def debug(
     usual, _, confirmed = root.obj
     key = root.params["api_key"] or client_environment()[1]
 
-    def connect(url: str) -> Client:
+    def connect(url: str) -> ApiClient:
         """Create a client, sending the API key only to the node that it was configured for.
 
         An editor's folder settings must not be able to redirect the key to another URL.
         """
         node_url = url or usual
         node_key = key if node_url == usual else None
-        return Client(node_url, node_key or token_of(node_url), confirmed=confirmed)
+        return ApiClient(node_url, node_key or token_of(node_url), confirmed=confirmed)
 
     if port is None:
         if sys.stdin.isatty():

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from app.client.client import Client
+from app.client.api import ApiClient
 
 
 def download_session(
-    client: Client,
+    client: ApiClient,
     execution_id: str,
     form: str = "json",
     *,
@@ -19,4 +19,4 @@ def download_session(
     """Return a run's replay session as a JSON or HTML file."""
     path = f"/api/v1/executions/{execution_id}/replay.{form}"
     params = {"cursor": cursor, "breakpoint": breakpoints, "watch": watches}
-    return client.api.send("GET", path, params).content
+    return client.send("GET", path, params).content

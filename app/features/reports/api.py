@@ -24,9 +24,9 @@ from app.api.deps import (
     parse_tag_filters,
     services_of,
 )
-from app.api.envelope import Reply, errors
+from app.api.envelope import errors
 from app.api.paging import decode_cursor, encode_cursor
-from app.api.problems import answer, fetched, invalid, not_found
+from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter
 from app.features.reports.report_dispatch import record_of
 from app.features.reports.schemas import ReportDocument, ReportKinds, WrittenReports

@@ -13,9 +13,9 @@ from starlette.requests import Request
 
 from app.api.body import read_object
 from app.api.deps import IfVersion, Key, actor_of, confirm_read, services_of
-from app.api.envelope import Reply, documents, json_body, patch_body
+from app.api.envelope import documents, json_body, patch_body
 from app.api.merge import merged, retry_on_version_conflict
-from app.api.problems import answer, fetched, invalid
+from app.api.problems import Reply, answer, fetched, invalid
 from app.api.resource_schemas import shapes_of
 from app.api.resources import find_resource, resource_responses
 from app.api.routing import ApiRouter, needs

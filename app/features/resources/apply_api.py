@@ -10,8 +10,8 @@ from starlette.requests import Request
 
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, services_of
-from app.api.envelope import Reply, errors, json_body
-from app.api.problems import answer, invalid
+from app.api.envelope import errors, json_body
+from app.api.problems import Reply, answer, invalid
 from app.api.resources import planned_change
 from app.api.routing import ApiRouter
 from app.features.jobs.apply_api import plan_job_changes, result_of, write_job_changes

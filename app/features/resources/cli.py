@@ -18,7 +18,7 @@ from app.cli.documents import job_ref, read_documents
 from app.cli.field_help import UnknownKindOrField, describe_field_path
 from app.cli.output import Output, OutputOption, columns_of, fields, rows, show, write
 from app.cli.session import REFUSED, WRONG_USAGE, connected, refuse
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.features.calendars.schemas import CalendarRequest
 from app.features.jobs.schemas import JobDocument
 from app.features.sql.schemas import QueryRequest
@@ -74,9 +74,7 @@ def apply(
         done = [
             result
             for batch in _batches(file)
-            for result in client.api.apply_documents({"documents": batch}, dry_run=dry_run)[
-                "documents"
-            ]
+            for result in client.apply_documents({"documents": batch}, dry_run=dry_run)["documents"]
         ]
     show(done, output, rows(done, ("kind", "name", "result")))
     if dry_run and any(result["result"] != "unchanged" for result in done):
@@ -88,7 +86,7 @@ def diff(context: typer.Context, file: Files) -> None:
     differs = False
     with connected(context) as client:
         for batch in _batches(file):
-            plan = client.api.apply_documents({"documents": batch}, dry_run=True, detail=True)
+            plan = client.apply_documents({"documents": batch}, dry_run=True, detail=True)
             for result in plan["documents"]:
                 if result["result"] == "unchanged":
                     continue
@@ -146,11 +144,11 @@ def get(
             columns = ["namespace", "name", "version", "updated_by"]
             items: Sequence[Mapping[str, Any]]
             if plural in JOB:
-                items = list(client.api.jobs.list())
+                items = list(client.jobs.list())
             elif plural in WORKFLOW:
-                items = client.api.workflows.list(limit=1000)["workflows"]
+                items = client.workflows.list(limit=1000)["workflows"]
             else:
-                items = client.api.request("GET", f"/api/v1/{plural}")[plural]
+                items = client.request("GET", f"/api/v1/{plural}")[plural]
                 about = next(
                     candidate for candidate in KINDS.values() if candidate.plural == plural
                 )
@@ -166,11 +164,11 @@ def get(
     show(item, output or Output.YAML, fields(item))
 
 
-def read_document(client: Client, plural: str, ref: str) -> dict[str, Any]:
+def read_document(client: ApiClient, plural: str, ref: str) -> dict[str, Any]:
     """Fetch a job, a workflow or a resource, given the plural of its kind."""
     if plural in (*JOB, *WORKFLOW):
         ref = job_ref(ref)
-    document: dict[str, Any] = client.api.request("GET", f"/api/v1/{plural}/{ref}")
+    document: dict[str, Any] = client.request("GET", f"/api/v1/{plural}/{ref}")
     return document
 
 
@@ -179,9 +177,9 @@ def delete(context: typer.Context, kind: Kind, ref: Ref) -> None:
     plural = plural_of(kind)
     with connected(context) as client:
         if plural in (*JOB, *WORKFLOW):
-            client.api.jobs.delete(job_ref(ref))
+            client.jobs.delete(job_ref(ref))
         else:
-            client.api.request("DELETE", f"/api/v1/{plural}/{ref}")
+            client.request("DELETE", f"/api/v1/{plural}/{ref}")
     write(f"{ref} deleted")
 
 

@@ -13,10 +13,9 @@ import typer
 
 from app.cli.output import write
 from app.cli.session import connected, print_notice, refuse
-from app.client.client import Client
+from app.client.api import ApiClient
+from app.client.documents import SET_BY_CHRONOS, as_written
 from app.client.errors import ApiError, Unreachable
-from app.client.jobs import SET_BY_CHRONOS
-from app.client.resources import as_written
 from app.config.environment import editor_command
 from app.features.resources.cli import JOB, WORKFLOW, Kind, Ref, plural_of, read_document
 from app.formats.document import parse, write_yaml
@@ -53,7 +52,9 @@ def edit(context: typer.Context, kind: Kind, ref: Ref) -> None:
     write(f"{kind} {ref} is at version {version}" if version else "nothing was changed")
 
 
-def _load_for_editing(client: Client, plural: str, ref: str) -> tuple[Json, Callable[[Json], Json]]:
+def _load_for_editing(
+    client: ApiClient, plural: str, ref: str
+) -> tuple[Json, Callable[[Json], Json]]:
     """Return an editable document, and a function that saves it if its version is unchanged."""
     stored = read_document(client, plural, ref)
     version = stored["version"]
@@ -61,7 +62,7 @@ def _load_for_editing(client: Client, plural: str, ref: str) -> tuple[Json, Call
         ref = stored["id"]
     else:
         stored = as_written(stored) | {"version": version}
-    return stored, lambda document: client.api.request(
+    return stored, lambda document: client.request(
         "PUT", f"/api/v1/{plural}/{ref}", document=document, if_match=version
     )
 

@@ -8,8 +8,7 @@ from fastapi import Depends
 from starlette.requests import Request
 
 from app.api.deps import confirm_read, services_of
-from app.api.envelope import Reply
-from app.api.problems import fetched
+from app.api.problems import Reply, fetched
 from app.api.resource_schemas import KindOfThing, Kinds, UnknownKind
 from app.api.routing import ApiRouter
 from engine.model.kinds import KINDS

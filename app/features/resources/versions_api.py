@@ -9,8 +9,8 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from app.api.deps import Key, actor_of, confirm_read, services_of
-from app.api.envelope import Reply, errors
-from app.api.problems import answer, fetched, not_found
+from app.api.envelope import errors
+from app.api.problems import Reply, answer, fetched, not_found
 from app.api.resource_schemas import ResourceVersion, ResourceVersions, RolledBackResource
 from app.api.resources import find_resource, resource_responses
 from app.api.routing import ApiRouter, needs

@@ -29,7 +29,7 @@ def history(
     """
     plural = plural_of(kind)
     with connected(context) as client:
-        data = client.api.request("GET", f"{_versions_root(plural, ref)}/versions")
+        data = client.request("GET", f"{_versions_root(plural, ref)}/versions")
     columns = ["version", "created_at", "created_by", "comment"]
     if patch:
         show(data, output, _patches(f"{kind} {ref}", data["versions"]))
@@ -72,7 +72,7 @@ def rollback(context: typer.Context, kind: Kind, ref: Ref, version: int) -> None
     """
     plural = plural_of(kind)
     with connected(context) as client:
-        done = client.api.request("POST", f"{_versions_root(plural, ref)}/rollback/{version}")
+        done = client.request("POST", f"{_versions_root(plural, ref)}/rollback/{version}")
     write(f"{kind} {ref} is now version {done['new_version']}, as version {version} was")
     if secrets := done.get("kept"):
         write(f"{', '.join(secrets)} not rolled back: earlier secret values are not stored")

@@ -12,8 +12,8 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from app.api.deps import actor_of, confirm_read, node_of, services_of
-from app.api.envelope import Reply, errors
-from app.api.problems import fetched, invalid, not_found
+from app.api.envelope import errors
+from app.api.problems import Reply, fetched, invalid, not_found
 from app.api.routing import ApiRouter
 from app.features.search.manual import pages
 from app.features.search.results import SearchScope

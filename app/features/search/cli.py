@@ -28,7 +28,7 @@ def search(
 ) -> None:
     """Search jobs, runs, anomalies, templates, pages and actions, best match first."""
     with connected(context) as client:
-        response = client.api.search(q=" ".join(words), limit=limit)
+        response = client.search(q=" ".join(words), limit=limit)
     results = response["results"]
     table = [{**result, "id": result["params"].get("id", "")} for result in results]
     show(results, output, rows(table, COLUMNS))
@@ -50,4 +50,4 @@ def manual(
 ) -> None:
     """Print a page of the manual as Markdown."""
     with connected(context) as client:
-        write(client.api.read_manual(quote(name))["text"])
+        write(client.read_manual(quote(name))["text"])

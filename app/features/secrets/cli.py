@@ -10,7 +10,7 @@ import typer
 from app.cli.files import prompt_secret, read_text
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import connected
-from app.cli.upsert import set_resource
+from app.client.saving import set_resource
 
 app = typer.Typer(
     help="Manage secrets: values that jobs can refer to and that are never displayed.",
@@ -33,7 +33,7 @@ def list_secrets(
 ) -> None:
     """List secrets, and how many jobs use each one."""
     with connected(context) as client:
-        secrets = client.api.secrets.list(namespace=namespace)
+        secrets = client.secrets.list(namespace=namespace)
     lines = [
         secret | {"used_by": f"{len(secret['used_by'])} jobs", "hosts": ", ".join(secret["hosts"])}
         for secret in secrets
@@ -98,7 +98,7 @@ def move(
 ) -> None:
     """Move credentials embedded in jobs into separate secrets that the jobs refer to."""
     with connected(context) as client:
-        data = client.api.secrets.move({"jobs": jobs or []}, dry_run=dry_run)
+        data = client.secrets.move({"jobs": jobs or []}, dry_run=dry_run)
     show(data, output, rows(data["moved"], ("job", "field", "secret")))
     if data["more"]:
         write("there are more jobs: repeat the command")
@@ -108,5 +108,5 @@ def move(
 def delete(context: typer.Context, ref: Ref) -> None:
     """Delete a secret that no job uses."""
     with connected(context) as client:
-        client.api.secrets.delete(ref)
+        client.secrets.delete(ref)
     write(f"{ref} deleted")

@@ -9,8 +9,8 @@ from fastapi import Query
 from starlette.requests import Request
 
 from app.api.deps import services_of
-from app.api.envelope import Reply, errors
-from app.api.problems import answer
+from app.api.envelope import errors
+from app.api.problems import Reply, answer
 from app.api.resources import find_resource
 from app.api.routing import ApiRouter
 from app.features.secrets.schemas import VaultAnswer, VaultAnswers

@@ -10,7 +10,7 @@ from app.cli.kind_options import fields_from_options, with_fields_of
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.resources import commands_of
 from app.cli.session import REFUSED, connected
-from app.cli.upsert import set_resource
+from app.client.saving import set_resource
 
 app = commands_of(
     "vault",
@@ -43,7 +43,7 @@ def ask_vaults(
 ) -> None:
     """Test that the node can log in to vaults. Exits with code 1 if a login fails."""
     with connected(context) as client:
-        results = client.api.vaults.ask(name=name or None)["vaults"]
+        results = client.vaults.ask(name=name or None)["vaults"]
     lines = [result | {"answer": result["fault"] or "login succeeded"} for result in results]
     show({"vaults": results}, output, rows(lines, ("vault", "node", "took_ms", "answer")))
     if any(result["fault"] for result in results):

@@ -13,8 +13,8 @@ from starlette.requests import Request
 
 from app.api.body import read_object
 from app.api.deps import services_of
-from app.api.envelope import Reply, errors, json_body
-from app.api.problems import answer, fetched, not_found
+from app.api.envelope import errors, json_body
+from app.api.problems import Reply, answer, fetched, not_found
 from app.api.routing import ApiRouter
 from app.features.sql.schemas import SqlCancelled, SqlQuestion, SqlRows, SqlRunning, SqlSchema
 from app.features.sql.sql_query import parse_sql_query, run_sql_query

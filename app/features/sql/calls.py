@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.sdk.chronos_client.course import data_of
 
 if TYPE_CHECKING:
@@ -26,17 +26,17 @@ class ResultFile(NamedTuple):
     truncated: bool
 
 
-def download_result(client: Client, query: types.SqlQuestion, form: str) -> ResultFile:
+def download_result(client: ApiClient, query: types.SqlQuestion, form: str) -> ResultFile:
     """Run a query, and return its result as csv, arrow or parquet."""
     headers = {"Accept": MEDIA[form]}
-    response = client.api.send("POST", "/api/v1/sql", document=query, headers=headers)
+    response = client.send("POST", "/api/v1/sql", document=query, headers=headers)
     return ResultFile(response.content, response.headers.get("X-Chronos-Truncated") == "true")
 
 
-def translate_question(client: Client, question: str, timezone: str) -> types.Statement:
+def translate_question(client: ApiClient, question: str, timezone: str) -> types.Statement:
     """Translate a question about past runs into SQL, without running it."""
     body: types.Question = {"input": question, "timezone": timezone}
     statement: types.Statement = data_of(
-        client.api.send("POST", "/api/v1/assistant/query", document=body, timeout=MODEL_TIMEOUT_S)
+        client.send("POST", "/api/v1/assistant/query", document=body, timeout=MODEL_TIMEOUT_S)
     )
     return statement

@@ -12,7 +12,7 @@ from app.cli.documents import read_documents
 from app.cli.files import read_text, text_or_file
 from app.cli.output import Output, OutputOption, cell, columns_of, rows, show, write
 from app.cli.session import connected, print_notice, refuse
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.client.errors import ApiError
 from app.features.sql.calls import MEDIA, download_result
 from app.formats.document import write_yaml
@@ -75,9 +75,7 @@ def sql(
             _write_rows(client, text, options, file)
             return
         show_sql_result(
-            _cancellable(
-                client, lambda key: client.api.sql.run({**options, "sql": text, "id": key})
-            ),
+            _cancellable(client, lambda key: client.sql.run({**options, "sql": text, "id": key})),
             output,
         )
 
@@ -92,7 +90,7 @@ def list_queries(
 ) -> None:
     """List saved queries, with user-defined queries before the built-in ones."""
     with connected(context) as client:
-        queries = client.api.queries.list(q=q)["queries"]
+        queries = client.queries.list(q=q)["queries"]
     show(queries, output, rows(queries, COLUMNS))
 
 
@@ -100,7 +98,7 @@ def list_queries(
 def show_query(context: typer.Context, name: Name, output: OutputOption = Output.YAML) -> None:
     """Show a saved query in a form that you can edit and save again."""
     with connected(context) as client:
-        data = client.api.queries.read(name)
+        data = client.queries.read(name)
     show(data, output, write_yaml(data).splitlines())
 
 
@@ -138,10 +136,10 @@ def run(
     with connected(context) as client:
         options["parameters"] = parameters_of(param)
         if file is not None:
-            _write_rows(client, client.api.queries.read(name)["sql"], options, file)
+            _write_rows(client, client.queries.read(name)["sql"], options, file)
             return
         show_sql_result(
-            _cancellable(client, lambda key: client.api.queries.run(name, {**options, "id": key})),
+            _cancellable(client, lambda key: client.queries.run(name, {**options, "id": key})),
             output,
         )
 
@@ -150,7 +148,7 @@ def run(
 def delete(context: typer.Context, name: Name) -> None:
     """Delete a saved query."""
     with connected(context) as client:
-        client.api.queries.delete(name)
+        client.queries.delete(name)
     write(f"{name} deleted")
 
 
@@ -158,7 +156,7 @@ def delete(context: typer.Context, name: Name) -> None:
 def running(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List the SQL queries that are running on the node."""
     with connected(context) as client:
-        queries = client.api.sql.list_running()["queries"]
+        queries = client.sql.list_running()["queries"]
     show(queries, output, rows(queries, ("id", "started_at", "sql")))
 
 
@@ -169,7 +167,7 @@ def cancel(
 ) -> None:
     """Cancel a running SQL query."""
     with connected(context) as client:
-        client.api.sql.cancel(identity)
+        client.sql.cancel(identity)
     write(f"{identity} cancelled")
 
 
@@ -198,20 +196,20 @@ def _parse_value(text: str) -> Any:
     return {"true": True, "false": False}.get(text, text)
 
 
-def _cancellable(client: Client, run_query: Callable[[str], T]) -> T:
+def _cancellable(client: ApiClient, run_query: Callable[[str], T]) -> T:
     """Run a query so that Ctrl+C cancels it on the node, instead of only ending the wait."""
     key = new_query_id()
     try:
         return run_query(key)
     except KeyboardInterrupt:
         try:
-            client.api.sql.cancel(key)
+            client.sql.cancel(key)
         except ApiError:
             refuse("the query had already finished", INTERRUPTED)
         refuse("cancelled", INTERRUPTED)
 
 
-def _write_rows(client: Client, text: str, options: types.QueryRun, file: Path) -> None:
+def _write_rows(client: ApiClient, text: str, options: types.QueryRun, file: Path) -> None:
     form = file.suffix.removeprefix(".")
     if form not in MEDIA or options["explain"] or options["analyze"]:
         hint = (
@@ -252,13 +250,13 @@ def _warn_truncated(count: int) -> None:
     print_notice(f"there are more than {count} rows; raise --limit or narrow the query")
 
 
-def _save(client: Client, document: Document) -> types.Query:
+def _save(client: ApiClient, document: Document) -> types.Query:
     query = cast("types.QueryRequest", document)  # the node validates it
     if not document.get("version"):
         try:
-            client.api.queries.read(str(document.get("name", "")) or "?")
+            client.queries.read(str(document.get("name", "")) or "?")
         except ApiError as error:
             if error.status == HTTP_NOT_FOUND:
-                return client.api.queries.create(query)
+                return client.queries.create(query)
             raise
-    return client.api.queries.update(query["name"], query)
+    return client.queries.update(query["name"], query)

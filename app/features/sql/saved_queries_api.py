@@ -18,14 +18,9 @@ from app.api.deps import (
     confirm_read,
     services_of,
 )
-from app.api.envelope import (
-    Reply,
-    errors,
-    json_body,
-    patch_body,
-)
+from app.api.envelope import errors, json_body, patch_body
 from app.api.merge import merged, retry_on_version_conflict
-from app.api.problems import Refusal, answer, fetched, invalid, not_found
+from app.api.problems import Refusal, Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.sql.saved_queries import all_queries, built_in_queries, find_query
 from app.features.sql.schemas import Queries, QueryDeleted, QueryRequest, QueryRun, SqlRows

@@ -10,8 +10,7 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from app.api.deps import services_of
-from app.api.envelope import Reply
-from app.api.problems import answer
+from app.api.problems import Reply, answer
 from app.features.sql.schemas import SqlRows
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem

@@ -9,8 +9,8 @@ from starlette.requests import Request
 
 from app.api.body import read_object
 from app.api.deps import Key, Limit, actor_of, confirm_read, instant, node_services, services_of
-from app.api.envelope import Reply, errors, json_body
-from app.api.problems import answer, fetched
+from app.api.envelope import errors, json_body
+from app.api.problems import Reply, answer, fetched
 from app.api.resources import find_resource
 from app.api.routing import ApiRouter, needs
 from app.features.jobs.versions_api import catch_up

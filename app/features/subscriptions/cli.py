@@ -30,7 +30,7 @@ def status(
 ) -> None:
     """Show a subscription's delivery status and the events that could not be delivered."""
     with connected(context) as client:
-        state = client.api.subscriptions.status(name, limit=limit)
+        state = client.subscriptions.status(name, limit=limit)
     lines = [
         f"{state['state']}: {state['fault']}" if state["fault"] else state["state"],
         *(
@@ -61,6 +61,6 @@ def resend(
 ) -> None:
     """Redeliver events to a subscription."""
     with connected(context) as client:
-        response = client.api.subscriptions.resend_events(name, {"since": since})
+        response = client.subscriptions.resend_events(name, {"since": since})
     subject = f"all events since {since}" if since else "the events that were given up"
     show(response, output, [f"{subject} are delivered to {name} again"])

@@ -11,8 +11,8 @@ from starlette.requests import Request
 
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, services_of
-from app.api.envelope import Reply, errors, json_body
-from app.api.problems import answer, fetched, not_found
+from app.api.envelope import errors, json_body
+from app.api.problems import Reply, answer, fetched, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.targets.schemas import Switched, SwitchRequest, TargetsUse, TargetUse
 from app.features.targets.status import SPAN_US, jobs_by_target, target_in_use, targets_in_use

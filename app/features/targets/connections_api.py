@@ -6,8 +6,8 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from app.api.deps import services_of
-from app.api.envelope import Reply, errors
-from app.api.problems import Refusal, answer
+from app.api.envelope import errors
+from app.api.problems import Refusal, Reply, answer
 from app.api.quota import count_test_request
 from app.api.resources import find_resource
 from app.api.routing import ApiRouter, check

@@ -10,7 +10,7 @@ from app.cli.kind_options import fields_from_options, with_fields_of
 from app.cli.output import write
 from app.cli.resources import commands_of
 from app.cli.session import connected
-from app.cli.upsert import set_resource
+from app.client.saving import set_resource
 
 app = commands_of(
     "connection",
@@ -42,7 +42,7 @@ def test_connection(context: typer.Context, ref: Ref) -> None:
     Exits with code 1 if it cannot.
     """
     with connected(context) as client:
-        tried = client.api.connections.test(ref)
+        tried = client.connections.test(ref)
     write(f"{tried['connection']} works from {tried['node']}, in {tried['took_ms']:.0f} ms")
     if tried.get("warning"):
         write(f"warning: {tried['warning']}")

@@ -6,8 +6,7 @@ from functools import cache
 
 from starlette.requests import Request
 
-from app.api.envelope import Reply
-from app.api.problems import fetched
+from app.api.problems import Reply, fetched
 from app.api.routing import ApiRouter
 from app.features.targets.protocols_schemas import ProtocolOfJobs, Protocols
 from engine.core.extras import LIBRARIES, missing_extra

@@ -18,10 +18,11 @@ from app.api.deps import (
     job_response,
     services_of,
 )
-from app.api.envelope import Reply, documents, errors, json_body
+from app.api.envelope import documents, errors, json_body
 from app.api.fire_times import timing_document
-from app.api.problems import answer, fetched, invalid
+from app.api.problems import Reply, answer, fetched, invalid
 from app.api.routing import ApiRouter, needs
+from app.features.jobs.documents import job_model
 from app.features.jobs.schemas import Job
 from app.features.templates.api_common import (
     Namespace,
@@ -206,7 +207,7 @@ async def install_template(
     parse_template_job(document, secrets, services.gate.jobs.defaults)
     jobs = await services.gate.jobs.create([document], actor=actor_of(request), request_id=key)
     headers = {"Location": f"/api/v1/jobs/{jobs[0].id}"}
-    return answer(job_response(services, jobs[0]), 201, headers)
+    return answer(job_model(services, jobs[0]), 201, headers)
 
 
 def _requested_template(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.sdk.chronos_client.course import data_of
 
 if TYPE_CHECKING:
@@ -17,14 +17,16 @@ def split_ref(ref: str) -> tuple[str, str]:
     return category, name
 
 
-def export_yaml(client: Client, ref: str, namespace: str | None, version: str | None = None) -> str:
+def export_yaml(
+    client: ApiClient, ref: str, namespace: str | None, version: str | None = None
+) -> str:
     """Export a template as YAML that can be published."""
     params = {"namespace": namespace, "version": version}
-    return client.api.send("GET", f"/api/v1/templates/{ref}/export", params).text
+    return client.send("GET", f"/api/v1/templates/{ref}/export", params).text
 
 
 def publish_yaml(
-    client: Client,
+    client: ApiClient,
     text: str,
     namespace: str | None,
     *,
@@ -32,7 +34,7 @@ def publish_yaml(
     idempotency_key: str | None = None,
 ) -> types.TemplateDetail:
     """Publish a template as YAML text, which the node stores with its comments and layout."""
-    response = client.api.send(
+    response = client.send(
         "POST",
         "/api/v1/templates",
         {"namespace": namespace or None, "dry_run": dry_run},

@@ -72,7 +72,7 @@ def list_templates(
 ) -> None:
     """List job templates, best match first."""
     with connected(context) as client:
-        data = client.api.templates.list(q=q, category=category, tag=tag, namespace=namespace)
+        data = client.templates.list(q=q, category=category, tag=tag, namespace=namespace)
     templates = data["templates"]
     lines = rows(
         [{**template, "tags": ", ".join(template["tags"])} for template in templates], COLUMNS
@@ -90,7 +90,7 @@ def get(
 ) -> None:
     """Show a template's description and its variables."""
     with connected(context) as client:
-        data = client.api.templates.read(*split_ref(template), namespace=namespace, version=version)
+        data = client.templates.read(*split_ref(template), namespace=namespace, version=version)
     head = {key: data.get(key) for key in ("title", "version", "description", "documentation")}
     head["versions"] = ", ".join(entry["version"] for entry in data["versions"])
     show(data, output, [*fields(head), "", *_variables(data["variables"])])
@@ -137,7 +137,7 @@ def preview(
     """Preview the job that a template would create, and its next fire times."""
     with connected(context) as client:
         request = _request(_collect_values(values, set_values, set_files), name, namespace, version)
-        data = client.api.templates.preview(*split_ref(template), request)
+        data = client.templates.preview(*split_ref(template), request)
     job = write_yaml(data["job"]).splitlines()
     show(data, output, [*job, "", data["words"], *rows(data["next"], ("utc", "local"))])
 
@@ -160,7 +160,7 @@ def install(
     """Create a job from a template. The job is disabled unless you pass --enable."""
     with connected(context) as client:
         request = _request(_collect_values(values, set_values, set_files), name, namespace, version)
-        job = client.api.templates.install(*split_ref(template), {**request, "enabled": enable})
+        job = client.templates.install(*split_ref(template), {**request, "enabled": enable})
     state = f"next run {job['next_run']}" if job["enabled"] else "disabled"
     show(job, output, [f"{reference(job)} created from {template} ({job['id']}), {state}"])
 
@@ -176,7 +176,7 @@ def instances(
 ) -> None:
     """List the jobs created from templates, and whether each can be upgraded."""
     with connected(context) as client:
-        data = client.api.templates.list_instances(template=template, namespace=namespace)
+        data = client.templates.list_instances(template=template, namespace=namespace)
     show(data["instances"], output, rows(data["instances"], INSTANCE_COLUMNS))
 
 
@@ -217,7 +217,7 @@ def upgrade(
             "dry_run": dry_run,
         }
         # The node validates the sides in `resolve`.
-        data = client.api.jobs.upgrade(ref, cast("types.UpgradeRequest", request))
+        data = client.jobs.upgrade(ref, cast("types.UpgradeRequest", request))
     show(data, output, _upgrade_lines(data, dry_run))
     if dry_run and (data["conflicts"] or data["needs"]):
         refuse(_unresolved_message(data), REFUSED)
@@ -271,7 +271,7 @@ def withdraw(
 ) -> None:
     """Withdraw a custom template. Jobs created from it are not affected."""
     with connected(context) as client:
-        data = client.api.templates.withdraw(
+        data = client.templates.withdraw(
             *split_ref(template), namespace=namespace or "default", version=version
         )
     write(f"{data['template']} {data['version'] or '(all versions)'} withdrawn")

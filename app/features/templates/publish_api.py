@@ -22,8 +22,8 @@ from app.api.deps import (
     confirm_read,
     services_of,
 )
-from app.api.envelope import Envelope, Reply, documents, errors, json_body
-from app.api.problems import Refusal, answer, invalid
+from app.api.envelope import Envelope, documents, errors, json_body
+from app.api.problems import Refusal, Reply, answer, invalid
 from app.api.routing import ApiRouter, needs
 from app.features.templates.api_common import Namespace, catalogue_of
 from app.features.templates.documents import template_detail

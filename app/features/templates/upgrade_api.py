@@ -18,8 +18,8 @@ from app.api.deps import (
     job_response,
     services_of,
 )
-from app.api.envelope import Reply, errors, json_body
-from app.api.problems import Refusal, answer, invalid, not_found
+from app.api.envelope import errors, json_body
+from app.api.problems import Refusal, Reply, answer, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.templates.api_common import catalogue_of, reject_unknown_fields
 from app.features.templates.marketplace import (

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import Any, Final
 
 from app.config.traces import TracesSettings
@@ -59,7 +59,7 @@ class TraceLinks:
         xray = f"1-{digits[:8]}-{digits[8:]}"
         return self._link.replace("{trace_id}", digits).replace("{xray_id}", xray)
 
-    def shown(self, execution: dict[str, Any], root: ExecutionId = "") -> str:
+    def shown(self, execution: Mapping[str, Any], root: ExecutionId = "") -> str:
         """Return the trace URL for a run's API document, or "" if its trace was not kept.
 
         `root` is the outermost workflow run, if the run is a step.

@@ -12,8 +12,8 @@ from starlette.requests import Request
 
 from app.api.body import body_of, content_type, read_json
 from app.api.deps import Key, Limit, actor_of, confirm_read, node_of, node_services, services_of
-from app.api.envelope import Envelope, Reply, documents, errors, json_body
-from app.api.problems import Refusal, answer, fetched, invalid
+from app.api.envelope import Envelope, documents, errors, json_body
+from app.api.problems import Refusal, Reply, answer, fetched, invalid
 from app.api.resources import find_resource
 from app.api.routing import ApiRouter
 from app.features.jobs.versions_api import catch_up

@@ -76,7 +76,7 @@ def send(
         if text and not (is_event and name == "source")
     }
     with connected(context) as client:
-        response = client.api.events.send(event, namespace=namespace or None, dry_run=dry_run)
+        response = client.events.send(event, namespace=namespace or None, dry_run=dry_run)
     results = response["events"][0]["results"]
     show(response, output, rows(results, RESULTS) if results else ["no trigger listens to it"])
 
@@ -97,7 +97,7 @@ def list_events(
 ) -> None:
     """List the latest events that a trigger accepted or ignored, newest first."""
     with connected(context) as client:
-        events = client.api.triggers.list_events(trigger, limit=limit)["events"]
+        events = client.triggers.list_events(trigger, limit=limit)["events"]
     show(events, output, rows(events, COLUMNS))
 
 
@@ -105,5 +105,5 @@ def list_events(
 def sources(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """Show whether the servers that triggers read are reachable, and their backlog."""
     with connected(context) as client:
-        states = client.api.triggers.list_sources()["sources"]
+        states = client.triggers.list_sources()["sources"]
     show(states, output, rows(states, SOURCES) if states else ["no trigger reads a server"])

@@ -5,9 +5,8 @@ from __future__ import annotations
 from starlette.requests import Request
 
 from app.api.deps import node_of
-from app.api.envelope import Reply
 from app.api.internal import internal_router
-from app.api.problems import answer
+from app.api.problems import Reply, answer
 from app.features.triggers.metrics import source_states
 from app.features.triggers.schemas import TriggerSource
 

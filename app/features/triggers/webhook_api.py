@@ -10,8 +10,8 @@ from starlette.responses import PlainTextResponse
 
 from app.api.body import body_of
 from app.api.deps import node_services
-from app.api.envelope import Envelope, Reply, documents
-from app.api.problems import Refusal, answer, not_found
+from app.api.envelope import Envelope, documents
+from app.api.problems import Refusal, Reply, answer, not_found
 from app.api.routing import TypedRoute
 from app.features.triggers.results import event_results
 from app.features.triggers.schemas import ReceivedEvents

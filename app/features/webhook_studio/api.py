@@ -26,14 +26,8 @@ from app.api.deps import (
     services_of,
     timeout_us,
 )
-from app.api.envelope import (
-    Reply,
-    documents,
-    errors,
-    json_body,
-    optional_body,
-)
-from app.api.problems import answer, fetched, invalid, not_found
+from app.api.envelope import documents, errors, json_body, optional_body
+from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.quota import count_test_request
 from app.api.resource_schemas import shapes_of
 from app.api.resources import find_resource, resource_response

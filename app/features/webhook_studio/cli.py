@@ -18,9 +18,9 @@ import typer
 from app.cli.output import Output, OutputOption, fields, rows, show, write
 from app.cli.resources import commands_of
 from app.cli.session import connected, print_notice
-from app.client.client import Client
+from app.client.api import ApiClient
+from app.client.connection import connection_options
 from app.client.errors import ApiError, Unreachable
-from app.client.reaching import reaching
 from app.config.environment import user_config_dir
 from engine.core.files import write_atomically
 
@@ -77,7 +77,7 @@ def new(
         "answers": responses,
     }
     with connected(context) as client:
-        saved = client.api.bins.create(document)
+        saved = client.bins.create(document)
         write(f"{client.url}{saved['capture_path']}")
 
 
@@ -90,7 +90,7 @@ def captures(
 ) -> None:
     """List the requests that a request bin captured, newest first."""
     with connected(context) as client:
-        page = client.api.bins.list_captures(name, limit=limit)
+        page = client.bins.list_captures(name, limit=limit)
     _warn(page["missing"])
     show(page, output, map(_printable, rows(page["captures"], COLUMNS)))
 
@@ -113,7 +113,7 @@ def capture(
         if raw:
             sys.stdout.buffer.write(_raw_capture(client, name, identity))
             return
-        captured = client.api.bins.read_capture(name, identity, revealed=revealed)
+        captured = client.bins.read_capture(name, identity, revealed=revealed)
     lines = [
         f"{captured['method']} {captured['path'] or '/'} HTTP/{captured['http']}",
         *(f"{header}: {text}" for header, text in captured["headers"]),
@@ -137,7 +137,7 @@ def compare(
 ) -> None:
     """Show the differences between two captured requests."""
     with connected(context) as client:
-        result = client.api.bins.compare_captures(name, left, other=right)
+        result = client.bins.compare_captures(name, left, other=right)
     table = rows(result["differences"], ("field", "left", "right"))
     show(result, output, map(_printable, table) if result["differences"] else ["they are equal"])
 
@@ -169,7 +169,7 @@ def diagnose(
     """Check a captured request's webhook signature, and explain why it is invalid if it is."""
     options = {"sender": sender, "secret": secret, "trigger": trigger, "computed": computed}
     with connected(context) as client:
-        diagnosis = client.api.bins.diagnose_capture(
+        diagnosis = client.bins.diagnose_capture(
             name, identity, cast("types.DiagnosisRequest", options)
         )
     verdict = "is signed" if diagnosis["signed"] else "is not signed"
@@ -216,7 +216,7 @@ def send(
         "secret": secret,
     }
     with connected(context, patience_s=30) as client:
-        response = client.api.bins.send_capture(name, identity, request)
+        response = client.bins.send_capture(name, identity, request)
     show(response, output, _response_lines(response))
 
 
@@ -247,15 +247,15 @@ def try_request(
     """Send a test request from the node, and show the response."""
     headers = {name: text for name, text in _headers(header).items() if text is not None}
     with connected(context, patience_s=30) as client:
-        response = client.api.send_test_request(
+        response = client.send_test_request(
             {"url": url, "method": method, "headers": headers, "body": body, "namespace": namespace}
         )
     show(response, output, _response_lines(response))
 
 
-def _raw_capture(client: Client, name: str, identity: str) -> bytes:
+def _raw_capture(client: ApiClient, name: str, identity: str) -> bytes:
     """Download a captured request exactly as it was received."""
-    return client.api.send("GET", f"/api/v1/bins/{name}/-/captures/{identity}/raw").content
+    return client.send("GET", f"/api/v1/bins/{name}/-/captures/{identity}/raw").content
 
 
 def _printable(text: str) -> str:
@@ -305,7 +305,7 @@ def turn(
     """Convert a captured request into a job, a trigger, a curl command or a pytest test."""
     with connected(context) as client:
         # The node validates the form.
-        converted = client.api.bins.turn_capture(
+        converted = client.bins.turn_capture(
             name,
             identity,
             cast(Literal["job", "trigger", "curl", "pytest"], form),
@@ -324,7 +324,7 @@ def job_request(
 ) -> None:
     """Capture in a request bin the request that a job would send now."""
     with connected(context) as client:
-        captured = client.api.bins.capture_job_request(name, {"job": job})
+        captured = client.bins.capture_job_request(name, {"job": job})
     show(
         captured,
         output,
@@ -336,7 +336,7 @@ def job_request(
 def clear(context: typer.Context, name: Bin) -> None:
     """Delete all requests that a request bin has captured."""
     with connected(context) as client:
-        client.api.bins.clear(name)
+        client.bins.clear(name)
     write(f"{name} is empty")
 
 
@@ -344,7 +344,7 @@ def clear(context: typer.Context, name: Bin) -> None:
 def renew(context: typer.Context, name: Bin) -> None:
     """Give a request bin a new URL. The old URL stops accepting requests."""
     with connected(context) as client:
-        write(f"{client.url}{client.api.bins.renew_address(name)['capture_path']}")
+        write(f"{client.url}{client.bins.renew_address(name)['capture_path']}")
 
 
 @app.command()
@@ -367,16 +367,14 @@ def listen(
         cursor_key = f"{client.url} {name}"
         cursor = _load_cursors().get(cursor_key)
         if everything or cursor is None:
-            newest = (
-                [] if everything else client.api.bins.list_captures(name, limit=1_000)["captures"]
-            )
+            newest = [] if everything else client.bins.list_captures(name, limit=1_000)["captures"]
             cursor = {item["node_id"]: item["id"] for item in reversed(newest)}
             _save_cursor(cursor_key, cursor)
-        print_notice(f"{client.url}{client.api.bins.read(name)['capture_path']} -> {forward}")
-        with httpx.Client(timeout=60, **reaching(forward)) as local:
+        print_notice(f"{client.url}{client.bins.read(name)['capture_path']} -> {forward}")
+        with httpx.Client(timeout=60, **connection_options(forward)) as local:
             while True:
                 after = [*cursor.values()] or [""]  # the empty ID starts at the oldest capture
-                page = _retry(partial(client.api.bins.list_captures, name, after=after, wait=WAIT))
+                page = _retry(partial(client.bins.list_captures, name, after=after, wait=WAIT))
                 for item in page["captures"]:
                     write(_forward_capture(client, local, name, item, forward))
                     sys.stdout.flush()
@@ -404,7 +402,7 @@ def _retry(call: Callable[[], T]) -> T:
 
 
 def _forward_capture(
-    client: Client, local: httpx.Client, name: str, item: types.CaptureSummary, forward: str
+    client: ApiClient, local: httpx.Client, name: str, item: types.CaptureSummary, forward: str
 ) -> str:
     """Forward one capture, waiting for the local program to be up, and return a log line."""
     head, _, body = _retry(partial(_raw_capture, client, name, item["id"])).partition(b"\r\n\r\n")

@@ -11,8 +11,8 @@ from starlette.requests import Request
 
 from app.api.body import body_of
 from app.api.deps import Key, actor_of, node_services, services_of
-from app.api.envelope import Reply, errors, json_body
-from app.api.problems import answer, fetched, invalid
+from app.api.envelope import errors, json_body
+from app.api.problems import Reply, answer, fetched, invalid
 from app.api.routing import ApiRouter, needs
 from app.features.workers.exchange import (
     CLAIM_MAX,

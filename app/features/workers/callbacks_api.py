@@ -12,9 +12,9 @@ from starlette.requests import Request
 
 from app.api.body import body_of, content_type, read_object, text_of
 from app.api.deps import node_services
-from app.api.envelope import Reply, errors, json_body, optional_body
+from app.api.envelope import errors, json_body, optional_body
 from app.api.middleware.authenticate import presented_credential
-from app.api.problems import Refusal, answer, invalid
+from app.api.problems import Refusal, Reply, answer, invalid
 from app.api.routing import ApiRouter
 from app.features.executions.api import catch_up, find_execution
 from app.features.workers.callbacks import AttemptRef, attempt_of

@@ -30,7 +30,7 @@ def workers() -> None:
 def list_workers(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List workers, and the runs that are waiting because no worker matches them."""
     with connected(context) as client:
-        result = client.api.list_workers()
+        result = client.list_workers()
     table = [
         {
             **worker,

@@ -22,17 +22,9 @@ from app.api.deps import (
     node_services,
     services_of,
 )
-from app.api.envelope import (
-    Envelope,
-    Reply,
-    documents,
-    errors,
-    json_body,
-    optional_body,
-    patch_body,
-)
+from app.api.envelope import Envelope, documents, errors, json_body, optional_body, patch_body
 from app.api.merge import merged, retry_on_version_conflict
-from app.api.problems import answer, fetched, invalid, not_found
+from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.executions.api import (
     catch_up,

@@ -12,7 +12,7 @@ from app.cli.documents import job_ref, read_documents
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
 from app.cli.times import TIME
-from app.client.done_by import done_by
+from app.client.actors import done_by
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -54,7 +54,7 @@ def list_workflows(
 ) -> None:
     """List workflows."""
     with connected(context) as client:
-        workflows = client.api.workflows.list(namespace=namespace or None, limit=limit)["workflows"]
+        workflows = client.workflows.list(namespace=namespace or None, limit=limit)["workflows"]
     show(workflows, output, rows(workflows, WORKFLOWS))
 
 
@@ -90,9 +90,9 @@ def plan(
         raise typer.BadParameter("name a workflow, or a file with -f")
     with connected(context) as client:
         document = (
-            read_documents(file, "workflow")[0] if file else client.api.workflows.read(job_ref(ref))
+            read_documents(file, "workflow")[0] if file else client.workflows.read(job_ref(ref))
         )
-        planned = client.api.workflows.plan(
+        planned = client.workflows.plan(
             cast("types.WorkflowDocument", document), begins=begins, by=by
         )
     steps = [
@@ -109,7 +109,7 @@ def run(
 ) -> None:
     """Run a workflow now."""
     with connected(context) as client:
-        data = client.api.workflows.trigger(job_ref(ref), {"inputs": patch_of(inputs or ())})
+        data = client.workflows.trigger(job_ref(ref), {"inputs": patch_of(inputs or ())})
     show(data, output, [f"{data['id']} {data['status']}"])
 
 
@@ -122,7 +122,7 @@ def runs(
 ) -> None:
     """List the runs of a workflow, newest first."""
     with connected(context) as client:
-        listed = client.api.workflows.list_runs(job_ref(ref), limit=limit).first()["runs"]
+        listed = client.workflows.list_runs(job_ref(ref), limit=limit).first()["runs"]
     show(listed, output, rows(listed, RUNS))
 
 
@@ -139,12 +139,12 @@ def status(
     """Show the state of each step of a workflow run."""
     with connected(context) as client:
         if not run:
-            latest = client.api.workflows.list_runs(job_ref(ref), limit=1).first()["runs"]
+            latest = client.workflows.list_runs(job_ref(ref), limit=1).first()["runs"]
             if not latest:
                 show([], output, ["it has not run yet"])
                 return
             run = latest[0]["id"]
-        data = client.api.workflows.read_run(job_ref(ref), run)
+        data = client.workflows.read_run(job_ref(ref), run)
     _show(data, output)
 
 
@@ -152,7 +152,7 @@ def status(
 def cancel(context: typer.Context, ref: Ref, run: Run, output: OutputOption = Output.TABLE) -> None:
     """Cancel a workflow run. Its cleanup steps still run if it has a cleanup_timeout."""
     with connected(context) as client:
-        data = client.api.workflows.cancel_run(job_ref(ref), run)
+        data = client.workflows.cancel_run(job_ref(ref), run)
     _show(data, output)
 
 
@@ -180,7 +180,7 @@ def restart(
         request: types.Restart = {"from": steps or [], "inputs": patch_of(inputs or ())}
         if force:  # older nodes reject the field
             request["force"] = True
-        data = client.api.workflows.restart_run(job_ref(ref), run, request)
+        data = client.workflows.restart_run(job_ref(ref), run, request)
     show(data, output, [f"{data['id']} {data['status']}"])
 
 
@@ -195,7 +195,7 @@ def approve(
 ) -> None:
     """Approve a workflow step that is waiting for approval, so that the run continues."""
     with connected(context) as client:
-        data = client.api.workflows.approve_step(job_ref(ref), run, step, {"note": note})
+        data = client.workflows.approve_step(job_ref(ref), run, step, {"note": note})
     _show(data, output)
 
 
@@ -210,7 +210,7 @@ def reject(
 ) -> None:
     """Reject a workflow step that is waiting for approval, which makes the step fail."""
     with connected(context) as client:
-        data = client.api.workflows.reject_step(job_ref(ref), run, step, {"note": note})
+        data = client.workflows.reject_step(job_ref(ref), run, step, {"note": note})
     _show(data, output)
 
 

@@ -10,8 +10,8 @@ from starlette.requests import Request
 
 from app.api.body import read_object
 from app.api.deps import confirm_read, instant, services_of
-from app.api.envelope import Reply, errors, json_body
-from app.api.problems import answer, invalid
+from app.api.envelope import errors, json_body
+from app.api.problems import Reply, answer, invalid
 from app.api.routing import ApiRouter
 from app.features.workflows.plan import next_time_of_day, typical_step_durations, workflow_plan
 from app.features.workflows.schemas import WorkflowDocument, WorkflowPlan

@@ -29,7 +29,7 @@ TIMEOUT_S: Final = 30.0
 RETRIES: Final = 5
 """Default number of retries. They span about six seconds, longer than a leader election."""
 HERE: Final = re.compile(r"localhost$|.*\.localhost$|127\.|::1$")
-UNITS: Final = {"ms": 0.001, "s": 1.0, "m": 60.0, "h": 3600.0}
+UNITS: Final = {"ms": 0.001, "s": 1.0, "m": 60.0, "h": 3600.0, "d": 86400.0}
 WARNINGS_HEADER: Final = "X-Chronos-Warnings"
 _log = logging.getLogger("chronos_client")
 
@@ -44,12 +44,16 @@ class ConnectionSettings:
         timeout_s: float,
         patience: Patience,
         is_confirmed: bool,
+        *,
+        adds_keys: bool = True,
     ):
         configured = url or os.environ.get("CHRONOS_URL", "").split(",")
         urls = [configured] if isinstance(configured, str) else configured
         self.nodes = Nodes([address.strip() for address in urls if address.strip()] or [URL])
         self.timeout_s = timeout_s
         self.patience = patience
+        self.adds_keys = adds_keys
+        """Whether writes without an idempotency key get a new one."""
         self.headers = {"User-Agent": "chronos-client"}
         if api_key:
             self.headers["Authorization"] = f"Bearer {api_key}"
@@ -72,10 +76,10 @@ class ConnectionSettings:
         """Return the httpx arguments for an API request, except for the URL."""
         query = {name: _text(value) for name, value in (params or {}).items() if value is not None}
         headers = dict(self.headers)
-        if method != "GET":
-            headers["Idempotency-Key"] = key or new_key()
-        else:
+        if method == "GET":
             query = self.consistency | query
+        elif key or self.adds_keys:
+            headers["Idempotency-Key"] = key or new_key()
         if if_match is not None:
             headers["If-Match"] = f'"{if_match}"' if isinstance(if_match, int) else if_match
         arguments: dict[str, Any] = {"params": query, "headers": headers}
@@ -195,7 +199,16 @@ class Client(Calls):
         settings = self._settings
         arguments = settings.request(method, path, params, document, key, if_match) | options
         arguments["headers"] |= headers or {}
-        response = send(self.http, settings.nodes, settings.patience, method, path, arguments)
+        is_repeatable = method == "GET" or "Idempotency-Key" in arguments["headers"]
+        response = send(
+            self.http,
+            settings.nodes,
+            settings.patience,
+            method,
+            path,
+            arguments,
+            is_repeatable=is_repeatable,
+        )
         if not response.is_success:
             raise refused(response)
         self._report_warnings(response.headers.get(WARNINGS_HEADER))
@@ -285,10 +298,10 @@ def _text(value: Any) -> Any:
 def _seconds(duration: str) -> float:
     """Convert a duration such as `1m30s` to seconds.
 
-    >>> _seconds("1m30s"), _seconds("500ms"), _seconds("")
-    (90.0, 0.5, 0)
+    >>> _seconds("1m30s"), _seconds("500ms"), _seconds(""), _seconds("..s")
+    (90.0, 0.5, 0, 0)
     """
-    parts = re.findall(r"([\d.]+)(ms|s|m|h)", duration)
+    parts = re.findall(r"(\d*\.?\d+|\d+\.)(ms|s|m|h|d)", duration)
     return sum(float(number) * UNITS[unit] for number, unit in parts)
 
 

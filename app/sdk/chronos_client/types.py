@@ -646,6 +646,15 @@ class Batch(TypedDict):
     jobs: list[JobDocument]
 
 
+class BatchDecider(TypedDict):
+    """A job that finishes last in its batch in the fraction `share` of the simulations."""
+
+    job_id: str
+    job_name: str
+    namespace: str
+    share: float
+
+
 class BatchForecast(TypedDict):
     """A forecast of when a batch of jobs will finish.
 
@@ -661,11 +670,11 @@ class BatchForecast(TypedDict):
     jobs: int
     fires: int
     switched_off: int
-    deciders: list[dict[str, Any]]
-    unknown: list[dict[str, Any]]
+    deciders: list[BatchDecider]
+    unknown: list[ForecastJob]
     ends: list[BatchJobEnd]
     """The forecast for each job in the batch, ordered by start time."""
-    all_day: list[dict[str, Any]]
+    all_day: list[ForecastJob]
     """Jobs that are excluded from the batch because they run throughout the day."""
     why: str
 
@@ -3275,6 +3284,14 @@ class FleetCluster(TypedDict):
     """Jobs that are failing on the cluster, worst first."""
 
 
+class ForecastJob(TypedDict):
+    """A job that a forecast refers to. The names are empty if the job no longer exists."""
+
+    job_id: str
+    job_name: str
+    namespace: str
+
+
 class ForecastPoint(TypedDict):
     """A forecast value at one point in time, with its 90% prediction interval."""
 
@@ -3632,8 +3649,6 @@ class Incident(TypedDict):
     jobs: list[str]
     """The first of the affected jobs, each as namespace/name."""
     jobs_total: int
-    recovered: NotRequired[list[str]]
-    """The entries of `jobs` that have recovered."""
     execution_id: str
     opened_at: str
     last_at: str
@@ -3641,6 +3656,8 @@ class Incident(TypedDict):
     resolved_at: str | None
     by: str
     note: str
+    recovered: NotRequired[list[str]]
+    """The entries of `jobs` that have recovered."""
     messages: list[SentMessage]
 
 

@@ -18,7 +18,7 @@ from websockets.exceptions import InvalidStatus
 
 from app.api.middleware import revocation
 from app.auth.callers import Callers
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.features.collaboration.rooms_api import rooms
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.served import ServedNode
@@ -193,8 +193,10 @@ async def test_the_client_reconnects_with_new_permissions_and_reports_a_deleted_
 ) -> None:
     monkeypatch.setattr("app.sdk.chronos_client.events.RECONNECT_S", 0.0)
     key = await issue_key(node.client, "ci", ["viewer"], "other")
-    with closing(Client(node.served.url, key["Authorization"].removeprefix("Bearer "))) as client:
-        events = client.api.follow_events(after="0-0", kind=["job_created"])
+    with closing(
+        ApiClient(node.served.url, key["Authorization"].removeprefix("Bearer "))
+    ) as client:
+        events = client.follow_events(after="0-0", kind=["job_created"])
         following = asyncio.create_task(asyncio.to_thread(next, events))
         await node.checked("key:ci")
         await node.call("PATCH", "keys/ci", {"namespaces": ["default"]})

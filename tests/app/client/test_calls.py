@@ -65,7 +65,7 @@ def test_client_call_matches_an_api_route(name: str, monkeypatch: pytest.MonkeyP
 
     client = Client("http://127.0.0.1:9")
     mock_http = httpx.Client(base_url=client.url, transport=httpx.MockTransport(answer))
-    monkeypatch.setattr(client, "_http", mock_http)
+    monkeypatch.setattr(client._api, "http", mock_http)
     call = getattr(client, name)
     parameters = inspect.signature(call).parameters.values()
     # The responses are empty, because only the requests are checked.

@@ -8,7 +8,7 @@ import threading
 
 import pytest
 
-from app.client.reaching import reaching
+from app.client.connection import connection_options
 from app.client.transport import Transport
 
 ANSWER = b'{"success": true, "data": {"by": "%s"}, "error": null}'
@@ -16,7 +16,7 @@ ANSWER = b'{"success": true, "data": {"by": "%s"}, "error": null}'
 
 def test_https_loads_ca_certificates_and_http_does_not() -> None:
     sealed, plain = (
-        reaching(f"{scheme}://chronos.example")["verify"] for scheme in ("https", "http")
+        connection_options(f"{scheme}://chronos.example")["verify"] for scheme in ("https", "http")
     )
     for context in (sealed, plain):
         assert isinstance(context, ssl.SSLContext)

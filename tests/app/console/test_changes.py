@@ -12,7 +12,7 @@ from starlette.applications import Starlette
 from starlette.routing import Route
 from streamlit.testing.v1 import AppTest
 
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.config.load import load_config
 from app.console.changes import change_frames
 from app.console.cookie import HEADER, PATH, session
@@ -64,9 +64,9 @@ def test_user_logs_in_and_out_of_a_console_without_a_key(
 ) -> None:
     monkeypatch.setenv("CHRONOS_URL", guarded.url)
     monkeypatch.delenv("CHRONOS_API_KEY", raising=False)
-    root = Client(guarded.url, "k" * 32)
-    root.api.users.create({"name": "ann", "roles": ["viewer"]})
-    root.api.users.set_password("ann", {"password": PASSWORD})
+    root = ApiClient(guarded.url, "k" * 32)
+    root.users.create({"name": "ann", "roles": ["viewer"]})
+    root.users.set_password("ann", {"password": PASSWORD})
     page = AppTest.from_file(str(SCRIPT), default_timeout=60).run()
     assert not page.sidebar.markdown
     for password, expected in (("wrong", "the name or the password is wrong"), (PASSWORD, "")):

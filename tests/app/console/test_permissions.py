@@ -69,8 +69,7 @@ def test_forbidden_page_names_who_can_grant_the_permission(
     monkeypatch.setattr(login, "not_permitted", lambda *words: messages.extend(words))
     st.session_state[WHO] = {"name": "ann", "permissions": SOME}
     auth = SimpleNamespace(can_i=lambda **_: {"allowed": False, "ask": ["bob"]})
-    console.client = SimpleNamespace()
-    console.client.api = SimpleNamespace(auth=auth)
+    console.client = SimpleNamespace(auth=auth)
     audit = next(entry.page for entry in find_pages() if entry.path == "audit")
     login.show_missing_permission(audit, console)
     assert messages == ["Audit needs admin:audit, which ann lacks", "bob can grant it"]

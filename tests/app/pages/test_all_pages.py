@@ -132,7 +132,7 @@ def test_pause_tag_is_chosen_from_a_list(node: PageNode) -> None:
     app.selectbox(key="pause_kind").set_value("tag").run()
     app.selectbox(key="pause_tag").set_value("team:data").run()
     press(app, "Pause")
-    assert "tag:team=data" in [pause["scope"] for pause in node.client.api.pauses.list()["pauses"]]
+    assert "tag:team=data" in [pause["scope"] for pause in node.client.pauses.list()["pauses"]]
     assert "tag team:data" in app.dataframe[0].value["what"].tolist()
 
 

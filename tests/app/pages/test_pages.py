@@ -43,8 +43,8 @@ EVIDENCE = "usual is 0.5 to 2 s"
 def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[PageNode]:
     with PageNode().serve(tmp_path_factory.mktemp("node")) as node:
         door = node.door
-        node.client.api.demo.load(history="40d")
-        job = node.client.api.jobs.patch(JOB, {"timezone": ZONE})["id"]
+        node.client.demo.load(history="40d")
+        job = node.client.jobs.patch(JOB, {"timezone": ZONE})["id"]
         door.store.apply(RecordFindings(findings=(make_finding(job_id=job),)))
         door.history.set_jobs_source(CurrentJobs(door.store.view))
         node.wait_for_history()
@@ -103,14 +103,14 @@ def test_statistics_are_loaded_only_when_their_tab_is_open(node: PageNode) -> No
 
 
 def test_imported_run_is_shown_as_the_last_run_if_there_is_no_other(node: PageNode) -> None:
-    assert node.client.api.jobs.read(JOB)["last_run"] is None
+    assert node.client.jobs.read(JOB)["last_run"] is None
     table = node.pages.open("jobs.jobs", jobs_q=facts.BEST_HOUR.name).dataframe[0].value
     assert table["last"].tolist() in ([["success"]], [["failed"]])
     assert table["last run"].tolist() != ["–"]
 
 
 def test_linked_anomaly_is_selected_and_its_detector_is_stored_in_the_url(node: PageNode) -> None:
-    job = node.client.api.jobs.read(JOB)["id"]
+    job = node.client.jobs.read(JOB)["id"]
     app = node.pages.open("anomalies.anomalies", anomalies_finding="fin_1")
     assert app.session_state[f"findings_{hash('fin_1')}"] == {"selection": {"rows": [0]}}
     assert EVIDENCE in unescaped_texts(app)
@@ -124,13 +124,13 @@ def test_muted_anomaly_keeps_its_note_and_is_hidden_by_the_state_filter(node: Pa
     app = node.pages.open("anomalies.anomalies", anomalies_finding="fin_1")
     app.text_input(key="note_fin_1").input("known")
     press(app, "Mute")
-    muted = node.client.api.findings.read("fin_1")
+    muted = node.client.findings.read("fin_1")
     assert (muted["state"], muted["note"]) == ("muted", "known")
     assert "in other states" in texts(app)
     assert EVIDENCE in unescaped_texts(app)  # the link still shows it
     press(app, "Show all")
     assert app.dataframe[0].value["state"].tolist() == [["muted"]]
-    node.client.api.findings.judge("fin_1", "reopen")
+    node.client.findings.judge("fin_1", "reopen")
 
 
 def test_job_with_too_few_runs_shows_a_notice(node: PageNode) -> None:
@@ -139,10 +139,11 @@ def test_job_with_too_few_runs_shows_a_notice(node: PageNode) -> None:
 
 
 def test_a_linked_risk_and_a_linked_model_are_shown(node: PageNode) -> None:
-    store, other = node.door.store, node.client.api.jobs.read("demo/cache-warm")["id"]
-    card = store.view.model("fails", node.client.api.jobs.read(JOB)["id"])
+    store, other = node.door.store, node.client.jobs.read("demo/cache-warm")["id"]
+    trained = next(iter(node.client.list_risks()))
+    card = store.view.model(trained["outcome"], trained["job_id"])
     store.apply(RecordModels(models=(replace(card, id="mdl_other", job_id=other),)))
-    first, *others = node.client.api.list_risks()
+    first, *others = node.client.list_risks()
     linked = next(risk for risk in others if risk["job_id"] != first["job_id"])
     link = f"{linked['job_id']}:{linked['outcome']}"
     app = node.pages.open("forecasts.forecasts", forecast_risk=link, model=linked["card"]["id"])
@@ -162,10 +163,10 @@ def test_advice_lists_the_changed_fire_times_and_is_undone_in_a_later_session(
     bad_hour = f" {facts.BAD_HOUR + 9}:00"  # in the job's time zone
     tables = [str(frame.value) for frame in app.dataframe]
     assert any("removed" in table and bad_hour in table for table in tables)
-    node.client.api.jobs.apply_recommendations(JOB)
+    node.client.jobs.apply_recommendations(JOB)
     node.wait_for_history()
     press(node.pages.open("advice.schedules", job=JOB), "Undo")
-    assert node.client.api.jobs.read(JOB)["schedule"] == facts.BEST_HOUR.schedule
+    assert node.client.jobs.read(JOB)["schedule"] == facts.BEST_HOUR.schedule
 
 
 def test_report_filters_come_from_the_url(node: PageNode) -> None:
@@ -237,7 +238,7 @@ def test_query_shows_its_rows_until_the_next_query_and_a_bad_one_its_reason(node
 
 
 def test_query_before_the_first_export_reports_missing_history(node: PageNode) -> None:
-    result = node.client.api.sql.run({"sql": "SELECT 1 WHERE false"})
+    result = node.client.sql.run({"sql": "SELECT 1 WHERE false"})
     with node.overriding("POST", "sql", answer(result | {"as_of": None})):
         assert "not exported any history yet" in texts(run_query(node.pages.open("sql.sql")))
 
@@ -256,7 +257,7 @@ def test_sql_in_the_url_overrides_the_saved_query_and_is_removed_if_unchanged_or
 ) -> None:
     app = node.pages.open("sql.sql", query=SAVED_QUERY, sql="SELECT 1")
     assert app.text_area(key="sql_text").value == "SELECT 1"
-    for sql in (node.client.api.queries.read(SAVED_QUERY)["sql"], "SELECT 1 -- " + "x" * 2_000):
+    for sql in (node.client.queries.read(SAVED_QUERY)["sql"], "SELECT 1 -- " + "x" * 2_000):
         assert run_query(app, "SELECT 2").query_params["sql"] == "SELECT 2"
         assert "sql" not in run_query(app, sql).query_params
 

@@ -15,7 +15,7 @@ from websockets.exceptions import InvalidStatus
 from websockets.sync.client import connect
 
 from app.cli.main import app as chronosctl
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.features.mcp.server import Assistant
 from app.features.mcp.tool import CONFIRM, TOOLS
 from tests.cluster.two_teams import requests
@@ -185,7 +185,7 @@ class Sweep:
 
     def call_tools(self, calls: Iterable[tuple[str, dict[str, Any]]]) -> list[str]:
         """The results of MCP tools. Whatever a tool plans is confirmed."""
-        assistant = Assistant(lambda _: Client(self._leader.url, self._user.key), by_code=True)
+        assistant = Assistant(lambda _: ApiClient(self._leader.url, self._user.key), by_code=True)
 
         async def call_all() -> list[str]:
             async with mcp.Client(assistant.server()) as client:

@@ -7,10 +7,10 @@ from collections.abc import Iterator
 import pytest
 from streamlit.testing.v1 import AppTest
 
-from tests.app.pages.test_pages import press, texts
 from tests.kit.access import ADMIN, config_with_auth
 from tests.kit.fixtures.cli import server
 from tests.kit.fixtures.pages import Pages, pages_of
+from tests.kit.page_node import press, texts
 from tests.kit.served import ServedNode
 
 PASSWORD = "four plain words here"
@@ -23,8 +23,8 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ServedNode]:
         with pages_of(served.url, ADMIN) as pages:
             for namespace in ("web", "etl"):
                 job = {"name": "load", "namespace": namespace, "schedule": "@daily"}
-                pages.client.api.jobs.create(job | {"webhook": {"url": served.url}})
-            pages.client.api.teams.create({"name": "site", "namespaces": ["web"]})
+                pages.client.jobs.create(job | {"webhook": {"url": served.url}})
+            pages.client.teams.create({"name": "site", "namespaces": ["web"]})
         yield served
 
 
@@ -42,35 +42,35 @@ def give_access(pages: Pages, name: str, namespace: str) -> AppTest:
 
 
 def session_of_new_user(pages: Pages, name: str, role: str) -> str:
-    pages.client.api.users.create({"name": name, "roles": [role]})
-    pages.client.api.users.set_password(name, {"password": PASSWORD})
-    return pages.client.api.auth.log_in({"user": name, "password": PASSWORD})["token"]
+    pages.client.users.create({"name": name, "roles": [role]})
+    pages.client.users.set_password(name, {"password": PASSWORD})
+    return pages.client.auth.log_in({"user": name, "password": PASSWORD})["token"]
 
 
 def test_a_new_colleague_gets_a_password_and_a_role_in_one_namespace(admin: Pages) -> None:
     at = give_access(admin, "bob", "web")
-    assert admin.client.api.teams.read("site")["members"]["bob"] == "developer"
+    assert admin.client.teams.read("site")["members"]["bob"] == "developer"
     password = at.code[0].value
-    assert admin.client.api.auth.log_in({"user": "bob", "password": password})["token"]
+    assert admin.client.auth.log_in({"user": "bob", "password": password})["token"]
     assert password not in texts(press(at, "I have passed it on"))
 
 
 def test_a_namespace_without_a_team_gets_one(admin: Pages) -> None:
-    admin.client.api.users.create({"name": "ann"})
+    admin.client.users.create({"name": "ann"})
     give_access(admin, "ann", "etl")
-    team = admin.client.api.teams.read("etl")
+    team = admin.client.teams.read("etl")
     assert (team["namespaces"], team["members"]) == (["etl"], {"ann": "developer"})
-    assert not admin.client.api.users.read("ann")["has_password"]
+    assert not admin.client.users.read("ann")["has_password"]
 
 
 def test_user_can_be_locked_and_leaves_all_teams_when_deleted(admin: Pages) -> None:
-    admin.client.api.users.create({"name": "carl"})
-    admin.client.api.teams.patch("site", {"members": {"carl": "viewer"}})
+    admin.client.users.create({"name": "carl"})
+    admin.client.teams.patch("site", {"members": {"carl": "viewer"}})
     at = press(admin.open("access.people", person="carl"), "Lock")
-    assert not admin.client.api.users.read("carl")["enabled"]
+    assert not admin.client.users.read("carl")["enabled"]
     press(at, "Delete now")
-    assert "carl" not in admin.client.api.teams.read("site")["members"]
-    assert "carl" not in [user["name"] for user in admin.client.api.users.list()]
+    assert "carl" not in admin.client.teams.read("site")["members"]
+    assert "carl" not in [user["name"] for user in admin.client.users.list()]
 
 
 def test_key_is_created_and_shown_once(node: ServedNode, admin: Pages) -> None:
@@ -79,7 +79,7 @@ def test_key_is_created_and_shown_once(node: ServedNode, admin: Pages) -> None:
         at.text_input(key="key_name").set_value("mine")
         assert press(at, "Make it").code[0].value.startswith("chr_")
         assert "chr_" not in texts(press(at, "I have kept it"))
-    key = admin.client.api.keys.read("mine")
+    key = admin.client.keys.read("mine")
     assert (key["owner"], key["roles"], key["namespaces"]) == ("dora", [], [])
     assert key["expires_at"]
 
@@ -88,12 +88,12 @@ def test_the_resources_of_a_user_are_mentioned_and_can_be_transferred(
     node: ServedNode, admin: Pages
 ) -> None:
     with pages_of(node.url, session_of_new_user(admin, "emma", "operator")) as pages:
-        pages.client.api.triggers.create({"name": "push", "namespace": "web", "job": "etl/load"})
-    admin.client.api.users.create({"name": "finn", "roles": ["operator"]})
+        pages.client.triggers.create({"name": "push", "namespace": "web", "job": "etl/load"})
+    admin.client.users.create({"name": "finn", "roles": ["operator"]})
     assert "emma owns 1 resource" in admin.open("access.people", person="emma").info[0].value
     at = admin.open("access.people", people_view="Owners")
     at.multiselect(key="owners_selected").select("trigger/web/push")
     at.text_input(key="owners_to").set_value("finn").run()
     press(at, "Transfer resources")
-    (owned,) = admin.client.api.owners.list_owned_resources()["resources"]
+    (owned,) = admin.client.owners.list_owned_resources()["resources"]
     assert (owned["resource"], owned["owner"]) == ("trigger/web/push", "finn")

@@ -11,10 +11,10 @@ from streamlit.testing.v1 import AppTest
 
 from app.config.load import load_config
 from engine.model.runs.execution import AttemptOutcome
-from tests.app.pages.test_pages import press
 from tests.kit.fixtures.cli import server
 from tests.kit.fixtures.pages import Pages
 from tests.kit.language_model import KEY, language_model
+from tests.kit.page_node import press
 from tests.kit.served import ServedNode
 
 SENTENCE_LABEL = "What should happen, and when?"
@@ -36,7 +36,7 @@ def module_node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ServedNode
 
 def create_job(pages: Pages, name: str, **fields: Any) -> str:
     document = {"name": name, "schedule": "0 6 * * *", "webhook": {"url": URL}, **fields}
-    return pages.client.api.jobs.create(document)["id"]
+    return pages.client.jobs.create(document)["id"]
 
 
 def text_input(at: AppTest, label: str) -> Any:
@@ -59,7 +59,7 @@ def test_sentence_fills_the_form_and_the_user_saves_it(
     assert text_input(at, "Schedule").value == "0 9 * * 1-5"
     assert module_node.door.store.view.job("default/run") is None
     press(at, "Save")
-    job = module_pages.client.api.jobs.read("default/run")
+    job = module_pages.client.jobs.read("default/run")
     assert (job["webhook"]["url"], job["retry_policy"]["max_attempts"]) == (URL, 4)
 
 
@@ -76,9 +76,9 @@ def test_ambiguity_is_resolved_with_a_button(module_pages: Pages) -> None:
 def test_sentence_about_an_existing_job_shows_a_plan_first(module_pages: Pages) -> None:
     job_id = create_job(module_pages, "nightly-backup")
     at = describe_job(module_pages, "move nightly-backup to 7am")
-    assert module_pages.client.api.jobs.read(job_id)["schedule"] == "0 6 * * *"
+    assert module_pages.client.jobs.read(job_id)["schedule"] == "0 6 * * *"
     press(at, "Change it")
-    assert module_pages.client.api.jobs.read(job_id)["schedule"] == "0 7 * * *"
+    assert module_pages.client.jobs.read(job_id)["schedule"] == "0 7 * * *"
     assert module_pages.went == [("job", {"id": job_id})]
 
 
@@ -89,7 +89,7 @@ def test_a_plan_that_a_policy_forbids_has_no_button(module_pages: Pages) -> None
         "condition": {"field": "schedule", "operator": "not_equals", "value": AT_NIGHT},
         "message": "No [jobs](http://x) at night",
     }
-    module_pages.client.api.policies.create(
+    module_pages.client.policies.create(
         {"id": "quiet", "name": "quiet", "type": "job", "action": "deny", "rules": [rule]}
     )
     at = describe_job(module_pages, "move noisy to zwei Uhr")
@@ -104,7 +104,7 @@ def test_repair_is_planned_but_not_applied_automatically(
     door = module_node.door
     job_id = create_job(module_pages, "flaky", retry_policy={"max_attempts": 1})
     for outcome in 4 * (AttemptOutcome.FAILED, AttemptOutcome.SUCCESS):
-        run = module_pages.client.api.jobs.trigger(job_id)
+        run = module_pages.client.jobs.trigger(job_id)
         door.begin(run["id"])
         door.finish(run["id"], outcome)
     assert door.history.wait_for(door.store.index, 60)
@@ -113,7 +113,7 @@ def test_repair_is_planned_but_not_applied_automatically(
     press(at, "See the plan")
     assert "Change it" in [button.label for button in at.button]
     assert "max_attempts" in markdown(at)
-    assert module_pages.client.api.jobs.read(job_id)["version"] == 1
+    assert module_pages.client.jobs.read(job_id)["version"] == 1
 
 
 def test_question_fills_the_sql_editor_without_running_it(

@@ -12,27 +12,27 @@ from app.features.audit.client import describe_protection, export_lines
 from app.features.audit.holds import Protection
 from engine.core.errors import NotReady
 from engine.state.messages.audit import Attempt, NoteAttempts
-from tests.app.pages.test_pages import press, texts, unescaped_texts
 from tests.kit.fixtures.pages import Pages
+from tests.kit.page_node import press, texts, unescaped_texts
 from tests.kit.served import ServedNode
 
 
 def create_job(pages: Pages, name: str, namespace: str = "default") -> str:
     job = {"name": name, "namespace": namespace, "schedule": "@daily"}
-    return pages.client.api.jobs.create(job | {"webhook": {"url": pages.client.url}})["id"]
+    return pages.client.jobs.create(job | {"webhook": {"url": pages.client.url}})["id"]
 
 
-def test_audit_page_shows_who_changed_a_job_and_how(served: ServedNode, real_pages: Pages) -> None:
-    assert "Nothing found" in texts(real_pages.open("audit.audit", audit_on="none"))
-    job = create_job(real_pages, "backup")
-    real_pages.client.api.jobs.patch(job, {"schedule": "@hourly"})
-    create_job(real_pages, "other")
+def test_audit_page_shows_who_changed_a_job_and_how(served: ServedNode, pages: Pages) -> None:
+    assert "Nothing found" in texts(pages.open("audit.audit", audit_on="none"))
+    job = create_job(pages, "backup")
+    pages.client.jobs.patch(job, {"schedule": "@hourly"})
+    create_job(pages, "other")
     asyncio.run(served.door.audit_keeper.look())
-    at = real_pages.open("audit.audit", audit_on=job, audit_outcome="done")
+    at = pages.open("audit.audit", audit_on=job, audit_outcome="done")
     assert not at.exception
     assert "- @daily\n+ @hourly" in [block.value for block in at.code]
     assert at.dataframe[0].value["who"].tolist() == ["anonymous"] * 2
-    assert real_pages.client.api.audit.show_head()["head"]["fingerprint"] in texts(at)
+    assert pages.client.audit.show_head()["head"]["fingerprint"] in texts(at)
     with served.door.history.cursor() as db:
         db.execute("UPDATE audit SET actor = 'eve' WHERE actor = 'anonymous'")
     assert "[Failed] " in texts(at.run())
@@ -53,14 +53,14 @@ def test_hold_is_created_and_lifted(
 ) -> None:
     job = create_job(module_pages, "export", "shop")
     create_job(module_pages, "deploy", "web")
-    run = module_pages.client.api.jobs.trigger(job)["id"]
+    run = module_pages.client.jobs.trigger(job)["id"]
     module_node.door.begin(run)
     module_node.door.finish(run)
     at = module_pages.open("audit.audit")
     next(widget for widget in at.text_input if widget.label == "Name").set_value("case-17")
     next(widget for widget in at.text_input if widget.label == "Namespaces").set_value("shop, web")
     assert "protects 1 run" in texts(press(at, "Save"))
-    assert module_pages.client.api.holds.read("case-17")["namespaces"] == ["shop", "web"]
+    assert module_pages.client.holds.read("case-17")["namespaces"] == ["shop", "web"]
 
     def behind() -> None:
         raise NotReady("the history is behind")
@@ -69,7 +69,7 @@ def test_hold_is_created_and_lifted(
         patch.setattr(module_node.door.holds, "_resolver", behind)
         assert "unknown number of runs: the history is behind" in unescaped_texts(at.run())
     press(at, "Lift now")
-    assert module_pages.client.api.holds.list() == []
+    assert module_pages.client.holds.list() == []
 
 
 def test_a_hold_that_matches_nothing_is_described() -> None:

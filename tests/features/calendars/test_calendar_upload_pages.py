@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from engine.core.clock import SystemClock, to_datetime
-from tests.app.pages.test_pages import press, texts
 from tests.kit.fixtures.pages import Pages
+from tests.kit.page_node import press, texts
 
 NEXT_YEAR = to_datetime(SystemClock().now_us()).year + 1
 EVENTS = f"""BEGIN:VCALENDAR

@@ -6,13 +6,13 @@ import pytest
 
 from engine.model.trial import Note, Trial
 from engine.state.messages.experiments import NoteTrial
-from tests.app.pages.test_pages import press
 from tests.kit.fixtures.pages import Pages
+from tests.kit.page_node import press
 from tests.kit.served import ServedNode
 
 
 def create_experiment(pages: Pages, name: str) -> None:
-    pages.client.api.experiments.create({"name": name, "fault": "slow", "jobs": ["load"]})
+    pages.client.experiments.create({"name": name, "fault": "slow", "jobs": ["load"]})
 
 
 @pytest.mark.parametrize(
@@ -35,6 +35,6 @@ def test_a_result_is_shown_with_its_reason(
 def test_an_experiment_is_started_and_stopped(module_pages: Pages) -> None:
     create_experiment(module_pages, "drill")
     at = press(module_pages.open("chaos.experiments", experiment="default/drill"), "Begin now")
-    assert module_pages.client.api.experiments.status("drill")["state"] == "begins"
+    assert module_pages.client.experiments.status("drill")["state"] == "begins"
     press(at, "Stop all")
-    assert module_pages.client.api.experiments.status("drill")["state"] == "new"
+    assert module_pages.client.experiments.status("drill")["state"] == "new"

@@ -53,10 +53,10 @@ def test_alarms_clock_offsets_and_clock_steps_are_shown(node: PageNode) -> None:
 def test_workers_and_runs_without_a_worker_are_shown(node: PageNode) -> None:
     node.set_status()
     worker = {"session": "s", "labels": {"host": "db1"}, "places": 16}
-    node.client.api.request("PUT", "/api/v1/workers/db1", document=worker)
+    node.client.request("PUT", "/api/v1/workers/db1", document=worker)
     # A run only counts as unserved after it has waited for a while.
     missing = [{"labels": "host=web", "runs": 3, "since": "2026-12-01T00:00:00Z"}]
-    workers = node.client.api.list_workers() | {"missing": missing}
+    workers = node.client.list_workers() | {"missing": missing}
     with node.overriding("GET", "workers", answer(workers)):
         app = node.pages.open("cluster.cluster")
     assert "host=web" in app.warning[0].value
@@ -74,7 +74,7 @@ def test_standby_node_is_released_with_the_chosen_option(node: PageNode) -> None
     app.radio(key="release_from_now").set_value(False)
     press(app, "Release")
     assert not node.door.is_held
-    assert node.client.api.executions.read(run)["status"] == "running"
+    assert node.client.executions.read(run)["status"] == "running"
 
 
 def test_leadership_transfer_offers_reachable_nodes_and_reports_its_outcome(

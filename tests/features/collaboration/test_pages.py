@@ -3,19 +3,19 @@
 from __future__ import annotations
 
 from app.console.together.presence import room_of
-from tests.app.pages.test_pages import press, texts
 from tests.kit.fixtures.pages import Pages, write, written
+from tests.kit.page_node import press, texts
 
 WEBHOOK = "webhook: {url: 'http://127.0.0.1:9/'}\n"
 
 
 def create_job(pages: Pages, name: str) -> str:
     document = {"name": name, "schedule": "@daily", "webhook": {"url": "http://127.0.0.1:9/"}}
-    return pages.client.api.jobs.create(document)["id"]
+    return pages.client.jobs.create(document)["id"]
 
 
 def test_a_job_is_saved_as_text_at_the_version_of_its_draft(module_pages: Pages) -> None:
-    jobs, identity = module_pages.client.api.jobs, create_job(module_pages, "text")
+    jobs, identity = module_pages.client.jobs, create_job(module_pages, "text")
     at = module_pages.open("jobs.job_text", id=identity)
     assert "schedule: " in written(at)
     assert "next_run" not in written(at)
@@ -47,7 +47,7 @@ def test_validation_error_is_shown_next_to_the_text(module_pages: Pages) -> None
 
 
 def test_a_form_keeps_what_others_saved_in_other_fields(module_pages: Pages) -> None:
-    jobs, identity = module_pages.client.api.jobs, create_job(module_pages, "form")
+    jobs, identity = module_pages.client.jobs, create_job(module_pages, "form")
     at = module_pages.open("jobs.editor", id=identity)
     (description,) = (widget for widget in at.text_input if widget.label == "Description")
     description.set_value("mine").run()
@@ -58,7 +58,7 @@ def test_a_form_keeps_what_others_saved_in_other_fields(module_pages: Pages) -> 
 
 
 def test_comments_are_escaped_and_unreachable_mentions_are_reported(module_pages: Pages) -> None:
-    comments, identity = module_pages.client.api.comments, create_job(module_pages, "discussed")
+    comments, identity = module_pages.client.comments, create_job(module_pages, "discussed")
     comments.add({"about": f"job/{identity}", "text": "Slow since *Monday*"})
     at = module_pages.open("jobs.job", id=identity)
     assert r"Slow since \*Monday\*" in texts(at)

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from engine.model.runs.execution import AttemptOutcome
-from tests.app.pages.test_pages import press, texts
 from tests.kit.fixtures.pages import Pages
+from tests.kit.page_node import press, texts
 from tests.kit.served import ServedNode
 
 PAGE = "dead_letters.dead_letters"
@@ -19,7 +19,7 @@ def fail_run(pages: Pages, node: ServedNode, namespace: str, host: str) -> str:
         "retry_policy": {"max_attempts": 1},
         "webhook": {"url": f"https://{host}.example/run"},
     }
-    run = pages.client.api.jobs.trigger(pages.client.api.jobs.create(job)["id"])["id"]
+    run = pages.client.jobs.trigger(pages.client.jobs.create(job)["id"])["id"]
     node.door.begin(run)
     node.door.finish(run, AttemptOutcome.FAILED)
     assert node.door.history.wait_for(node.door.store.view.applied_index, 60)
@@ -41,7 +41,7 @@ def test_listed_runs_are_redriven_at_the_chosen_rate(
     at.number_input(key="dead_pace").set_value(30)
     at.button(key="dead_start").click().run()
     assert redriven_runs(module_node) == [run]
-    redrive = module_pages.client.api.redrives.list()["redrives"][0]
+    redrive = module_pages.client.redrives.list()["redrives"][0]
     assert redrive["per_minute"] == 30
     assert "No dead letters" in texts(at)
     assert f"Cancel {redrive['id']} now" in [button.label for button in at.button]

@@ -44,9 +44,9 @@ def show(node: PageNode, run: str) -> AppTest:
 
 def only_replay(node: PageNode, run: str) -> Any:
     node.wait_for_history()
-    (replay,) = node.client.api.executions.read(run)["replays"]
+    (replay,) = node.client.executions.read(run)["replays"]
     assert node.pages.went[-1] == ("execution", {"id": replay["id"]})
-    return node.client.api.executions.read(replay["id"])
+    return node.client.executions.read(replay["id"])
 
 
 def test_runs_are_filtered_by_status_and_by_a_listed_or_typed_job(node: PageNode) -> None:
@@ -66,19 +66,19 @@ def test_runs_are_filtered_by_status_and_by_a_listed_or_typed_job(node: PageNode
 
 def test_only_an_open_run_can_be_cancelled_and_it_needs_confirmation(node: PageNode) -> None:
     job = node.create_job("cancelled")
-    run = node.client.api.jobs.trigger(job["id"])["id"]
+    run = node.client.jobs.trigger(job["id"])["id"]
     assert "Cancel now" in buttons(show(node, run))
     node.door.begin(run)
     app = show(node, run)
     assert "is not undone" in texts(app)
     press(app, "Cancel now")
-    assert node.client.api.executions.read(run)["status"] == "cancelled"
+    assert node.client.executions.read(run)["status"] == "cancelled"
 
 
 @pytest.mark.parametrize("status", ["success", "skipped", "unknown"])
 def test_finished_run_cannot_be_cancelled(node: PageNode, status: str) -> None:
     run = node.finished_run(node.create_job(status), AttemptOutcome.SUCCESS)
-    execution = node.client.api.executions.read(run) | {"status": status, "attempts_detail": []}
+    execution = node.client.executions.read(run) | {"status": status, "attempts_detail": []}
     with node.overriding("GET", f"executions/{run}", answer(execution)):
         assert "Cancel now" not in buttons(show(node, run))
 
@@ -131,7 +131,7 @@ def test_run_again_needs_confirmation_and_opens_the_replay(node: PageNode) -> No
     run = node.finished_run(node.create_job("again"))
     press(show(node, run), "Run again")  # a keyboard shortcut also presses this button
     node.wait_for_history()
-    execution = node.client.api.executions.read(run)
+    execution = node.client.executions.read(run)
     assert execution["replays"] == []
     press(node.pages.open_part("executions.execution", "_confirm_again", execution), "Run")
     assert only_replay(node, run)["change"] is None

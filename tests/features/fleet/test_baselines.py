@@ -19,9 +19,9 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 from typer.testing import CliRunner, Result
 
 from app.cli.main import app
-from app.cli.upsert import set_resource
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.client.errors import ApiError
+from app.client.saving import set_resource
 from app.features.fleet import enforcer as keeper
 from app.features.fleet import observer
 from app.features.fleet.enforcer import BaselineEnforcer
@@ -45,7 +45,7 @@ class Member:
         self.hook: Callable[[Scope], JSONResponse | None] = lambda _: None
         self.served = ServedNode(folder, seen=self._intercept)
         self.url = self.served.url
-        self.client = Client(self.url)
+        self.client = ApiClient(self.url)
 
     def _intercept(self, node: ASGIApp) -> ASGIApp:
         async def handle(scope: Scope, receive: Receive, send: Send) -> None:
@@ -68,7 +68,7 @@ class Member:
 class Fleet:
     """The managing node. `name` is the name of the test's baseline and of its semaphore."""
 
-    def __init__(self, served: ServedNode, client: Client):
+    def __init__(self, served: ServedNode, client: ApiClient):
         self.served, self.door, self.client = served, served.door, client
         self.name = f"house{next(NUMBERS)}"
 
@@ -85,12 +85,11 @@ class Fleet:
 
     def push(self, *documents: Json, **fields: Any) -> None:
         self.edit(*documents, **fields)
-        self.client.api.baselines.push(self.name, {})
+        self.client.baselines.push(self.name, {})
 
     def status(self) -> dict[str, Json]:
         return {
-            entry["cluster"]: entry
-            for entry in self.client.api.baselines.status(self.name)["clusters"]
+            entry["cluster"]: entry for entry in self.client.baselines.status(self.name)["clusters"]
         }
 
     def states(self) -> dict[str, str]:
@@ -141,7 +140,7 @@ class Fleet:
 
     async def push_as_first_release(self, *received: str) -> None:
         """Store what release 0.1.0 stored for a push, and for the members that received it."""
-        documents = self.client.api.baselines.read(self.name)["documents"]
+        documents = self.client.baselines.read(self.name)["documents"]
         digest = sha256(msgspec.json.encode(documents, order="sorted")).hexdigest()
         await self.store(f"baseline//{self.name}", {"pushed": digest})
         record = {"digest": digest, "things": [f"semaphore/default/{self.name}"]}
@@ -177,13 +176,13 @@ async def fleet(
     control, *members = nodes
     monkeypatch.setattr(keeper, "CHECK_INTERVAL_US", 0)
     monkeypatch.setattr(observer, "CONFIG_POLL_S", PATIENCE_S)
-    with closing(Client(control.url)) as client:
+    with closing(ApiClient(control.url)) as client:
         fleet = Fleet(control, client)
         fleet.join("eu", members[0].url, labels={"region": "eu"})
         yield fleet
         for plural in ("baselines", "clusters", "connections"):
-            for resource in client.api.request("GET", f"/api/v1/{plural}")[plural]:
-                client.api.request("DELETE", f"/api/v1/{plural}/{resource['name']}")
+            for resource in client.request("GET", f"/api/v1/{plural}")[plural]:
+                client.request("DELETE", f"/api/v1/{plural}/{resource['name']}")
     for member in members:
         member.hook = lambda _: None
 
@@ -207,7 +206,7 @@ async def test_edits_have_no_effect_until_they_are_pushed(
     states = await fleet.poll()
     assert (eu.permits(fleet.name), us.permits(fleet.name)) == (7, None)
     assert states == {"eu": "drifted", "us": "unpushed"}
-    assert not fleet.client.api.baselines.status(fleet.name)["is_pushed"]
+    assert not fleet.client.baselines.status(fleet.name)["is_pushed"]
     fleet.push()
     assert await fleet.poll() == {"eu": "synced", "us": "synced"}
     assert (eu.permits(fleet.name), us.permits(fleet.name)) == (2, 2)
@@ -266,9 +265,9 @@ async def test_disabling_a_job_is_drift_if_its_document_enables_it(
     job = {"kind": "job", "name": fleet.name, "schedule": "@daily", "webhook": {"url": eu.url}}
     fleet.push(job | {"enabled": True}, job | {"name": "unstated"}, drift="report")
     await fleet.poll()
-    eu.client.api.jobs.enable("default/unstated")
+    eu.client.jobs.enable("default/unstated")
     for name in (fleet.name, "unstated"):
-        eu.client.api.jobs.disable(f"default/{name}")
+        eu.client.jobs.disable(f"default/{name}")
     await fleet.poll()
     assert fleet.status()["eu"]["drifted"] == [f"job/default/{fleet.name}"]
 
@@ -276,23 +275,23 @@ async def test_disabling_a_job_is_drift_if_its_document_enables_it(
 @pytest.mark.parametrize("change", ["selector", "members", "identity"])
 def test_only_what_was_planned_is_pushed(fleet: Fleet, us: Member, change: str) -> None:
     fleet.push(fleet.semaphore(2))
-    plan = fleet.client.api.baselines.plan(fleet.name)
+    plan = fleet.client.baselines.plan(fleet.name)
     if change == "selector":
         fleet.edit(clusters={"region": "us"})
     elif change == "members":
         fleet.join("us", us.url)
     else:
-        fleet.client.api.baselines.delete(fleet.name)
+        fleet.client.baselines.delete(fleet.name)
         fleet.push(fleet.semaphore(3))
     plan_id = {} if change == "selector" else {"plan_id": plan["plan_id"]}
     with pytest.raises(ApiError, match="plan again"):
-        fleet.client.api.baselines.push(fleet.name, {"version": plan["version"], **plan_id})
+        fleet.client.baselines.push(fleet.name, {"version": plan["version"], **plan_id})
 
 
 def test_a_repeated_push_takes_effect_once(fleet: Fleet) -> None:
     fleet.edit(fleet.semaphore(2))
     for _ in range(2):
-        assert fleet.client.api.baselines.push(fleet.name, {"version": 1})["pushed_version"] == 1
+        assert fleet.client.baselines.push(fleet.name, {"version": 1})["pushed_version"] == 1
 
 
 async def test_a_deleted_baseline_leaves_its_documents_to_others(fleet: Fleet, eu: Member) -> None:
@@ -304,7 +303,7 @@ async def test_a_deleted_baseline_leaves_its_documents_to_others(fleet: Fleet, e
     fleet.push(shared | {"permits": 3})
     assert await fleet.poll() == {"eu": "failing"}
     assert f"baseline {first}" in fleet.status()["eu"]["why"]
-    fleet.client.api.baselines.delete(first)
+    fleet.client.baselines.delete(first)
     second, fleet.name = fleet.name, first
     fleet.push(fleet.semaphore(2, "-new"))
     await fleet.poll()
@@ -318,7 +317,7 @@ async def test_a_baseline_deleted_during_a_check_is_not_applied(fleet: Fleet, eu
 
     def delete(scope: Scope) -> None:
         if is_dry_run(scope):
-            fleet.client.api.baselines.delete(fleet.name)
+            fleet.client.baselines.delete(fleet.name)
 
     eu.hook = delete
     await fleet.poll()
@@ -332,17 +331,17 @@ async def test_removed_documents_are_deleted_once_nothing_uses_them(
     connection = {"kind": "connection", "name": name, "url": eu.url}
     job = {"kind": "job", "name": name, "schedule": "@daily"}
     job |= {"webhook": {"connection": name, "url": "/run"}}
-    eu.client.api.connections.create(connection)
+    eu.client.connections.create(connection)
     fleet.push(connection, job, fleet.semaphore(2, "-used"), drift="report")
     assert await fleet.poll() == {"eu": "synced"}
     local = {"name": f"{name}-local", "schedule": "@daily", "webhook": {"url": eu.url}}
-    created = eu.client.api.jobs.create(local | {"semaphores": [f"{name}-used"]})
+    created = eu.client.jobs.create(local | {"semaphores": [f"{name}-used"]})
     fleet.push(fleet.semaphore(2))
     assert await fleet.poll() == {"eu": "failing"}
     assert fleet.status()["eu"]["why"].startswith(f"semaphore/default/{name}-used was not deleted")
-    assert not eu.client.api.connections.list()
+    assert not eu.client.connections.list()
     eu.set_permits(name, 7)
-    eu.client.api.jobs.delete(created["id"])
+    eu.client.jobs.delete(created["id"])
     assert await fleet.poll() == {"eu": "drifted"}
     assert (eu.permits(name), eu.permits(f"{name}-used")) == (7, None)
 
@@ -455,7 +454,7 @@ async def test_the_guide_works_as_written(
 ) -> None:
     guide = (ROOT / "docs" / "how-to" / "look-after-a-fleet.md").read_text()
     blocks = re.findall(r"^```(\w*)\n(.*?)^```", guide, re.DOTALL | re.MULTILINE)
-    fleet.client.api.clusters.delete("eu")
+    fleet.client.clusters.delete("eu")
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("CHRONOS_API_KEY", ADMIN)
     member, key, output = (

@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from app.features.fleet.states import ClusterState, fleet_states
-from tests.app.pages.test_pages import press, texts, unescaped_texts
 from tests.features.fleet.test_cli import HEALTH
 from tests.kit.fixtures.pages import Pages, pages_of
+from tests.kit.page_node import press, texts, unescaped_texts
 from tests.kit.served import ServedNode
 
 CONSOLE = "https://chronos.eu.example.com"
@@ -23,7 +23,7 @@ def members(module_node: ServedNode) -> None:
         cluster | {"name": "us"},
     ]
     with pages_of(module_node.url) as pages:
-        pages.client.api.apply_documents({"documents": documents})
+        pages.client.apply_documents({"documents": documents})
     states = module_node.door.context.get(fleet_states)
     states.known |= {"eu": ClusterState(0, 0), "us": ClusterState(0, 0)}
     states.answered("eu", HEALTH)
@@ -38,12 +38,12 @@ def test_problems_come_first_and_links_lead_to_the_cluster(module_pages: Pages) 
     assert f"{CONSOLE}/job?id=default%2Fa" in texts(at)
 
 
-def test_empty_fleet_shows_an_empty_state(real_pages: Pages) -> None:
-    assert "manages no other clusters" in unescaped_texts(real_pages.open("fleet.fleet"))
+def test_empty_fleet_shows_an_empty_state(pages: Pages) -> None:
+    assert "manages no other clusters" in unescaped_texts(pages.open("fleet.fleet"))
 
 
 def test_a_baseline_is_pushed_as_it_was_planned(module_pages: Pages) -> None:
-    baselines = module_pages.client.api.baselines
+    baselines = module_pages.client.baselines
     disk = {"kind": "semaphore", "name": "disk", "permits": 2}
     baselines.create({"name": "house", "clusters": {"region": "eu"}, "documents": [disk]})
     change = "created semaphore/default/disk"

@@ -6,8 +6,8 @@ import pytest
 
 from app.features.gitops.preview import UPDATED, Change, Planner, Preview
 from app.features.gitops.promotion import Promoter, Promotion
-from tests.app.pages.test_pages import press, unescaped_texts
 from tests.kit.fixtures.pages import Pages
+from tests.kit.page_node import press, unescaped_texts
 
 PLAN = Preview(
     "c0ffee",
@@ -16,9 +16,7 @@ PLAN = Preview(
 )
 
 
-def test_a_branch_is_planned_and_promoted(
-    real_pages: Pages, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_branch_is_planned_and_promoted(pages: Pages, monkeypatch: pytest.MonkeyPatch) -> None:
     requests = []
 
     # These two replace the Git server and the forge, which other tests cover.
@@ -32,11 +30,11 @@ def test_a_branch_is_planned_and_promoted(
 
     monkeypatch.setattr(Planner, "plan", plan)
     monkeypatch.setattr(Promoter, "promote", promote)
-    client = real_pages.client
-    client.api.connections.create({"name": "forge", "url": client.url})
-    client.api.repositories.create({"name": "ops", "connection": "forge", "url": "/jobs.git"})
+    client = pages.client
+    client.connections.create({"name": "forge", "url": client.url})
+    client.repositories.create({"name": "ops", "connection": "forge", "url": "/jobs.git"})
 
-    at = real_pages.open("gitops.repositories")
+    at = pages.open("gitops.repositories")
     assert requests == []
     at.text_input[0].set_value("staging")
     press(at, "Show the plan")

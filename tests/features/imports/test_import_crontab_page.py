@@ -30,7 +30,7 @@ def paste(node: PageNode, crontab: str) -> AppTest:
 
 
 def newest_job(node: PageNode) -> Any:
-    return node.client.api.jobs.list(sort="-created_at").first()["jobs"][0]
+    return node.client.jobs.list(sort="-created_at").first()["jobs"][0]
 
 
 def test_pasted_crontab_is_previewed_and_imported(node: PageNode) -> None:
@@ -62,7 +62,7 @@ def test_commands_run_over_ssh(node: PageNode) -> None:
     assert "no connection to an ssh:// server yet" in texts(app)
     for name, url in {"db1": "ssh://127.0.0.1:9", "mq": "nats://127.0.0.1:9"}.items():
         connection = {"name": name, "url": url, "username": "ann", "password": "hunter2-hunter2"}
-        node.client.api.connections.create(connection)
+        node.client.connections.create(connection)
     assert app.run().selectbox(key="crontab_connection").options == ["default/db1"]
     press(app, "Create 1 job")
     options = newest_job(node)["dispatch"]["ssh"]

@@ -28,7 +28,7 @@ def page(module_pages: Pages) -> AppTest:
 
 def runs_of(pages: Pages, job: str) -> list[Any]:
     """Wait until the history has runs of a job, and return them."""
-    executions = pages.client.api.executions
+    executions = pages.client.executions
     return wait_for(lambda: [run for run in executions.list() if run["job_name"] == job])
 
 

@@ -45,16 +45,16 @@ def test_items_are_previewed_before_jobs_are_created(module_pages: Pages) -> Non
     assert "before you import" in page_text(at)
     choose_host(at)
     assert at.dataframe[0].value["is"].tolist() == [["the same"], ["not carried over"]]
-    assert not [*client.api.jobs.list(namespace="default")]
+    assert not [*client.jobs.list(namespace="default")]
     press(at, "Create 1 job")
-    assert "db1" in str(client.api.jobs.read("default/backup")["dispatch"])
+    assert "db1" in str(client.jobs.read("default/backup")["dispatch"])
     assert module_pages.went == [("jobs", {"jobs_tag": "source:systemd"})]
 
 
 def test_a_conflict_shows_both_values(module_pages: Pages) -> None:
     client = module_pages.client
     import_jobs(client, "systemd", BACKUP.encode(), {"namespace": "edited", "host": "db1"})
-    client.api.jobs.patch("edited/backup", {"schedule": "0 3 * * *"})
+    client.jobs.patch("edited/backup", {"schedule": "0 3 * * *"})
     at = module_pages.open(PAGE, import_system="systemd")
     at.text_input(key="import_jobs_namespace").set_value("edited")
     upload(choose_host(at), UNITS.format(time="04:00", description="Full backup"), "units.txt")
@@ -67,4 +67,4 @@ def test_a_conflict_shows_both_values(module_pages: Pages) -> None:
     ]
     assert "1 conflict: the values changed in Chronos are kept" in page_text(at)
     press(at.toggle(key="import_overwrite").set_value(True).run(), "Update 1 job")
-    assert client.api.jobs.read("edited/backup")["schedule"] == "0 4 * * *"
+    assert client.jobs.read("edited/backup")["schedule"] == "0 4 * * *"

@@ -7,9 +7,9 @@ from typing import Any
 import pytest
 
 from engine.state.messages.executions import Fire, StartExecutions
-from tests.app.pages.test_pages import press, texts
 from tests.features.resources.test_pages import field
 from tests.kit.fixtures.pages import Pages, pages_of
+from tests.kit.page_node import press, texts
 from tests.kit.served import ServedNode
 
 JOB = {"schedule": "0 2 * * *", "enabled": True, "webhook": {"url": "http://127.0.0.1:9/run"}}
@@ -28,7 +28,7 @@ def upstream_jobs(module_node: ServedNode) -> None:
 
 
 def create(pages: Pages, name: str, **fields: Any) -> str:
-    return pages.client.api.jobs.create({**JOB, "name": name, **fields})["id"]
+    return pages.client.jobs.create({**JOB, "name": name, **fields})["id"]
 
 
 def test_a_job_links_to_its_dependencies_and_dependents(module_pages: Pages) -> None:
@@ -64,4 +64,4 @@ def test_the_editor_loads_and_saves_dependencies(module_pages: Pages) -> None:
         assert field(at, "text_input", "Waits for jobs").value == "extract, billing/close"
         field(at, "text_input", label).set_value(value)
         press(at, "Save")
-        assert module_pages.client.api.jobs.read(job_id)["dependencies"] == saved
+        assert module_pages.client.jobs.read(job_id)["dependencies"] == saved

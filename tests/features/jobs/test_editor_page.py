@@ -53,7 +53,7 @@ def test_schedule_is_previewed_or_explained_before_it_is_saved(node: PageNode) -
     assert "every 5 minutes" in texts(app).lower()
     field(app, "Schedule").set_value("never").run()
     with pytest.raises(ApiError) as refused:
-        node.client.api.preview_schedule(schedule="never")
+        node.client.preview_schedule(schedule="never")
     (detail,) = refused.value.details
     assert detail["reason"] in unescaped_texts(app)
     assert detail["hint"] in unescaped_texts(app)
@@ -98,10 +98,10 @@ def test_draft_survives_an_unreachable_node_and_is_cleared_after_saving(node: Pa
     assert field(app, "Name").value == ""
     assert DRAFT not in texts(app)
 
-    first = node.client.api.jobs.delete("default/invoices")
+    first = node.client.jobs.delete("default/invoices")
     field(app, "Name").set_value("invoices")
     press(field(app, "URL").set_value(URL).run(), "Save")
-    assert node.client.api.jobs.read("default/invoices")["id"] != first["id"]
+    assert node.client.jobs.read("default/invoices")["id"] != first["id"]
 
 
 def test_report_job_is_saved_with_its_report_options(node: PageNode) -> None:
@@ -110,7 +110,7 @@ def test_report_job_is_saved_with_its_report_options(node: PageNode) -> None:
     target.set_value("Write a report").run()
     field(app, "Name").set_value("weekly")
     press(field(app, "Span").set_value("12h").run(), "Save")
-    job = node.client.api.jobs.read("default/weekly")
+    job = node.client.jobs.read("default/weekly")
     report = job["dispatch"]["report"]
     assert not job.get("webhook")
     assert (report["kind"], report["span"], report["slo"]) == ("weekly", "12h", 0.99)
@@ -137,24 +137,24 @@ def test_saving_a_draft_preserves_a_redacted_secret(node: PageNode) -> None:
     field(app, "Description").set_value("changed").run()
     assert field(leave_and_return(node, app), "Token").value == "***"
     press(app, "Save")
-    assert node.client.api.jobs.read(job)["description"] == "changed"
+    assert node.client.jobs.read(job)["description"] == "changed"
     # Setting the same token again is not a change.
-    assert node.client.api.jobs.patch(job, {"webhook": WEBHOOK})["version"] == 2
+    assert node.client.jobs.patch(job, {"webhook": WEBHOOK})["version"] == 2
 
 
 def test_form_follows_other_edits_but_a_draft_does_not_overwrite_them(node: PageNode) -> None:
     job = node.create_job("contested")["id"]
     app = node.pages.leave(node.pages.open("jobs.editor", id=job))
-    node.client.api.jobs.patch(job, {"description": "by another"})
+    node.client.jobs.patch(job, {"description": "by another"})
     assert field(node.pages.come_back(app), "Description").value == "by another"
     assert DRAFT not in texts(app)
 
     field(app, "Description").set_value("mine").run()
-    node.client.api.jobs.patch(job, {"description": "by a third"})
+    node.client.jobs.patch(job, {"description": "by a third"})
     assert field(leave_and_return(node, app), "Description").value == "mine"
     assert "version 3 was saved meanwhile" in texts(app)
     assert "Not saved" in texts(press(app, "Save"))
-    assert node.client.api.jobs.read(job)["description"] == "by a third"
+    assert node.client.jobs.read(job)["description"] == "by a third"
 
 
 @pytest.mark.parametrize(
@@ -174,8 +174,8 @@ def test_editor_expands_sections_with_non_default_values(
 
 
 def test_failure_notifications_are_saved_as_a_separate_alert_rule(node: PageNode) -> None:
-    node.client.api.channels.create({"name": "ops", "address": URL})
+    node.client.channels.create({"name": "ops", "address": URL})
     app = node.pages.open("jobs.editor", id=node.create_job("watched")["id"])
     (channels,) = (widget for widget in app.multiselect if widget.label == "Tell")
     press(channels.set_value(["default/ops"]).run(), "Save")
-    assert node.client.api.rules.read("default/job.watched")["channels"] == ["default/ops"]
+    assert node.client.rules.read("default/job.watched")["channels"] == ["default/ops"]

@@ -53,7 +53,7 @@ def test_bulk_action_needs_confirmation(node: PageNode) -> None:
     press(select(app, jobs, 1), "Delete")
     assert "**invoices**" in texts(app)
     assert "**backup**" not in texts(app)
-    assert node.client.api.jobs.list(namespace="confirm").first()["total"] == 2
+    assert node.client.jobs.list(namespace="confirm").first()["total"] == 2
 
 
 def test_selection_does_not_move_to_another_job_when_the_list_changes(node: PageNode) -> None:
@@ -69,15 +69,15 @@ def test_bulk_change_is_previewed_applied_and_undone(node: PageNode) -> None:
     app = node.pages.open_part("jobs.jobs", "confirm_bulk_action", ACTIONS[1], [job])
     app.text_input(key="bulk_timezone").set_value("Asia/Tokyo").run()
     assert app.dataframe[0].value["then"].tolist() == ["Asia/Tokyo"]
-    assert node.client.api.jobs.read(job["id"])["timezone"] == "UTC"
+    assert node.client.jobs.read(job["id"])["timezone"] == "UTC"
     press(app, "Change · 1 job")
-    assert node.client.api.jobs.read(job["id"])["timezone"] == "Asia/Tokyo"
+    assert node.client.jobs.read(job["id"])["timezone"] == "Asia/Tokyo"
 
     node.wait_for_history()
     listing = node.pages.open("jobs.jobs")
     listing.session_state["bulk_done"] = app.session_state["bulk_done"]
     press(listing.run(), "Undo")
-    assert node.client.api.jobs.read(job["id"])["timezone"] == "UTC"
+    assert node.client.jobs.read(job["id"])["timezone"] == "UTC"
 
 
 def test_jobs_are_filtered_by_tag_and_sorted(node: PageNode) -> None:
@@ -141,7 +141,7 @@ def test_idempotency_key_is_reused_only_after_no_response(node: PageNode) -> Non
     with node.overriding("POST", path, failure("FORBIDDEN", "not yours")):
         assert "not yours" in press(app, "Disable").error[0].value
     press(app, "Disable")
-    assert not node.client.api.jobs.read(job["id"])["enabled"]
+    assert not node.client.jobs.read(job["id"])["enabled"]
     lost, refused, accepted = (
         sent.headers["Idempotency-Key"] for sent in node.requests("POST", path)
     )
@@ -150,10 +150,10 @@ def test_idempotency_key_is_reused_only_after_no_response(node: PageNode) -> Non
 
 def test_rollback_restores_the_displayed_version(node: PageNode) -> None:
     job = node.create_job("rolled-back", description="old")
-    node.client.api.jobs.patch(job["id"], {"description": "new"})
+    node.client.jobs.patch(job["id"], {"description": "new"})
     node.wait_for_history()
     press(node.pages.open("jobs.job", id=job["id"], job_tab="Versions"), "Roll back to version 1")
-    assert node.client.api.jobs.read(job["id"])["description"] == "old"
+    assert node.client.jobs.read(job["id"])["description"] == "old"
 
 
 def test_why_tab_accepts_every_displayed_time_format_and_rejects_others(node: PageNode) -> None:
@@ -161,7 +161,7 @@ def test_why_tab_accepts_every_displayed_time_format_and_rejects_others(node: Pa
     formats = ["2026-11-25 14:30", "2026-11-25 14:30:00 UTC", "Wed 25 Nov 2026, 14:30", AT]
     for params in ({}, *({"why_at": written} for written in formats)):
         assert_rendered(node.pages.open("jobs.job", id=job, job_tab="Why", **params))
-    fires = node.client.api.jobs.next_fires(job) | {"past": [AT]}  # a new job has none
+    fires = node.client.jobs.next_fires(job) | {"past": [AT]}  # a new job has none
     with node.overriding("GET", f"jobs/{job}/next", answer(fires)):
         app = node.pages.open("jobs.job", id=job, job_tab="Why", why_at="at noon")
     assert "is not a time" in texts(app)

@@ -20,7 +20,7 @@ from mcp import Client, StdioServerParameters, types
 from mcp.client.streamable_http import streamable_http_client
 from mcp.shared._httpx_utils import create_mcp_http_client
 
-from app.client import client as rest
+from app.client.api import ApiClient
 from app.features.mcp import answers
 from app.features.mcp.server import Assistant, describe_tool
 from app.features.mcp.tool import TOOLS
@@ -117,16 +117,16 @@ def served(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ServedNode]:
 
 
 @pytest.fixture(scope="module")
-def rest_client(served: ServedNode) -> Iterator[rest.Client]:
-    with closing(rest.Client(served.url)) as client:
-        client.api.jobs.create(JOB)
-        client.api.pauses.jobs({"scope": "namespace:other"})
+def rest_client(served: ServedNode) -> Iterator[ApiClient]:
+    with closing(ApiClient(served.url)) as client:
+        client.jobs.create(JOB)
+        client.pauses.jobs({"scope": "namespace:other"})
         yield client
 
 
 @pytest.fixture(scope="module")
-def run_id(rest_client: rest.Client, served: ServedNode) -> str:
-    identity = str(rest_client.api.jobs.trigger("default/nightly")["id"])
+def run_id(rest_client: ApiClient, served: ServedNode) -> str:
+    identity = str(rest_client.jobs.trigger("default/nightly")["id"])
     served.door.begin(identity)
     served.door.finish(identity)
     return identity
@@ -138,9 +138,7 @@ def person() -> ScriptedUser:
 
 
 @pytest.fixture(scope="module")
-def talk(
-    served: ServedNode, rest_client: rest.Client, person: ScriptedUser
-) -> Iterator[McpSession]:
+def talk(served: ServedNode, rest_client: ApiClient, person: ScriptedUser) -> Iterator[McpSession]:
     """Session with the server as a subprocess, from a client that supports elicitation."""
     command = ["-m", "app.cli.main", "--url", served.url, "mcp"]
     program = StdioServerParameters(command=sys.executable, args=command, cwd=ROOT)
@@ -149,9 +147,9 @@ def talk(
 
 
 @pytest.fixture
-def by_code(served: ServedNode, rest_client: rest.Client) -> Iterator[McpSession]:
+def by_code(served: ServedNode, rest_client: ApiClient) -> Iterator[McpSession]:
     """Session without elicitation, in which changes need a confirmation code."""
-    with mcp_session(Assistant(lambda _: rest.Client(served.url)).server()) as talk:
+    with mcp_session(Assistant(lambda _: ApiClient(served.url)).server()) as talk:
         yield talk
 
 
@@ -187,7 +185,7 @@ def test_tool_descriptions_stay_under_the_size_limit() -> None:
 
 
 def test_a_confirmed_change_is_applied(
-    talk: McpSession, rest_client: rest.Client, person: ScriptedUser
+    talk: McpSession, rest_client: ApiClient, person: ScriptedUser
 ) -> None:
     person.says(True)
     job = JOB | {"name": "hourly", "schedule": "@hourly"}
@@ -196,19 +194,19 @@ def test_a_confirmed_change_is_applied(
     assert "Next: 20" in person.questions[0]
     assert talk.call("apply_documents", documents=[job])["status"] == "unchanged"
     started = talk.call("run_job", job="hourly")
-    assert rest_client.api.executions.read(started["result"]["id"])["trigger"] == "manual"
+    assert rest_client.executions.read(started["result"]["id"])["trigger"] == "manual"
     assert talk.call("pause_jobs", scope="hourly", note="holidays")["status"] == "done"
-    assert rest_client.api.jobs.read("default/hourly")["paused"]["note"] == "holidays"
+    assert rest_client.jobs.read("default/hourly")["paused"]["note"] == "holidays"
     assert talk.call("resume_jobs", pause="hourly")["status"] == "done"
     assert talk.call("delete_document", kind="job", name="hourly")["status"] == "done"
     assert "NOT_FOUND" in talk.call("next_runs", job="hourly")
 
 
 def test_legacy_protocol_clients_are_asked_for_confirmation(
-    served: ServedNode, rest_client: rest.Client
+    served: ServedNode, rest_client: ApiClient
 ) -> None:
     person = ScriptedUser()
-    program = Assistant(lambda _: rest.Client(served.url)).server()
+    program = Assistant(lambda _: ApiClient(served.url)).server()
     with mcp_session(program, elicitation_callback=person, mode="legacy") as talk:
         assert talk.call("run_job", job="nightly")["status"] == "declined"
         person.says(True)
@@ -218,23 +216,23 @@ def test_legacy_protocol_clients_are_asked_for_confirmation(
 
 @pytest.mark.parametrize("mode", ["legacy", "auto"])
 def test_a_confirmation_is_void_if_the_job_changed_meanwhile(
-    served: ServedNode, rest_client: rest.Client, mode: Any
+    served: ServedNode, rest_client: ApiClient, mode: Any
 ) -> None:
     name = f"moving-{mode}"
-    rest_client.api.jobs.create(JOB | {"name": name})
+    rest_client.jobs.create(JOB | {"name": name})
 
     async def edits_and_says_yes(context: Any, params: Any) -> types.ElicitResult:
-        rest_client.api.jobs.patch(f"default/{name}", {"timeout": "3s"})
+        rest_client.jobs.patch(f"default/{name}", {"timeout": "3s"})
         return types.ElicitResult(action="accept", content={"yes": True})
 
-    program = Assistant(lambda _: rest.Client(served.url)).server()
+    program = Assistant(lambda _: ApiClient(served.url)).server()
     with mcp_session(program, elicitation_callback=edits_and_says_yes, mode=mode) as talk:
         assert "changed since" in talk.call("delete_document", kind="job", name=name)
-    assert rest_client.api.jobs.read(f"default/{name}")["timeout"] == "3s"
+    assert rest_client.jobs.read(f"default/{name}")["timeout"] == "3s"
 
 
 def test_a_client_without_elicitation_confirms_with_a_code(
-    by_code: McpSession, rest_client: rest.Client
+    by_code: McpSession, rest_client: ApiClient
 ) -> None:
     job = JOB | {"name": "weekly", "schedule": "@weekly"}
     plan = by_code.call("apply_documents", documents=[job])
@@ -255,20 +253,20 @@ def test_a_client_without_elicitation_confirms_with_a_code(
     assert runs[0]["result"]["id"] == runs[1]["result"]["id"], "one yes started two runs"
 
     code = by_code.call("delete_document", kind="job", name="weekly")["confirm"]
-    rest_client.api.jobs.patch("default/weekly", {"timeout": "7s"})
+    rest_client.jobs.patch("default/weekly", {"timeout": "7s"})
     changed = by_code.call("delete_document", kind="job", name="weekly", confirm=code)
     assert "changed since" in changed
 
 
 def test_a_plan_reports_policy_warnings_and_violations(
-    by_code: McpSession, rest_client: rest.Client
+    by_code: McpSession, rest_client: ApiClient
 ) -> None:
     short = {"field": "timeout", "operator": "less_than", "value": "1m"}
     for action in ("warn", "deny"):
         free = {"field": f"tags.{action}", "operator": "not_exists"}
         rule = {"name": "short", "condition": {"any": [free, short]}, "message": "Hurry."}
-        rest_client.api.policies.create({"id": f"{action}s", "action": action, "rules": [rule]})
-    rest_client.api.jobs.create(JOB | {"name": "slow", "tags": {"warn": "yes"}, "timeout": "10s"})
+        rest_client.policies.create({"id": f"{action}s", "action": action, "rules": [rule]})
+    rest_client.jobs.create(JOB | {"name": "slow", "tags": {"warn": "yes"}, "timeout": "10s"})
     document = by_code.call("get_document", kind="job", name="slow")["document"]
     longer = [document | {"timeout": "9m"}]
     call = by_code.client.call_tool
@@ -282,12 +280,12 @@ def test_a_plan_reports_policy_warnings_and_violations(
 
 
 def test_prompt_injection_in_stored_text_is_returned_as_data(
-    by_code: McpSession, rest_client: rest.Client, served: ServedNode
+    by_code: McpSession, rest_client: ApiClient, served: ServedNode
 ) -> None:
-    rest_client.api.jobs.create(
+    rest_client.jobs.create(
         JOB | {"name": "odd", "description": PROMPT_INJECTION, "tags": {"note": "yes"}}
     )
-    rest_client.api.pauses.jobs({"scope": "job:default/odd", "note": PROMPT_INJECTION})
+    rest_client.pauses.jobs({"scope": "job:default/odd", "note": PROMPT_INJECTION})
     before = served.door.store.index
     for name, arguments in (
         ("list_jobs", {"text": "odd"}),
@@ -315,9 +313,9 @@ def test_long_results_are_truncated_with_a_notice(by_code: McpSession) -> None:
     assert "Ask for less" in result.structured_content["cut"]
 
 
-def test_pagination_skips_no_jobs(by_code: McpSession, rest_client: rest.Client) -> None:
+def test_pagination_skips_no_jobs(by_code: McpSession, rest_client: ApiClient) -> None:
     names = [f"page-{number:03}" for number in range(120)]
-    rest_client.api.jobs.create_batch(
+    rest_client.jobs.create_batch(
         {"jobs": [JOB | {"name": name, "description": "x" * 900} for name in names]}
     )
     page = by_code.call("list_jobs", text="page-", limit=50)
@@ -341,24 +339,24 @@ def test_errors_include_hints(by_code: McpSession) -> None:
 
 def test_an_unreachable_node_returns_a_hint(served: ServedNode) -> None:
     away = "http://127.0.0.1:9"  # the discard port, where nothing listens
-    with mcp_session(Assistant(lambda _: rest.Client(away)).server()) as talk:
+    with mcp_session(Assistant(lambda _: ApiClient(away)).server()) as talk:
         assert "search" in talk.names()
         assert "set CHRONOS_URL" in talk.call("search", words="nightly")
 
 
 def test_tools_are_limited_by_the_callers_permissions(tmp_path: Path) -> None:
     with server(tmp_path / "node", config_with_auth(str(tmp_path / "node"))) as served:
-        with closing(rest.Client(served.url, ADMIN)) as root:
-            key = root.api.keys.create({"name": "reader", "roles": ["viewer"]})["secret"]
-            root.api.jobs.create(JOB)
-        with mcp_session(Assistant(lambda _: rest.Client(served.url, key)).server()) as talk:
+        with closing(ApiClient(served.url, ADMIN)) as root:
+            key = root.keys.create({"name": "reader", "roles": ["viewer"]})["secret"]
+            root.jobs.create(JOB)
+        with mcp_session(Assistant(lambda _: ApiClient(served.url, key)).server()) as talk:
             names = talk.names()
             assert "list_jobs" in names
             assert not {"apply_documents", "delete_document", "run_job"} & set(names)
             assert "[FORBIDDEN]" in talk.call("plan_documents", documents=[JOB | {"timeout": "1s"}])
             code = talk.call("run_job", job="nightly")["confirm"]
             assert "[FORBIDDEN]" in talk.call("run_job", job="nightly", confirm=code)
-        assistant = Assistant(lambda key: rest.Client(served.url, key))
+        assistant = Assistant(lambda key: ApiClient(served.url, key))
         with serve_over_http(assistant, served.url) as url:
             for auth_headers, expected in ((bearer(key), "nightly"), ({}, "chronosctl login")):
                 with mcp_session(http_transport(url, auth_headers)) as talk:
@@ -392,5 +390,5 @@ def serve_over_http(assistant: Assistant, node_url: str) -> Iterator[str]:
 
 
 def test_read_only_mode_offers_no_write_tools(served: ServedNode) -> None:
-    only = Assistant(lambda _: rest.Client(served.url), read_only=True)
+    only = Assistant(lambda _: ApiClient(served.url), read_only=True)
     assert set(only.tools) == {name for name, tool in TOOLS.items() if not tool.is_change}

@@ -2,22 +2,22 @@
 
 from __future__ import annotations
 
-from tests.app.pages.test_pages import press
 from tests.kit.fixtures.pages import Pages
+from tests.kit.page_node import press
 
 
-def test_a_channel_and_a_rule_with_a_reminder_are_added(real_pages: Pages) -> None:
-    client = real_pages.client
-    at = real_pages.open("notifications.notifications")
+def test_a_channel_and_a_rule_with_a_reminder_are_added(pages: Pages) -> None:
+    client = pages.client
+    at = pages.open("notifications.notifications")
     name, address = at.text_input
     name.set_value("chat")
     address.set_value(f"{client.url}/echo")
     press(at, "Add")
-    assert "127.0.0.1" in client.api.channels.read("chat")["where"]
+    assert "127.0.0.1" in client.channels.read("chat")["where"]
 
     (name,) = (field for field in at.text_input if field.placeholder == "backup-by-three")
     (interval,) = (field for field in at.text_input if field.label == "Remind every")
     name.set_value("reminder")
     interval.set_value("4h")
     press(at, "Save")
-    assert client.api.rules.read("reminder")["remind_every"] == "4h"
+    assert client.rules.read("reminder")["remind_every"] == "4h"

@@ -11,7 +11,7 @@ from typing import Any
 import httpx
 import pytest
 
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.config.load import load_config
 from app.features.overview import events_api
 from engine.model.runs.execution import AttemptOutcome
@@ -99,17 +99,17 @@ async def test_an_invalid_filter_is_rejected(
 
 
 def test_a_stream_delivers_events_and_resumes_from_an_id(served: ServedNode) -> None:
-    client = Client(served.url)
+    client = ApiClient(served.url)
     create(served, "first")
     wait_for(lambda: served.door.live.newest.entry == served.door.store.index)
-    newest = client.api.events.recent()["newest"]
-    following = client.api.follow_events(after=newest)
+    newest = client.events.recent()["newest"]
+    following = client.follow_events(after=newest)
     create(served, "second")
     event = next(following)
     assert (event["kind"], event["job_name"]) == ("job_created", "second")
     following.close()
     create(served, "third")
-    resumed = client.api.follow_events(after=event["id"])
+    resumed = client.follow_events(after=event["id"])
     assert next(resumed)["job_name"] == "third"
     resumed.close()
     client.close()
@@ -121,8 +121,8 @@ def test_resuming_from_an_expired_position_reports_a_gap(served: ServedNode) -> 
     response = httpx.post(f"{served.url}/api/v1/jobs/batch", json={"jobs": jobs}, timeout=60)
     assert response.status_code == 201
     wait_for(lambda: served.door.live.newest.entry == served.door.store.index)
-    client = Client(served.url)
-    following = client.api.follow_events(after="1-0", q="job-2099")
+    client = ApiClient(served.url)
+    following = client.follow_events(after="1-0", q="job-2099")
     assert next(following)["kind"] == "gap"
     assert next(following)["job_name"] == "job-2099"
     following.close()

@@ -43,7 +43,7 @@ def test_empty_overview_offers_a_first_job_and_the_demo(
     press(node.pages.open("overview.overview"), "Import a crontab")
     assert node.pages.went == [("editor", {}), ("import_crontab", {})]
     press(node.pages.open("overview.overview"), "Load the demo workspace")
-    assert node.client.api.jobs.list(namespace="demo").first()["total"] > 0
+    assert node.client.jobs.list(namespace="demo").first()["total"] > 0
 
 
 def test_overview_merges_runs_on_one_axis_and_links_to_details(node: PageNode) -> None:

@@ -11,8 +11,8 @@ from streamlit.testing.v1 import AppTest
 
 from app.console.widgets.format import format_time_range
 from engine.core.clock import SystemClock, to_datetime
-from tests.app.pages.test_pages import press, texts
 from tests.kit.fixtures.pages import Pages, pages_of
+from tests.kit.page_node import press, texts
 from tests.kit.served import ServedNode
 
 YEAR = to_datetime(SystemClock().now_us()).year - 1
@@ -52,16 +52,14 @@ def past_runs(module_node: ServedNode) -> None:
             }
             for ref, time, status in RUNS
         ]
-        imported = pages.client.api.import_history({"label": "old", "executions": runs})
+        imported = pages.client.import_history({"label": "old", "executions": runs})
     assert imported["imported"] == len(RUNS)
     assert module_node.door.history.wait_for(module_node.door.store.index, 120)
 
 
 def create(pages: Pages, ref: str, **fields: Any) -> str:
     namespace, name = ref.split("/")
-    return pages.client.api.jobs.create({**JOB, "namespace": namespace, "name": name, **fields})[
-        "id"
-    ]
+    return pages.client.jobs.create({**JOB, "namespace": namespace, "name": name, **fields})["id"]
 
 
 def named(elements: Any, label: str) -> Any:
@@ -219,7 +217,7 @@ def test_a_year_without_runs_shows_a_notice(module_pages: Pages) -> None:
 
 
 def test_polling_adds_new_matching_events_until_a_filter_changes(module_pages: Pages) -> None:
-    module_pages.client.api.jobs.trigger(create(module_pages, "polled/first"))
+    module_pages.client.jobs.trigger(create(module_pages, "polled/first"))
     at = module_pages.open(
         "overview.live", live_kind="jobs", live_namespace="polled", live_q="first"
     )
@@ -239,7 +237,7 @@ def test_pausing_stops_polling_and_keeps_the_table(module_pages: Pages) -> None:
 
 def test_the_selected_row_is_opened_even_if_new_events_arrived(module_pages: Pages) -> None:
     job_id = create(module_pages, "selected/job")
-    run = module_pages.client.api.jobs.trigger(job_id)
+    run = module_pages.client.jobs.trigger(job_id)
     at = module_pages.open("overview.live", live_namespace="selected")
     create(module_pages, "selected/newer")
     at.session_state["live_table"] = {"selection": {"rows": [0], "columns": [], "cells": []}}

@@ -11,9 +11,9 @@ from app.features.plugins.protocol import PluginCallResult
 from app.features.plugins.upload import upload_module
 from app.features.plugins.usage import CONSECUTIVE_ERRORS_MAX
 from engine.core.extensions import InstalledExtension
-from tests.app.pages.test_pages import press, texts, unescaped_texts
 from tests.kit.fixtures.pages import Pages
 from tests.kit.modules import constant_plugin
+from tests.kit.page_node import press, texts, unescaped_texts
 from tests.kit.served import ServedNode
 
 
@@ -25,15 +25,15 @@ def compiled_module(node: ServedNode) -> bytes:
     return module
 
 
-def test_an_uploaded_module_creates_a_plugin(served: ServedNode, real_pages: Pages) -> None:
+def test_an_uploaded_module_creates_a_plugin(served: ServedNode, pages: Pages) -> None:
     module = compiled_module(served)
-    at = real_pages.open("plugins.plugins")
+    at = pages.open("plugins.plugins")
     assert "No plugin yet" in unescaped_texts(at)
     at.text_input[0].set_value("new")
     at.file_uploader[0].set_value(("new.wasm", module, "application/wasm")).run(timeout=30)
     press(at, "Add")
-    assert real_pages.client.api.plugins.read("new")["module"] == sha256(module).hexdigest()
-    assert real_pages.went == [("plugins", {"plugin": "new"})]
+    assert pages.client.plugins.read("new")["module"] == sha256(module).hexdigest()
+    assert pages.went == [("plugins", {"plugin": "new"})]
 
 
 def test_a_suspended_plugin_shows_its_statistics_and_can_be_disabled(
@@ -43,7 +43,7 @@ def test_a_suspended_plugin_shows_its_statistics_and_can_be_disabled(
     monkeypatch.setattr("app.features.plugins.status.installed", lambda: [extension])
     client, usage = module_pages.client, module_node.door.plugins.costs
     uploaded = upload_module(client, compiled_module(module_node))
-    client.api.plugins.create({"name": "sign", "module": uploaded["module"]})
+    client.plugins.create({"name": "sign", "module": uploaded["module"]})
     for _ in range(CONSECUTIVE_ERRORS_MAX):
         usage.add("sign", 1, "request", PluginCallResult(fault="it was *stopped*", took_us=2_400))
     usage.note("sign", {"signed": 11_995}, {})
@@ -56,7 +56,7 @@ def test_a_suspended_plugin_shows_its_statistics_and_can_be_disabled(
     assert r"it was \*stopped\*" in texts(at), "a module's output is not rendered as Markdown"
     assert "pulsar" in at.dataframe[2].value.to_string()
     at.toggle[0].set_value(False).run(timeout=30)
-    assert not client.api.plugins.read("sign")["enabled"]
+    assert not client.plugins.read("sign")["enabled"]
 
 
 def test_a_node_without_wasmtime_shows_a_warning(

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from tests.app.pages.test_pages import press, unescaped_texts
 from tests.kit.fixtures.pages import Pages
+from tests.kit.page_node import press, unescaped_texts
 
 MISTAKEN = """
 id: mistaken
@@ -16,13 +16,13 @@ rules:
 
 def test_a_library_policy_is_previewed_and_saved(module_pages: Pages) -> None:
     client = module_pages.client
-    client.api.jobs.create({"name": "a", "schedule": "@daily", "webhook": {"url": client.url}})
+    client.jobs.create({"name": "a", "schedule": "@daily", "webhook": {"url": client.url}})
     at = module_pages.open("policies.policies")
     at.selectbox(key="policy").select("library owner-tag").run()
     assert "version" not in at.text_area(key="policy_text").value
     assert "Denies 1 of 1 job" in unescaped_texts(press(at, "Preview"))
     press(at, "Save")
-    assert client.api.policies.read("owner-tag")["rules"][0]["name"] == "owner-tag"
+    assert client.policies.read("owner-tag")["rules"][0]["name"] == "owner-tag"
 
 
 def test_a_preview_points_out_invalid_yaml_and_mistaken_rules(module_pages: Pages) -> None:
@@ -39,8 +39,8 @@ def test_a_preview_points_out_invalid_yaml_and_mistaken_rules(module_pages: Page
 def test_an_exception_is_approved_with_one_click(module_pages: Pages) -> None:
     client = module_pages.client
     rule = {"name": "limited", "condition": {"field": "timeout", "operator": "exists"}}
-    client.api.policies.create({"id": "timeouts", "action": "warn", "rules": [rule]})
+    client.policies.create({"id": "timeouts", "action": "warn", "rules": [rule]})
     exception = {"name": "old", "policy": "timeouts", "about": ["report-*"], "owner": "ann"}
-    client.api.exceptions.create(exception | {"reason": "legacy", "until": "2200-01-01T00:00:00Z"})
+    client.exceptions.create(exception | {"reason": "legacy", "until": "2200-01-01T00:00:00Z"})
     assert not press(module_pages.open("policies.policies"), "Approve").exception
-    assert client.api.exceptions.read("default/old")["approved_by"]
+    assert client.exceptions.read("default/old")["approved_by"]

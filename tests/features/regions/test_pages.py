@@ -11,11 +11,11 @@ from app.features.regions.wiring import coordinator
 from engine.state.messages.replicas import NoteReplicas
 from engine.state.replicas import OPEN, Conflict, ReplicationUpdate
 from pages.regions import regions
-from tests.app.pages.test_pages import press, texts, unescaped_texts
 from tests.features.resources.test_pages import field
 from tests.kit.door import Door
 from tests.kit.fixtures.pages import Pages, pages_of
 from tests.kit.lost_region import lose_region
+from tests.kit.page_node import press, texts, unescaped_texts
 from tests.kit.served import ServedNode
 
 JOB = {"schedule": "@hourly", "webhook": {"url": "http://127.0.0.1:9/"}, "enabled": True}
@@ -30,7 +30,7 @@ def region_eu(module_node: ServedNode) -> None:
         *(JOB | {"name": name} for name in ("load", "night-a", "night-b", "night-c")),
     ]
     with pages_of(module_node.url) as pages:
-        pages.client.api.apply_documents({"documents": documents})
+        pages.client.apply_documents({"documents": documents})
     lose_region(module_node.door)
 
 
@@ -78,8 +78,8 @@ def test_jobs_are_filtered_and_paginated(
     assert "No shared job matches" in texts(at)
 
 
-def test_without_regions_the_page_shows_setup_instructions(real_pages: Pages) -> None:
-    at = real_pages.open("regions.regions")
+def test_without_regions_the_page_shows_setup_instructions(pages: Pages) -> None:
+    at = pages.open("regions.regions")
     assert "chronosctl region set" in texts(at)
     assert not at.selectbox, "there is no job list to filter"
 
@@ -99,7 +99,7 @@ def test_a_conflict_is_resolved_with_one_click(
     (table,) = (frame.value for frame in at.dataframe if "as it is" in frame.value)
     assert table.loc["schedule"].tolist() == ["@hourly", "@daily"]
     press(at, "Take the edit in ap")
-    assert module_pages.client.api.jobs.read("default/load")["schedule"] == "@daily"
+    assert module_pages.client.jobs.read("default/load")["schedule"] == "@daily"
     assert view.replicated.conflict(conflict).state == "decided"
 
 
@@ -110,7 +110,7 @@ def test_an_overruled_deletion_is_explained(module_pages: Pages, module_node: Se
 
 def test_the_editor_loads_and_saves_region_config(module_pages: Pages) -> None:
     config = {"data_residency": ["DE", "FR"], "latitude": 50.1, "longitude": 8.7}
-    job = module_pages.client.api.jobs.create(
+    job = module_pages.client.jobs.create(
         JOB | {"name": "close", "enabled": False, "region_config": config}
     )
     at = module_pages.open("jobs.editor", id=job["id"])
@@ -119,11 +119,11 @@ def test_the_editor_loads_and_saves_region_config(module_pages: Pages) -> None:
     field(at, "number_input", "Latitude").set_value(48.9)
     field(at, "text_input", "Runs only in the regions").set_value("eu")
     press(at, "Save")
-    stored = module_pages.client.api.jobs.read(job["id"])["region_config"]
+    stored = module_pages.client.jobs.read(job["id"])["region_config"]
     assert stored == config | {"regions": ["eu"], "routing": "nearest", "latitude": 48.9}
 
 
 def test_saving_a_job_without_region_config_adds_none(module_pages: Pages) -> None:
     press(module_pages.open("jobs.editor", id="default/night-a"), "Save")
     assert module_pages.went, "the job was saved"
-    assert not module_pages.client.api.jobs.read("default/night-a").get("region_config")
+    assert not module_pages.client.jobs.read("default/night-a").get("region_config")

@@ -15,7 +15,7 @@ from analytics.replay.export import (
 )
 from analytics.replay.recording import recording_of
 from analytics.replay.session import Session
-from app.client.client import Client
+from app.client.api import ApiClient
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.state.messages.executions import RecordExecutions
 from pages.replay.comparison import UNCHANGED_PREFIX, side_by_side
@@ -26,19 +26,19 @@ from tests.kit.served import ServedNode
 pytestmark = pytest.mark.slow
 
 
-def create_job(client: Client, name: str, attempts: int) -> str:
+def create_job(client: ApiClient, name: str, attempts: int) -> str:
     job = {
         "name": name,
         "schedule": "@yearly",
         "retry_policy": {"max_attempts": attempts},
         "webhook": {"url": f"http://{name}.example/run"},
     }
-    return client.api.jobs.create(job)["id"]
+    return client.jobs.create(job)["id"]
 
 
-def record(node: ServedNode, client: Client, job: str, *attempts: dict[str, Any]) -> str:
+def record(node: ServedNode, client: ApiClient, job: str, *attempts: dict[str, Any]) -> str:
     """Run a job with the steps and outcomes of sample attempts, and return the run's ID."""
-    door, run = node.door, client.api.jobs.trigger(job)["id"]
+    door, run = node.door, client.jobs.trigger(job)["id"]
     for sample in attempts:
         door.begin(run)
         started_us = door.store.view.execution(run).attempt_started_us
@@ -96,7 +96,7 @@ def disconnect_moves(pages: Pages) -> None:
         if b'"move"' in request.content:
             raise httpx.ConnectError("connection refused")
 
-    pages.client.api.http.event_hooks["request"].append(refuse)
+    pages.client.http.event_hooks["request"].append(refuse)
 
 
 def upload(pages: Pages, content: bytes) -> AppTest:
@@ -227,7 +227,7 @@ def test_a_step_on_only_one_side_is_shown_next_to_a_placeholder(
     pages: Pages, run: str, other: str
 ) -> None:
     at = pages.open("replay.replay", id=run, other=other)
-    rows = pages.client.api.executions.compare(run, other)["rows"]
+    rows = pages.client.executions.compare(run, other)["rows"]
     alone = next(index for index, row in enumerate(rows) if row["kind"] == "retry")
     at.session_state[f"replay_compared_{run}_{other}"] = {"selection": {"rows": [alone]}}
     at = at.run(timeout=30)
@@ -322,12 +322,12 @@ def test_a_file_is_uploaded_once_and_again_after_eviction(
     pages: Pages, module_node: ServedNode, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     requests: list[httpx.Request] = []
-    pages.client.api.http.event_hooks["request"].append(requests.append)
+    pages.client.http.event_hooks["request"].append(requests.append)
     at = press(upload(pages, json.dumps(exported()).encode()), "replay_forward")
     assert sum(b'"session"' in request.content for request in requests) == 1
     monkeypatch.setattr(module_node.door.services.recordings, "bytes_max", 0)
     newer = session_document(Session(recording_of(retried(job_name="newer")), 0, ()))
-    pages.client.api.evaluate_replay({"session": newer})
+    pages.client.evaluate_replay({"session": newer})
     requests.clear()
     at = press(at, "replay_forward")
     assert step_of(at) == "2"

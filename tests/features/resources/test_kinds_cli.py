@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from app.api.deps import LIMIT_MAX
-from app.client.client import Client
+from app.client.api import ApiClient
 from tests.kit.fixtures.cli import Run
 from tests.kit.served import ServedNode
 
@@ -40,8 +40,8 @@ def test_a_directory_of_resources_is_applied_listed_and_deleted(run: Run, tmp_pa
 def test_get_lists_the_jobs_of_all_pages(run: Run, served: ServedNode) -> None:
     job = {"schedule": "@daily", "webhook": {"url": served.url}}
     jobs = [job | {"name": f"job{number}"} for number in range(LIMIT_MAX + 1)]
-    with closing(Client(served.url)) as client:
-        client.api.jobs.create_batch({"jobs": jobs})
+    with closing(ApiClient(served.url)) as client:
+        client.jobs.create_batch({"jobs": jobs})
     assert len(json.loads(run("get", "job", "-o", "json").output)) == len(jobs)
 
 

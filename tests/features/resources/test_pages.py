@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from engine.state.messages.resources import ApplyResources, Draft
-from tests.app.pages.test_pages import press, texts, unescaped_texts
 from tests.kit.fixtures.pages import Pages, pages_of, write, written
+from tests.kit.page_node import press, texts, unescaped_texts
 from tests.kit.served import ServedNode
 
 SINCE = "2026-12-21 09:00"
@@ -21,14 +21,14 @@ def channel_and_job(module_node: ServedNode) -> None:
     channel = {"kind": "channel", "name": "ops", "address": module_node.url}
     job = {"name": "nightly-backup", "schedule": "@daily", "webhook": {"url": module_node.url}}
     with pages_of(module_node.url) as pages:
-        pages.client.api.apply_documents({"documents": [channel, job]})
+        pages.client.apply_documents({"documents": [channel, job]})
 
 
 @pytest.fixture
 def rota(module_pages: Pages) -> str:
     """The name of a new on-call schedule."""
     name = f"week{next(NUMBERS)}"
-    module_pages.client.api.rotas.create({"name": name, "channels": ["ops"], "since": SINCE})
+    module_pages.client.rotas.create({"name": name, "channels": ["ops"], "since": SINCE})
     return name
 
 
@@ -46,7 +46,7 @@ def test_the_form_and_the_yaml_stay_in_sync(module_pages: Pages, rota: str) -> N
     assert written(at) == text + "turn: 1d\n"
     assert "Not saved yet" in texts(at)
     press(at, "Save")
-    stored = module_pages.client.api.rotas.read(rota)
+    stored = module_pages.client.rotas.read(rota)
     assert (stored["turn"], stored["version"]) == ("1d", 2)
     assert module_pages.went == [("resources", {"id": f"rota/default/{rota}"})]
 
@@ -56,7 +56,7 @@ def test_invalid_yaml_is_preserved_and_shows_an_error(module_pages: Pages, rota:
     write(at, "kind: [rota")
     assert field(at, "text_input", "Turn").disabled
     press(at, "Save")
-    assert module_pages.client.api.rotas.read(rota)["version"] == 1
+    assert module_pages.client.rotas.read(rota)["version"] == 1
     assert written(at) == "kind: [rota"
     assert "is not YAML" in texts(at)
     press(at, "Discard")
@@ -82,19 +82,19 @@ def test_errors_are_shown_at_their_fields_and_input_is_preserved(
     press(at, "Save")
     assert "must be at least an hour" in texts(at)
     assert field(at, "text_input", "Turn").value == "1m"
-    module_pages.client.api.rotas.patch(rota, {"turn": "2d"})
+    module_pages.client.rotas.patch(rota, {"turn": "2d"})
     field(at, "text_input", "Turn").set_value("3d")
     press(at, "Save")
     assert "version 2" in at.error[0].value
     assert "version 2 was saved since" in texts(at)
     assert field(at, "text_input", "Turn").value == "3d"
-    assert module_pages.client.api.rotas.read(rota)["turn"] == "2d"
+    assert module_pages.client.rotas.read(rota)["turn"] == "2d"
 
 
 def test_policy_warnings_are_shown_after_saving(module_pages: Pages, rota: str) -> None:
     condition = {"field": "turn", "operator": "not_equals", "value": "5d"}
     rule = {"name": "turns", "condition": condition, "message": "A turn should be a week"}
-    module_pages.client.api.policies.create(
+    module_pages.client.policies.create(
         {"id": "turns", "type": "rota", "action": "warn", "rules": [rule]}
     )
     at = module_pages.open("resources.resources", id=f"rota/default/{rota}")
@@ -106,11 +106,11 @@ def test_policy_warnings_are_shown_after_saving(module_pages: Pages, rota: str) 
 
 
 def test_an_earlier_version_is_compared_and_restored(module_pages: Pages, rota: str) -> None:
-    module_pages.client.api.rotas.patch(rota, {"turn": "2d"})
+    module_pages.client.rotas.patch(rota, {"turn": "2d"})
     at = module_pages.open("resources.resources", id=f"rota/default/{rota}")
     assert "+turn: 2d" in texts(at)
     press(at, "Roll back to version 1")
-    stored = module_pages.client.api.rotas.read(rota)
+    stored = module_pages.client.rotas.read(rota)
     assert (stored["turn"], stored["version"]) == ("7d", 3)
 
 
@@ -129,7 +129,7 @@ def test_the_list_is_filtered_and_links_to_dedicated_pages(
 
 
 def test_a_job_links_to_its_triggers_and_to_a_new_trigger(module_pages: Pages) -> None:
-    module_pages.client.api.triggers.create(
+    module_pages.client.triggers.create(
         {"name": "paid", "job": "nightly-backup", "event_types": ["order.*"]}
     )
     at = module_pages.open("jobs.job", id="default/nightly-backup")
@@ -144,7 +144,7 @@ def test_a_job_links_to_its_triggers_and_to_a_new_trigger(module_pages: Pages) -
 
 
 def test_a_trigger_whose_files_are_not_watched_shows_a_warning(module_pages: Pages) -> None:
-    module_pages.client.api.triggers.create(
+    module_pages.client.triggers.create(
         {"name": "files", "job": "nightly-backup", "files": "/data/in/*.csv"}
     )
     for at in (

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from pages.search.manual import rewrite_links
-from tests.app.pages.test_pages import texts
 from tests.kit.fixtures.pages import Pages
+from tests.kit.page_node import texts
 
 TEXT = (
     "See [disks](install.md#disk), [why](../adr/0001-layers.md) and [more](https://example.com/a)."

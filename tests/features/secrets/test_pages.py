@@ -7,8 +7,8 @@ from collections.abc import Iterator
 import pytest
 
 from app.writes.resources import open_secret
-from tests.app.pages.test_pages import press, texts, unescaped_texts
 from tests.kit.fixtures.pages import Pages
+from tests.kit.page_node import press, texts, unescaped_texts
 from tests.kit.served import ServedNode
 from tests.kit.servers.clouds import Clouds
 
@@ -24,14 +24,14 @@ def test_a_new_value_is_saved_and_an_empty_field_keeps_the_old_one(
     module_node: ServedNode, module_pages: Pages
 ) -> None:
     door, client = module_node.door, module_pages.client
-    client.api.secrets.create(
+    client.secrets.create(
         {"name": "slack", "value": "old", "description": "chat", "hosts": ["chat.test"]}
     )
     at = module_pages.open("secrets.secrets")
     at.selectbox(key="secret_chosen").select("default/slack").run()
     assert "${secret:slack}" in texts(at)
     assert not press(at, "Save").error
-    saved = client.api.secrets.read("slack")
+    saved = client.secrets.read("slack")
     assert (saved["description"], saved["hosts"]) == ("chat", ["chat.test"])
     assert open_secret(door.store.view, door.keyring, "default/slack").value == "old"
     (value,) = (widget for widget in at.text_input if widget.label == "Value")
@@ -43,11 +43,11 @@ def test_a_new_value_is_saved_and_an_empty_field_keeps_the_old_one(
 def test_the_page_offers_to_extract_inline_secrets(module_pages: Pages) -> None:
     client = module_pages.client
     webhook = {"url": client.url, "auth": {"type": "bearer", "token": "t0p-s3cret"}}
-    client.api.jobs.create({"name": "nightly", "schedule": "@daily", "webhook": webhook})
+    client.jobs.create({"name": "nightly", "schedule": "@daily", "webhook": webhook})
     at = module_pages.open("secrets.secrets")
     assert "1 secret of default/nightly" in unescaped_texts(at)
     press(at, "Keep them apart now")
-    assert ["default/nightly"] in [secret["used_by"] for secret in client.api.secrets.list()]
+    assert ["default/nightly"] in [secret["used_by"] for secret in client.secrets.list()]
 
 
 def test_a_vault_is_tested_in_the_list_and_in_the_editor(
@@ -61,7 +61,7 @@ def test_a_vault_is_tested_in_the_list_and_in_the_editor(
 
     assert "None yet: HashiCorp Vault" in texts(listing)
     vault = {"name": "k8s", "provider": "kubernetes", "url": clouds.url, "password": clouds.token()}
-    module_pages.client.api.vaults.create(vault)
+    module_pages.client.vaults.create(vault)
     assert result() == "yes"
     editor = press(module_pages.open("resources.resources", id="vault//k8s"), "Test")
     assert "works from chronos" in editor.toast[0].value

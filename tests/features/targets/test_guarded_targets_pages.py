@@ -4,18 +4,16 @@ from __future__ import annotations
 
 from engine.model.circuit import Circuit
 from engine.state.messages.targets import RecordTargets
-from tests.app.pages.test_pages import press, texts
 from tests.kit.fixtures.pages import Pages
+from tests.kit.page_node import press, texts
 from tests.kit.served import ServedNode
 
 
-def test_a_circuit_is_shown_and_opened_for_a_duration(
-    served: ServedNode, real_pages: Pages
-) -> None:
-    at = real_pages.open("targets.targets")
+def test_a_circuit_is_shown_and_opened_for_a_duration(served: ServedNode, pages: Pages) -> None:
+    at = pages.open("targets.targets")
     assert "No target was called recently" in texts(at)
-    client, store, target = real_pages.client, served.door.store, served.url.removeprefix("http://")
-    client.api.jobs.create({"name": "a", "schedule": "@daily", "webhook": {"url": served.url}})
+    client, store, target = pages.client, served.door.store, served.url.removeprefix("http://")
+    client.jobs.create({"name": "a", "schedule": "@daily", "webhook": {"url": served.url}})
     circuit = Circuit(target=target, is_open=True, reason="9 of 10 calls failed", is_tried=True)
     store.apply(RecordTargets(epoch=store.view.epoch, opened=(circuit,)))
     assert "half-open]" in texts(at.run())

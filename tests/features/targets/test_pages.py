@@ -12,9 +12,9 @@ from app.features.targets.protocols_api import known_protocols
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.model.targets import PROTOCOLS
 from engine.state.messages.executions import RecordExecutions
-from tests.app.pages.test_pages import press, texts
 from tests.features.resources.test_pages import field
 from tests.kit.fixtures.pages import Pages, pages_of
+from tests.kit.page_node import press, texts
 from tests.kit.served import ServedNode
 
 
@@ -22,8 +22,8 @@ from tests.kit.served import ServedNode
 def connections(module_node: ServedNode) -> None:
     with pages_of(module_node.url) as pages:
         url = module_node.url.replace("http:", "nats:")
-        pages.client.api.connections.create({"name": "broker", "url": url})
-        pages.client.api.connections.create({"name": "web", "url": module_node.url})
+        pages.client.connections.create({"name": "broker", "url": url})
+        pages.client.connections.create({"name": "web", "url": module_node.url})
 
 
 def choose(at: AppTest, label: str) -> AppTest:
@@ -36,7 +36,7 @@ def save(pages: Pages, at: AppTest, name: str) -> Any:
     field(at, "text_input", "Name").set_value(name).run(timeout=30)
     assert not press(at, "Save").exception
     assert pages.went, texts(at)
-    return pages.client.api.jobs.read(f"default/{name}")
+    return pages.client.jobs.read(f"default/{name}")
 
 
 def options(job: Any) -> dict[str, Any]:
@@ -120,8 +120,8 @@ def test_a_message_shows_its_response_and_is_replayed_with_another_body(
     client, door = module_pages.client, module_node.door
     job = {"name": "message", "schedule": "@daily"}
     nats = {"connection": "broker", "subject": "orders", "body": "one\ntwo"}
-    job_id = client.api.jobs.create(job | {"dispatch": {"type": "nats", "nats": nats}})["id"]
-    run = client.api.jobs.trigger(job_id)["id"]
+    job_id = client.jobs.create(job | {"dispatch": {"type": "nats", "nats": nats}})["id"]
+    run = client.jobs.trigger(job_id)["id"]
     door.begin(run)
     now = door.store.now_us()
     result = AttemptResult(
@@ -144,26 +144,24 @@ def test_a_message_shows_its_response_and_is_replayed_with_another_body(
     assert not [selectbox for selectbox in at.selectbox if selectbox.label == "Connection"]
     field(at, "text_area", "Body").set_value("three").run(timeout=30)
     press(at, "Run with this change")
-    replay = client.api.executions.read(module_pages.went[-1][1]["id"])
+    replay = client.executions.read(module_pages.went[-1][1]["id"])
     assert replay["change"] == {"body": "three"}
-    client.api.jobs.update(job_id, job | {"webhook": {"url": module_node.url}})
+    client.jobs.update(job_id, job | {"webhook": {"url": module_node.url}})
     assert "uses a different protocol" in texts(module_pages.open("executions.again", id=run))
 
 
 def test_a_connection_can_be_tested_and_takes_a_multiline_key(module_pages: Pages) -> None:
     client = module_pages.client
-    client.api.connections.create({"name": "tested", "url": client.url})
+    client.connections.create({"name": "tested", "url": client.url})
     at = module_pages.open("resources.resources", id="connection/default/tested")
     field(at, "text_area", "Private key").set_value("-----BEGIN\nx").run(timeout=30)
     assert "BEGIN" not in field(at, "text_area", "YAML").value
     assert "works from chronos" in press(at, "Test").toast[0].value
-    client.api.connections.patch("tested", {"username": "ann", "password": "s3cret"})
+    client.connections.patch("tested", {"username": "ann", "password": "s3cret"})
     assert any("login was not checked" in warning.value for warning in press(at, "Test").warning)
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))
-        client.api.connections.patch(
-            "tested", {"url": f"http://127.0.0.1:{closed.getsockname()[1]}"}
-        )
+        client.connections.patch("tested", {"url": f"http://127.0.0.1:{closed.getsockname()[1]}"})
         assert "does not work" in press(at, "Test").error[0].value
 
 
@@ -192,7 +190,7 @@ def test_a_container_command_is_a_string_or_a_list(module_pages: Pages) -> None:
     job = save(module_pages, at, "container")
     assert options(job) == {"image": "alpine", "command": "date -u", "memory": 64}
     container = {"command": ["sh", "-c", "date -u"]}
-    module_pages.client.api.jobs.patch(job["id"], {"dispatch": {"container": container}})
+    module_pages.client.jobs.patch(job["id"], {"dispatch": {"container": container}})
     at = module_pages.open("jobs.editor", id=job["id"])
     assert field(at, "text_area", "Command").value == "- sh\n- -c\n- date -u\n"
 

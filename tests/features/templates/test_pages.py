@@ -9,9 +9,9 @@ import pytest
 from app.client.errors import Unreachable
 from app.features.templates.calls import export_yaml, publish_yaml
 from app.sdk.chronos_client.calls import Templates
-from tests.app.pages.test_pages import press, texts, unescaped_texts
 from tests.features.templates.test_api import HOOK, custom_template
 from tests.kit.fixtures.pages import Pages
+from tests.kit.page_node import press, texts, unescaped_texts
 
 SLACK = "notification/slack-message"
 DIGEST = "reporting/sales-digest"
@@ -21,7 +21,7 @@ def install_digest(pages: Pages, namespace: str) -> str:
     """Publish the first version of the custom template, and return the ID of a job from it."""
     publish_yaml(pages.client, custom_template(), namespace)
     request = {"values": {"team": "emea", "token": "s3cret-token"}, "namespace": namespace}
-    return pages.client.api.templates.install("reporting", "sales-digest", request)["id"]
+    return pages.client.templates.install("reporting", "sales-digest", request)["id"]
 
 
 def labelled(elements, label: str):
@@ -29,9 +29,9 @@ def labelled(elements, label: str):
     return element
 
 
-def test_empty_results_show_a_notice(real_pages: Pages) -> None:
-    assert "No template matches" in texts(real_pages.open("templates.marketplace", market_q="zzz"))
-    at = real_pages.open("templates.marketplace", market_view="Installed")
+def test_empty_results_show_a_notice(pages: Pages) -> None:
+    assert "No template matches" in texts(pages.open("templates.marketplace", market_q="zzz"))
+    at = pages.open("templates.marketplace", market_view="Installed")
     assert "Nothing installed yet" in texts(at)
 
 
@@ -60,7 +60,7 @@ def test_an_installed_job_offers_its_upgrade(module_pages: Pages) -> None:
     identity = install_digest(module_pages, "outdated")
     publish_yaml(client, custom_template("1.1.0"), "outdated")
     install_digest(module_pages, "withdrawn")
-    client.api.templates.withdraw("reporting", "sales-digest", namespace="withdrawn")
+    client.templates.withdraw("reporting", "sales-digest", namespace="withdrawn")
     at = module_pages.open("templates.marketplace", market_view="Installed")
     assert "template withdrawn" in texts(at)
     at.button(key=f"upgrade_{identity}").click().run()
@@ -94,7 +94,7 @@ def test_errors_are_shown_until_the_job_is_installed(module_pages: Pages) -> Non
     labelled(at.text_input, "Schedule").set_value("@daily")
     labelled(at.text_area, "Message ∗").set_value("hello").run()
     press(at, "Install")
-    job = module_pages.client.api.jobs.read("default/slack-message")
+    job = module_pages.client.jobs.read("default/slack-message")
     assert (json.loads(job["webhook"]["body"])["text"], job["enabled"]) == ("hello", True)
     assert module_pages.went == [("job", {"id": job["id"]})]
 
@@ -118,27 +118,27 @@ def test_a_connection_error_is_shown_in_the_preview(
 
 def test_upgrade_is_disabled_until_conflicts_are_resolved(module_pages: Pages) -> None:
     client, identity = module_pages.client, install_digest(module_pages, "conflict")
-    client.api.jobs.patch(identity, {"timeout": "3m"})
+    client.jobs.patch(identity, {"timeout": "3m"})
     publish_yaml(client, custom_template("1.1.0", timeout="2m"), "conflict")
     at = module_pages.open("templates.upgrade", id=identity)
     assert labelled(at.button, "Upgrade").disabled
     (choice,) = at.segmented_control
     choice.set_value("theirs").run()
     press(at, "Upgrade")
-    assert client.api.jobs.read(identity)["timeout"] == "2m"
+    assert client.jobs.read(identity)["timeout"] == "2m"
     assert module_pages.went == [("job", {"id": identity})]
 
 
 def test_upgrade_prompts_for_a_missing_value(module_pages: Pages) -> None:
     client, identity = module_pages.client, install_digest(module_pages, "needs")
-    client.api.jobs.patch(identity, {"webhook": {"auth": None}})
+    client.jobs.patch(identity, {"webhook": {"auth": None}})
     publish_yaml(client, custom_template("1.1.0"), "needs")
     at = module_pages.open("templates.upgrade", id=identity)
     assert "cannot be recovered" in texts(at)
     assert labelled(at.button, "Upgrade").disabled
     at.text_input[0].set_value("another-token").run()
     press(at, "Upgrade")
-    assert client.api.jobs.read(identity)["tags"]["chronos-template-version"] == "1.1.0"
+    assert client.jobs.read(identity)["tags"]["chronos-template-version"] == "1.1.0"
 
 
 def test_an_uploaded_template_is_edited_checked_and_published(module_pages: Pages) -> None:
@@ -154,7 +154,7 @@ def test_an_uploaded_template_is_edited_checked_and_published(module_pages: Page
     text = custom_template("2.0.0") + "# edited\n"
     at.text_area[0].set_value(text)
     assert "2.0.0 is valid" in press(at, "Check").success[0].value
-    assert client.api.templates.list(tag="sales", namespace="default")["total"] == 0
+    assert client.templates.list(tag="sales", namespace="default")["total"] == 0
     press(at, "Publish")
     assert export_yaml(client, DIGEST, "default") == text
     assert module_pages.went == [("template", {"ref": DIGEST, "namespace": "default"})]

@@ -18,10 +18,10 @@ def triggers(module_node: ServedNode) -> None:
     with pages_of(module_node.url) as pages:
         client = pages.client
         webhook = {"url": "http://api.example/run"}
-        client.api.jobs.create({"name": "backup", "schedule": "@daily", "webhook": webhook})
-        client.api.connections.create({"name": "broker", "url": "nats://broker.example"})
+        client.jobs.create({"name": "backup", "schedule": "@daily", "webhook": webhook})
+        client.connections.create({"name": "broker", "url": "nats://broker.example"})
         for name in ("orders", "old"):
-            client.api.triggers.create(
+            client.triggers.create(
                 {"name": name, "job": "backup", "connection": "broker", "topic": name}
             )
 
@@ -46,10 +46,10 @@ def test_events_are_shown_even_without_a_leader(
     async def ask(*_: str) -> None:
         raise NotReady("there is no leader")
 
-    module_pages.client.api.triggers.create(
+    module_pages.client.triggers.create(
         {"name": "paid", "job": "backup", "event_types": ["order.paid"]}
     )
-    module_pages.client.api.events.send({"type": "order.paid", "data": {}})
+    module_pages.client.events.send({"type": "order.paid", "data": {}})
     leader = module_node.door.context.leader
     monkeypatch.setattr(leader, "is_here", False)
     monkeypatch.setattr(leader, "ask", ask, raising=False)
@@ -64,6 +64,6 @@ def test_a_trigger_is_created_from_a_job_connection_and_topic(module_pages: Page
     at.text_input(key="reading_topic").input("invoices").run()
     at.button[-1].click().run()
     assert not at.exception
-    trigger = module_pages.client.api.triggers.read("default/backup-by-messages")
+    trigger = module_pages.client.triggers.read("default/backup-by-messages")
     assert (trigger["job"], trigger["connection"]) == ("backup", "broker")
     assert trigger["topic"] == "invoices"

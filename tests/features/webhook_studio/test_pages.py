@@ -6,8 +6,8 @@ import httpx
 import pytest
 from streamlit.testing.v1 import AppTest
 
-from tests.app.pages.test_pages import press, unescaped_texts
 from tests.kit.fixtures.pages import Pages, pages_of
+from tests.kit.page_node import press, unescaped_texts
 from tests.kit.served import ServedNode
 
 PAGE = "webhook_studio.webhooks"
@@ -16,7 +16,7 @@ HEADERS = {"X-Hub-Signature-256": f"sha256={'0' * 64}", "X-Api-Key": "canary"}
 
 def create_bin(pages: Pages, name: str) -> str:
     """Create a request bin and return its URL."""
-    return pages.client.url + pages.client.api.bins.create({"name": name})["capture_path"]
+    return pages.client.url + pages.client.bins.create({"name": name})["capture_path"]
 
 
 @pytest.fixture(scope="module")
@@ -35,14 +35,14 @@ def opened(pages: Pages, capture_id: str, view: str) -> AppTest:
     return at
 
 
-def test_the_page_shows_a_notice_without_a_bin(real_pages: Pages) -> None:
-    assert "No request bin yet" in unescaped_texts(real_pages.open(PAGE))
+def test_the_page_shows_a_notice_without_a_bin(pages: Pages) -> None:
+    assert "No request bin yet" in unescaped_texts(pages.open(PAGE))
 
 
 def test_a_capture_is_shown_redacted_with_its_address(module_pages: Pages, capture_id: str) -> None:
     client = module_pages.client
     at = module_pages.open(PAGE, capture=capture_id)
-    assert at.code[0].value == client.url + client.api.bins.read("hooks")["capture_path"]
+    assert at.code[0].value == client.url + client.bins.read("hooks")["capture_path"]
     assert '"ref": "main"' in at.code[1].value
     assert ["X-Api-Key", "***"] in at.dataframe[-1].value.to_numpy().tolist()
 
@@ -61,14 +61,14 @@ def test_a_capture_is_resent_with_changes(module_pages: Pages, capture_id: str) 
     at.text_area[0].input("X-A: b\nX-Api-Key:")
     press(at, "Send")
     assert "**200** in " in unescaped_texts(at)
-    headers = dict(module_pages.client.api.bins.read_capture("receiver", "latest")["headers"])
+    headers = dict(module_pages.client.bins.read_capture("receiver", "latest")["headers"])
     assert headers["X-A"] == "b"
     assert "X-Api-Key" not in headers
 
 
 def test_a_capture_is_converted_to_a_job(module_pages: Pages, capture_id: str) -> None:
     press(opened(module_pages, capture_id, "Use it"), "Create the job")
-    job = module_pages.client.api.jobs.read("default/hooks")
+    job = module_pages.client.jobs.read("default/hooks")
     assert "main" in job["webhook"]["body"]
     assert module_pages.went == [("job", {"id": job["id"]})]
 
@@ -85,5 +85,5 @@ def test_a_new_bin_with_a_signature_scheme_needs_a_secret(module_pages: Pages) -
     assert at.button[-1].disabled
     at.text_input(key="bin_secret").input("s").run()
     at.button[-1].click().run()
-    created = module_pages.client.api.bins.read("pushes")
+    created = module_pages.client.bins.read("pushes")
     assert (created["webhook"], created["secret"]) == ("github", "***")

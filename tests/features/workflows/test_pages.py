@@ -9,9 +9,9 @@ import pytest
 from app.console.widgets.schema_form import REQUIRED_MARK
 from app.formats.workflow_text import workflow_document_from_text, workflow_source_text
 from pages.workflows.editor import TYPES
-from tests.app.pages.test_pages import press, unescaped_texts
 from tests.features.workflows.test_api import FakeLeader
 from tests.kit.fixtures.pages import Pages, write, written
+from tests.kit.page_node import press, unescaped_texts
 from tests.kit.served import ServedNode
 
 PAGE = "workflows.workflow"
@@ -34,25 +34,25 @@ def leader(module_node: ServedNode) -> FakeLeader:
 def create(pages: Pages, name: str, **changes: Any) -> Any:
     """Save the sample workflow under a name, and return it."""
     document = workflow_document_from_text(SOURCE.replace("NAME", name))
-    return pages.client.api.workflows.create(document | changes)
+    return pages.client.workflows.create(document | changes)
 
 
 def start(pages: Pages, leader: FakeLeader, workflow: str) -> str:
     """Run a workflow as far as it gets, and return the ID of the run."""
-    run = pages.client.api.workflows.trigger(workflow)["id"]
+    run = pages.client.workflows.trigger(workflow)["id"]
     leader.finish()
     assert leader.door.history.wait_for(leader.door.store.view.applied_index, 60)
     return run
 
 
-def test_the_list_links_to_a_new_workflow(real_pages: Pages) -> None:
-    at = real_pages.open(PAGE)
+def test_the_list_links_to_a_new_workflow(pages: Pages) -> None:
+    at = pages.open(PAGE)
     assert "No workflow yet" in unescaped_texts(at)
-    create(real_pages, "nightly")
+    create(pages, "nightly")
     assert not at.run().exception
     assert list(at.dataframe[0].value["name"]) == ["default/nightly"]
     press(at, "New")
-    assert real_pages.went == [("workflow", {"new": "1"})]
+    assert pages.went == [("workflow", {"new": "1"})]
 
 
 def test_the_yaml_is_saved_with_its_comments(module_pages: Pages) -> None:
@@ -63,7 +63,7 @@ def test_the_yaml_is_saved_with_its_comments(module_pages: Pages) -> None:
     edited = workflow["source"].replace("slow", "quick")
     write(at, edited)
     press(at, "Save")
-    saved = module_pages.client.api.workflows.read(workflow["id"])
+    saved = module_pages.client.workflows.read(workflow["id"])
     assert (saved["version"], saved["source"]) == (2, edited)
     assert saved["edges"] == workflow["edges"]
 
@@ -72,16 +72,16 @@ def test_saving_does_not_overwrite_a_newer_version(module_pages: Pages) -> None:
     client, workflow = module_pages.client, create(module_pages, "contested")
     at = module_pages.open(PAGE, id=workflow["id"])
     write(at, workflow["source"].replace("slow", "quick"))
-    client.api.workflows.patch(workflow["id"], {"description": "newer"})
+    client.workflows.patch(workflow["id"], {"description": "newer"})
     assert not press(at, "Save").exception
-    stored = client.api.workflows.read(workflow["id"])
+    stored = client.workflows.read(workflow["id"])
     assert (stored["version"], stored["description"]) == (2, "newer")
 
 
 def test_the_plan_shows_a_missed_deadline(module_pages: Pages) -> None:
     nodes = {"wait": {"type": "delay", "config": {"duration": "4h10m"}}}
     document = {"name": "late", "schedule": "0 2 * * *", "nodes": nodes}
-    workflow = module_pages.client.api.workflows.create(document)
+    workflow = module_pages.client.workflows.create(document)
     assert "10m late" in unescaped_texts(module_pages.open(PAGE, id=workflow["id"], by="06:00"))
 
 
@@ -137,7 +137,7 @@ def test_a_waiting_step_is_shown_first_and_approved(
     assert not at.exception
     assert "Publish?" in unescaped_texts(at)
     press(at, "Approve")
-    steps = module_pages.client.api.workflows.read_run(workflow, run)["node_states"]
+    steps = module_pages.client.workflows.read_run(workflow, run)["node_states"]
     assert steps["sign"]["status"] == "success"
 
 
@@ -156,7 +156,7 @@ def test_a_failed_run_is_resumed_again_only_by_force(
     assert "already resumed" in unescaped_texts(at)
     assert _labelled(at.button, "Resume now").disabled
     press(at.checkbox(key=f"force_{run}").check().run(), "Resume now")
-    first, second = module_pages.client.api.workflows.read_run(workflow, run)["resumed_as"]
+    first, second = module_pages.client.workflows.read_run(workflow, run)["resumed_as"]
     assert module_pages.went == [
         ("workflow", {"id": workflow, "run": resume["id"]}) for resume in (first, second)
     ]
@@ -168,7 +168,7 @@ def test_a_run_is_started_with_the_entered_inputs(module_pages: Pages) -> None:
     _labelled(at.text_input, "most").set_value("5")
     press(at, "Run now")
     ((_, params),) = module_pages.went
-    run = module_pages.client.api.workflows.read_run(workflow, params["run"])
+    run = module_pages.client.workflows.read_run(workflow, params["run"])
     assert run["inputs"] == {"day": "today", "most": 5}
 
 
@@ -190,8 +190,8 @@ def test_a_broadcast_shows_a_row_for_each_worker(module_pages: Pages, leader: Fa
     client, labels = module_pages.client, {"role": "web"}
     for name in "ab":
         worker = {"session": name, "labels": labels}
-        client.api.request("PUT", f"/api/v1/workers/{name}", document=worker)
+        client.request("PUT", f"/api/v1/workers/{name}", document=worker)
     step = {"type": "script", "every_worker": True, "config": {"run": "true", "labels": labels}}
-    workflow = client.api.workflows.create({"name": "broadcast", "nodes": {"rotate": step}})["id"]
+    workflow = client.workflows.create({"name": "broadcast", "nodes": {"rotate": step}})["id"]
     at = module_pages.open(PAGE, id=workflow, run=start(module_pages, leader, workflow))
     assert list(at.dataframe[0].value["worker"]) == ["a", "b"]

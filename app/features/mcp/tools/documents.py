@@ -8,7 +8,7 @@ from typing import Annotated, Final
 from pydantic import Field
 
 from app.cli.differences import difference
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.features.mcp.tool import Change, Json, Part, tool
 from app.features.mcp.tools.jobs import Timing
 from app.features.resources.cli import JOB, WORKFLOW, explanation, find_plural, read_document
@@ -47,7 +47,7 @@ class Explained(Part):
 
 @tool()
 def explain_document(
-    client: Client,
+    client: ApiClient,
     field: Annotated[
         str,
         Field(
@@ -72,12 +72,12 @@ class Document(Part):
 
 
 @tool("*:read")
-def get_document(client: Client, kind: Kind, name: Name) -> Document:
+def get_document(client: ApiClient, kind: Kind, name: Name) -> Document:
     """Return a job or resource as a document that can be edited and applied."""
     return Document(document=_read(client, kind, name))
 
 
-def _read(client: Client, kind: str, name: str) -> Json:
+def _read(client: ApiClient, kind: str, name: str) -> Json:
     plural = find_plural(kind)
     return read_document(client, "jobs" if plural in WORKFLOW else plural, name)
 
@@ -102,12 +102,12 @@ class Plan(Part):
 
 
 @tool("*:create", "*:update")
-def plan_documents(client: Client, documents: Documents) -> Plan:
+def plan_documents(client: ApiClient, documents: Documents) -> Plan:
     """Preview what apply_documents would do, without changing anything.
 
     The result shows the differences, the next fire times of jobs, and any policy violations.
     """
-    applied = client.api.apply_documents({"documents": documents}, dry_run=True, detail=True)
+    applied = client.apply_documents({"documents": documents}, dry_run=True, detail=True)
     results = applied["documents"]
     plans = [Planned.model_validate(result) for result in results]
     timed = 0
@@ -121,14 +121,14 @@ def plan_documents(client: Client, documents: Documents) -> Plan:
             timed += 1
             job_id = (result["before"] or {}).get("id", "")
             timing = {name: after[name] or None for name in TIMING}
-            preview = client.api.preview_schedule(**timing, count=FIRES, job=job_id)
+            preview = client.preview_schedule(**timing, count=FIRES, job=job_id)
             plan.timing = Timing.model_validate({**preview, "enabled": after["enabled"]})
             plan.effect = effect["words"] if (effect := preview.get("effect")) else ""
     return Plan(documents=plans)
 
 
 @tool("*:create", "*:update", destroys=True)
-def apply_documents(client: Client, documents: Documents) -> Change:
+def apply_documents(client: ApiClient, documents: Documents) -> Change:
     """Create or update jobs and resources. All are validated before any is written.
 
     To change some fields, get the complete document with get_document and edit it.
@@ -138,8 +138,8 @@ def apply_documents(client: Client, documents: Documents) -> Change:
     if not changed:
         return Change("Everything is already up to date", None)
 
-    def carry_out(client: Client, key: str) -> object:
-        return client.api.apply_documents({"documents": documents}, idempotency_key=key)
+    def carry_out(client: ApiClient, key: str) -> object:
+        return client.apply_documents({"documents": documents}, idempotency_key=key)
 
     verbs = {"created": "Create", "updated": "Change"}
     summary = "; ".join(
@@ -163,15 +163,15 @@ def _describe_timing(plan: Planned) -> str:
 
 
 @tool("*:delete", destroys=True)
-def delete_document(client: Client, kind: Kind, name: Name) -> Change:
+def delete_document(client: ApiClient, kind: Kind, name: Name) -> Change:
     """Delete a job, or a resource that nothing refers to. A job's history is retained."""
     plural, live = find_plural(kind), _read(client, kind, name)
     is_job = plural in (*JOB, *WORKFLOW)
 
-    def carry_out(client: Client, key: str) -> object:
+    def carry_out(client: ApiClient, key: str) -> object:
         if is_job:
-            return client.api.jobs.delete(live["id"], idempotency_key=key)
-        return client.api.request("DELETE", f"/api/v1/{plural}/{name}", key=key)
+            return client.jobs.delete(live["id"], idempotency_key=key)
+        return client.request("DELETE", f"/api/v1/{plural}/{name}", key=key)
 
     label = f"{live['namespace']}/{live['name']}" if is_job else name
     return Change(f"Delete {kind} {label}", carry_out, basis=live.get("version"))

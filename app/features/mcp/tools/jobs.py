@@ -7,7 +7,7 @@ from typing import Annotated, Literal
 from pydantic import Field
 
 from app.cli.documents import job_ref
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.features.mcp.tool import Json, Part, tool
 
 Ref = Annotated[str, Field(description="The job, by ID or as namespace/name.")]
@@ -34,7 +34,7 @@ class Hits(Part):
 
 @tool("job:read")
 def search(
-    client: Client,
+    client: ApiClient,
     words: Annotated[str, Field(description="Search terms, such as: failing backups.")],
     limit: Annotated[int, Field(ge=1, le=50)] = 10,
 ) -> Hits:
@@ -42,7 +42,7 @@ def search(
 
     Start here if the user does not give the exact name of a job.
     """
-    results = client.api.search(q=words, limit=50)["results"]
+    results = client.search(q=words, limit=50)["results"]
     # Pages and actions only make sense in the web console.
     matches = [result for result in results if result["kind"] not in ("page", "action")]
     return Hits.model_validate({"results": matches[:limit]})
@@ -75,7 +75,7 @@ class JobPage(Part):
 
 @tool("job:read")
 def list_jobs(
-    client: Client,
+    client: ApiClient,
     text: Annotated[
         str, Field(description="Text to find in the job's name, description, URL or tags.")
     ] = "",
@@ -104,7 +104,7 @@ def list_jobs(
         "limit": limit,
         "cursor": cursor or None,
     }
-    page = client.api.request("GET", "/api/v1/jobs", params)
+    page = client.request("GET", "/api/v1/jobs", params)
     return JobPage.model_validate(page)
 
 
@@ -134,17 +134,17 @@ Count = Annotated[int, Field(ge=1, le=50, description="Number of fire times to r
 
 
 @tool("job:read")
-def next_runs(client: Client, job: Ref, count: Count = 5) -> Timing:
+def next_runs(client: ApiClient, job: Ref, count: Count = 5) -> Timing:
     """Show a job's next fire times, and any pauses or clock changes that affect them.
 
     For the next runs of all jobs, use list_jobs sorted by next_run.
     """
-    return Timing.model_validate(client.api.jobs.next_fires(job_ref(job), count=count))
+    return Timing.model_validate(client.jobs.next_fires(job_ref(job), count=count))
 
 
 @tool()
 def preview_schedule(
-    client: Client,
+    client: ApiClient,
     schedule: Annotated[
         str, Field(description="The schedule, such as `0 3 * * 1-5`, `@daily` or `@every 90s`.")
     ],
@@ -157,5 +157,5 @@ def preview_schedule(
 
     Use this to check a schedule before saving it.
     """
-    preview = client.api.preview_schedule(schedule=schedule, timezone=timezone or None, count=count)
+    preview = client.preview_schedule(schedule=schedule, timezone=timezone or None, count=count)
     return Timing.model_validate(preview)

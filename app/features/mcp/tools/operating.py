@@ -9,7 +9,7 @@ from pydantic import Field
 
 from analytics.reports.wording import count_with_noun
 from app.cli.documents import job_ref
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.features.mcp.tool import Change, Json, tool
 from app.features.mcp.tools.jobs import Ref
 from app.features.mcp.tools.runs import Moment, Run
@@ -26,7 +26,7 @@ Scope = Annotated[str, Field(description=f"The jobs to pause: {_SCOPES}.")]
 
 @tool("job:trigger")
 def run_job(
-    client: Client,
+    client: ApiClient,
     job: Ref,
     inputs: Annotated[
         Json | None,
@@ -34,10 +34,10 @@ def run_job(
     ] = None,
 ) -> Change:
     """Run a job now, in addition to its schedule. Use get_run to see the result."""
-    live = client.api.jobs.read(job_ref(job))
+    live = client.jobs.read(job_ref(job))
 
-    def carry_out(client: Client, key: str) -> Json:
-        started = client.api.jobs.trigger(
+    def carry_out(client: ApiClient, key: str) -> Json:
+        started = client.jobs.trigger(
             live["id"], {"inputs": inputs} if inputs else None, idempotency_key=key
         )
         return Run.model_validate(started).model_dump(exclude_defaults=True)
@@ -50,7 +50,7 @@ def run_job(
 
 @tool("pause:create")
 def pause_jobs(
-    client: Client,
+    client: ApiClient,
     scope: Scope,
     length: Annotated[
         str,
@@ -75,8 +75,8 @@ def pause_jobs(
     if note:
         document["note"] = note
 
-    def carry_out(client: Client, key: str) -> types.Pause:
-        return client.api.pauses.jobs(document, idempotency_key=key)
+    def carry_out(client: ApiClient, key: str) -> types.Pause:
+        return client.pauses.jobs(document, idempotency_key=key)
 
     end = f"for {length}" if length else f"until {until or 'somebody resumes'}"
     return Change(
@@ -84,26 +84,26 @@ def pause_jobs(
     )
 
 
-def _scope(client: Client, scope: str) -> tuple[str, int]:
+def _scope(client: ApiClient, scope: str) -> tuple[str, int]:
     """Return a pause scope in the API's format, and the number of jobs that it covers."""
     kind, _, name = scope.partition(":")
     if scope == "all":
-        return scope, client.api.jobs.list(limit=1).first()["total"]
+        return scope, client.jobs.list(limit=1).first()["total"]
     if kind == "tag" and name:
-        return scope, client.api.jobs.list(tag=[name], limit=1).first()["total"]
+        return scope, client.jobs.list(tag=[name], limit=1).first()["total"]
     if kind == "namespace" and name:
-        return scope, client.api.jobs.list(namespace=name, limit=1).first()["total"]
-    live = client.api.jobs.read(job_ref(scope.removeprefix("job:")))
+        return scope, client.jobs.list(namespace=name, limit=1).first()["total"]
+    live = client.jobs.read(job_ref(scope.removeprefix("job:")))
     return f"job:{live['namespace']}/{live['name']}", 1
 
 
 @tool("pause:delete")
 def resume_jobs(
-    client: Client,
+    client: ApiClient,
     pause: Annotated[str, Field(description=f"The ID of a pause, or its scope: {_SCOPES}.")],
 ) -> Change:
     """End a pause. Jobs run again at their next fire times."""
-    pauses = client.api.pauses.list()["pauses"]
+    pauses = client.pauses.list()["pauses"]
     names = {pause, job_ref(pause.removeprefix("job:"))}
     matches = [
         candidate
@@ -119,8 +119,8 @@ def resume_jobs(
         raise InvalidDocument([Problem("pause", reason, f"one of these ids: {ids}")])
     identity = matches[0]["id"]
 
-    def carry_out(client: Client, key: str) -> types.Pause:
-        return client.api.pauses.end(identity, idempotency_key=key)
+    def carry_out(client: ApiClient, key: str) -> types.Pause:
+        return client.pauses.end(identity, idempotency_key=key)
 
     return Change(f"End the pause {identity} of {_paused(matches[0])}", carry_out)
 

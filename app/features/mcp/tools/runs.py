@@ -8,7 +8,7 @@ from pydantic import AfterValidator, Field
 
 from app.cli.documents import job_ref
 from app.cli.times import as_rfc3339
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.features.mcp.tool import Json, Part, tool
 from app.features.mcp.tools.jobs import Cursor, Limit, Ref
 from engine.core.errors import InvalidDocument, Problem
@@ -51,7 +51,7 @@ class RunPage(Part):
 
 @tool("execution:read")
 def list_runs(
-    client: Client,
+    client: ApiClient,
     job: AnyJob = "",
     status: Annotated[
         str,
@@ -80,7 +80,7 @@ def list_runs(
         "limit": limit,
         "cursor": cursor or None,
     }
-    page = client.api.request("GET", "/api/v1/executions", params)
+    page = client.request("GET", "/api/v1/executions", params)
     return RunPage.model_validate(page)
 
 
@@ -98,11 +98,11 @@ class RunDetail(Run):
 
 @tool("execution:read")
 def get_run(
-    client: Client,
+    client: ApiClient,
     run: Annotated[str, Field(description="ID of the run, which starts with exe_.")],
 ) -> RunDetail:
     """Show one run with its attempts, their recorded steps, and its response or output."""
-    return RunDetail.model_validate(client.api.executions.read(run))
+    return RunDetail.model_validate(client.executions.read(run))
 
 
 class Fact(Part):
@@ -125,12 +125,12 @@ class Reason(Part):
 
 
 @tool("job:read")
-def explain_run(client: Client, job: Ref, at: Moment = "") -> Reason:
+def explain_run(client: ApiClient, job: Ref, at: Moment = "") -> Reason:
     """Explain why a job did or did not run at a given time, or whether it will.
 
     The explanation is based on recorded events. The time defaults to the job's latest fire time.
     """
-    return Reason.model_validate(client.api.jobs.explain(job_ref(job), at=at or None))
+    return Reason.model_validate(client.jobs.explain(job_ref(job), at=at or None))
 
 
 class FindingRow(Part):
@@ -160,7 +160,7 @@ class FindingPage(Part):
 
 @tool("execution:read")
 def list_findings(
-    client: Client,
+    client: ApiClient,
     state: Literal["open", "acknowledged", "muted", "resolved"] = "open",
     job: AnyJob = "",
     limit: Limit = 20,
@@ -173,7 +173,7 @@ def list_findings(
         "limit": limit,
         "cursor": cursor or None,
     }
-    page = client.api.request("GET", "/api/v1/findings", params)
+    page = client.request("GET", "/api/v1/findings", params)
     return FindingPage.model_validate(page)
 
 
@@ -188,7 +188,7 @@ class Rows(Part):
 
 @tool("execution:read")
 def query_history(
-    client: Client,
+    client: ApiClient,
     sql: Annotated[str, Field(description="One SELECT, in the dialect of DuckDB.")],
     limit: Annotated[
         int, Field(ge=1, le=500, description="Maximum number of rows to return.")
@@ -198,7 +198,7 @@ def query_history(
 
     Call describe_tables first. Aggregate in the query instead of fetching many rows.
     """
-    return Rows.model_validate(client.api.sql.run({"sql": sql, "limit": limit}))
+    return Rows.model_validate(client.sql.run({"sql": sql, "limit": limit}))
 
 
 class Table(Part):
@@ -217,13 +217,13 @@ class Tables(Part):
 
 @tool("execution:read")
 def describe_tables(
-    client: Client,
+    client: ApiClient,
     table: Annotated[
         str, Field(description="Return only this table, with a description of each column.")
     ] = "",
 ) -> Tables:
     """List the tables and columns that query_history can read."""
-    schema = client.api.sql.describe_tables()["tables"]
+    schema = client.sql.describe_tables()["tables"]
     if table and table not in (names := [entry["name"] for entry in schema]):
         raise InvalidDocument([Problem("table", f"there is no {table}", one_of(table, names))])
     tables = []

@@ -14,7 +14,7 @@ import msgspec
 from analytics.replay.expression import parse
 from analytics.replay.state import Step
 from analytics.replay.view import View
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.features.replay.debugger import dap_arguments
 from app.features.replay.debugger.job_text import JobText
 from app.features.replay.debugger.loading import load
@@ -25,7 +25,7 @@ from app.sdk.chronos_client.errors import ChronosError as ClientError
 from engine.core.errors import ChronosError
 
 Json = dict[str, Any]
-Connect = Callable[[str], Client]
+Connect = Callable[[str], ApiClient]
 """Factory for an API client of the node at a URL. An empty URL means the default node."""
 STEP_BITS: Final = 17
 """Low bits of a frame ID that hold the step number. A recording has up to 100,000 steps."""

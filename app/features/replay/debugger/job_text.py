@@ -8,7 +8,7 @@ from typing import Any, Final, NamedTuple, TypeAlias
 import yaml
 
 from analytics.replay.state import Step
-from app.client.jobs import SET_BY_CHRONOS
+from app.client.documents import SET_BY_CHRONOS
 from app.formats.document import write_yaml
 from app.formats.workflow_text import workflow_source_text
 from engine.core.errors import InvalidDocument

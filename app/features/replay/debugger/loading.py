@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 from analytics.replay.export import read_session
 from analytics.replay.recording import Recording, recording_of
 from app.cli.documents import job_ref
-from app.client.client import Client
+from app.client.api import ApiClient
 from app.features.replay.debugger.dap_arguments import LaunchArguments
 from app.features.replay.debugger.job_text import JobText, job_text
 from app.features.replay.debugger.trail import Thread, Trail
@@ -31,7 +31,7 @@ class NothingRecorded(ChronosError):
     """Raised when the run to debug does not exist or has no recorded steps."""
 
 
-def load(client: Client, wanted: LaunchArguments) -> Trail:
+def load(client: ApiClient, wanted: LaunchArguments) -> Trail:
     """Load the run selected by a launch configuration.
 
     Raises:
@@ -48,15 +48,15 @@ def load(client: Client, wanted: LaunchArguments) -> Trail:
     return Trail(threads)
 
 
-def _default_run(client: Client, job: str) -> str:
+def _default_run(client: ApiClient, job: str) -> str:
     """Return the ID of the latest failed run of one job or of all jobs.
 
     If the given job has no failed run, its latest run is used.
     """
     if job:
-        runs = client.api.jobs.list_executions(job_ref(job), limit=LATEST).first()["executions"]
+        runs = client.jobs.list_executions(job_ref(job), limit=LATEST).first()["executions"]
     else:
-        runs = client.api.executions.list(status=["failed"], limit=1).first()["executions"]
+        runs = client.executions.list(status=["failed"], limit=1).first()["executions"]
     failed = (run["id"] for run in runs if run["status"] == "failed")
     begun = (run["id"] for run in runs if run["started_at"])
     chosen = next(failed, None) or next(begun, None)
@@ -68,7 +68,7 @@ def _default_run(client: Client, job: str) -> str:
 class _RunLoader:
     """Loads the recordings of runs, fetching each job version only once."""
 
-    def __init__(self, client: Client):
+    def __init__(self, client: ApiClient):
         self._client = client
         self._documents: dict[tuple[str, int], tuple[JobText, bool]] = {}
 
@@ -85,7 +85,7 @@ class _RunLoader:
             yield Thread(name or str(facts["job_name"]), recording, document, node)
 
     def _steps(self, job: str, run: str, document: JobText, before: str) -> Iterator[Thread]:
-        states = self._client.api.workflows.read_run(job, run)["node_states"]
+        states = self._client.workflows.read_run(job, run)["node_states"]
         begun = [(node, state) for node, state in states.items() if state.get("started_at")]
         begun.sort(key=lambda pair: pair[1]["status"] != "failed")
         for node, state in sorted(
@@ -100,10 +100,10 @@ class _RunLoader:
 
     def _document(self, job: str, version: int | None, run: str) -> tuple[JobText, bool]:
         """Return the document of a job version, and whether the job is a workflow."""
-        number = version or self._client.api.executions.read(run)["job_version"]
+        number = version or self._client.executions.read(run)["job_version"]
         if (job, number) not in self._documents:
             try:
-                config = self._client.api.jobs.read_version(job, number)["config"]
+                config = self._client.jobs.read_version(job, number)["config"]
             except NotFound:
                 text = f"# {job} was deleted, with all of its versions\n"
                 self._documents[job, number] = JobText(f"{job}.yaml", text, {}, ()), False

@@ -11,7 +11,7 @@ import httpx
 import msgspec
 import structlog
 
-from app.client.reaching import reaching
+from app.client.connection import connection_options
 from engine.core.errors import ChronosError
 
 log = structlog.get_logger(__name__)
@@ -64,7 +64,8 @@ class ClusterClient:
     def __init__(self, urls: Sequence[str], api_key: str | None):
         headers = {"Authorization": f"Bearer {api_key}"} if api_key else {}
         self._clients = deque(
-            httpx.AsyncClient(base_url=url, headers=headers, **reaching(url)) for url in urls
+            httpx.AsyncClient(base_url=url, headers=headers, **connection_options(url))
+            for url in urls
         )
 
     async def close(self) -> None:

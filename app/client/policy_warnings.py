@@ -1,4 +1,4 @@
-"""Collects the warnings that a node sends in its response headers."""
+"""Collects the policy warnings that a node sends in its response headers."""
 
 from __future__ import annotations
 
@@ -8,30 +8,29 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import Any, Final
 
-HEADER: Final = "X-Chronos-Warnings"
-_HEARD: Final[ContextVar[list[dict[str, Any]] | None]] = ContextVar("heard", default=None)
+_COLLECTED: Final[ContextVar[list[dict[str, Any]] | None]] = ContextVar("warnings", default=None)
 
 
 @contextmanager
-def hearing() -> Iterator[list[dict[str, Any]]]:
+def collect_warnings() -> Iterator[list[dict[str, Any]]]:
     """Yield a list that collects each distinct warning from the API calls in the block.
 
     A warning has the keys `policy`, `rule`, `field` and `message`.
     """
     warnings: list[dict[str, Any]] = []
-    token = _HEARD.set(warnings)
+    token = _COLLECTED.set(warnings)
     try:
         yield warnings
     finally:
-        _HEARD.reset(token)
+        _COLLECTED.reset(token)
 
 
-def hear(text: str | None) -> None:
+def record_warnings(text: str | None) -> None:
     """Record the warnings in a response header, if a caller is collecting them.
 
     Unexpected content is ignored, because a node of another release may use a different format.
     """
-    collected = _HEARD.get()
+    collected = _COLLECTED.get()
     if not text or collected is None:
         return
     try:
@@ -43,10 +42,10 @@ def hear(text: str | None) -> None:
             collected.append(warning)
 
 
-def warning_words(warning: Mapping[str, Any]) -> str:
+def format_warning(warning: Mapping[str, Any]) -> str:
     """Format a policy warning as a sentence.
 
-    >>> warning_words({"policy": "timeout-set", "message": "Jobs must have a timeout"})
+    >>> format_warning({"policy": "timeout-set", "message": "Jobs must have a timeout"})
     'Jobs must have a timeout (policy timeout-set)'
     """
     message, policy = str(warning.get("message", "")), warning.get("policy")

@@ -9,7 +9,7 @@ from engine.core.authorities import client_context
 from engine.core.hosts import is_this_machine
 
 
-def reaching(url: str) -> dict[str, Any]:
+def connection_options(url: str) -> dict[str, Any]:
     """Return the proxy and TLS arguments for an httpx client that connects to `url`.
 
     Connections to this machine bypass any proxy. CA certificates are loaded only for HTTPS, because
