@@ -89,6 +89,16 @@ class SharedJob:
         return is_recent and any(report.edits != latest for report in self.reports.values())
 
     @property
+    def is_behind_recent_edit(self) -> bool:
+        """Whether a run is due here that may predate the other regions' copies of the job.
+
+        A copy is scheduled from its arrival, so a region that took over now would not run it.
+        """
+        handoff, next_us = self.own.handoff, self.next_us
+        is_due = next_us is not None and next_us <= self.now_us < self.edit_due_us
+        return is_due and handoff is not None and handoff.active_from_us is not None
+
+    @property
     def is_misplaced(self) -> bool:
         """Whether the job runs outside its placement, or not in every region that it requires."""
         if self.own.handoff is None or self.placing is None:
@@ -182,6 +192,8 @@ class SharedJob:
         if old is not None and structs.replace(new, number=old.number, author=old.author) == old:
             return None
         regions = new.regions(federation.members)
+        if running and regions != running and self.is_behind_recent_edit:
+            return None
         if not running and this_region != min(
             regions or self.reports.keys() & {this_region, *federation.live}
         ):

@@ -47,6 +47,8 @@ POLL_S: Final = 0.5
 REVIEW_S: Final = 0.1
 SLICE: Final = 200
 """The most jobs to review before yielding to the scheduler."""
+CATCH_UP_US: Final = SECOND_US // 10
+"""How soon a handoff is considered again after it had to wait for a due run."""
 RECHECK_US: Final = 30 * SECOND_US
 """How often all jobs are reviewed, because local secrets and workers change without an edit."""
 OVERDUE_US: Final = 120 * SECOND_US
@@ -113,7 +115,7 @@ class HandoffService:
         """Jobs whose report is out of date."""
         self._unreviewed: dict[JobId, None] = {}
         self._review_at: dict[JobId, Instant] = {}
-        """For each job, when regions that still lack its latest edit stop counting as confirmed."""
+        """When to review each job that is waiting for an edit to spread or for a due run."""
         self._misplaced_us: dict[JobId, int] = {}
         self._abandoned_us: dict[JobId, int] = {}
         self._groups: dict[JobId, _Group] = {}
@@ -325,7 +327,9 @@ class HandoffService:
             next_us=self._view.next_us(job_id),
             now_us=self._clock.now_us(),
         )
-        if shared.awaits_edit:
+        if shared.is_behind_recent_edit:
+            self._review_at[job_id] = shared.now_us + CATCH_UP_US
+        elif shared.awaits_edit:
             self._review_at[job_id] = shared.edit_due_us
         if job.enabled and shared.is_misplaced:
             self._misplaced_us[job_id] = misplaced_us

@@ -15,6 +15,7 @@ from app.writes.refused import Refused
 from engine.core.clock import SECOND_US
 from engine.federation import reports
 from engine.scheduler import handoffs, planner
+from engine.scheduler.regions import WAIT, RegionRouter
 from tests.simulation.federation import Federation
 from tests.simulation.handoffs import IN_GERMANY, JOBS
 
@@ -57,6 +58,25 @@ def test_existing_jobs_follow_a_new_placement_without_losing_a_run(monkeypatch):
         for number in range(6):
             assert federation.ran_in(f"job-{number}", range(first, first + 12)) == {"eu", "us"}
         assert federation.skips["job-0", first + 9] == {"eu": "handled in region us"}
+
+    run_scenario(scenario, TWO_REGIONS)
+
+
+def test_a_late_scheduler_loses_no_run_that_was_due_before_the_copy_arrived(monkeypatch):
+    async def scenario(federation):
+        eu = federation.regions["eu"]
+        await eu.apply("placement", "all", **PREFER_US)
+        await sleep(5)
+        federation.cuts |= {("us", "eu"), ("eu", "us")}
+        with monkeypatch.context() as late:
+            late.setattr(RegionRouter, "elsewhere", lambda *_: WAIT)
+            await eu.create_job("plain")
+            first = federation.second + 1
+            await sleep(1.5)
+            federation.cuts.clear()
+            await sleep(4)
+        await sleep(15)
+        assert federation.ran_in("plain", range(first, first + 15)) == {"eu", "us"}
 
     run_scenario(scenario, TWO_REGIONS)
 
