@@ -8,7 +8,9 @@ import socketserver
 from collections.abc import Iterator
 
 import pytest
+import structlog
 from hypothesis import HealthCheck, settings
+from hypothesis.internal.conjecture import providers
 
 from tests.kit.cluster import Node
 from tests.kit.console import CONSOLE_MODULES, Console
@@ -26,6 +28,12 @@ pytest_plugins = [
 settings.register_profile("random", deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.register_profile("seeded", settings.get_profile("random"), derandomize=True)
 settings.load_profile("seeded")
+# Hypothesis would parse every imported module for constants to try. That is slow, and any edit of
+# the source would change the seeded examples.
+providers.is_local_module_file = lambda _: False
+
+# The default renders each logged traceback with its local variables, which takes about a second.
+structlog.get_config()["processors"][-1].exception_formatter = structlog.dev.plain_traceback
 
 # Also for tests that import ONNX Runtime without `app.features.search.embedding_worker`.
 os.environ["ORT_DISABLE_TELEMETRY"] = "1"

@@ -16,6 +16,8 @@ from tests.kit.forks import ROOT
 
 JSON = "application/json"
 DOCUMENT = ROOT / "docs" / "reference" / "openapi.json"
+_ADAPTERS: dict[tuple[str, int], TypeAdapter[Any]] = {}
+"""The validator of each endpoint and status."""
 
 
 @cache
@@ -26,9 +28,6 @@ def declared() -> dict[str, Any]:
     """
     paths: dict[str, Any] = json.loads(DOCUMENT.read_bytes())["paths"]
     return paths
-
-
-_adapter = cache(TypeAdapter)
 
 
 class ResponseValidator:
@@ -73,12 +72,12 @@ def check(route: APIRoute, method: str, status: int, kind: str, body: bytes) -> 
     )
     if kind != JSON:
         return
-    responses = route.all_responses() if isinstance(route, TypedRoute) else route.responses
-    model = Failure if status >= 400 else responses.get(status, {}).get("model")
-    if model is None:
-        return
+    if (endpoint, status) not in _ADAPTERS:
+        responses = route.all_responses() if isinstance(route, TypedRoute) else route.responses
+        model = Failure if status >= 400 else responses.get(status, {}).get("model")
+        _ADAPTERS[endpoint, status] = TypeAdapter(model or Any)
     try:
-        _adapter(model).validate_json(body, strict=True, extra="forbid")
+        _ADAPTERS[endpoint, status].validate_json(body, strict=True, extra="forbid")
     except ValidationError as error:
         if "recursion limit exceeded" in error.errors()[0]["msg"]:
             return  # events may be nested more deeply than pydantic can parse
