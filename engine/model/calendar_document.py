@@ -15,7 +15,7 @@ from engine.model.validation.reader import Reader, match_spelling, one_of, shown
 
 ICS_BYTES_MAX: Final = 256 * 1024
 DATES_MAX: Final = 2_000
-_READ_ONLY: Final = ("closed", "spans", "through", "version", "updated_at", "updated_by")
+_READ_ONLY: Final = ("closed", "spans", "through", "version", "updated_at", "updated_by", "jobs")
 _COUNTRY: Final = re.compile(r"[A-Z]{2}")
 _SUBDIVISION: Final = re.compile(r"[\w .'-]{1,64}")
 _DAYS: Final = (

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from typing import Any, Final, cast
 
@@ -85,7 +86,7 @@ async def apply_documents(
         live, after = await plan_job_changes(services, job_documents, names, actor, dry_run=dry_run)
         results |= zip(jobs, map(result_of, live, after), strict=True)
     except InvalidDocument as error:
-        problems += error.problems
+        problems += [_in_written_form(problem, submitted) for problem in error.problems]
     except PolicyViolationError as error:
         broken.append(error)
     if problems:
@@ -114,6 +115,14 @@ async def apply_documents(
             if row["result"] != "unchanged":
                 row["before"], row["after"] = changes[index]["before"], changes[index]["after"]
     return answer({"documents": rows})
+
+
+def _in_written_form(problem: Problem, submitted: list[Document]) -> Problem:
+    """Give a problem of a `kind: workflow` document the field path that its author wrote."""
+    match = re.match(r"documents\[(\d+)\]\.dispatch\.workflow\.(.+)", problem.field)
+    if match is None or submitted[int(match[1])].get("kind") != workflow_document.KIND:
+        return problem
+    return replace(problem, field=f"documents[{match[1]}].{match[2]}")
 
 
 def _result_row(document: Document, result: str) -> AppliedDocument:

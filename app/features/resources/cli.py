@@ -42,6 +42,12 @@ DOCUMENT_MODELS: Final[dict[str, type]] = {
     "workflow": WorkflowDocument,
 }
 """Models of the documents that users write, other than the resource kinds."""
+OWN_COMMANDS: Final = {
+    "calendars": ("calendar", "calendars"),
+    "query": ("query", "queries"),
+    "template": ("template", "templates"),
+}
+"""The command for each kind of document that the generic commands do not handle."""
 
 Kind = Annotated[
     str, typer.Argument(metavar="KIND", help="Kind of the object, such as job, channel or rota.")
@@ -76,6 +82,7 @@ def apply(
             for batch in _batches(file)
             for result in client.apply_documents({"documents": batch}, dry_run=dry_run)["documents"]
         ]
+    done.sort(key=_is_job)  # the order in which they are written
     show(done, output, rows(done, ("kind", "name", "result")))
     if dry_run and any(result["result"] != "unchanged" for result in done):
         raise typer.Exit(REFUSED)
@@ -87,7 +94,7 @@ def diff(context: typer.Context, file: Files) -> None:
     with connected(context) as client:
         for batch in _batches(file):
             plan = client.apply_documents({"documents": batch}, dry_run=True, detail=True)
-            for result in plan["documents"]:
+            for result in sorted(plan["documents"], key=_is_job):
                 if result["result"] == "unchanged":
                     continue
                 differs = True
@@ -100,14 +107,18 @@ def diff(context: typer.Context, file: Files) -> None:
 def _batches(files: Iterable[Path]) -> Iterator[list[dict[str, Any]]]:
     """Read the documents in files, and split them into batches that fit in one request."""
     documents = [document for path in _files(files) for document in read_documents(path, "thing")]
-    # Send referenced objects first, because the documents that use them may be in a later request.
-    job_kinds = ("job", "workflow")
-    jobs = [document for document in documents if document.get("kind", "job") in job_kinds]
+    # Errors name a document by its index, so a single request keeps the order of the files.
     if len(documents) > BATCH_SIZE:
-        jobs = [jobs[index] for index in creation_order(jobs)]
-    documents = [item for item in documents if item.get("kind", "job") not in job_kinds] + jobs
+        # Send referenced objects first, because their users may be in a later request.
+        jobs = [document for document in documents if _is_job(document)]
+        resources = [document for document in documents if not _is_job(document)]
+        documents = resources + [jobs[index] for index in creation_order(jobs)]
     for first in range(0, len(documents), BATCH_SIZE):
         yield documents[first : first + BATCH_SIZE]
+
+
+def _is_job(document: Mapping[str, Any]) -> bool:
+    return document.get("kind", "job") in ("job", "workflow")
 
 
 def _files(paths: Iterable[Path]) -> Iterator[Path]:
@@ -229,6 +240,11 @@ def find_plural(kind: str) -> str:
         UnknownKindOrField: there is no such kind.
     """
     names = {name: declared.plural for name, declared in KINDS.items()} | dict([JOB, WORKFLOW])
+    for command, spellings in OWN_COMMANDS.items():
+        if kind in spellings:
+            raise UnknownKindOrField(
+                f"{kind} has its own commands: see chronosctl {command} --help"
+            )
     if kind not in (*names, *names.values()):
         raise UnknownKindOrField(f"{kind} is not a kind: {one_of(kind, names)}")
     return names.get(kind, kind)

@@ -37,6 +37,17 @@ def test_a_directory_of_resources_is_applied_listed_and_deleted(run: Run, tmp_pa
     assert run("delete", "job", "a").exit_code == 0
 
 
+def test_errors_name_documents_and_fields_as_they_were_written(run: Run) -> None:
+    documents = (
+        "{kind: workflow, name: w, nodes: {x: {type: htp}}}\n---\n"
+        "{kind: semaphore, name: s, permits: lots}\n"
+    )
+    output = run("apply", "-f", "-", stdin=documents).output
+    assert "documents[0].nodes.x.type" in output
+    assert "documents[1].permits" in output
+    assert "chronosctl calendars --help" in run("get", "calendar", "office").output
+
+
 def test_get_lists_the_jobs_of_all_pages(run: Run, served: ServedNode) -> None:
     job = {"schedule": "@daily", "webhook": {"url": served.url}}
     jobs = [job | {"name": f"job{number}"} for number in range(LIMIT_MAX + 1)]
