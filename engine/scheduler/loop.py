@@ -43,6 +43,12 @@ HEAD_START_S = 0.2
 """The longest that other claims wait for the runs of a fire time's first entry to be sent."""
 SEND_POLL_INTERVAL_S = 0.001
 
+OPEN_CLAIMS_MAX = 4
+"""The most entries of claims that may be waiting to be applied, apart from those planned ahead.
+
+If a large burst were proposed at once, its last entries would time out and be planned again.
+"""
+
 RETRY_S = 0.05
 
 
@@ -212,6 +218,8 @@ class Scheduler:
             await begin(*due)
             is_burst = is_first and len(jobs) == FIRST_BATCH_MAX and self._span_namespaces(jobs)
             if is_burst and not await self._wait_until_sent(proposals):
+                return False
+            if len(proposals) >= OPEN_CLAIMS_MAX and not await proposals[-OPEN_CLAIMS_MAX]:
                 return False
         return all(await asyncio.gather(*proposals))
 

@@ -10,6 +10,7 @@ from pysyncobj import SyncObjConf, SyncObjConsumer
 
 from engine.raft.cluster_time import ClusterTime
 from engine.raft.pysync.append import Append
+from engine.raft.pysync.apply import Apply
 from engine.raft.pysync.clocks import Clocks
 from engine.raft.pysync.flow import Flow
 from engine.raft.pysync.journal import JournalDamaged
@@ -53,7 +54,7 @@ class _Snapshotter(SyncObjConsumer):  # type: ignore[misc]  # untyped library
         return self._take
 
 
-class Replica(Clocks, Rejoin, Flow, Votes, Append, Snapshots):
+class Replica(Clocks, Rejoin, Flow, Votes, Append, Apply, Snapshots):
     """PySyncObj with all hardening mixins applied.
 
     Its only kind of command is bytes for the state machine (R10: no method numbers).
@@ -117,7 +118,7 @@ class Replica(Clocks, Rejoin, Flow, Votes, Append, Snapshots):
                 f"the Raft snapshot {store.path} is missing, but the journal begins "
                 f"at entry {first}"
             )
-        self._poller.urgent = lambda: self.journal.dirty
+        self._poller.urgent = lambda: self.journal.dirty or self.has_unapplied
 
     def load(self, least: int) -> None:
         """Load the snapshot, if there is one. Call this before the first tick.

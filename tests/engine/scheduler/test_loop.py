@@ -14,6 +14,7 @@ from engine.core.version import LEVEL
 from engine.model.pause import Pause, Scope, ScopeKind
 from engine.model.runs.execution import Status
 from engine.raft.replica import Replica
+from engine.scheduler import loop
 from engine.scheduler.agenda import FIRST_BATCH_MAX
 from engine.scheduler.loop import Scheduler
 from engine.state.messages import Committed
@@ -174,6 +175,30 @@ async def test_the_first_runs_of_a_burst_are_sent_before_others_are_claimed(
         leader.clock.pass_(SECOND // 2 if is_planned_ahead else SECOND)
         await leader.until(lambda: len(leader.fired) == FIRST_BATCH_MAX + 1)
         assert claimed == [FIRST_BATCH_MAX] * 3
+
+
+async def test_a_large_burst_is_proposed_a_few_entries_at_a_time(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(loop, "FIRST_BATCH_MAX", 1)
+    monkeypatch.setattr(loop, "BATCH_MAX", 1)
+    async with running_scheduler("ignore") as leader:
+        jobs = tuple(new_job(f"b{number}", next_us=START + SECOND) for number in range(20))
+        leader.store.apply(CreateJobs(jobs=jobs))
+        proposed, can_commit = [], asyncio.Event()
+
+        async def propose_slowly(command, *, actor):
+            proposed.append(command)
+            await can_commit.wait()
+            return leader.store.apply(command, actor)
+
+        monkeypatch.setattr(leader.store, "propose", propose_slowly)
+        leader.clock.pass_(SECOND)
+        await leader.until(lambda: bool(proposed))
+        await asyncio.sleep(0.02)
+        assert len(proposed) == loop.OPEN_CLAIMS_MAX
+        can_commit.set()
+        await leader.until(lambda: len(leader.fired) == 21)
 
 
 async def test_a_job_that_is_disabled_after_it_was_planned_does_not_fire() -> None:
