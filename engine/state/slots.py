@@ -19,6 +19,8 @@ from itertools import islice
 from operator import itemgetter
 from typing import Final, NamedTuple
 
+from msgspec import Struct
+
 from engine.core.clock import MINUTE_US
 from engine.core.ids import ExecutionId, Instant
 from engine.model.jobs.job import Job
@@ -36,7 +38,7 @@ _LOAN: Final = "loan/"
 """A permit that a workflow run lends has the key `loan/RUN/semaphore/NAMESPACE/NAME`."""
 
 
-class Capacity(NamedTuple):
+class Capacity(Struct, frozen=True, gc=False):
     """The slots that a run needs, and what it has to wait for (empty if it can start now).
 
     `from_us` is set if the namespace's per-minute quota delays the run to a later minute.
@@ -49,14 +51,15 @@ class Capacity(NamedTuple):
 
 def is_bounded(state: State, job: Job) -> bool:
     """Return whether a semaphore or quota may delay a job's runs. Fast, as every run calls it."""
-    return bool(job.spec.semaphores or state.shares.quotas)
+    return bool(job.spec.semaphores) or job.spec.namespace in state.shares.quotas
 
 
 def required_slots(state: State, job: Job) -> tuple[str, ...]:
     """Return the slots that a job's run needs: its semaphores, then any namespace slot."""
-    slots = tuple(_SEMAPHORE + name for name in job.spec.semaphores)
-    if RUNNING in state.shares.quotas.get(job.namespace, ()) and takes_slot(state, job):
-        return (*slots, _NAMESPACE + job.namespace)
+    semaphores, namespace = job.spec.semaphores, job.spec.namespace
+    slots = tuple(_SEMAPHORE + name for name in semaphores) if semaphores else ()
+    if RUNNING in state.shares.quotas.get(namespace, ()) and takes_slot(state, job):
+        return (*slots, _NAMESPACE + namespace)
     return slots
 
 
@@ -140,12 +143,11 @@ def first_unavailable_slot(
     """
     shares = state.shares
     for key in slots:
-        free = _free_slots(state, key)
-        if leaving:
-            free += sum(run_id in shares.holders.get(key, ()) for run_id in leaving)
-        line = shares.lines.get(key, ())
-        before = 0 if in_line else len(line) - sum(run_id in line for run_id in leaving)
-        if free <= before:
+        line = () if in_line else shares.lines.get(key, ())
+        free = _free_slots(state, key) - len(line)
+        for run_id in leaving:
+            free += (run_id in shares.holders.get(key, ())) + (run_id in line)
+        if free <= 0:
             return key
     return ""
 
@@ -172,7 +174,7 @@ def capacity_for(
     state: State, job: Job, at: Instant, leaving: Collection[ExecutionId] = ()
 ) -> Capacity:
     """Check whether a new run of a job can start, if the runs in `leaving` end for it."""
-    slots, from_us = required_slots(state, job), earliest_quota_start(state, job.namespace, at)
+    slots, from_us = required_slots(state, job), earliest_quota_start(state, job.spec.namespace, at)
     if from_us > at:
         most = state.shares.quotas[job.namespace][PER_MINUTE]
         lacks = f"a minute with room: namespace {job.namespace} begins {most:,} runs in each"

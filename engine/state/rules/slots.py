@@ -127,9 +127,9 @@ def update_slot_usage(state: State, before: Execution | None, after: Execution |
     """Update slot holders and queues when a run takes, waits for or releases its slots."""
     shares = state.shares
     if before is not None and before.permits:
-        slots = queue_keys(before.permits) if before.is_waiting_for_permits else before.permits
-        having = shares.lines if before.is_waiting_for_permits else shares.holders
-        for key in slots:
+        was_waiting = before.is_waiting_for_permits
+        having = shares.lines if was_waiting else shares.holders
+        for key in queue_keys(before.permits) if was_waiting else before.permits:
             del having[key][before.id]
             if not having[key]:
                 del having[key]
@@ -145,7 +145,7 @@ def update_slot_usage(state: State, before: Execution | None, after: Execution |
 
 def count_run(state: State, job_id: JobId) -> None:
     """Count a job's run against the per-minute quota of its namespace."""
-    count_start(state, state.jobs[workflow_id(job_id)].namespace)
+    count_start(state, state.jobs[workflow_id(job_id)].spec.namespace)
 
 
 def count_start(state: State, namespace: str) -> None:
