@@ -13,7 +13,7 @@ from engine.core.ids import Instant, JobId
 from engine.scheduler.planner import Plan
 from engine.state.messages import Committed
 
-AHEAD_US: Final = 500_000
+AHEAD_US: Final = 750_000
 """How long before a fire time its runs are planned."""
 
 Planned = tuple[list[JobId], Plan]

@@ -43,10 +43,12 @@ BATCH_MAX = 1000
 FIRST_BATCH_MAX = 200
 """The most jobs in the first entry for a fire time; a small entry lets its runs start sooner."""
 
-POLICY_CHECK_INTERVAL_US = 5_000
-"""How often a batch of jobs is checked against changed policies."""
-POLICY_CHECK_BUDGET_US = 1_000
-"""The time limit for one batch of policy checks, which caps them at a fifth of a CPU."""
+POLICY_CHECK_BUDGET_US = 2_000
+"""The time limit for checking one batch of upcoming jobs against changed policies."""
+POLICY_CHECK_PAUSE_US = 1_000
+"""The pause after such a batch, in which other threads have the CPU."""
+POLICY_CHECK_BUSY_PAUSE_US = 10_000
+"""The longer pause while attempts are being sent."""
 CLOCK_JUMPS_RETAINED = 20
 STEP_US_MAX = GRACE_US
 """The largest forward clock jump after which skipped fire times count as late, not missed."""
@@ -60,7 +62,7 @@ class Agenda:
 
     Args:
         level: returns the log format level that all members understand.
-        on_planned: called with the jobs that come due within half a second; it must not block.
+        on_planned: called with the jobs that are about to come due; it must not block.
         regions: decides which fire times belong to other regions.
     """
 
@@ -188,15 +190,14 @@ class Agenda:
             waits.append(self.advance_plans.at - now)
         return min((wait for wait in waits if wait is not None), default=None)
 
-    def idle_time_us(self, now: Instant, most_us: int) -> int:
+    def idle_time_us(self, now: Instant, most_us: int, is_sending: Callable[[], bool]) -> int:
         """Do some pending policy checks, then return how long the scheduler has nothing to plan."""
         if (soon := self._queue.next_fire(now)) is not None and soon - AHEAD_US > now:
             most_us = min(most_us, soon - AHEAD_US - now)
-        return (
-            min(most_us, POLICY_CHECK_INTERVAL_US)
-            if self._policies and self._check_policies()
-            else most_us
-        )
+        if self._policies and self._check_policies():
+            pause_us = POLICY_CHECK_BUSY_PAUSE_US if is_sending() else POLICY_CHECK_PAUSE_US
+            return min(most_us, pause_us)
+        return most_us
 
     def _check_policies(self) -> bool:
         """Check some jobs against policies in advance, and return whether more are waiting."""

@@ -59,7 +59,7 @@ class Scheduler:
         node: this node's ID, used as the actor of its proposals.
         tick_us: the longest sleep, in microseconds.
         level: returns the log format level that all members understand.
-        on_planned: called with the jobs that come due within half a second; it must not block.
+        on_planned: called with the jobs that are about to come due; it must not block.
         is_sending: returns whether attempts are waiting that this node can send now.
     """
 
@@ -181,8 +181,9 @@ class Scheduler:
             await asyncio.sleep(0)  # this event loop also proposes results
             return True
         most_us = self._tick_us if wait_us is None else min(self._tick_us, wait_us)
+        idle_us = agenda.idle_time_us(now, most_us, self._is_sending)
         try:
-            async with asyncio.timeout(agenda.idle_time_us(now, most_us) / 1e6):
+            async with asyncio.timeout(idle_us / 1e6):
                 await self._wake.wait()
         except TimeoutError:
             pass
