@@ -16,7 +16,7 @@ class CurrentJobs:
         self._view = view
 
     def __len__(self) -> int:
-        return len(self._view.jobs())
+        return self._view.count_jobs()[0]
 
     @property
     def changes(self) -> int:

@@ -166,6 +166,19 @@ def test_the_jobs_are_exported_when_one_changed(history: History) -> None:
     assert rows == [("backup-0", "blue"), ("backup-1", "blue")]
 
 
+def test_a_slow_job_export_waits_longer_for_a_burst_to_end(history: History) -> None:
+    jobs, clock, exporter = exported_once(history)
+    exporter._jobs_took_us = 1_000_000
+    jobs.changes = 2
+    clock.gone_us = 60_000_000
+    for index in range(1, 7):
+        assert jobs.asked == 1
+        history.project(committed(index, "RecordExecutions", *ended(index)))
+        assert history.wait_for(index, 120)
+        exporter.run_once()
+    assert jobs.asked == 2
+
+
 def test_the_job_export_yields_to_pending_runs_once(history: History) -> None:
     jobs, clock, exporter = exported_once(history)
     jobs.changes = 2

@@ -101,7 +101,7 @@ class Exporter:
         self._job_changes = -1
         self._jobs_seen = self._jobs_count = -1
         self._jobs_at = self._jobs_took_us = 0
-        self._deferred_jobs_export = False
+        self._jobs_deferrals = 0
         self._begun_at = clock.monotonic_us()
         self._prune_at = self._begun_at
         self._prune_failures = 0
@@ -137,7 +137,7 @@ class Exporter:
             progress = progress._replace(day="")  # a correction may just have moved rows
         folders = self._export_new_rows(progress)
         self._save_progress(as_of)
-        self._export_jobs()
+        self._export_jobs(is_busy=bool(folders) or self._history.has_pending_events)
         if checks_all:
             root = self._history.export_dir
             with self._history.cursor() as cursor:
@@ -283,11 +283,11 @@ class Exporter:
         for segment in chosen:  # immediately, so external readers see no duplicates
             segment.path.unlink(missing_ok=True)
 
-    def _export_jobs(self) -> None:
+    def _export_jobs(self, *, is_busy: bool) -> None:
         """Export the jobs after a job changed, and periodically in case their runs changed them.
 
-        If only runs changed them and some runs are in progress, the export waits for the next
-        round.
+        While rows are being written, the export waits for a quiet round, because it competes with
+        dispatch for the interpreter. The longer it takes, the longer it waits.
         """
         source = self._history.jobs_source
         if source is None or source.changes == self._jobs_seen:
@@ -300,16 +300,14 @@ class Exporter:
             wait_us = 0
         if now - self._jobs_at < max(wait_us, JOBS_PAUSE_FACTOR * self._jobs_took_us):
             return
-        if (
+        patience_us = JOBS_PAUSE_FACTOR * self._jobs_took_us
+        deferrals_max = patience_us // (self._interval_s * SECOND_US) + (
             changes == self._job_changes
-            and not self._deferred_jobs_export
-            and self._history.has_pending_events
-        ):
-            self._deferred_jobs_export = (
-                True  # wait for runs in progress, which will change these rows anyway
-            )
+        )
+        if is_busy and self._jobs_deferrals < deferrals_max:
+            self._jobs_deferrals += 1
             return
-        self._deferred_jobs_export = False
+        self._jobs_deferrals = 0
         count = len(source)
         if count:
             self._jobs_file.write(source)
