@@ -115,12 +115,12 @@ def explicit_field_markers(
     document = _normalize_aliases(document)
     is_read_back = stored is not None and (said is not None or _READ_BACK in document)
     user_document = _normalize_aliases(said) if said is not None else document
-    reads_text = not is_read_back or said is not None
+    written_keys = user_document.keys() if not is_read_back or said is not None else ()
     markers = []
     lacks_policy = not is_read_back or (stored is not None and NO_RETRY_POLICY in stored.written)
     for field, value, before in zip(FIELDS, _values(spec), _values(stored or _BLANK), strict=True):
         differs = value is not field.default and value != field.default
-        wrote = reads_text and _has_path(user_document, field.parts)
+        wrote = field.parts[0] in written_keys and _has_path(user_document, field.parts)
         if not wrote and is_read_back and stored is not None:
             wrote = (
                 _was_explicit(stored, field, value) if value == before else differs or said is None

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import difflib
 import re
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from datetime import datetime
 from enum import StrEnum
 from types import MappingProxyType
@@ -235,6 +235,8 @@ class Reader:
 
     def close(self, ignored: Iterable[str] = ()) -> None:
         """Report every field that was not read, so that a typo is not silently ignored."""
+        if self.seen.issuperset(self.document):
+            return
         known_keys = self.seen | set(ignored)
         unknown = [str(key) for key in self.document if key not in known_keys]
         for key in unknown[:UNKNOWN_FIELDS_REPORTED_MAX]:
@@ -265,7 +267,7 @@ def shown(value: object) -> str:
     return text if len(text) <= 60 else text[:57] + "..."
 
 
-def match_spelling(text: str, names: Iterable[str]) -> str:
+def match_spelling(text: str, names: Collection[str]) -> str:
     """Return the name that a text matches, ignoring case and separators; else the text.
 
     >>> match_spelling(" Execute-All", ["ignore", "execute_all"])
@@ -273,6 +275,8 @@ def match_spelling(text: str, names: Iterable[str]) -> str:
     >>> match_spelling("all", ["ignore", "execute_all"])
     'all'
     """
+    if text in names:
+        return text
     return {_normalize_spelling(name): name for name in names}.get(_normalize_spelling(text), text)
 
 
