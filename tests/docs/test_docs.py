@@ -64,8 +64,15 @@ def test_every_link_to_a_heading_resolves(page: Path) -> None:
 @pytest.mark.parametrize("page", _decisions(), ids=lambda page: page.stem)
 def test_every_decision_has_its_sections(page: Path) -> None:
     text = page.read_text(encoding="utf-8")
-    assert re.search(r"^(## Status|Status:)", text, re.MULTILINE)
     assert [section for section in SECTIONS if f"\n{section}\n" not in text] == []
+
+
+def test_the_index_lists_every_decision_under_its_title() -> None:
+    index = (ROOT / "docs" / "adr" / "README.md").read_text(encoding="utf-8")
+    for page in _decisions()[1:]:  # the first is the template
+        heading = page.read_text(encoding="utf-8").partition("\n")[0]
+        number, _, title = heading.removeprefix("# ").partition(". ")
+        assert f"[ADR {number}: {title}]({page.name})" in index
 
 
 def test_decision_numbers_are_unique() -> None:

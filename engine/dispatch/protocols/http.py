@@ -43,7 +43,7 @@ from engine.model.runs.execution import AttemptOutcome, AttemptResult
 class HttpDispatcher:
     """Dispatcher for HTTP webhooks, which picks the built-in client or libcurl per request.
 
-    See `docs/adr/0033-a-client-of-our-own.md` for how it chooses.
+    See `docs/adr/0033-built-in-http-client.md` for how it chooses.
 
     Args:
         settings: the node's settings for HTTP targets, such as proxies.

@@ -112,7 +112,7 @@ async def test_pages_of_the_manual_are_found_and_read(client: httpx.AsyncClient)
     assert first["kind"] == "manual"
     page = await client.get(f"/api/v1/manual/{first['params']['topic']}")
     assert page.json()["data"]["text"].startswith("# ")
-    for name in ("how-to/nothing", "../pyproject", "%2e%2e/README", "adr/0001-four-floors"):
+    for name in ("how-to/nothing", "../pyproject", "%2e%2e/README", "adr/0001-one-way-imports"):
         assert (await client.get(f"/api/v1/manual/{name}")).status_code == 404
 
 
