@@ -19,6 +19,7 @@ File = Annotated[
         "--file", "-f", help="YAML or JSON file with the resources. Use - for standard input."
     ),
 ]
+Ref = Annotated[str, typer.Argument(help="The resource, by name or as namespace/name.")]
 _DUPLICATE_FIELDS: Final = ("error", "applied", "applied_at", "resources")
 """Status fields that tables show only under their former names, which every release returns."""
 
@@ -38,7 +39,9 @@ def commands_of(name: str, plural: str, columns: Sequence[str], words: str) -> t
     @app.command("list")
     def list_all(
         context: typer.Context,
-        namespace: Annotated[str | None, typer.Option("--namespace", "-n")] = None,
+        namespace: Annotated[
+            str | None, typer.Option("--namespace", "-n", help="Only resources in this namespace.")
+        ] = None,
         output: OutputOption = Output.TABLE,
     ) -> None:
         """List the resources of this kind, sorted by namespace and name."""
@@ -48,7 +51,7 @@ def commands_of(name: str, plural: str, columns: Sequence[str], words: str) -> t
         show(data, output, rows(resources, ("namespace", "name", *columns)))
 
     @app.command("show")
-    def show_one(context: typer.Context, ref: str, output: OutputOption = Output.YAML) -> None:
+    def show_one(context: typer.Context, ref: Ref, output: OutputOption = Output.YAML) -> None:
         """Show one resource, given by name or as namespace/name."""
         with connected(context) as client:
             data = client.request("GET", f"{path}/{ref}")
@@ -65,7 +68,7 @@ def commands_of(name: str, plural: str, columns: Sequence[str], words: str) -> t
                 write(f"{label} is at version {saved['version']}")
 
     @app.command()
-    def delete(context: typer.Context, ref: str) -> None:
+    def delete(context: typer.Context, ref: Ref) -> None:
         """Delete a resource, provided that nothing else refers to it."""
         with connected(context) as client:
             client.request("DELETE", f"{path}/{ref}")

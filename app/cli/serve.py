@@ -65,15 +65,29 @@ REDACTED_VALUE: Final = "***"
 ConfigFile = Annotated[
     Path | None, typer.Option("--config", help="YAML configuration file of the node.")
 ]
-NodeId = Annotated[str | None, typer.Option("--node-id", help="cluster.node_id")]
-DataDir = Annotated[Path | None, typer.Option("--data-dir", help="cluster.data_dir")]
-Http = Annotated[str | None, typer.Option("--http", help="server.http.address")]
-Raft = Annotated[str | None, typer.Option("--raft", help="cluster.raft.address")]
+NodeId = Annotated[
+    str | None, typer.Option("--node-id", help="Unique name of the node (cluster.node_id).")
+]
+DataDir = Annotated[
+    Path | None, typer.Option("--data-dir", help="Data directory of the node (cluster.data_dir).")
+]
+Http = Annotated[
+    str | None, typer.Option("--http", help="Address of the REST API (server.http.address).")
+]
+Raft = Annotated[
+    str | None,
+    typer.Option(
+        "--raft", help="Address at which other nodes reach this node (cluster.raft.address)."
+    ),
+]
 Peer = Annotated[
     list[str] | None,
     typer.Option("--peer", help="Raft address of another node. Repeat it for each peer."),
 ]
-LogLevel = Annotated[str | None, typer.Option("--log-level", help="logging.level")]
+LogLevel = Annotated[
+    str | None,
+    typer.Option("--log-level", help="Log level (logging.level): debug, info, warning or error."),
+]
 Standby = Annotated[
     bool,
     typer.Option(

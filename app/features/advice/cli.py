@@ -111,7 +111,9 @@ def balance(
         str | None,
         typer.Option(help="Undo the batch of start time changes with this ID, such as bal_..."),
     ] = None,
-    namespace: Annotated[str | None, typer.Option("--namespace", "-n")] = None,
+    namespace: Annotated[
+        str | None, typer.Option("--namespace", "-n", help="Only jobs in this namespace.")
+    ] = None,
     switched_off: Annotated[
         bool, typer.Option("--switched-off", help="Include disabled jobs in the calculation.")
     ] = False,

@@ -35,7 +35,9 @@ def list_findings(
         str | None,
         typer.Option("--job", help="Only anomalies of this job, given by ID or as namespace/name."),
     ] = None,
-    limit: Annotated[int, typer.Option(min=1, max=1000)] = 100,
+    limit: Annotated[
+        int, typer.Option(min=1, max=1000, help="Maximum number of anomalies to list.")
+    ] = 100,
     output: OutputOption = Output.TABLE,
 ) -> None:
     """List anomalies, newest first."""

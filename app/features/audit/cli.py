@@ -36,7 +36,9 @@ Action = Annotated[
 Resource = Annotated[
     str, typer.Option("--on", help="Only records about this job, run or resource.")
 ]
-Namespace = Annotated[str, typer.Option("--namespace", "-n")]
+Namespace = Annotated[
+    str, typer.Option("--namespace", "-n", help="Only records of actions in this namespace.")
+]
 Address = Annotated[
     str, typer.Option("--ip", help="Only records of requests from this IP address.")
 ]
@@ -86,7 +88,9 @@ def list_records(
     since: Since = "",
     until: Until = "",
     words: Words = "",
-    limit: Annotated[int, typer.Option(min=1, max=1000)] = 50,
+    limit: Annotated[
+        int, typer.Option(min=1, max=1000, help="Maximum number of records to list.")
+    ] = 50,
     output: OutputOption = Output.TABLE,
 ) -> None:
     """List audit records of changes, refused requests and reads, newest first."""

@@ -27,7 +27,7 @@ Names = list[str] | None
 @app.command("set")
 def set_hold(
     context: typer.Context,
-    name: str,
+    name: Annotated[str, typer.Argument(help="Name of the legal hold.")],
     reason: Annotated[
         str, typer.Option(help="Reason for the hold, such as the case or who requested it.")
     ] = "",

@@ -37,7 +37,7 @@ def start(
     ] = "",
     which: Annotated[str, typer.Option(help=WHICH)] = "undone",
     parallel: Annotated[int, typer.Option(help="Number of runs to execute at the same time.")] = 1,
-    note: str = "",
+    note: Annotated[str, typer.Option(help="Comment to store with the backfill.")] = "",
     dry_run: Annotated[
         bool,
         typer.Option("--dry-run", help="Show what would run, without starting the backfill."),

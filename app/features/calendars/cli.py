@@ -24,7 +24,7 @@ app = typer.Typer(
 )
 
 COLUMNS: Final = ("name", "weekend", "country", "subdivision", "through", "version", "jobs")
-Name = Annotated[str, typer.Argument(metavar="CALENDAR")]
+Name = Annotated[str, typer.Argument(metavar="CALENDAR", help="Name of the business calendar.")]
 
 
 @app.command("list")

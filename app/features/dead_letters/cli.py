@@ -28,7 +28,7 @@ Target = Annotated[
     str,
     typer.Option(help="Only runs for this target, given as host and port or as a connection."),
 ]
-Namespace = Annotated[str, typer.Option("--namespace", "-n")]
+Namespace = Annotated[str, typer.Option("--namespace", "-n", help="Only runs in this namespace.")]
 JobOption = Annotated[
     str, typer.Option("--job", help="Only runs of this job, given by ID or as namespace/name.")
 ]
@@ -57,7 +57,9 @@ def list_dead_letters(
     by_target: Annotated[
         bool, typer.Option("--by-target", help="Only show the number of dead letters per target.")
     ] = False,
-    limit: Annotated[int, typer.Option(min=1, max=1000)] = 100,
+    limit: Annotated[
+        int, typer.Option(min=1, max=1000, help="Maximum number of runs to list.")
+    ] = 100,
     output: OutputOption = Output.TABLE,
 ) -> None:
     """List runs that failed permanently and were not run again, newest first."""
@@ -95,7 +97,7 @@ def redrive(
     per_minute: Annotated[
         int, typer.Option(help="Maximum number of runs to start per minute.")
     ] = 60,
-    note: str = "",
+    note: Annotated[str, typer.Option(help="Comment to store with the redrive.")] = "",
     dry_run: Annotated[
         bool,
         typer.Option(

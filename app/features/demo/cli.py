@@ -21,7 +21,9 @@ def load(
         bool,
         typer.Option("--history", help="Also import a synthetic run history covering --days days."),
     ] = False,
-    days: Annotated[int, typer.Option(min=1, max=90)] = 90,
+    days: Annotated[
+        int, typer.Option(min=1, max=90, help="With --history, the number of days to generate.")
+    ] = 90,
 ) -> None:
     """Create the example jobs in the namespace `demo`."""
     with connected(context, patience_s=HISTORY_TIMEOUT_S) as client:

@@ -49,7 +49,9 @@ def list_executions(
     status: Annotated[
         str | None, typer.Option(help="Only runs with these statuses, separated by commas.")
     ] = None,
-    namespace: Annotated[str | None, typer.Option("--namespace", "-n")] = None,
+    namespace: Annotated[
+        str | None, typer.Option("--namespace", "-n", help="Only runs in this namespace.")
+    ] = None,
     since: Annotated[
         str | None, typer.Option(help="Only runs that ended or were due after this time.", **TIME)
     ] = None,
@@ -57,7 +59,9 @@ def list_executions(
         str | None,
         typer.Option(help="Only runs that ended or were due before this time.", **TIME),
     ] = None,
-    limit: Annotated[int, typer.Option(min=1, max=1000)] = 20,
+    limit: Annotated[
+        int, typer.Option(min=1, max=1000, help="Maximum number of runs to list.")
+    ] = 20,
     output: OutputOption = Output.TABLE,
 ) -> None:
     """List runs, newest first."""

@@ -77,7 +77,11 @@ def next_clusters(context: typer.Context, version: Version = None) -> None:
 
 @app.command("set")
 @with_fields_of("cluster")
-def set_cluster(context: typer.Context, name: str, **given: Any) -> None:
+def set_cluster(
+    context: typer.Context,
+    name: Annotated[str, typer.Argument(help="Name of the cluster.")],
+    **given: Any,
+) -> None:
     """Add a cluster to the fleet, or update the given fields and leave the others unchanged."""
     with connected(context) as client:
         saved = set_resource(client, "clusters", name, fields_from_options("cluster", given))

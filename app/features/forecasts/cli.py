@@ -112,7 +112,9 @@ def batch(
             help="Only jobs with this tag, given as key:value. If repeated, all tags must match."
         ),
     ] = None,
-    namespace: Annotated[str | None, typer.Option("--namespace", "-n")] = None,
+    namespace: Annotated[
+        str | None, typer.Option("--namespace", "-n", help="Only jobs in this namespace.")
+    ] = None,
     job: Annotated[list[str] | None, typer.Option(help="Only this job. Can be repeated.")] = None,
     hours: Annotated[
         str | None,
@@ -209,7 +211,9 @@ def list_models(
         str | None,
         typer.Option("--job", help="Only models of this job, given by ID or as namespace/name."),
     ] = None,
-    limit: Annotated[int, typer.Option(min=1, max=1000)] = 200,
+    limit: Annotated[
+        int, typer.Option(min=1, max=1000, help="Maximum number of models to list.")
+    ] = 200,
     output: OutputOption = Output.TABLE,
 ) -> None:
     """List the latest forecast model of each kind and job."""

@@ -109,7 +109,9 @@ def crontab(
             ),
         ),
     ] = None,
-    namespace: Annotated[str, typer.Option("--namespace", "-n")] = "default",
+    namespace: Annotated[
+        str, typer.Option("--namespace", "-n", help="Namespace of the imported jobs.")
+    ] = "default",
     timezone: Annotated[
         str,
         typer.Option(
@@ -236,7 +238,9 @@ def _register_importer(system: str, importer: Importer) -> None:
             ),
         ] = "",
         user: Annotated[str, typer.Option(help="User for commands that specify none.")] = "",
-        namespace: Annotated[str, typer.Option("--namespace", "-n")] = "default",
+        namespace: Annotated[
+            str, typer.Option("--namespace", "-n", help="Namespace of the imported jobs.")
+        ] = "default",
         timezone: Annotated[
             str, typer.Option(help="Time zone for schedules that specify none.")
         ] = "UTC",

@@ -56,8 +56,13 @@ DryRun = Annotated[
 @app.command("list")
 def list_jobs(
     context: typer.Context,
-    namespace: Annotated[str | None, typer.Option("--namespace", "-n")] = None,
-    enabled: Annotated[bool | None, typer.Option("--enabled/--disabled")] = None,
+    namespace: Annotated[
+        str | None, typer.Option("--namespace", "-n", help="Only jobs in this namespace.")
+    ] = None,
+    enabled: Annotated[
+        bool | None,
+        typer.Option("--enabled/--disabled", help="Only enabled jobs, or only disabled ones."),
+    ] = None,
     tag: Annotated[
         list[str] | None,
         typer.Option(
@@ -67,7 +72,12 @@ def list_jobs(
     q: Annotated[
         str | None, typer.Option("-q", help="Only jobs that match this search text.")
     ] = None,
-    sort: str = "name",
+    sort: Annotated[
+        str,
+        typer.Option(
+            help=("Sort by name, next_run, last_run or created_at. A leading - reverses the order.")
+        ),
+    ] = "name",
     limit: Annotated[
         int, typer.Option(help="Maximum number of jobs to list. Use 0 for no limit.")
     ] = 0,
@@ -154,7 +164,13 @@ def apply(
 def set_fields(
     context: typer.Context,
     ref: Ref,
-    assignments: Annotated[list[str], typer.Argument(metavar="FIELD=VALUE...")],
+    assignments: Annotated[
+        list[str],
+        typer.Argument(
+            metavar="FIELD=VALUE...",
+            help=("The fields to change. Use dots for nested fields, and null to reset a field."),
+        ),
+    ],
     comment: Annotated[str, typer.Option(help="Comment to store with the new job version.")] = "",
     dry_run: DryRun = False,
 ) -> None:
@@ -250,7 +266,7 @@ def trigger(
 def next_runs(
     context: typer.Context,
     ref: Ref,
-    count: int = 10,
+    count: Annotated[int, typer.Option(help="Number of upcoming fire times to show.")] = 10,
     past: Annotated[int, typer.Option(help="Number of past fire times to show as well.")] = 0,
     output: OutputOption = Output.TABLE,
 ) -> None:
@@ -267,7 +283,9 @@ def explain(
         str,
         typer.Argument(help='The schedule to explain, such as "25 2 * * 1-5" or "@every 90s".'),
     ],
-    timezone: str = "UTC",
+    timezone: Annotated[
+        str, typer.Option(help="Time zone in which the schedule is evaluated.")
+    ] = "UTC",
     dialect: Annotated[
         str, typer.Option(help="Cron dialect: debian, quartz, robfig, kubernetes or aws.")
     ] = "debian",
@@ -302,7 +320,7 @@ def explain(
     job: Annotated[
         str, typer.Option("--for", help="Show what the schedule would change for this job.")
     ] = "",
-    count: int = 5,
+    count: Annotated[int, typer.Option(help="Number of upcoming fire times to show.")] = 5,
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Describe a schedule in words and list its upcoming fire times.
@@ -413,7 +431,13 @@ def history(context: typer.Context, ref: Ref, output: OutputOption = Output.TABL
 
 
 @app.command()
-def rollback(context: typer.Context, ref: Ref, version: int) -> None:
+def rollback(
+    context: typer.Context,
+    ref: Ref,
+    version: Annotated[
+        int, typer.Argument(help="The version to restore, as listed by `job history`.")
+    ],
+) -> None:
     """Restore an earlier version of a job as its newest version."""
     with connected(context) as client:
         data = client.jobs.roll_back(ref, version)
@@ -427,7 +451,9 @@ def rollback(context: typer.Context, ref: Ref, version: int) -> None:
 def export(
     context: typer.Context,
     form: Annotated[str, typer.Argument(help="Export format: crontab or kubernetes.")],
-    namespace: Annotated[str | None, typer.Option("--namespace", "-n")] = None,
+    namespace: Annotated[
+        str | None, typer.Option("--namespace", "-n", help="Only jobs in this namespace.")
+    ] = None,
     tag: Annotated[
         list[str] | None, typer.Option(help="Only jobs with this tag, given as key:value or key.")
     ] = None,

@@ -87,7 +87,10 @@ def set_channel(
 
 @channels.command("test")
 def test_channel(
-    context: typer.Context, ref: Annotated[str, typer.Argument(metavar="CHANNEL")]
+    context: typer.Context,
+    ref: Annotated[
+        str, typer.Argument(metavar="CHANNEL", help="The channel, by name or as namespace/name.")
+    ],
 ) -> None:
     """Send a test message to a notification channel now."""
     with connected(context) as client:
@@ -111,7 +114,9 @@ def list_incidents(
         str | None,
         typer.Option("--job", help="Only incidents of this job, given by ID or as namespace/name."),
     ] = None,
-    limit: Annotated[int, typer.Option(min=1, max=1000)] = 100,
+    limit: Annotated[
+        int, typer.Option(min=1, max=1000, help="Maximum number of incidents to list.")
+    ] = 100,
     output: OutputOption = Output.TABLE,
 ) -> None:
     """List incidents, newest first."""

@@ -29,7 +29,9 @@ def timeline(
     by: Annotated[
         str, typer.Option(help="How to group runs into rows: job, namespace or tag:KEY.")
     ] = "job",
-    namespace: Annotated[str | None, typer.Option("--namespace", "-n")] = None,
+    namespace: Annotated[
+        str | None, typer.Option("--namespace", "-n", help="Only runs in this namespace.")
+    ] = None,
     tag: Annotated[
         list[str] | None, typer.Option(help="Only jobs with this tag, given as key:value or key.")
     ] = None,
@@ -76,7 +78,9 @@ def calendar(
         str | None,
         typer.Option("--job", help="Only runs of this job, given by ID or as namespace/name."),
     ] = None,
-    namespace: Annotated[str | None, typer.Option("--namespace", "-n")] = None,
+    namespace: Annotated[
+        str | None, typer.Option("--namespace", "-n", help="Only runs in this namespace.")
+    ] = None,
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Show a year's runs by day. The JSON output also groups them by hour of the week."""

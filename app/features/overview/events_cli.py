@@ -31,14 +31,18 @@ def events(
             help="Only events of these kinds, separated by commas, such as ended,retrying."
         ),
     ] = None,
-    namespace: Annotated[str | None, typer.Option("--namespace", "-n")] = None,
+    namespace: Annotated[
+        str | None, typer.Option("--namespace", "-n", help="Only events in this namespace.")
+    ] = None,
     text: Annotated[
         str | None, typer.Option("-q", help="Only events whose job name or text contains this.")
     ] = None,
     after: Annotated[
         str | None, typer.Option(help="Only events after the event with this ID.")
     ] = None,
-    limit: Annotated[int, typer.Option(min=1, max=1000)] = 20,
+    limit: Annotated[
+        int, typer.Option(min=1, max=1000, help="Maximum number of past events to show.")
+    ] = 20,
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Show the latest cluster events, oldest first. With --follow, also stream new ones."""

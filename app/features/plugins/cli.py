@@ -188,7 +188,10 @@ def new(
     folder: Annotated[
         Path, typer.Argument(help="Directory to create for the plugin. It must not exist yet.")
     ],
-    language: Annotated[str, typer.Option("--language", "-l", help=", ".join(LANGUAGES))] = "rust",
+    language: Annotated[
+        str,
+        typer.Option("--language", "-l", help=f"Language of the plugin: {', '.join(LANGUAGES)}."),
+    ] = "rust",
 ) -> None:
     """Create a starter plugin: a small working example with instructions for compiling it."""
     if language not in LANGUAGES:

@@ -127,7 +127,13 @@ def install(
 
 @exceptions.command()
 def approve(
-    context: typer.Context, ref: Annotated[str, typer.Argument(metavar="EXCEPTION")]
+    context: typer.Context,
+    ref: Annotated[
+        str,
+        typer.Argument(
+            metavar="EXCEPTION", help="The policy exception, by name or as namespace/name."
+        ),
+    ],
 ) -> None:
     """Approve a policy exception. Its requester or owner cannot approve it."""
     with connected(context) as client:

@@ -53,7 +53,7 @@ def _format_usage(namespace: Mapping[str, Any], name: str) -> str:
 @quotas.command("set")
 def set_quotas(
     context: typer.Context,
-    namespace: str,
+    namespace: Annotated[str, typer.Argument(help="The namespace whose quotas to change.")],
     given: Annotated[
         list[str],
         typer.Argument(

@@ -69,8 +69,10 @@ def jobs(
         ),
     ] = "",
     owner: Annotated[str, typer.Option("--of", help="Only jobs owned by this region.")] = "",
-    limit: Annotated[int, typer.Option(min=1, max=1_000)] = 100,
-    offset: Annotated[int, typer.Option(min=0)] = 0,
+    limit: Annotated[
+        int, typer.Option(min=1, max=1_000, help="Maximum number of jobs to list.")
+    ] = 100,
+    offset: Annotated[int, typer.Option(min=0, help="Number of jobs to skip.")] = 0,
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Show the region in which each job runs, and the reason."""
@@ -90,7 +92,9 @@ def jobs(
 @app.command()
 def conflicts(
     context: typer.Context,
-    limit: Annotated[int, typer.Option(min=1, max=1_000)] = 100,
+    limit: Annotated[
+        int, typer.Option(min=1, max=1_000, help="Maximum number of conflicts to list.")
+    ] = 100,
     output: OutputOption = Output.TABLE,
 ) -> None:
     """List conflicts between concurrent edits, and what differs between regions."""
@@ -130,7 +134,11 @@ def resolve(
 
 @app.command("set")
 @with_fields_of("region")
-def set_region(context: typer.Context, name: str, **given: Any) -> None:
+def set_region(
+    context: typer.Context,
+    name: Annotated[str, typer.Argument(help="Name of the region.")],
+    **given: Any,
+) -> None:
     """Add a region to this cluster, or update the given fields of an existing one."""
     with connected(context) as client:
         saved = set_resource(client, "regions", name, fields_from_options("region", given))
@@ -139,7 +147,11 @@ def set_region(context: typer.Context, name: str, **given: Any) -> None:
 
 @placements.command("set")
 @with_fields_of("placement")
-def set_placement(context: typer.Context, name: str, **given: Any) -> None:
+def set_placement(
+    context: typer.Context,
+    name: Annotated[str, typer.Argument(help="Name of the placement.")],
+    **given: Any,
+) -> None:
     """Create a placement, which shares jobs between regions, or update the given fields."""
     with connected(context) as client:
         saved = set_resource(client, "placements", name, fields_from_options("placement", given))

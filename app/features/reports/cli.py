@@ -45,7 +45,9 @@ def export(
         typer.Option("--output", "-o", help="File to write. Defaults to standard output."),
     ] = None,
     zone: Annotated[str, typer.Option(help="Time zone in which days start and end.")] = "UTC",
-    namespace: Annotated[str | None, typer.Option("--namespace", "-n")] = None,
+    namespace: Annotated[
+        str | None, typer.Option("--namespace", "-n", help="Only runs in this namespace.")
+    ] = None,
     tag: Annotated[
         list[str] | None, typer.Option(help="Only runs with this tag, given as key:value or key.")
     ] = None,

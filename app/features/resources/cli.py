@@ -137,7 +137,13 @@ def _files(paths: Iterable[Path]) -> Iterator[Path]:
 def get(
     context: typer.Context,
     kind: Kind,
-    ref: Annotated[str | None, typer.Argument(metavar="[NAME]")] = None,
+    ref: Annotated[
+        str | None,
+        typer.Argument(
+            metavar="[NAME]",
+            help=("The job or resource, by name or as namespace/name. By default, all are listed."),
+        ),
+    ] = None,
     output: Annotated[
         Output | None,
         typer.Option(
@@ -205,7 +211,13 @@ def delete(context: typer.Context, kind: Kind, ref: Ref) -> None:
 
 
 def explain(
-    kind: Annotated[str | None, typer.Argument(metavar="[KIND[.FIELD[.FIELD]...]]")] = None,
+    kind: Annotated[
+        str | None,
+        typer.Argument(
+            metavar="[KIND[.FIELD[.FIELD]...]]",
+            help="The kind or field to describe. By default, all kinds are listed.",
+        ),
+    ] = None,
 ) -> None:
     """List the kinds of documents, or describe a kind or one of its fields.
 

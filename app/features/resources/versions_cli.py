@@ -65,7 +65,12 @@ def _patches(name: str, versions: Sequence[dict[str, Any]]) -> Iterator[str]:
         yield ""
 
 
-def rollback(context: typer.Context, kind: Kind, ref: Ref, version: int) -> None:
+def rollback(
+    context: typer.Context,
+    kind: Kind,
+    ref: Ref,
+    version: Annotated[int, typer.Argument(help="The version to restore, as listed by `history`.")],
+) -> None:
     """Restore an earlier version of a job or resource as its newest version.
 
     This also restores a resource that was deleted.

@@ -23,7 +23,9 @@ def search(
             )
         ),
     ],
-    limit: Annotated[int, typer.Option(min=1, max=50)] = 20,
+    limit: Annotated[
+        int, typer.Option(min=1, max=50, help="Maximum number of results to list.")
+    ] = 20,
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Search jobs, runs, anomalies, templates, pages and actions, best match first."""

@@ -28,7 +28,9 @@ Ref = Annotated[
 @app.command("list")
 def list_secrets(
     context: typer.Context,
-    namespace: Annotated[str | None, typer.Option("--namespace", "-n")] = None,
+    namespace: Annotated[
+        str | None, typer.Option("--namespace", "-n", help="Only secrets in this namespace.")
+    ] = None,
     output: OutputOption = Output.TABLE,
 ) -> None:
     """List secrets, and how many jobs use each one."""

@@ -43,7 +43,7 @@ Param = Annotated[
         ),
     ),
 ]
-Limit = Annotated[int, typer.Option(min=1, max=100_000)]
+Limit = Annotated[int, typer.Option(min=1, max=100_000, help="Maximum number of rows to return.")]
 File = Annotated[
     Path | None,
     typer.Option("--file", "-f", help="Write the rows to this file: .csv, .arrow or .parquet."),

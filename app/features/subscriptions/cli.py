@@ -25,7 +25,9 @@ Name = Annotated[str, typer.Argument(help="The subscription, by name or as names
 def status(
     context: typer.Context,
     name: Name,
-    limit: Annotated[int, typer.Option(min=1, max=1000)] = 20,
+    limit: Annotated[
+        int, typer.Option(min=1, max=1000, help="Maximum number of undelivered events to list.")
+    ] = 20,
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Show a subscription's delivery status and the events that could not be delivered."""

@@ -68,8 +68,8 @@ def list_templates(
     q: Annotated[
         str | None, typer.Option("-q", help="Only templates that match these words.")
     ] = None,
-    category: str | None = None,
-    tag: str | None = None,
+    category: Annotated[str | None, typer.Option(help="Only templates in this category.")] = None,
+    tag: Annotated[str | None, typer.Option(help="Only templates with this tag.")] = None,
     namespace: Namespace = None,
     output: OutputOption = Output.TABLE,
 ) -> None:

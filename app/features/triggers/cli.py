@@ -92,7 +92,9 @@ def _value(text: str) -> Any:
 def list_events(
     context: typer.Context,
     trigger: Annotated[str, typer.Argument(help="The trigger, by name or as namespace/name.")],
-    limit: Annotated[int, typer.Option(min=1, max=1000)] = 20,
+    limit: Annotated[
+        int, typer.Option(min=1, max=1000, help="Maximum number of events to list.")
+    ] = 20,
     output: OutputOption = Output.TABLE,
 ) -> None:
     """List the latest events that a trigger accepted or ignored, newest first."""

@@ -85,7 +85,9 @@ def new(
 def captures(
     context: typer.Context,
     name: Bin,
-    limit: Annotated[int, typer.Option(min=1, max=1000)] = 20,
+    limit: Annotated[
+        int, typer.Option(min=1, max=1000, help="Maximum number of requests to list.")
+    ] = 20,
     output: OutputOption = Output.TABLE,
 ) -> None:
     """List the requests that a request bin captured, newest first."""
@@ -198,7 +200,10 @@ def send(
     identity: Annotated[
         str, typer.Option("--capture", help="ID of the captured request. Defaults to the newest.")
     ] = LATEST,
-    method: Annotated[str | None, typer.Option("--method", "-X")] = None,
+    method: Annotated[
+        str | None,
+        typer.Option("--method", "-X", help="HTTP method to use instead of the captured one."),
+    ] = None,
     header: Header = None,
     body: Annotated[
         str | None, typer.Option(help="Body to send instead of the captured one.")
@@ -235,7 +240,9 @@ def try_request(
             )
         ),
     ],
-    method: Annotated[str, typer.Option("--method", "-X")] = "GET",
+    method: Annotated[
+        str, typer.Option("--method", "-X", help="HTTP method of the request.")
+    ] = "GET",
     header: Header = None,
     body: Annotated[str, typer.Option(help="Body of the request.")] = "",
     namespace: Annotated[
@@ -324,7 +331,10 @@ def turn(
 
 @app.command("job")
 def job_request(
-    context: typer.Context, name: Bin, job: str, output: OutputOption = Output.TABLE
+    context: typer.Context,
+    name: Bin,
+    job: Annotated[str, typer.Argument(help="The job, by ID or as namespace/name.")],
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Capture in a request bin the request that a job would send now."""
     with connected(context) as client:

@@ -32,7 +32,7 @@ Ref = Annotated[
     str, typer.Argument(metavar="WORKFLOW", help="The workflow, by name, namespace/name or ID.")
 ]
 Run = Annotated[str, typer.Argument(metavar="RUN", help="ID of the workflow run.")]
-Step = Annotated[str, typer.Argument(metavar="STEP")]
+Step = Annotated[str, typer.Argument(metavar="STEP", help="ID of the approval step.")]
 Inputs = Annotated[
     list[str] | None,
     typer.Option(
@@ -48,8 +48,12 @@ Note = Annotated[str, typer.Option(help="Comment to store with the approval or r
 @app.command("list")
 def list_workflows(
     context: typer.Context,
-    namespace: Annotated[str, typer.Option("--namespace", "-n")] = "",
-    limit: Annotated[int, typer.Option(min=1, max=1000)] = 100,
+    namespace: Annotated[
+        str, typer.Option("--namespace", "-n", help="Only workflows in this namespace.")
+    ] = "",
+    limit: Annotated[
+        int, typer.Option(min=1, max=1000, help="Maximum number of workflows to list.")
+    ] = 100,
     output: OutputOption = Output.TABLE,
 ) -> None:
     """List workflows."""
@@ -119,7 +123,9 @@ def run(
 def runs(
     context: typer.Context,
     ref: Ref,
-    limit: Annotated[int, typer.Option(min=1, max=1000)] = 20,
+    limit: Annotated[
+        int, typer.Option(min=1, max=1000, help="Maximum number of runs to list.")
+    ] = 20,
     output: OutputOption = Output.TABLE,
 ) -> None:
     """List the runs of a workflow, newest first."""
