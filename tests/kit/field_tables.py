@@ -7,85 +7,19 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from engine.model.kinds import KINDS, Kind
+from engine.model.targets.workflow import CONFIGS, Node
 from tests.kit.client_calls import DOCUMENT
 from tests.kit.markdown import code_list, prose, table
 
 Schema = dict[str, Any]
 
 HEAD: Final = ("Field", "Type", "Default", "Description")
-DESCRIPTIONS: Final = {
-    "description": "A free-text description.",
-    "enabled": "Whether the resource is active.",
-    "title": "A title for display.",
-    "timezone": "The IANA time zone in which the resource's times are evaluated.",
-    "longitude": "The longitude that belongs to `latitude`, in degrees.",
-    "JobDocument.name": "The job's name, which is unique within its namespace.",
-    "JobDocument.namespace": "The namespace that the job belongs to.",
-    "JobDocument.timezone": "The IANA time zone in which the schedule is evaluated.",
-    "JobDocument.dialect": "The cron dialect in which the schedule is written.",
-    "JobDocument.webhook": "The HTTP request to send.",
-    "JobDocument.dispatch": "The protocol and options of a target, as an alternative to `webhook`.",
-    "JobDocument.retry_policy": "How failed attempts are retried.",
-    "JobDocument.timeout": "The time limit of each attempt.",
-    "JobDocument.concurrency": "What happens to a new run while an earlier one is unfinished.",
-    "JobDocument.missed_run_policy": "Whether to run none, the latest or all missed fire times.",
-    "JobDocument.tags": "Key-value pairs by which jobs are selected and grouped.",
-    "JobDocument.enabled": "Whether the job runs on its schedule.",
-    "Webhook.url": "The URL to call.",
-    "Webhook.method": "The HTTP method.",
-    "Webhook.headers": "The request headers.",
-    "Webhook.body": "The request body.",
-    "Webhook.auth": "The credentials to send.",
-    "WebhookAuth.type": "The authentication method.",
-    "WebhookAuth.username": "The user name, for `basic`.",
-    "WebhookAuth.password": "The password, for `basic`.",
-    "WebhookAuth.token": "The token, for `bearer`.",
-    "WebhookAuth.api_key": "The key, for `api_key`.",
-    "WebhookAuth.header": "The header in which `api_key` is sent.",
-    "Acceptance.timeout": "The total time that the target may take.",
-    "Acceptance.silence": "The longest time between the target's reports. `0s` means no limit.",
-    "Dispatch.type": "The protocol.",
-    "Kafka.topic": "The Kafka topic to write to.",
-    "Notification.title": "The title of the message.",
-    "Notification.text": "The text of the message.",
-    "WorkflowSteps.edges": "The dependencies between steps.",
-    "Edge.source_node": "The ID of the earlier step.",
-    "Edge.target_node": "The ID of the step that follows.",
-    "Edge.condition": "How the earlier step must end.",
-    "RetryPolicy.max_attempts": "The number of attempts, including the first.",
-    "RetryPolicy.initial_interval": "The backoff after the first failure.",
-    "RetryPolicy.max_interval": "The longest backoff.",
-    "RetryPolicy.multiplier": "The factor by which the backoff grows after each failure.",
-    "Dependencies.condition": "Whether all or any of the jobs must succeed, or only finish.",
-    "PlayedAnswer.status": "The HTTP status of the response.",
-    "PlayedAnswer.headers": "The response headers.",
-    "PlayedAnswer.body": "The response body.",
-    "BudgetSpec.period": "The period to which the limit applies.",
-    "ChatSpec.service": "The chat service.",
-    "ExceptionSpec.reason": "Why the exception is needed.",
-    "NamespaceSpec.labels": "Key-value pairs that describe the namespace.",
-    "PolicySpec.severity": "The severity with which violations are reported.",
-    "PolicySpec.rules": "The rules to check.",
-    "PolicySpec.metadata": "Additional information about the policy.",
-    "PolicySpec.tests": "Test cases for the policy.",
-    "PolicyRule.id": "The rule's ID.",
-    "PolicyRule.name": "The rule's name.",
-    "PolicyTest.document": "The document to check.",
-    "PolicyTest.denied": "Whether the policy should deny the document.",
-    "Condition.all": "Conditions that must all be true.",
-    "Condition.any": "Conditions of which at least one must be true.",
-    "Condition.not": "A condition that must be false.",
-    "RepositorySpec.branch": "The Git branch to follow.",
-    "ScalerSpec.min_workers": "The minimum number of workers.",
-    "ScalerSpec.max_workers": "The maximum number of workers.",
-    "UserSpec.email": "The user's email address.",
-}
-"""Descriptions of the fields whose models have none, by `Model.field` or by field name."""
 
 
 def job_fields() -> str:
     """Return one section for a job's own fields, and one for each object nested in a job."""
     models = json.loads(DOCUMENT.read_bytes())["components"]["schemas"]
+    models["Node"] = Node.model_json_schema()  # its serializer hides its fields from OpenAPI
     job = models["JobDocument"]
     paths = _nested_models(job, models)
     links = {name: f"[object](#{path.replace('.', '')})" for name, path in paths.items()}
@@ -94,7 +28,19 @@ def job_fields() -> str:
         level = "###" if "." in path else "##"
         about = prose(models[name]["description"])
         sections.append(f"{level} {path}\n\n{about}\n\n{_field_table(models[name], models, links)}")
+        if name == "Node":
+            sections += _step_sections()
     return "\n".join(sections)
+
+
+def _step_sections() -> Iterator[str]:
+    """Yield the fields of `config` for each type of workflow step that is not a protocol."""
+    for config in dict.fromkeys(CONFIGS.values()):
+        if config.model_fields:
+            schema = config.model_json_schema()
+            types = ", ".join(name for name in CONFIGS if CONFIGS[name] is config)
+            yield f"#### Step config: {types}\n\n{prose(schema['description'])}\n"
+            yield _field_table(schema, {}, {})
 
 
 def resource_kinds() -> str:
@@ -199,7 +145,6 @@ def _default(field: Schema) -> str:
 def _description(model: Schema, name: str) -> str:
     path = f"{model['title']}.{name}"
     text = model["properties"][name].get("description")
-    text = text or DESCRIPTIONS.get(path) or DESCRIPTIONS.get(name)
     assert text, f"{path} has no description: add one to the field in its model"
     return prose(text[0].upper() + text[1:])
 

@@ -15,10 +15,40 @@ from app.features.pauses.schemas import Pause
 class RetryPolicy(ResponseModel):
     """How a job retries failed attempts. Intervals are durations such as "1s"."""
 
-    max_attempts: NotRequired[Annotated[int, Field(default=3)]]
-    initial_interval: NotRequired[Annotated[str, Field(default="1s")]]
-    max_interval: NotRequired[Annotated[str, Field(default="1m")]]
-    multiplier: NotRequired[Annotated[float, Field(default=2.0)]]
+    max_attempts: NotRequired[
+        Annotated[
+            int,
+            Field(
+                default=3, description="The number of attempts, including the first, from 1 to 200."
+            ),
+        ]
+    ]
+    initial_interval: NotRequired[
+        Annotated[
+            str,
+            Field(
+                default="1s",
+                description=(
+                    "The backoff after the first failure. Jitter shortens each backoff by up to "
+                    "half."
+                ),
+            ),
+        ]
+    ]
+    max_interval: NotRequired[
+        Annotated[str, Field(default="1m", description="The longest backoff, up to 24h.")]
+    ]
+    multiplier: NotRequired[
+        Annotated[
+            float,
+            Field(
+                default=2.0,
+                description=(
+                    "The factor by which the backoff grows after each failure, from 1 to 10."
+                ),
+            ),
+        ]
+    ]
 
 
 class Dependencies(ResponseModel):
@@ -30,7 +60,10 @@ class Dependencies(ResponseModel):
     condition: NotRequired[
         Annotated[
             Literal["all_success", "all_complete", "any_success", "any_complete"],
-            Field(default="all_success"),
+            Field(
+                default="all_success",
+                description="Whether all or any of the jobs must succeed, or only finish.",
+            ),
         ]
     ]
     timeout: NotRequired[
@@ -75,30 +108,54 @@ class RegionConfig(ResponseModel):
         ]
     ]
     latitude: NotRequired[
-        Annotated[float | None, Field(description="Latitude of the job's data or callers.")]
+        Annotated[
+            float | None,
+            Field(description="Latitude of the job's data or callers, for nearest routing."),
+        ]
     ]
-    longitude: NotRequired[float | None]
+    longitude: NotRequired[
+        Annotated[
+            float | None,
+            Field(description="Longitude of the job's data or callers, for nearest routing."),
+        ]
+    ]
 
 
 class JobDocument(ResponseModel):
     """The user-editable fields of a job. Set either `webhook` or `dispatch`."""
 
-    name: str
-    namespace: NotRequired[Annotated[str, Field(default="default")]]
-    description: NotRequired[Annotated[str, Field(default="")]]
+    name: Annotated[str, Field(description="The job's name, unique within its namespace.")]
+    namespace: NotRequired[
+        Annotated[
+            str, Field(default="default", description="The namespace that the job belongs to.")
+        ]
+    ]
+    description: NotRequired[
+        Annotated[str, Field(default="", description="A free-text description.")]
+    ]
     schedule: Annotated[
         str,
         Field(
             description=(
-                "A cron expression with 5 or 6 fields, a shortcut such as @daily, @every 90s, or "
-                "@at <time>. Separate multiple cron expressions with semicolons."
+                "A cron expression with 5 or 6 fields, a shortcut such as @daily, @every 90s, @at "
+                "<time>, or @manually. Separate multiple cron expressions with semicolons."
             )
         ),
     ]
-    timezone: NotRequired[Annotated[str, Field(default="UTC")]]
+    timezone: NotRequired[
+        Annotated[
+            str,
+            Field(
+                default="UTC", description="The IANA time zone in which the schedule is evaluated."
+            ),
+        ]
+    ]
     dialect: NotRequired[
         Annotated[
-            Literal["debian", "quartz", "robfig", "kubernetes", "aws"], Field(default="debian")
+            Literal["debian", "quartz", "robfig", "kubernetes", "aws"],
+            Field(
+                default="debian", description="The cron dialect in which the schedule is written."
+            ),
         ]
     ]
     dst: NotRequired[
@@ -131,13 +188,25 @@ class JobDocument(ResponseModel):
             Literal["skip", "next", "previous"],
             Field(
                 default="skip",
-                description="How to handle a fire time at which the job's calendar is closed.",
+                description=(
+                    "What happens to a fire time at which the job's calendar is closed: it is "
+                    "skipped, or moved to the next or previous open time."
+                ),
             ),
         ]
     ]
-    webhook: NotRequired[Webhook | None]
-    # the model is built at run time from the protocols
-    dispatch: NotRequired[Dispatch | None]  # type: ignore[valid-type]
+    webhook: NotRequired[Annotated[Webhook | None, Field(description="The HTTP request to send.")]]
+    dispatch: NotRequired[
+        Annotated[
+            # the model is built at run time from the protocols
+            Dispatch | None,  # type: ignore[valid-type]
+            Field(
+                description=(
+                    "The protocol and options of the target, as an alternative to `webhook`."
+                )
+            ),
+        ]
+    ]
     retry_policy: NotRequired[
         Annotated[
             RetryPolicy,
@@ -147,13 +216,26 @@ class JobDocument(ResponseModel):
                     "initial_interval": "1s",
                     "max_interval": "1m",
                     "multiplier": 2.0,
-                }
+                },
+                description="How failed attempts are retried.",
             ),
         ]
     ]
-    timeout: NotRequired[Annotated[str, Field(default="5m")]]
+    timeout: NotRequired[
+        Annotated[str, Field(default="5m", description="The time limit of each attempt.")]
+    ]
     concurrency: NotRequired[
-        Annotated[Literal["allow", "forbid", "replace", "queue"], Field(default="forbid")]
+        Annotated[
+            Literal["allow", "forbid", "replace", "queue"],
+            Field(
+                default="forbid",
+                description=(
+                    "What happens to a new run while an earlier one is unfinished. allow: it "
+                    "starts. forbid: it is skipped. replace: it cancels the earlier run. queue: it "
+                    "waits."
+                ),
+            ),
+        ]
     ]
     guarantee: NotRequired[
         Annotated[
@@ -161,14 +243,22 @@ class JobDocument(ResponseModel):
             Field(
                 default="at_least_once",
                 description=(
-                    "Delivery guarantee, which decides what happens if it is unknown whether an "
-                    "attempt took effect."
+                    "What happens if it is unknown whether an attempt took effect. at_least_once: "
+                    "it is repeated. at_most_once: the run ends as unknown. effect_once: it is "
+                    "repeated only if `webhook.status_url` reports that the target has not seen "
+                    "it."
                 ),
             ),
         ]
     ]
     missed_run_policy: NotRequired[
-        Annotated[Literal["ignore", "execute_one", "execute_all"], Field(default="execute_one")]
+        Annotated[
+            Literal["ignore", "execute_one", "execute_all"],
+            Field(
+                default="execute_one",
+                description="Whether to run none, the latest or all of the missed fire times.",
+            ),
+        ]
     ]
     catch_up_window: NotRequired[
         Annotated[
@@ -181,7 +271,14 @@ class JobDocument(ResponseModel):
             ),
         ]
     ]
-    tags: NotRequired[Annotated[dict[str, str], Field(default={})]]
+    tags: NotRequired[
+        Annotated[
+            dict[str, str],
+            Field(
+                default={}, description="Key-value pairs by which jobs are selected and grouped."
+            ),
+        ]
+    ]
     semaphores: NotRequired[
         Annotated[
             list[str],
@@ -241,7 +338,9 @@ class JobDocument(ResponseModel):
             str,
             Field(
                 default="0s",
-                description="Start window: the job may start up to this long after its fire time.",
+                description=(
+                    "Start window (jitter): the job may start up to this long after its fire time."
+                ),
             ),
         ]
     ]
@@ -252,12 +351,14 @@ class JobDocument(ResponseModel):
                 default="drawn",
                 description=(
                     "When in its window the job starts: at a random moment for each fire time "
-                    "(drawn), or at the fire time unless the load balancer moves it (fixed)."
+                    "(drawn), or at the fire time unless `chronosctl balance` moves it (fixed)."
                 ),
             ),
         ]
     ]
-    enabled: NotRequired[Annotated[bool, Field(default=False)]]
+    enabled: NotRequired[
+        Annotated[bool, Field(default=False, description="Whether the job runs on its schedule.")]
+    ]
 
 
 class Trial(ResponseModel):

@@ -19,35 +19,60 @@ class WebhookAuth(ResponseModel):
     Secrets are returned as "***". Writing "***" keeps the stored value.
     """
 
-    type: Literal["basic", "bearer", "api_key"]
-    username: NotRequired[Annotated[str, Field(default="")]]
-    password: NotRequired[Annotated[str, Field(default="")]]
-    token: NotRequired[Annotated[str, Field(default="")]]
-    api_key: NotRequired[Annotated[str, Field(default="")]]
-    header: NotRequired[Annotated[str, Field(default="X-API-Key")]]
+    type: Annotated[
+        Literal["basic", "bearer", "api_key"], Field(description="The authentication method.")
+    ]
+    username: NotRequired[
+        Annotated[str, Field(default="", description="The user name, for `basic`.")]
+    ]
+    password: NotRequired[
+        Annotated[str, Field(default="", description="The password, for `basic`.")]
+    ]
+    token: NotRequired[Annotated[str, Field(default="", description="The token, for `bearer`.")]]
+    api_key: NotRequired[Annotated[str, Field(default="", description="The key, for `api_key`.")]]
+    header: NotRequired[
+        Annotated[
+            str, Field(default="X-API-Key", description="The header in which `api_key` is sent.")
+        ]
+    ]
 
 
 class Acceptance(ResponseModel):
-    """Time limits for a target that responded with 202 and continues in the background.
+    """Time limits for a target that responded with 202 and continues in the background."""
 
-    `timeout` limits the total time. `silence` limits the time between the target's reports, and
-    "0s" means no limit.
-    """
-
-    timeout: NotRequired[Annotated[str, Field(default="1h")]]
-    silence: NotRequired[Annotated[str, Field(default="0s")]]
+    timeout: NotRequired[
+        Annotated[str, Field(default="1h", description="The total time that the target may take.")]
+    ]
+    silence: NotRequired[
+        Annotated[
+            str,
+            Field(
+                default="0s",
+                description="The longest time between the target's reports. 0s means no limit.",
+            ),
+        ]
+    ]
 
 
 class Webhook(ResponseModel):
     """The HTTP request that a job sends."""
 
-    url: str
+    url: Annotated[str, Field(description="The URL to call.")]
     method: NotRequired[
-        Annotated[Literal["GET", "POST", "PUT", "PATCH", "DELETE", "HEAD"], Field(default="GET")]
+        Annotated[
+            Literal["GET", "POST", "PUT", "PATCH", "DELETE", "HEAD"],
+            Field(default="GET", description="The HTTP method."),
+        ]
     ]
-    headers: NotRequired[Annotated[dict[str, str], Field(default={})]]
-    body: NotRequired[Annotated[str, Field(default="", max_length=BODY_BYTES_MAX)]]
-    auth: NotRequired[WebhookAuth | None]
+    headers: NotRequired[
+        Annotated[dict[str, str], Field(default={}, description="The request headers.")]
+    ]
+    body: NotRequired[
+        Annotated[
+            str, Field(default="", max_length=BODY_BYTES_MAX, description="The request body.")
+        ]
+    ]
+    auth: NotRequired[Annotated[WebhookAuth | None, Field(description="The credentials to send.")]]
     success_codes: NotRequired[
         Annotated[
             list[int | str],
@@ -66,8 +91,8 @@ class Webhook(ResponseModel):
             Field(
                 default="",
                 description=(
-                    "URL that reports whether the target has seen {execution_id}. It must "
-                    "return 404 if not."
+                    "For the effect_once guarantee, a URL that contains {execution_id}. It must "
+                    "return 2xx if the target has seen that run, and 404 or 410 if not."
                 ),
             ),
         ]
@@ -92,8 +117,8 @@ class Webhook(ResponseModel):
             Field(
                 default=[],
                 description=(
-                    "Status codes that cause a retry. By default, codes that indicate a "
-                    "temporary error do."
+                    "Status codes and ranges that cause a retry. By default, all failures are "
+                    "retried if the job sets `retry_policy`, and otherwise only temporary errors."
                 ),
             ),
         ]
@@ -167,7 +192,7 @@ Dispatch = create_model(
         "How a job reaches its target. `type` selects a protocol, and the field with that "
         "name holds its options."
     ),
-    type=(cast(Any, Literal)[TYPES], ...),
+    type=(cast(Any, Literal)[TYPES], Field(description="The protocol.")),
     http=(
         Webhook | None,
         Field(

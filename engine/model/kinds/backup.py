@@ -9,7 +9,7 @@ from pydantic import Field, field_validator
 from engine.core.durations import parse_duration
 from engine.model.kinds import kind
 from engine.model.kinds.storage_location import Placed
-from engine.model.validation.checked import Duration
+from engine.model.validation.checked import Description, Duration
 
 EVERY_US_MIN: Final = 60_000_000
 
@@ -31,8 +31,8 @@ class BackupSpec(Placed):
         Duration,
         Field(description="The minimum period for which backups are retained and can be restored."),
     ] = "30d"
-    enabled: bool = True
-    description: Annotated[str, Field(max_length=2_000)] = ""
+    enabled: Annotated[bool, Field(description="Whether new backups are written.")] = True
+    description: Description = ""
 
     @field_validator("every", "keep")
     @classmethod

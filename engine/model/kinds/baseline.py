@@ -13,6 +13,7 @@ from engine.model.jobs.document import parse_job
 from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS, Spec, kind
 from engine.model.kinds.cluster import Labels
+from engine.model.validation.checked import Description
 from engine.model.workflows import workflow_document  # circular import
 
 DOCUMENTS_MAX: Final = 200
@@ -51,7 +52,7 @@ class BaselineSpec(Spec):
             )
         ),
     ] = "heal"
-    description: Annotated[str, Field(max_length=2_000)] = ""
+    description: Description = ""
 
     @field_validator("documents")
     @classmethod

@@ -12,7 +12,7 @@ from engine.core.rates import parse_rate
 from engine.model.events.hooks import SenderName
 from engine.model.kinds import Spec, kind
 from engine.model.resource import Resource
-from engine.model.validation.checked import Checked, Duration
+from engine.model.validation.checked import Checked, Description, Duration
 
 ANSWERS_MAX: Final = 100
 BODY_MAX: Final = 100_000
@@ -40,10 +40,14 @@ The node either sets them itself, or they would change how browsers treat its ot
 class PlayedAnswer(Checked):
     """A request bin's response: its content, its timing and any simulated connection failure."""
 
-    status: Annotated[int, Field(ge=200, le=599)] = 200
+    status: Annotated[
+        int, Field(ge=200, le=599, description="The HTTP status of the response.")
+    ] = 200
     # never mutated
-    headers: Annotated[dict[str, str], Field(max_length=HEADERS_MAX)] = {}  # noqa: RUF012
-    body: Annotated[str, Field(max_length=BODY_MAX)] = ""
+    headers: Annotated[
+        dict[str, str], Field(max_length=HEADERS_MAX, description="The response headers.")
+    ] = {}  # noqa: RUF012
+    body: Annotated[str, Field(max_length=BODY_MAX, description="The response body.")] = ""
     delay: Annotated[
         Duration, Field(description="How long to wait before responding, up to 5m.")
     ] = ""
@@ -125,7 +129,7 @@ class BinSpec(Spec):
             )
         ),
     ] = "20000/m"
-    description: Annotated[str, Field(max_length=2_000)] = ""
+    description: Description = ""
 
     @staticmethod
     def address(resource: Resource) -> str:

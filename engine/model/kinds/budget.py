@@ -11,7 +11,14 @@ from engine.core.ids import JobId
 from engine.model.jobs.selectors import selects
 from engine.model.kinds import Spec, kind
 from engine.model.resource import key_of
-from engine.model.validation.checked import JobNames, JobTags, Names, TimeZone, reference_schema
+from engine.model.validation.checked import (
+    Description,
+    JobNames,
+    JobTags,
+    Names,
+    TimeZone,
+    reference_schema,
+)
 
 AMOUNT_MIN: Final = 1e-15
 """Costs are counted in whole multiples of this many dollars, so a smaller budget would be zero."""
@@ -24,8 +31,13 @@ class BudgetSpec(Spec):
     amount: Annotated[
         float, Field(gt=0, le=1e12, description="The budget for each period, in dollars.")
     ]
-    period: Literal["day", "week", "month", "quarter", "year"] = "month"
-    timezone: TimeZone = "UTC"
+    period: Annotated[
+        Literal["day", "week", "month", "quarter", "year"],
+        Field(description="The calendar period to which the amount applies."),
+    ] = "month"
+    timezone: Annotated[
+        TimeZone, Field(description="The IANA time zone in which periods begin and end.")
+    ] = "UTC"
     namespaces: Annotated[
         Names,
         Field(
@@ -48,7 +60,7 @@ class BudgetSpec(Spec):
             ge=1, le=100, description="The percentage of the budget at which an alert is raised."
         ),
     ] = 80
-    description: Annotated[str, Field(max_length=2_000)] = ""
+    description: Description = ""
 
     @field_validator("amount")
     @classmethod

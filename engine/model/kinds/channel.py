@@ -10,6 +10,7 @@ from pydantic import Field, SecretStr, model_validator
 
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.kinds import Spec, kind
+from engine.model.validation.checked import Description
 
 LENGTH_MAX: Final = 4_096
 GLOBAL_CHANNEL_NAMESPACE: Final = "default"
@@ -29,16 +30,23 @@ class ChannelSpec(Spec):
     """
 
     address: Annotated[
-        SecretStr, Field(description="The URL to which notifications are sent. Write-only.")
+        SecretStr,
+        Field(
+            description=(
+                "Where notifications are sent: smtp://user:password@host:587?to=ops@example.com, a "
+                "Slack or other webhook URL, pagerduty://KEY, alertmanager+http://host:9093, or an "
+                "Apprise URL. Write-only."
+            )
+        ),
     ]
     where: Annotated[
         str,
         Field(
-            description="The part of the channel's address that is not secret.",
+            description="The part of the channel's address that is not secret. Read-only.",
             json_schema_extra={"readOnly": True},
         ),
     ] = ""
-    description: Annotated[str, Field(max_length=2_000)] = ""
+    description: Description = ""
 
     def reads(self, namespace: str) -> tuple[str, ...]:
         """Return the namespaces about whose jobs the channel is notified."""

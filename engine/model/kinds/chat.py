@@ -9,6 +9,7 @@ from pydantic import Field, SecretStr, model_validator
 
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.kinds import Spec, kind
+from engine.model.validation.checked import Description
 
 
 # Anyone who knows the secret can impersonate every chat user, so writing it requires the permission
@@ -21,7 +22,7 @@ class ChatSpec(Spec):
     accepted alongside the old one until you delete that.
     """
 
-    service: Literal["slack", "teams"]
+    service: Annotated[Literal["slack", "teams"], Field(description="The chat service.")]
     secret: Annotated[
         SecretStr,
         Field(
@@ -31,7 +32,7 @@ class ChatSpec(Spec):
             )
         ),
     ]
-    description: Annotated[str, Field(max_length=2_000)] = ""
+    description: Description = ""
 
     @model_validator(mode="after")
     def _is_usable(self) -> Self:

@@ -9,7 +9,7 @@ from pydantic import Field, field_validator
 from engine.model.kinds import Spec, kind
 from engine.model.kinds.connection import ConnectionName
 from engine.model.resource import CONNECTION
-from engine.model.validation.checked import Duration
+from engine.model.validation.checked import Description, Duration
 
 Labels = Annotated[dict[str, str], Field(max_length=50)]
 
@@ -58,7 +58,7 @@ class ClusterSpec(Spec):
             )
         ),
     ] = "1h"
-    description: Annotated[str, Field(max_length=2_000)] = ""
+    description: Description = ""
 
     @field_validator("connection")
     @classmethod

@@ -9,7 +9,7 @@ from pydantic import Field, field_validator
 from engine.core.durations import parse_duration
 from engine.model.kinds import kind
 from engine.model.kinds.storage_location import Placed
-from engine.model.validation.checked import Duration
+from engine.model.validation.checked import Description, Duration
 
 AFTER_US_MIN: Final = 86_400_000_000
 
@@ -21,8 +21,15 @@ class DepotSpec(Placed):
     after: Annotated[
         Duration, Field(description="The age at which attempts are moved to cold storage.")
     ] = "30d"
-    enabled: bool = True
-    description: Annotated[str, Field(max_length=2_000)] = ""
+    enabled: Annotated[
+        bool,
+        Field(
+            description=(
+                "Whether attempts are moved. Those that were already moved can still be read."
+            )
+        ),
+    ] = True
+    description: Description = ""
 
     @field_validator("after")
     @classmethod

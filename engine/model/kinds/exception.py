@@ -40,7 +40,9 @@ class ExceptionSpec(Spec):
             ),
         ),
     ]
-    reason: Annotated[str, Field(min_length=1, max_length=2_000)]
+    reason: Annotated[
+        str, Field(min_length=1, max_length=2_000, description="Why the exception is needed.")
+    ]
     owner: Annotated[
         str,
         Field(

@@ -10,7 +10,7 @@ from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument
 from engine.model.faults import FAULTS, LATENCY
 from engine.model.kinds import Spec, kind
-from engine.model.validation.checked import Duration
+from engine.model.validation.checked import Description, Duration
 from engine.timing.parse import parse_schedule
 from engine.timing.zones import find_zone
 
@@ -123,11 +123,14 @@ class ExperimentSpec(Spec):
             ),
         ),
     ] = ""
-    timezone: Annotated[str, Field(max_length=100)] = "UTC"
+    timezone: Annotated[
+        str,
+        Field(max_length=100, description="The IANA time zone in which the schedule is evaluated."),
+    ] = "UTC"
     enabled: Annotated[bool, Field(description="Whether the experiment's schedule is active.")] = (
         True
     )
-    description: Annotated[str, Field(max_length=2_000)] = ""
+    description: Description = ""
 
     def asks(self) -> tuple[str, ...]:
         """Require `admin:cluster` for node faults, because they affect all namespaces."""

@@ -9,6 +9,7 @@ from pydantic import AfterValidator, Field
 
 from engine.model.kinds import Spec, kind
 from engine.model.kinds.user import Certificate, Namespaces, Roles
+from engine.model.validation.checked import Description
 
 
 def _is_moment(text: str) -> str:
@@ -26,7 +27,7 @@ def _is_moment(text: str) -> str:
 class KeySpec(Spec):
     """An API key for a program. The key is shown only at creation, and stored as a hash."""
 
-    description: Annotated[str, Field(max_length=2_000)] = ""
+    description: Description = ""
     roles: Roles = ()
     namespaces: Namespaces = ()
     owner: Annotated[
@@ -43,4 +44,4 @@ class KeySpec(Spec):
         Field(description="When the key expires, as an RFC 3339 time. If empty, it never expires."),
     ] = ""
     certificate: Certificate = ""
-    enabled: bool = True
+    enabled: Annotated[bool, Field(description="Whether the key is accepted.")] = True

@@ -9,6 +9,7 @@ from pydantic import Field, field_validator
 from engine.model.egress import RULES_MAX, read_rule
 from engine.model.kinds import Spec, kind
 from engine.model.resource import key_of
+from engine.model.validation.checked import Description
 
 Quota: TypeAlias = Literal[
     "max_jobs", "max_concurrent_jobs", "max_executions_per_minute", "max_history_bytes"
@@ -25,15 +26,23 @@ _QUOTA_MAX: Final = 10**15
 class NamespaceSpec(Spec):
     """A group of jobs with an owner and quotas. An undeclared namespace works and has no quotas."""
 
-    title: Annotated[str, Field(max_length=200)] = ""
-    description: Annotated[str, Field(max_length=2_000)] = ""
+    title: Annotated[str, Field(max_length=200, description="The namespace's display name.")] = ""
+    description: Description = ""
     owner: Annotated[
         str, Field(max_length=128, description="The team that owns the namespace.")
     ] = ""
-    labels: Annotated[dict[str, str], Field(max_length=200)] = Field(default_factory=dict)
+    labels: Annotated[
+        dict[str, str],
+        Field(max_length=200, description="Key-value pairs that describe the namespace."),
+    ] = Field(default_factory=dict)
     quotas: Annotated[
         dict[Quota, int],
-        Field(description="The namespace's resource limits. A quota that is not set is unlimited."),
+        Field(
+            description=(
+                "The namespace's limits: max_jobs, max_concurrent_jobs, max_executions_per_minute "
+                "and max_history_bytes. A quota that is not set is unlimited."
+            )
+        ),
     ] = Field(default_factory=dict)
     weight: Annotated[
         float,

@@ -8,6 +8,7 @@ from pydantic import Field, model_validator
 
 from engine.model.kinds import Spec, kind
 from engine.model.kinds.region import Latitude, Longitude
+from engine.model.validation.checked import Description
 from engine.model.validation.countries import Country
 
 PATTERNS_MAX: Final = 100
@@ -100,8 +101,11 @@ class PlacementSpec(Spec):
         Latitude | None,
         Field(description="The latitude of the data or callers, for nearest routing."),
     ] = None
-    longitude: Longitude | None = None
-    description: Annotated[str, Field(max_length=2_000)] = ""
+    longitude: Annotated[
+        Longitude | None,
+        Field(description="The longitude of the data or callers, for nearest routing."),
+    ] = None
+    description: Description = ""
 
     @model_validator(mode="after")
     def _check_routing(self) -> Self:

@@ -12,7 +12,14 @@ from engine.core.durations import parse_duration
 from engine.core.ids import JobId
 from engine.model.jobs.selectors import selects
 from engine.model.kinds import Spec, kind
-from engine.model.validation.checked import Duration, JobNames, JobTags, Names, reference_schema
+from engine.model.validation.checked import (
+    Description,
+    Duration,
+    JobNames,
+    JobTags,
+    Names,
+    reference_schema,
+)
 
 TIMEOUT_US_MAX: Final = 1_000_000
 MEMORY_MAX: Final = 256
@@ -41,7 +48,7 @@ class PluginSpec(Spec):
     ] = ()
     jobs: JobNames = ()
     tags: JobTags = ()
-    enabled: bool = True
+    enabled: Annotated[bool, Field(description="Whether the plugin is called.")] = True
     on_error: Annotated[
         Literal["ignore", "fail"],
         Field(
@@ -79,7 +86,7 @@ class PluginSpec(Spec):
             ),
         ),
     ]
-    description: Annotated[str, Field(max_length=2_000)] = ""
+    description: Description = ""
 
     @field_validator("timeout")
     @classmethod

@@ -15,7 +15,7 @@ from engine.core.ids import Instant
 from engine.model.expressions.pattern import pattern
 from engine.model.kinds import KINDS, Spec, kind
 from engine.model.kinds.rule import minute_of
-from engine.model.validation.checked import Checked, TimeZone
+from engine.model.validation.checked import Checked, Description, TimeZone
 from engine.model.validation.reader import one_of
 
 JOB: Final = "job"
@@ -90,13 +90,23 @@ class Condition(Checked):
     value: Annotated[Any, Field(description="The value with which the field is compared.")] = None
     all: Annotated[
         tuple[Condition, ...],
-        Field(max_length=1_000, validation_alias=AliasChoices("all", "and")),
+        Field(
+            max_length=1_000,
+            validation_alias=AliasChoices("all", "and"),
+            description="Conditions that must all be true.",
+        ),
     ] = ()
     any: Annotated[
         tuple[Condition, ...],
-        Field(max_length=1_000, validation_alias=AliasChoices("any", "or")),
+        Field(
+            max_length=1_000,
+            validation_alias=AliasChoices("any", "or"),
+            description="Conditions of which at least one must be true.",
+        ),
     ] = ()
-    not_: Annotated[Condition | None, Field(alias="not")] = None
+    not_: Annotated[
+        Condition | None, Field(alias="not", description="A condition that must be false.")
+    ] = None
 
     @model_validator(mode="after")
     def _check_complete(self) -> Condition:
@@ -145,9 +155,11 @@ def _check_value(operator: Operator, value: Any) -> None:
 class PolicyRule(Checked):
     """A policy rule: a condition that must be true, and the message to show if it is not."""
 
-    id: Annotated[str, Field(max_length=200)] = ""
-    name: Annotated[str, Field(max_length=200)] = ""
-    description: Annotated[str, Field(max_length=2_000)] = ""
+    id: Annotated[str, Field(max_length=200, description="The rule's ID.")] = ""
+    name: Annotated[
+        str, Field(max_length=200, description="The rule's display name. Defaults to its ID.")
+    ] = ""
+    description: Description = ""
     condition: Annotated[
         Condition | None,
         Field(description="The condition that must be true. A rule without one always fails."),
@@ -176,8 +188,8 @@ def _depth(condition: Condition) -> int:
 class PolicyTest(Checked):
     """A test case for a policy: a document, and whether the policy should deny it."""
 
-    document: dict[str, Any]
-    denied: bool
+    document: Annotated[dict[str, Any], Field(description="The document to check.")]
+    denied: Annotated[bool, Field(description="Whether the policy should deny the document.")]
     at: Annotated[
         str,
         Field(
@@ -202,7 +214,7 @@ class PolicySpec(Spec):
     """A set of rules that jobs, runs or resources of another kind must satisfy."""
 
     name: Annotated[str, Field(max_length=200, description="The policy's title.")] = ""
-    description: Annotated[str, Field(max_length=2_000)] = ""
+    description: Description = ""
     type: Annotated[
         str,
         Field(
@@ -212,7 +224,10 @@ class PolicySpec(Spec):
             )
         ),
     ] = JOB
-    severity: Literal["error", "warning", "info"] = "error"
+    severity: Annotated[
+        Literal["error", "warning", "info"],
+        Field(description="The severity with which violations are reported."),
+    ] = "error"
     action: Annotated[
         Action,
         Field(
@@ -223,7 +238,7 @@ class PolicySpec(Spec):
             )
         ),
     ] = Action.DENY
-    enabled: bool = True
+    enabled: Annotated[bool, Field(description="Whether the policy is enforced.")] = True
     namespaces: Annotated[
         tuple[str, ...],
         Field(
@@ -247,7 +262,9 @@ class PolicySpec(Spec):
     days: Annotated[
         tuple[Day, ...], Field(description="Apply the policy only on these days, such as mon.")
     ] = ()
-    timezone: TimeZone = "UTC"
+    timezone: Annotated[
+        TimeZone, Field(description="The IANA time zone of `hours` and `days`.")
+    ] = "UTC"
     stops_runs: Annotated[
         bool,
         Field(
@@ -256,9 +273,18 @@ class PolicySpec(Spec):
             )
         ),
     ] = False
-    rules: Annotated[tuple[PolicyRule, ...], Field(max_length=RULES_MAX)]
-    metadata: dict[str, str] = Field(default_factory=dict)
-    tests: Annotated[tuple[PolicyTest, ...], Field(max_length=1_000)] = ()
+    rules: Annotated[
+        tuple[PolicyRule, ...], Field(max_length=RULES_MAX, description="The rules to check.")
+    ]
+    metadata: Annotated[
+        dict[str, str], Field(description="Additional information about the policy.")
+    ] = Field(default_factory=dict)
+    tests: Annotated[
+        tuple[PolicyTest, ...],
+        Field(
+            max_length=1_000, description="Test cases, which must pass for the policy to be saved."
+        ),
+    ] = ()
 
     @field_validator("type")
     @classmethod

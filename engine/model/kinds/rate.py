@@ -8,7 +8,7 @@ from typing import Annotated, Final, Self, TypeAlias
 from pydantic import Field, field_validator, model_validator
 
 from engine.model.kinds import Spec, kind
-from engine.model.validation.checked import JobNames, JobTags
+from engine.model.validation.checked import Description, JobNames, JobTags
 
 Dollars: TypeAlias = Annotated[float, Field(ge=0, le=9_000)] | None
 OWN_PRICES: Final = ("call", "cpu_hour", "gib_hour", "gb_out")
@@ -19,7 +19,7 @@ _USAGE_PRICES: Final = ("cpu_hour", "gib_hour")
 
 @kind("rate", plural="rates", is_global=True)
 class RateSpec(Spec):
-    """Prices used to compute run costs. A match by job name wins over one by tag, then others."""
+    """Prices for computing run costs. A match by job name takes precedence over one by tag."""
 
     jobs: JobNames = ()
     tags: JobTags = ()
@@ -113,7 +113,7 @@ class RateSpec(Spec):
         str,
         Field(description="The first day (UTC) on which the prices apply, such as 2027-01-31."),
     ] = ""
-    description: Annotated[str, Field(max_length=2_000)] = ""
+    description: Description = ""
 
     @field_validator("since")
     @classmethod

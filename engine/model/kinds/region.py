@@ -9,6 +9,7 @@ from pydantic import AfterValidator, Field, model_validator
 from engine.model.kinds import Spec, kind
 from engine.model.kinds.connection import ConnectionName
 from engine.model.resource import CONNECTION
+from engine.model.validation.checked import Description
 from engine.model.validation.countries import country_code
 
 Latitude = Annotated[float, Field(ge=-90, le=90)]
@@ -64,7 +65,7 @@ class RegionSpec(Spec):
             description="The region's rank for priority routing. Jobs prefer the lowest value.",
         ),
     ] = 0
-    description: Annotated[str, Field(max_length=2_000)] = ""
+    description: Description = ""
 
     @model_validator(mode="after")
     def _check_coordinates(self) -> Self:

@@ -13,7 +13,7 @@ from engine.model.events.hooks import SenderName
 from engine.model.kinds import Spec, kind
 from engine.model.kinds.connection import ConnectionName
 from engine.model.resource import CONNECTION
-from engine.model.validation.checked import Duration
+from engine.model.validation.checked import Description, Duration
 
 EVERYWHERE: Final = "*"
 INTERVAL_US_MIN: Final = 1_000_000
@@ -45,7 +45,13 @@ class RepositorySpec(Spec):
         ),
     ] = ""
     branch: Annotated[
-        str, Field(min_length=1, max_length=200, pattern=r"^[A-Za-z0-9_][A-Za-z0-9._/-]*$")
+        str,
+        Field(
+            min_length=1,
+            max_length=200,
+            pattern=r"^[A-Za-z0-9_][A-Za-z0-9._/-]*$",
+            description="The Git branch to follow.",
+        ),
     ] = "main"
     path: Annotated[
         str,
@@ -134,8 +140,8 @@ class RepositorySpec(Spec):
             ),
         ),
     ] = 10
-    enabled: bool = True
-    description: Annotated[str, Field(max_length=2_000)] = ""
+    enabled: Annotated[bool, Field(description="Whether the repository is synced.")] = True
+    description: Description = ""
 
     @field_validator("url")
     @classmethod

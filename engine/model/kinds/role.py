@@ -8,6 +8,7 @@ from pydantic import AfterValidator, Field, model_validator
 
 from engine.model.kinds import KINDS, Spec, kind
 from engine.model.permission import BUILT_IN_PERMISSIONS, VERBS, covers
+from engine.model.validation.checked import Description
 
 
 def permissions() -> frozenset[str]:
@@ -36,7 +37,7 @@ Patterns = Annotated[tuple[Annotated[str, AfterValidator(_is_known)], ...], Fiel
 class RoleSpec(Spec):
     """A named set of permissions that can be given to users and API keys."""
 
-    description: Annotated[str, Field(max_length=2_000)] = ""
+    description: Description = ""
     permissions: Annotated[
         Patterns,
         Field(description="The permissions that the role grants, such as job:read, job:* or *."),

@@ -41,7 +41,9 @@ class RotaSpec(Spec):
             )
         ),
     ]
-    timezone: TimeZone = "UTC"
+    timezone: Annotated[
+        TimeZone, Field(description="The IANA time zone of `since` and `instead`.")
+    ] = "UTC"
     instead: Annotated[
         dict[str, str],
         Field(

@@ -80,7 +80,10 @@ class RuleSpec(Spec):
         Field(
             ge=0,
             lt=100,
-            description="The percentage of runs that must succeed over 30 days, such as 99.5.",
+            description=(
+                "The percentage of runs that must succeed over 30 days, such as 99.5. With 0, "
+                "there is no objective."
+            ),
         ),
     ] = 0.0
     quiet: Annotated[
@@ -92,7 +95,9 @@ class RuleSpec(Spec):
             )
         ),
     ] = ""
-    timezone: TimeZone = "UTC"
+    timezone: Annotated[
+        TimeZone, Field(description="The IANA time zone of `done_by` and `quiet`.")
+    ] = "UTC"
     channels: Annotated[
         Names,
         Field(
@@ -123,7 +128,7 @@ class RuleSpec(Spec):
             )
         ),
     ] = ""
-    enabled: bool = True
+    enabled: Annotated[bool, Field(description="Whether the alert rule is applied.")] = True
 
     @field_validator("done_by")
     @classmethod

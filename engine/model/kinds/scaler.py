@@ -12,7 +12,7 @@ from engine.model.credentials.redaction import redacted_url
 from engine.model.jobs.job import Job
 from engine.model.jobs.tags import has_tag, split_tag
 from engine.model.kinds import NAME, Spec, kind
-from engine.model.validation.checked import Duration, reference_schema
+from engine.model.validation.checked import Description, Duration, reference_schema
 
 EVERYWHERE: Final = "*"
 NAMES_MAX: Final = 100
@@ -73,8 +73,12 @@ class ScalerSpec(ConnectionMixin, Spec):
             description="The number of runs that one worker handles concurrently.",
         ),
     ] = 1
-    min_workers: Annotated[int, Field(ge=0, le=WORKERS_MAX)] = 0
-    max_workers: Annotated[int, Field(ge=1, le=WORKERS_MAX)] = 100
+    min_workers: Annotated[
+        int, Field(ge=0, le=WORKERS_MAX, description="The minimum number of workers.")
+    ] = 0
+    max_workers: Annotated[
+        int, Field(ge=1, le=WORKERS_MAX, description="The maximum number of workers.")
+    ] = 100
     wait: Annotated[
         Duration,
         Field(
@@ -148,7 +152,7 @@ class ScalerSpec(ConnectionMixin, Spec):
     enabled: Annotated[
         bool, Field(description="Whether the autoscaler applies its worker count.")
     ] = True
-    description: Annotated[str, Field(max_length=2_000)] = ""
+    description: Description = ""
 
     @field_validator(*BOUNDS)
     @classmethod

@@ -8,6 +8,7 @@ from pydantic import Field, field_validator
 
 from engine.model.events.event_schema import validator_of
 from engine.model.kinds import Spec, kind
+from engine.model.validation.checked import Description
 
 TYPES_MAX: Final = 100
 
@@ -35,7 +36,7 @@ class SchemaSpec(Spec):
             )
         ),
     ]
-    description: Annotated[str, Field(max_length=2_000)] = ""
+    description: Description = ""
 
     @field_validator("definition")
     @classmethod

@@ -8,6 +8,7 @@ from pydantic import Field, SecretStr, field_validator
 
 from engine.model.credentials.hosts import read_host
 from engine.model.kinds import Spec, kind
+from engine.model.validation.checked import Description
 
 LENGTH_MAX: Final = 16 * 1024
 HOSTS_MAX: Final = 100
@@ -18,7 +19,7 @@ class SecretSpec(Spec):
     """A confidential value for a job's target. Jobs refer to it as `${secret:NAME}`."""
 
     value: Annotated[SecretStr, Field(description="The secret's value. Write-only.")]
-    description: Annotated[str, Field(max_length=2_000)] = ""
+    description: Description = ""
     hosts: Annotated[
         tuple[str, ...],
         Field(

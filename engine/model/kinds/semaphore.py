@@ -7,6 +7,7 @@ from typing import Annotated
 from pydantic import Field
 
 from engine.model.kinds import Spec, kind
+from engine.model.validation.checked import Description
 
 
 @kind("semaphore", plural="semaphores")
@@ -24,4 +25,4 @@ class SemaphoreSpec(Spec):
             ),
         ),
     ] = 1
-    description: Annotated[str, Field(max_length=2_000)] = ""
+    description: Description = ""

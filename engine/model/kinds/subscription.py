@@ -11,7 +11,7 @@ from engine.model.credentials.redaction import redacted_url
 from engine.model.events.event import CLUSTER_EVENT_PREFIX, matches_event_type
 from engine.model.expressions.expression import LENGTH_MAX
 from engine.model.kinds import NAME, Spec, kind
-from engine.model.validation.checked import Expression, reference_schema
+from engine.model.validation.checked import Description, Expression, reference_schema
 
 TYPES_MAX: Final = 100
 EVERYWHERE: Final = "*"
@@ -121,7 +121,7 @@ class SubscriptionSpec(ConnectionMixin, Spec):
             )
         ),
     ] = True
-    description: Annotated[str, Field(max_length=2_000)] = ""
+    description: Description = ""
 
     @field_validator("connection")
     @classmethod

@@ -8,7 +8,7 @@ from pydantic import Field, field_validator
 
 from engine.core.rates import OFF, parse_rate
 from engine.model.kinds import Spec, kind
-from engine.model.validation.checked import Duration
+from engine.model.validation.checked import Description, Duration
 
 
 @kind("target", plural="targets", is_global=True)
@@ -90,7 +90,7 @@ class TargetSpec(Spec):
         Duration,
         Field(description="The longest that a run waits for the target to accept runs again."),
     ] = "1h"
-    description: Annotated[str, Field(max_length=2_000)] = ""
+    description: Description = ""
 
     @field_validator("rate")
     @classmethod

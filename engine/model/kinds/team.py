@@ -13,7 +13,7 @@ from engine.model.kinds import Spec, kind
 class TeamSpec(Spec):
     """A group of users who share namespaces, each with a role in them."""
 
-    title: Annotated[str, Field(max_length=200)] = ""
+    title: Annotated[str, Field(max_length=200, description="The team's display name.")] = ""
     namespaces: Annotated[
         tuple[str, ...],
         Field(max_length=1_000, description="The namespaces in which the team works."),

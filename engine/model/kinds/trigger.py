@@ -22,7 +22,13 @@ from engine.model.events.hooks import SenderName
 from engine.model.expressions.expression import LENGTH_MAX
 from engine.model.kinds import NAME, Spec, kind
 from engine.model.kinds.rule import is_within, span_of
-from engine.model.validation.checked import Duration, Expression, TimeZone, reference_schema
+from engine.model.validation.checked import (
+    Description,
+    Duration,
+    Expression,
+    TimeZone,
+    reference_schema,
+)
 from engine.timing.local_days import first_instant_showing, wall_at
 from engine.timing.zones import find_zone
 
@@ -141,7 +147,7 @@ class TriggerSpec(ConnectionMixin, Spec):
             )
         ),
     ] = ""
-    timezone: TimeZone = "UTC"
+    timezone: Annotated[TimeZone, Field(description="The IANA time zone of `between`.")] = "UTC"
     webhook: Annotated[
         Literal[""] | SenderName,
         Field(
@@ -199,8 +205,8 @@ class TriggerSpec(ConnectionMixin, Spec):
         Duration,
         Field(description="Raise an alarm if the trigger receives no event for this long."),
     ] = ""
-    enabled: bool = True
-    description: Annotated[str, Field(max_length=2_000)] = ""
+    enabled: Annotated[bool, Field(description="Whether the trigger accepts events.")] = True
+    description: Description = ""
 
     @field_validator("job", "connection")
     @classmethod

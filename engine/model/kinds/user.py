@@ -59,7 +59,7 @@ class UserSpec(Spec):
     also_in_names: ClassVar[str] = "@+"  # many identity providers use email addresses as user names
 
     title: Annotated[str, Field(max_length=200, description="The user's full name.")] = ""
-    email: Annotated[str, Field(max_length=320)] = ""
+    email: Annotated[str, Field(max_length=320, description="The user's email address.")] = ""
     roles: Roles = ()
     namespaces: Namespaces = ()
     certificate: Certificate = ""
@@ -93,7 +93,9 @@ class UserSpec(Spec):
             ),
         ),
     ] = 0
-    enabled: bool = True
+    enabled: Annotated[
+        bool, Field(description="Whether the user can log in and use their roles.")
+    ] = True
 
 
 class Identity(Record, frozen=True, kw_only=True):

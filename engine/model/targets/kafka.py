@@ -49,7 +49,9 @@ class Kafka(Message):
     SECURED: ClassVar[str] = "kafka+ssl"
     KEY: ClassVar[str] = "key"
 
-    topic: Annotated[str, Field(pattern=r"^[A-Za-z0-9._-]{1,249}$")]
+    topic: Annotated[
+        str, Field(pattern=r"^[A-Za-z0-9._-]{1,249}$", description="The Kafka topic to write to.")
+    ]
     key: Annotated[
         str,
         Field(

@@ -24,8 +24,10 @@ class Notification(Options):
             ),
         ),
     ]
-    title: Annotated[str, Field(min_length=1, max_length=200)]
-    text: Annotated[str, Field(max_length=10_000)] = ""
+    title: Annotated[
+        str, Field(min_length=1, max_length=200, description="The title of the message.")
+    ]
+    text: Annotated[str, Field(max_length=10_000, description="The text of the message.")] = ""
     urgent: Annotated[
         bool,
         Field(

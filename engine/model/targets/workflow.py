@@ -19,7 +19,13 @@ from pydantic import (
 from engine.core.durations import parse_duration
 from engine.model.expressions.expression import expressions_in
 from engine.model.targets import Options, protocol
-from engine.model.validation.checked import Checked, Duration, Expression, reference_schema
+from engine.model.validation.checked import (
+    Checked,
+    Description,
+    Duration,
+    Expression,
+    reference_schema,
+)
 from engine.model.validation.texts import texts_in
 
 NODES_MAX: Final = 10_000
@@ -44,8 +50,8 @@ Inputs: TypeAlias = dict[Annotated[str, Field(pattern=r"^[A-Za-z_]\w{0,63}$")], 
 class Position(Checked):
     """The position of a workflow step on the editor's canvas."""
 
-    x: float
-    y: float
+    x: Annotated[float, Field(description="The horizontal coordinate.")]
+    y: Annotated[float, Field(description="The vertical coordinate.")]
 
 
 class Node(Checked):
@@ -63,7 +69,7 @@ class Node(Checked):
         ),
     ]
     name: Annotated[str, Field(max_length=200, description="The step's title.")] = ""
-    description: Annotated[str, Field(max_length=2_000)] = ""
+    description: Description = ""
     config: Annotated[
         dict[str, Any], Field(description="The step's settings, which depend on its type.")
     ] = Field(default_factory=dict)
@@ -105,9 +111,17 @@ class Node(Checked):
             )
         ),
     ] = ""
-    position: Position | None = None
-    timeout: Duration = ""
-    retry_policy: dict[str, Any] | None = None
+    position: Annotated[Position | None, Field(description="Where the editor shows the step.")] = (
+        None
+    )
+    timeout: Annotated[
+        Duration,
+        Field(description="The time limit of each attempt, for a step that sends a request."),
+    ] = ""
+    retry_policy: Annotated[
+        dict[str, Any] | None,
+        Field(description="The retry policy of a step that sends a request, as for a job."),
+    ] = None
     guarantee: Annotated[
         str,
         Field(
@@ -117,7 +131,10 @@ class Node(Checked):
             )
         ),
     ] = ""
-    semaphores: tuple[str, ...] = ()
+    semaphores: Annotated[
+        tuple[str, ...],
+        Field(description="The semaphores from which a step that sends a request takes a permit."),
+    ] = ()
     on_full: Annotated[
         str, Field(description="What the step does if a semaphore is full: wait or skip.")
     ] = ""
@@ -138,27 +155,42 @@ class Node(Checked):
 class Edge(Checked):
     """A workflow edge: the target step follows if the source step ends as `condition` says."""
 
-    source_node: str
-    target_node: str
-    condition: When = "success"
+    source_node: Annotated[str, Field(description="The ID of the earlier step.")]
+    target_node: Annotated[str, Field(description="The ID of the step that follows.")]
+    condition: Annotated[
+        When,
+        Field(
+            description=(
+                "How the earlier step must end. complete: with success or failure. true, false: "
+                "the result of a condition step."
+            )
+        ),
+    ] = "success"
 
 
 class Condition(Checked):
     """A step that evaluates an expression and follows its `true` or `false` edges."""
 
-    expression: Annotated[Expression, Field(min_length=1)]
+    expression: Annotated[
+        Expression,
+        Field(min_length=1, description="A CEL expression, such as steps.extract.output.rows > 0."),
+    ]
 
 
 class Transform(Checked):
     """A step that computes its output from other values."""
 
-    output: Any
+    output: Annotated[
+        Any, Field(description="The step's output. Strings may contain expressions, as ${{ ... }}.")
+    ]
 
 
 class Delay(Checked):
     """A step that waits for a duration or until a time."""
 
-    duration: Duration = ""
+    duration: Annotated[
+        Duration, Field(description="How long to wait, up to 366d. Set either this or `until`.")
+    ] = ""
     until: Annotated[
         str,
         Field(
@@ -207,7 +239,14 @@ class OtherJob(Checked):
             json_schema_extra=reference_schema("job"),
         ),
     ] = ""
-    workflow: Annotated[str, Field(max_length=257, json_schema_extra=reference_schema("job"))] = ""
+    workflow: Annotated[
+        str,
+        Field(
+            max_length=257,
+            json_schema_extra=reference_schema("job"),
+            description="The workflow to run, as name or namespace/name. Set either this or `job`.",
+        ),
+    ] = ""
     inputs: Annotated[
         Inputs, Field(description="The values that the job or workflow receives as `inputs`.")
     ] = Field(default_factory=dict)
@@ -267,7 +306,16 @@ class WorkflowSteps(Options):
         dict[str, Node],
         Field(min_length=1, max_length=NODES_MAX, description="The workflow's steps, by ID."),
     ]
-    edges: Annotated[tuple[Edge, ...], Field(max_length=EDGES_MAX)] = ()
+    edges: Annotated[
+        tuple[Edge, ...],
+        Field(
+            max_length=EDGES_MAX,
+            description=(
+                'The dependencies between steps. An edge can also be written as "extract -> load" '
+                'or "load -> report: failure".'
+            ),
+        ),
+    ] = ()
     # It is not stored unless it is set, because nodes below level 4 would reject it.
     cleanup_timeout: Annotated[Duration, Field(description=CLEANUP_TIMEOUT, exclude_if=not_)] = ""
     source: Annotated[

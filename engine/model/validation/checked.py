@@ -43,6 +43,7 @@ def reference_schema(*kinds: str) -> dict[str, Any]:
     return {"x-names": list(kinds)}
 
 
+Description = Annotated[str, Field(max_length=2_000, description="A free-text description.")]
 Names = Annotated[tuple[str, ...], Field(max_length=1_000)]
 JobNames = Annotated[
     Names,
