@@ -6,9 +6,12 @@ import re
 from pathlib import Path
 
 import pytest
+from typer.main import get_command
 
+from app.cli import main, serve
 from app.config.load import config_model, setting_paths
 from tests.kit import reference
+from tests.kit.command_tables import visible_parameters
 
 ROOT = Path(__file__).parents[2]
 FOLDERS = ("analytics", "app", "data", "docs", "engine", "pages", "tests")
@@ -84,6 +87,16 @@ def test_decision_numbers_are_unique() -> None:
 def test_generated_tables_are_up_to_date(name: str) -> None:
     _, make = reference.TABLES[name]
     assert reference.written(name) == make(), "run: python -m tests.kit.reference"
+
+
+def test_every_visible_option_and_argument_has_help() -> None:
+    parameters = [
+        *visible_parameters("chronos", get_command(serve.app)),
+        *visible_parameters("chronosctl", get_command(main.app)),
+    ]
+    assert [
+        f"{path} {parameter.name}" for path, parameter in parameters if not parameter.help
+    ] == []
 
 
 def test_the_reference_lists_every_setting() -> None:

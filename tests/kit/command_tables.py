@@ -43,6 +43,13 @@ def write_summaries() -> None:
     SUMMARIES_FILE.write_text(json.dumps(client_summaries(), indent=2) + "\n", encoding="utf-8")
 
 
+def visible_parameters(path: str, command: Any) -> Iterator[tuple[str, Any]]:
+    """Yield each option and argument of a command and its subcommands, with its command's path."""
+    yield from ((path, parameter) for parameter in command.params if not parameter.hidden)
+    for name, subcommand in _subcommands(command).items():
+        yield from visible_parameters(f"{path} {name}", subcommand)
+
+
 def _sections(program: str, root: Any) -> str:
     options = table(("Global option", "Description"), _parameter_rows(root))
     sections = (
@@ -81,9 +88,7 @@ def _usage(command: Any) -> Iterator[str]:
 
 
 def _has_row(parameter: Any) -> bool:
-    if parameter.hidden or parameter.help == OUTPUT_HELP:
-        return False
-    return bool(parameter.help) or parameter.param_type_name == "option"
+    return not parameter.hidden and parameter.help != OUTPUT_HELP
 
 
 def _parameter_rows(command: Any) -> Iterator[tuple[str, str]]:
@@ -96,7 +101,8 @@ def _syntax(parameter: Any, names: list[str]) -> str:
     """Return how a parameter is written, such as `-n, --namespace NAMESPACE` or `FILE...`."""
     metavar = parameter.metavar if not _choices(parameter) else None
     if parameter.param_type_name == "argument":
-        name = (metavar or parameter.name.upper()).strip("[].")
+        name = (metavar or parameter.name.upper()).removesuffix("...")
+        name = name[1:-1].removesuffix("...") if name.startswith("[") else name
         return name + "..." * (parameter.nargs == -1)
     if parameter.is_flag:
         return " / ".join([", ".join(names), *parameter.secondary_opts])
@@ -111,9 +117,9 @@ def _choices(parameter: Any) -> list[str]:
 
 
 def _description(parameter: Any) -> Iterator[str]:
-    if parameter.help:
-        yield prose(parameter.help)
-    if choices := _choices(parameter):
+    yield prose(parameter.help)
+    choices = _choices(parameter)
+    if choices and not (parameter.metavar or "").isupper():  # FILE|NAME are placeholders
         yield f"Values: {code_list(choices)}."
     default = parameter.default
     if default and parameter.show_default and not isinstance(default, bool):

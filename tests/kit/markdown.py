@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterable
 from typing import Final
 
-_CODE_OR_MARKUP: Final = re.compile(r"`[^`]*`|\$\{[^}]*\}|[*|<\[]")
+_CODE_OR_MARKUP: Final = re.compile(r"`[^`]*`|\$\{[^}]*\}+|[*|<\[]")
 
 
 def table(head: tuple[str, ...], rows: Iterable[tuple[str, ...]]) -> str:

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from app.features.mcp.server import TOOLS
+from app.node.metrics import GAUGES
 from engine.state.messages import COMMANDS
 from tests.kit import client_calls, command_tables, field_tables, placement_table
 from tests.kit.markdown import table
@@ -32,6 +33,12 @@ def commands() -> str:
         for name, kind in COMMANDS.items()
     )
     return table(("Command", "Proposed by", "Description", "Level"), rows)
+
+
+def gauges() -> str:
+    """Return the table of the metrics that describe the cluster and a node."""
+    rows = ((f"`{name}`", text) for name, text in sorted(GAUGES.items()))
+    return table(("Metric", "Description"), rows)
 
 
 def regions() -> str:
@@ -58,6 +65,7 @@ TABLES: Final[dict[str, tuple[str, Callable[[], str]]]] = {
     "resource-kinds": ("resource-kinds.md", field_tables.resource_kinds),
     "chronos": ("cli.md", command_tables.node_commands),
     "chronosctl": ("cli.md", command_tables.client_commands),
+    "gauges": ("metrics.md", gauges),
     "tools": ("../integrations/mcp.md", tools),
     "placings": ("../operations/region-placement.md", regions),
 }

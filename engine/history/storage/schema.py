@@ -70,8 +70,8 @@ EXECUTIONS: Final = Table(
     "One row per finished run, and one per range of skipped fire times",
     (
         *_RAFT,
-        Column("id", "VARCHAR", "Id of the run; the Idempotency-Key that the target received"),
-        Column("job_id", "VARCHAR", "Id of the job"),
+        Column("id", "VARCHAR", "ID of the run; the Idempotency-Key that the target received"),
+        Column("job_id", "VARCHAR", "ID of the job"),
         Column("job_name", "VARCHAR", "Name of the job in the version that was run"),
         Column("namespace", "VARCHAR", "Namespace of the job"),
         Column(
@@ -113,11 +113,11 @@ EXECUTIONS: Final = Table(
         Column("response", "VARCHAR", "Response body of the last attempt, truncated"),
         Column("error", "VARCHAR", "Error of the last attempt; empty if none"),
         Column("node_id", "VARCHAR", "Node of the last attempt; import:<label> if imported"),
-        Column("replay_of", "VARCHAR", "Id of the run that this one replays; empty if none"),
+        Column("replay_of", "VARCHAR", "ID of the run that this one replays; empty if none"),
         Column("url", "VARCHAR", "URL of the job's target, with secrets redacted"),
-        Column("method", "VARCHAR", "HTTP method of the job's target; WRITE for a report"),
+        Column("method", "VARCHAR", "HTTP method, or the verb of another protocol, such as RUN"),
         Column("tags", "JSON", "Tags of the job, as an object of strings"),
-        Column("fires", "INTEGER", "Number of fire times in the row; above 1 only if skipped"),
+        Column("fires", "INTEGER", "Number of fire times; more than 1 only for a skipped range"),
     ),
 )
 
@@ -126,8 +126,8 @@ ATTEMPTS: Final = Table(
     "One row per finished attempt",
     (
         *_RAFT,
-        Column("execution_id", "VARCHAR", "Id of the run"),
-        Column("job_id", "VARCHAR", "Id of the job"),
+        Column("execution_id", "VARCHAR", "ID of the run"),
+        Column("job_id", "VARCHAR", "ID of the job"),
         Column("job_name", "VARCHAR", "Name of the job in the version that was sent"),
         Column("namespace", "VARCHAR", "Namespace of the job"),
         Column("attempt", "INTEGER", "Number of the attempt, from 1"),
@@ -147,10 +147,10 @@ ATTEMPTS: Final = Table(
 
 JOB_VERSIONS: Final = Table(
     "job_versions",
-    "One row per change to a job; created and updated produce a new version",
+    "One row per change to a job. Only creating or updating it produces a new version",
     (
         *_RAFT,
-        Column("job_id", "VARCHAR", "Id of the job"),
+        Column("job_id", "VARCHAR", "ID of the job"),
         Column("job_name", "VARCHAR", "Name of the job after the change"),
         Column("namespace", "VARCHAR", "Namespace of the job"),
         Column("version", "INTEGER", "Version of the job after the change, from 1"),
@@ -170,7 +170,7 @@ AUDIT: Final = Table(
     (
         *_RAFT,
         Column("actor", "VARCHAR", "User or API key that made the request"),
-        Column("action", "VARCHAR", "create_jobs, update_job, delete_job, trigger_job, ..."),
+        Column("action", "VARCHAR", "Name of the action, such as create_jobs or update_job"),
         Column("target", "VARCHAR", "Subject of the action, such as a job or a run"),
         Column("outcome", "VARCHAR", "Whether the action was accepted or rejected"),
         Column("detail", "JSON", "Result of the action, or the code and message of the rejection"),
@@ -184,12 +184,14 @@ AUDIT: Final = Table(
         Column(
             "who_salt",
             "VARCHAR",
-            "Salt that hides the actor and address in the proof; = and a hash once erased",
+            "Salt that hides the actor and address in the proof; after erasure, '=' followed by "
+            "their hash",
         ),
         Column(
             "what_salt",
             "VARCHAR",
-            "Salt that hides the target, detail and changes in the proof; = and a hash once erased",
+            "Salt that hides the target, detail and changes in the proof; after erasure, '=' "
+            "followed by their hash",
         ),
         Column(
             "logged_at",
@@ -205,8 +207,8 @@ FINDINGS: Final = Table(
     "row is current",
     (
         *_RAFT,
-        Column("id", "VARCHAR", "Id of the anomaly"),
-        Column("job_id", "VARCHAR", "Id of the job"),
+        Column("id", "VARCHAR", "ID of the anomaly"),
+        Column("job_id", "VARCHAR", "ID of the job"),
         Column("job_name", "VARCHAR", "Name of the job"),
         Column("namespace", "VARCHAR", "Namespace of the job"),
         Column("detector", "VARCHAR", "Detector that found the anomaly"),
@@ -224,7 +226,7 @@ FINDINGS: Final = Table(
         Column("low", "DOUBLE", "Lower end of the expected range at that run, in unit"),
         Column("high", "DOUBLE", "Upper end of the expected range at that run, in unit"),
         Column("unit", "VARCHAR", "Unit of value, low and high"),
-        Column("execution_id", "VARCHAR", "Id of the worst run"),
+        Column("execution_id", "VARCHAR", "ID of the worst run"),
         Column("evidence", "VARCHAR", "Text description of the anomaly"),
         Column("changed_by", "VARCHAR", "User who last changed the state; empty if none"),
         Column("note", "VARCHAR", "Note given with the last state change"),
@@ -236,9 +238,9 @@ REPLAY_CHANGES: Final = Table(
     "One row per replay that was started with a modified request, including unfinished ones",
     (
         *_RAFT,
-        Column("execution_id", "VARCHAR", "Id of the replay"),
-        Column("job_id", "VARCHAR", "Id of the job"),
-        Column("replay_of", "VARCHAR", "Id of the run that it replays"),
+        Column("execution_id", "VARCHAR", "ID of the replay"),
+        Column("job_id", "VARCHAR", "ID of the job"),
+        Column("replay_of", "VARCHAR", "ID of the run that it replays"),
         Column(
             "change", "JSON", "How the replay's request differs from the job's, secrets redacted"
         ),
@@ -274,7 +276,7 @@ INCIDENTS: Final = Table(
     "acknowledged or resolved",
     (
         *_RAFT,
-        Column("id", "VARCHAR", "Id of the incident"),
+        Column("id", "VARCHAR", "ID of the incident"),
         Column(
             "kind",
             "VARCHAR",
@@ -284,7 +286,7 @@ INCIDENTS: Final = Table(
         Column(
             "change",
             "VARCHAR",
-            "opened, reopened, delivered, undelivered, acknowledged or resolved",
+            "What happened: opened, reopened, delivered, undelivered, acknowledged or resolved",
         ),
         Column("happened_at", "TIMESTAMP", "When it happened, UTC"),
         Column("title", "VARCHAR", "Title of the incident"),
@@ -294,7 +296,7 @@ INCIDENTS: Final = Table(
         ),
         Column("jobs", "JSON", "The first few affected jobs, as namespace/name"),
         Column("jobs_total", "INTEGER", "Total number of affected jobs"),
-        Column("execution_id", "VARCHAR", "Id of the latest affected run"),
+        Column("execution_id", "VARCHAR", "ID of the latest affected run"),
         Column(
             "channel", "VARCHAR", "Notified channel, as namespace/name; empty for other changes"
         ),
@@ -319,12 +321,12 @@ WORKFLOW_STEPS: Final = Table(
     "One row per finished step of a workflow run, or per item of a fan-out step",
     (
         *_RAFT,
-        Column("run_id", "VARCHAR", "Id of the workflow run"),
+        Column("run_id", "VARCHAR", "ID of the workflow run"),
         Column("namespace", "VARCHAR", "Namespace of the step's job"),
-        Column("step", "VARCHAR", "Id of the step in the workflow"),
+        Column("step", "VARCHAR", "ID of the step in the workflow"),
         Column("item", "INTEGER", "Index in the fan-out list, from 0; null if there is no list"),
         Column(
-            "execution_id", "VARCHAR", "Id of the step's own run; empty if it did not run a job"
+            "execution_id", "VARCHAR", "ID of the step's own run; empty if it did not run a job"
         ),
         Column("status", "VARCHAR", "Step status: success, failed, cancelled or unknown"),
         Column("started_at", "TIMESTAMP", "When the step started, UTC"),
@@ -344,10 +346,15 @@ WORKFLOW_RECORDS: Final = Table(
     "One row per workflow run that was given inputs or resumed another, and per fan-out list",
     (
         *_RAFT,
-        Column("run_id", "VARCHAR", "Id of the workflow run"),
+        Column("run_id", "VARCHAR", "ID of the workflow run"),
         Column("namespace", "VARCHAR", "Namespace of the workflow"),
-        Column("step", "VARCHAR", "Id of the fan-out step; empty for the start of the run"),
-        Column("data", "JSON", "Entry hashes, worker names, or the inputs and reused outputs"),
+        Column("step", "VARCHAR", "ID of the fan-out step; empty for the start of the run"),
+        Column(
+            "data",
+            "JSON",
+            "For a fan-out step, the hashes of its entries or the names of its workers; "
+            "otherwise the run's inputs and reused outputs",
+        ),
     ),
 )
 
@@ -359,15 +366,15 @@ EVENTS: Final = Table(
         Column("trigger", "VARCHAR", "Name of the trigger"),
         Column("namespace", "VARCHAR", "Namespace of the trigger and its job"),
         Column(
-            "job_id", "VARCHAR", "Id of the job that the trigger starts; empty if there is none"
+            "job_id", "VARCHAR", "ID of the job that the trigger starts; empty if there is none"
         ),
         Column("job_name", "VARCHAR", "Name of the job that the trigger starts"),
-        Column("event_id", "VARCHAR", "Id of the event, unique within its source"),
+        Column("event_id", "VARCHAR", "ID of the event, unique within its source"),
         Column("source", "VARCHAR", "Source of the event"),
         Column("type", "VARCHAR", "Type of the event"),
         Column("key", "VARCHAR", "Key by which the event is grouped with related events"),
         Column("mark", "BIGINT", "Number that identifies the event at this trigger; 0 if ignored"),
-        Column("execution_id", "VARCHAR", "Id of the run that the event started; empty if ignored"),
+        Column("execution_id", "VARCHAR", "ID of the run that the event started; empty if ignored"),
         Column("reason", "VARCHAR", "Why the event was ignored"),
         Column("event", "JSON", "The event, without its data if that is large"),
     ),
@@ -381,7 +388,7 @@ JOURNAL: Final = Table(
         *_RAFT,
         Column("namespace", "VARCHAR", "Namespace whose subscriptions receive the event"),
         Column("type", "VARCHAR", "Type of the event"),
-        Column("job_id", "VARCHAR", "Id of the job that the event is about; empty if none"),
+        Column("job_id", "VARCHAR", "ID of the job that the event is about; empty if none"),
         Column("event", "JSON", "The complete event, as JSON"),
     ),
 )
@@ -393,7 +400,7 @@ UNDELIVERED: Final = Table(
         *_RAFT,
         Column("subscription", "VARCHAR", "Name of the subscription"),
         Column("namespace", "VARCHAR", "Namespace of the subscription"),
-        Column("event_id", "VARCHAR", "Id of the event, unique within its source"),
+        Column("event_id", "VARCHAR", "ID of the event, unique within its source"),
         Column("source", "VARCHAR", "Source of the event"),
         Column("type", "VARCHAR", "Type of the event"),
         Column("attempts", "INTEGER", "Number of failed delivery attempts"),
@@ -408,8 +415,8 @@ INJECTIONS: Final = Table(
     "One row per attempt, and one per run, that a chaos experiment affected",
     (
         *_RAFT,
-        Column("execution_id", "VARCHAR", "Id of the run"),
-        Column("job_id", "VARCHAR", "Id of the job"),
+        Column("execution_id", "VARCHAR", "ID of the run"),
+        Column("job_id", "VARCHAR", "ID of the job"),
         Column("namespace", "VARCHAR", "Namespace of the job"),
         Column("scheduled_time", "TIMESTAMP", "Fire time of the run, UTC"),
         Column("attempt", "INTEGER", "Number of the attempt; null for the run as a whole"),
@@ -433,7 +440,7 @@ JOBS: Final = Table(
     "jobs",
     "One row per current job",
     (
-        Column("id", "VARCHAR", "Id of the job"),
+        Column("id", "VARCHAR", "ID of the job"),
         Column("name", "VARCHAR", "Name, unique within the namespace"),
         Column("namespace", "VARCHAR", "Namespace"),
         Column("description", "VARCHAR", "Description of the job"),
@@ -442,9 +449,11 @@ JOBS: Final = Table(
         Column("enabled", "BOOLEAN", "Whether the job is enabled"),
         Column("version", "INTEGER", "Current version, from 1"),
         Column("url", "VARCHAR", "URL of the target, with secrets redacted"),
-        Column("method", "VARCHAR", "HTTP method of the target; WRITE for a report"),
+        Column("method", "VARCHAR", "HTTP method, or the verb of another protocol, such as RUN"),
         Column("concurrency", "VARCHAR", "Concurrency policy: allow, forbid, replace or queue"),
-        Column("missed_run_policy", "VARCHAR", "ignore, execute_one or execute_all"),
+        Column(
+            "missed_run_policy", "VARCHAR", "Missed run policy: ignore, execute_one or execute_all"
+        ),
         Column("tags", "JSON", "Tags of the job, as an object of strings"),
         Column("created_at", "TIMESTAMP", "When the job was created, UTC"),
         Column("updated_at", "TIMESTAMP", "When the job was last changed, UTC"),
@@ -457,8 +466,8 @@ STEPS: Final = Table(
     "steps",
     "One row per recorded step of an attempt, expanded from attempts.trace",
     (
-        Column("execution_id", "VARCHAR", "Id of the run"),
-        Column("job_id", "VARCHAR", "Id of the job"),
+        Column("execution_id", "VARCHAR", "ID of the run"),
+        Column("job_id", "VARCHAR", "ID of the job"),
         Column("attempt", "INTEGER", "Number of the attempt, from 1"),
         Column("step", "BIGINT", "Number of the step within its attempt, from 1"),
         Column(
