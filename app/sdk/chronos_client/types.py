@@ -9,14 +9,12 @@ from typing import Any, Literal, NotRequired, TypedDict
 
 
 class Acceptance(TypedDict):
-    """Time limits for a target that responded with 202 and continues in the background.
-
-    `timeout` limits the total time. `silence` limits the time between the target's reports, and
-    "0s" means no limit.
-    """
+    """Time limits for a target that responded with 202 and continues in the background."""
 
     timeout: NotRequired[str]
+    """The total time that the target may take."""
     silence: NotRequired[str]
+    """The longest time between the target's reports. 0s means no limit."""
 
 
 class AcceptancePatch(TypedDict):
@@ -423,7 +421,9 @@ class Backup(TypedDict):
     keep: NotRequired[str]
     """The minimum period for which backups are retained and can be restored."""
     enabled: NotRequired[bool]
+    """Whether new backups are written."""
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class BackupRequest(TypedDict):
@@ -443,7 +443,9 @@ class BackupRequest(TypedDict):
     keep: NotRequired[str]
     """The minimum period for which backups are retained and can be restored."""
     enabled: NotRequired[bool]
+    """Whether new backups are written."""
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class BackupRequestPatch(TypedDict):
@@ -589,6 +591,7 @@ class Baseline(TypedDict):
     it.
     """
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class BaselinePlan(TypedDict):
@@ -619,6 +622,7 @@ class BaselineRequest(TypedDict):
     it.
     """
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class BaselineRequestPatch(TypedDict):
@@ -734,6 +738,7 @@ class Bin(TypedDict):
     response.
     """
     description: NotRequired[str]
+    """A free-text description."""
     capture_path: str
     """The request bin's secret path. Empty if the caller lacks `bin:update`."""
 
@@ -766,6 +771,7 @@ class BinRequest(TypedDict):
     response.
     """
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class BinRequestPatch(TypedDict):
@@ -814,7 +820,9 @@ class Budget(TypedDict):
     amount: float
     """The budget for each period, in dollars."""
     period: NotRequired[Literal["day", "week", "month", "quarter", "year"]]
+    """The calendar period to which the amount applies."""
     timezone: NotRequired[str]
+    """The IANA time zone in which periods begin and end."""
     namespaces: NotRequired[list[str]]
     """Count only the jobs in these namespaces."""
     teams: NotRequired[list[str]]
@@ -826,6 +834,7 @@ class Budget(TypedDict):
     alert_at: NotRequired[int]
     """The percentage of the budget at which an alert is raised."""
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class BudgetRequest(TypedDict):
@@ -835,7 +844,9 @@ class BudgetRequest(TypedDict):
     amount: float
     """The budget for each period, in dollars."""
     period: NotRequired[Literal["day", "week", "month", "quarter", "year"]]
+    """The calendar period to which the amount applies."""
     timezone: NotRequired[str]
+    """The IANA time zone in which periods begin and end."""
     namespaces: NotRequired[list[str]]
     """Count only the jobs in these namespaces."""
     teams: NotRequired[list[str]]
@@ -847,6 +858,7 @@ class BudgetRequest(TypedDict):
     alert_at: NotRequired[int]
     """The percentage of the budget at which an alert is raised."""
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class BudgetRequestPatch(TypedDict):
@@ -1411,8 +1423,9 @@ class Channel(TypedDict):
     namespace: str
     address: NotRequired[str]
     where: NotRequired[str]
-    """The part of the channel's address that is not secret."""
+    """The part of the channel's address that is not secret. Read-only."""
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class ChannelRequest(TypedDict):
@@ -1421,10 +1434,14 @@ class ChannelRequest(TypedDict):
     name: str
     namespace: NotRequired[str]
     address: str
-    """The URL to which notifications are sent. Write-only."""
+    """Where notifications are sent: smtp://user:password@host:587?to=ops@example.com, a Slack
+    or other webhook URL, pagerduty://KEY, alertmanager+http://host:9093, or an Apprise URL.
+    Write-only.
+    """
     where: NotRequired[str]
-    """The part of the channel's address that is not secret."""
+    """The part of the channel's address that is not secret. Read-only."""
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class ChannelRequestPatch(TypedDict):
@@ -1476,8 +1493,10 @@ class Chat(TypedDict):
     """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     service: Literal["slack", "teams"]
+    """The chat service."""
     secret: NotRequired[str]
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class ChatRequest(TypedDict):
@@ -1485,11 +1504,13 @@ class ChatRequest(TypedDict):
 
     name: str
     service: Literal["slack", "teams"]
+    """The chat service."""
     secret: str
     """The Slack app's signing secret, or the security token of the Teams outgoing webhook.
     Write-only.
     """
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class ChatRequestPatch(TypedDict):
@@ -1618,6 +1639,7 @@ class Cluster(TypedDict):
     starts.
     """
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class ClusterKeeps(TypedDict):
@@ -1682,6 +1704,7 @@ class ClusterRequest(TypedDict):
     starts.
     """
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class ClusterRequestPatch(TypedDict):
@@ -2312,6 +2335,7 @@ class Dependencies(TypedDict):
     depends_on: list[str]
     """The jobs to wait for, each by name or as namespace/name."""
     condition: NotRequired[Literal["all_success", "all_complete", "any_success", "any_complete"]]
+    """Whether all or any of the jobs must succeed, or only finish."""
     timeout: NotRequired[str]
     """A run is skipped after waiting this long for its dependencies."""
 
@@ -2350,7 +2374,9 @@ class Depot(TypedDict):
     after: NotRequired[str]
     """The age at which attempts are moved to cold storage."""
     enabled: NotRequired[bool]
+    """Whether attempts are moved. Those that were already moved can still be read."""
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class DepotRequest(TypedDict):
@@ -2366,7 +2392,9 @@ class DepotRequest(TypedDict):
     after: NotRequired[str]
     """The age at which attempts are moved to cold storage."""
     enabled: NotRequired[bool]
+    """Whether attempts are moved. Those that were already moved can still be read."""
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class DepotRequestPatch(TypedDict):
@@ -2628,8 +2656,13 @@ class Edge(TypedDict):
     """A workflow edge: the target step follows if the source step ends as `condition` says."""
 
     source_node: str
+    """The ID of the earlier step."""
     target_node: str
+    """The ID of the step that follows."""
     condition: NotRequired[Literal["success", "failure", "complete", "true", "false"]]
+    """How the earlier step must end. complete: with success or failure. true, false: the result
+    of a condition step.
+    """
 
 
 class EditEffect(TypedDict):
@@ -2654,14 +2687,19 @@ class EditedJob(TypedDict):
     """
 
     name: str
+    """The job's name, unique within its namespace."""
     namespace: NotRequired[str]
+    """The namespace that the job belongs to."""
     description: NotRequired[str]
+    """A free-text description."""
     schedule: str
-    """A cron expression with 5 or 6 fields, a shortcut such as @daily, @every 90s, or @at
-    <time>. Separate multiple cron expressions with semicolons.
+    """A cron expression with 5 or 6 fields, a shortcut such as @daily, @every 90s, @at <time>,
+    or @manually. Separate multiple cron expressions with semicolons.
     """
     timezone: NotRequired[str]
+    """The IANA time zone in which the schedule is evaluated."""
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"]]
+    """The cron dialect in which the schedule is written."""
     dst: NotRequired[Literal["debian", "skip", "shift", "both"]]
     """How to handle fire times affected by a daylight saving time change."""
     starts_at: NotRequired[str | None]
@@ -2671,20 +2709,32 @@ class EditedJob(TypedDict):
     calendar: NotRequired[str]
     """Name of the business calendar that the job follows."""
     on_closed: NotRequired[Literal["skip", "next", "previous"]]
-    """How to handle a fire time at which the job's calendar is closed."""
+    """What happens to a fire time at which the job's calendar is closed: it is skipped, or
+    moved to the next or previous open time.
+    """
     webhook: NotRequired[Webhook | None]
+    """The HTTP request to send."""
     dispatch: NotRequired[Dispatch | None]
+    """The protocol and options of the target, as an alternative to `webhook`."""
     retry_policy: NotRequired[RetryPolicy]
+    """How failed attempts are retried."""
     timeout: NotRequired[str]
+    """The time limit of each attempt."""
     concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"]]
+    """What happens to a new run while an earlier one is unfinished. allow: it starts. forbid:
+    it is skipped. replace: it cancels the earlier run. queue: it waits.
+    """
     guarantee: NotRequired[Literal["at_least_once", "at_most_once", "effect_once"]]
-    """Delivery guarantee, which decides what happens if it is unknown whether an attempt took
-    effect.
+    """What happens if it is unknown whether an attempt took effect. at_least_once: it is
+    repeated. at_most_once: the run ends as unknown. effect_once: it is repeated only if
+    `webhook.status_url` reports that the target has not seen it.
     """
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
+    """Whether to run none, the latest or all of the missed fire times."""
     catch_up_window: NotRequired[str | None]
     """Missed fire times older than this duration are not caught up. Unlimited by default."""
     tags: NotRequired[dict[str, str]]
+    """Key-value pairs by which jobs are selected and grouped."""
     semaphores: NotRequired[list[str]]
     """Semaphores from which each run takes a permit, each by name or as namespace/name."""
     on_full: NotRequired[Literal["wait", "skip"]]
@@ -2698,12 +2748,13 @@ class EditedJob(TypedDict):
     region_config: NotRequired[RegionConfig | None]
     """The regions in which the job may run, if several clusters share jobs."""
     window: NotRequired[str]
-    """Start window: the job may start up to this long after its fire time."""
+    """Start window (jitter): the job may start up to this long after its fire time."""
     window_start: NotRequired[Literal["drawn", "fixed"]]
     """When in its window the job starts: at a random moment for each fire time (drawn), or at
-    the fire time unless the load balancer moves it (fixed).
+    the fire time unless `chronosctl balance` moves it (fixed).
     """
     enabled: NotRequired[bool]
+    """Whether the job runs on its schedule."""
     id: str
     version: int
     created_at: str
@@ -2798,6 +2849,7 @@ class PolicyException(TypedDict):
     about: list[str]
     """The names or patterns that are exempt in the exception's namespace, such as report-*."""
     reason: str
+    """Why the exception is needed."""
     owner: str
     """The user responsible for ending the exception."""
     until: str
@@ -2818,6 +2870,7 @@ class ExceptionRequest(TypedDict):
     about: list[str]
     """The names or patterns that are exempt in the exception's namespace, such as report-*."""
     reason: str
+    """Why the exception is needed."""
     owner: str
     """The user responsible for ending the exception."""
     until: str
@@ -3029,9 +3082,11 @@ class Experiment(TypedDict):
     minutes in which it may start, such as * 9-15 * * MON-FRI.
     """
     timezone: NotRequired[str]
+    """The IANA time zone in which the schedule is evaluated."""
     enabled: NotRequired[bool]
     """Whether the experiment's schedule is active."""
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class ExperimentRequest(TypedDict):
@@ -3090,9 +3145,11 @@ class ExperimentRequest(TypedDict):
     minutes in which it may start, such as * 9-15 * * MON-FRI.
     """
     timezone: NotRequired[str]
+    """The IANA time zone in which the schedule is evaluated."""
     enabled: NotRequired[bool]
     """Whether the experiment's schedule is active."""
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class ExperimentRequestPatch(TypedDict):
@@ -3760,14 +3817,19 @@ class Job(TypedDict):
     """A job stored in the cluster. Times are in RFC 3339 format, in UTC."""
 
     name: str
+    """The job's name, unique within its namespace."""
     namespace: NotRequired[str]
+    """The namespace that the job belongs to."""
     description: NotRequired[str]
+    """A free-text description."""
     schedule: str
-    """A cron expression with 5 or 6 fields, a shortcut such as @daily, @every 90s, or @at
-    <time>. Separate multiple cron expressions with semicolons.
+    """A cron expression with 5 or 6 fields, a shortcut such as @daily, @every 90s, @at <time>,
+    or @manually. Separate multiple cron expressions with semicolons.
     """
     timezone: NotRequired[str]
+    """The IANA time zone in which the schedule is evaluated."""
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"]]
+    """The cron dialect in which the schedule is written."""
     dst: NotRequired[Literal["debian", "skip", "shift", "both"]]
     """How to handle fire times affected by a daylight saving time change."""
     starts_at: NotRequired[str | None]
@@ -3777,20 +3839,32 @@ class Job(TypedDict):
     calendar: NotRequired[str]
     """Name of the business calendar that the job follows."""
     on_closed: NotRequired[Literal["skip", "next", "previous"]]
-    """How to handle a fire time at which the job's calendar is closed."""
+    """What happens to a fire time at which the job's calendar is closed: it is skipped, or
+    moved to the next or previous open time.
+    """
     webhook: NotRequired[Webhook | None]
+    """The HTTP request to send."""
     dispatch: NotRequired[Dispatch | None]
+    """The protocol and options of the target, as an alternative to `webhook`."""
     retry_policy: NotRequired[RetryPolicy]
+    """How failed attempts are retried."""
     timeout: NotRequired[str]
+    """The time limit of each attempt."""
     concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"]]
+    """What happens to a new run while an earlier one is unfinished. allow: it starts. forbid:
+    it is skipped. replace: it cancels the earlier run. queue: it waits.
+    """
     guarantee: NotRequired[Literal["at_least_once", "at_most_once", "effect_once"]]
-    """Delivery guarantee, which decides what happens if it is unknown whether an attempt took
-    effect.
+    """What happens if it is unknown whether an attempt took effect. at_least_once: it is
+    repeated. at_most_once: the run ends as unknown. effect_once: it is repeated only if
+    `webhook.status_url` reports that the target has not seen it.
     """
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
+    """Whether to run none, the latest or all of the missed fire times."""
     catch_up_window: NotRequired[str | None]
     """Missed fire times older than this duration are not caught up. Unlimited by default."""
     tags: NotRequired[dict[str, str]]
+    """Key-value pairs by which jobs are selected and grouped."""
     semaphores: NotRequired[list[str]]
     """Semaphores from which each run takes a permit, each by name or as namespace/name."""
     on_full: NotRequired[Literal["wait", "skip"]]
@@ -3804,12 +3878,13 @@ class Job(TypedDict):
     region_config: NotRequired[RegionConfig | None]
     """The regions in which the job may run, if several clusters share jobs."""
     window: NotRequired[str]
-    """Start window: the job may start up to this long after its fire time."""
+    """Start window (jitter): the job may start up to this long after its fire time."""
     window_start: NotRequired[Literal["drawn", "fixed"]]
     """When in its window the job starts: at a random moment for each fire time (drawn), or at
-    the fire time unless the load balancer moves it (fixed).
+    the fire time unless `chronosctl balance` moves it (fixed).
     """
     enabled: NotRequired[bool]
+    """Whether the job runs on its schedule."""
     id: str
     version: int
     created_at: str
@@ -3851,14 +3926,19 @@ class JobDocument(TypedDict):
     """The user-editable fields of a job. Set either `webhook` or `dispatch`."""
 
     name: str
+    """The job's name, unique within its namespace."""
     namespace: NotRequired[str]
+    """The namespace that the job belongs to."""
     description: NotRequired[str]
+    """A free-text description."""
     schedule: str
-    """A cron expression with 5 or 6 fields, a shortcut such as @daily, @every 90s, or @at
-    <time>. Separate multiple cron expressions with semicolons.
+    """A cron expression with 5 or 6 fields, a shortcut such as @daily, @every 90s, @at <time>,
+    or @manually. Separate multiple cron expressions with semicolons.
     """
     timezone: NotRequired[str]
+    """The IANA time zone in which the schedule is evaluated."""
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"]]
+    """The cron dialect in which the schedule is written."""
     dst: NotRequired[Literal["debian", "skip", "shift", "both"]]
     """How to handle fire times affected by a daylight saving time change."""
     starts_at: NotRequired[str | None]
@@ -3868,20 +3948,32 @@ class JobDocument(TypedDict):
     calendar: NotRequired[str]
     """Name of the business calendar that the job follows."""
     on_closed: NotRequired[Literal["skip", "next", "previous"]]
-    """How to handle a fire time at which the job's calendar is closed."""
+    """What happens to a fire time at which the job's calendar is closed: it is skipped, or
+    moved to the next or previous open time.
+    """
     webhook: NotRequired[Webhook | None]
+    """The HTTP request to send."""
     dispatch: NotRequired[Dispatch | None]
+    """The protocol and options of the target, as an alternative to `webhook`."""
     retry_policy: NotRequired[RetryPolicy]
+    """How failed attempts are retried."""
     timeout: NotRequired[str]
+    """The time limit of each attempt."""
     concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"]]
+    """What happens to a new run while an earlier one is unfinished. allow: it starts. forbid:
+    it is skipped. replace: it cancels the earlier run. queue: it waits.
+    """
     guarantee: NotRequired[Literal["at_least_once", "at_most_once", "effect_once"]]
-    """Delivery guarantee, which decides what happens if it is unknown whether an attempt took
-    effect.
+    """What happens if it is unknown whether an attempt took effect. at_least_once: it is
+    repeated. at_most_once: the run ends as unknown. effect_once: it is repeated only if
+    `webhook.status_url` reports that the target has not seen it.
     """
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
+    """Whether to run none, the latest or all of the missed fire times."""
     catch_up_window: NotRequired[str | None]
     """Missed fire times older than this duration are not caught up. Unlimited by default."""
     tags: NotRequired[dict[str, str]]
+    """Key-value pairs by which jobs are selected and grouped."""
     semaphores: NotRequired[list[str]]
     """Semaphores from which each run takes a permit, each by name or as namespace/name."""
     on_full: NotRequired[Literal["wait", "skip"]]
@@ -3895,12 +3987,13 @@ class JobDocument(TypedDict):
     region_config: NotRequired[RegionConfig | None]
     """The regions in which the job may run, if several clusters share jobs."""
     window: NotRequired[str]
-    """Start window: the job may start up to this long after its fire time."""
+    """Start window (jitter): the job may start up to this long after its fire time."""
     window_start: NotRequired[Literal["drawn", "fixed"]]
     """When in its window the job starts: at a random moment for each fire time (drawn), or at
-    the fire time unless the load balancer moves it (fixed).
+    the fire time unless `chronosctl balance` moves it (fixed).
     """
     enabled: NotRequired[bool]
+    """Whether the job runs on its schedule."""
 
 
 class JobDocumentPatch(TypedDict):
@@ -3962,9 +4055,13 @@ class JobOptions(TypedDict):
     """What a job's document may say besides its name, its schedule and its target."""
 
     namespace: NotRequired[str]
+    """The namespace that the job belongs to."""
     description: NotRequired[str]
+    """A free-text description."""
     timezone: NotRequired[str]
+    """The IANA time zone in which the schedule is evaluated."""
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"]]
+    """The cron dialect in which the schedule is written."""
     dst: NotRequired[Literal["debian", "skip", "shift", "both"]]
     """How to handle fire times affected by a daylight saving time change."""
     starts_at: NotRequired[str | None]
@@ -3974,14 +4071,22 @@ class JobOptions(TypedDict):
     calendar: NotRequired[str]
     """Name of the business calendar that the job follows."""
     on_closed: NotRequired[Literal["skip", "next", "previous"]]
-    """How to handle a fire time at which the job's calendar is closed."""
+    """What happens to a fire time at which the job's calendar is closed: it is skipped, or
+    moved to the next or previous open time.
+    """
     retry_policy: NotRequired[RetryPolicy]
+    """How failed attempts are retried."""
     concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"]]
+    """What happens to a new run while an earlier one is unfinished. allow: it starts. forbid:
+    it is skipped. replace: it cancels the earlier run. queue: it waits.
+    """
     guarantee: NotRequired[Literal["at_least_once", "at_most_once", "effect_once"]]
-    """Delivery guarantee, which decides what happens if it is unknown whether an attempt took
-    effect.
+    """What happens if it is unknown whether an attempt took effect. at_least_once: it is
+    repeated. at_most_once: the run ends as unknown. effect_once: it is repeated only if
+    `webhook.status_url` reports that the target has not seen it.
     """
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
+    """Whether to run none, the latest or all of the missed fire times."""
     catch_up_window: NotRequired[str | None]
     """Missed fire times older than this duration are not caught up. Unlimited by default."""
     semaphores: NotRequired[list[str]]
@@ -3997,10 +4102,10 @@ class JobOptions(TypedDict):
     region_config: NotRequired[RegionConfig | None]
     """The regions in which the job may run, if several clusters share jobs."""
     window: NotRequired[str]
-    """Start window: the job may start up to this long after its fire time."""
+    """Start window (jitter): the job may start up to this long after its fire time."""
     window_start: NotRequired[Literal["drawn", "fixed"]]
     """When in its window the job starts: at a random moment for each fire time (drawn), or at
-    the fire time unless the load balancer moves it (fixed).
+    the fire time unless `chronosctl balance` moves it (fixed).
     """
 
 
@@ -4145,6 +4250,7 @@ class Kafka(TypedDict):
     mode (binary or structured). Setting any of them turns this on.
     """
     topic: str
+    """The Kafka topic to write to."""
     key: NotRequired[str]
     """The message key. Messages with the same key go to the same partition."""
     partition: NotRequired[int | None]
@@ -4180,6 +4286,7 @@ class Key(TypedDict):
     """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     description: NotRequired[str]
+    """A free-text description."""
     roles: NotRequired[list[str]]
     """The roles granted, such as viewer, developer or a custom role."""
     namespaces: NotRequired[list[str]]
@@ -4193,6 +4300,7 @@ class Key(TypedDict):
     name, an alternative name (DNS, email, URI) or its SHA-256.
     """
     enabled: NotRequired[bool]
+    """Whether the key is accepted."""
     last_used_at: str | None
     """When the API key was last used. Use on other nodes appears minutes later."""
 
@@ -4202,6 +4310,7 @@ class KeyRequest(TypedDict):
 
     name: str
     description: NotRequired[str]
+    """A free-text description."""
     roles: NotRequired[list[str]]
     """The roles granted, such as viewer, developer or a custom role."""
     namespaces: NotRequired[list[str]]
@@ -4215,6 +4324,7 @@ class KeyRequest(TypedDict):
     name, an alternative name (DNS, email, URI) or its SHA-256.
     """
     enabled: NotRequired[bool]
+    """Whether the key is accepted."""
 
 
 class KeyRequestPatch(TypedDict):
@@ -4246,6 +4356,7 @@ class KeySecret(TypedDict):
     """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     description: NotRequired[str]
+    """A free-text description."""
     roles: NotRequired[list[str]]
     """The roles granted, such as viewer, developer or a custom role."""
     namespaces: NotRequired[list[str]]
@@ -4259,6 +4370,7 @@ class KeySecret(TypedDict):
     name, an alternative name (DNS, email, URI) or its SHA-256.
     """
     enabled: NotRequired[bool]
+    """Whether the key is accepted."""
     last_used_at: str | None
     """When the API key was last used. Use on other nodes appears minutes later."""
     secret: str
@@ -4407,14 +4519,19 @@ class ListedJob(TypedDict):
     """
 
     name: str
+    """The job's name, unique within its namespace."""
     namespace: NotRequired[str]
+    """The namespace that the job belongs to."""
     description: NotRequired[str]
+    """A free-text description."""
     schedule: str
-    """A cron expression with 5 or 6 fields, a shortcut such as @daily, @every 90s, or @at
-    <time>. Separate multiple cron expressions with semicolons.
+    """A cron expression with 5 or 6 fields, a shortcut such as @daily, @every 90s, @at <time>,
+    or @manually. Separate multiple cron expressions with semicolons.
     """
     timezone: NotRequired[str]
+    """The IANA time zone in which the schedule is evaluated."""
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"]]
+    """The cron dialect in which the schedule is written."""
     dst: NotRequired[Literal["debian", "skip", "shift", "both"]]
     """How to handle fire times affected by a daylight saving time change."""
     starts_at: NotRequired[str | None]
@@ -4424,20 +4541,32 @@ class ListedJob(TypedDict):
     calendar: NotRequired[str]
     """Name of the business calendar that the job follows."""
     on_closed: NotRequired[Literal["skip", "next", "previous"]]
-    """How to handle a fire time at which the job's calendar is closed."""
+    """What happens to a fire time at which the job's calendar is closed: it is skipped, or
+    moved to the next or previous open time.
+    """
     webhook: NotRequired[Webhook | None]
+    """The HTTP request to send."""
     dispatch: NotRequired[Dispatch | None]
+    """The protocol and options of the target, as an alternative to `webhook`."""
     retry_policy: NotRequired[RetryPolicy]
+    """How failed attempts are retried."""
     timeout: NotRequired[str]
+    """The time limit of each attempt."""
     concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"]]
+    """What happens to a new run while an earlier one is unfinished. allow: it starts. forbid:
+    it is skipped. replace: it cancels the earlier run. queue: it waits.
+    """
     guarantee: NotRequired[Literal["at_least_once", "at_most_once", "effect_once"]]
-    """Delivery guarantee, which decides what happens if it is unknown whether an attempt took
-    effect.
+    """What happens if it is unknown whether an attempt took effect. at_least_once: it is
+    repeated. at_most_once: the run ends as unknown. effect_once: it is repeated only if
+    `webhook.status_url` reports that the target has not seen it.
     """
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
+    """Whether to run none, the latest or all of the missed fire times."""
     catch_up_window: NotRequired[str | None]
     """Missed fire times older than this duration are not caught up. Unlimited by default."""
     tags: NotRequired[dict[str, str]]
+    """Key-value pairs by which jobs are selected and grouped."""
     semaphores: NotRequired[list[str]]
     """Semaphores from which each run takes a permit, each by name or as namespace/name."""
     on_full: NotRequired[Literal["wait", "skip"]]
@@ -4451,12 +4580,13 @@ class ListedJob(TypedDict):
     region_config: NotRequired[RegionConfig | None]
     """The regions in which the job may run, if several clusters share jobs."""
     window: NotRequired[str]
-    """Start window: the job may start up to this long after its fire time."""
+    """Start window (jitter): the job may start up to this long after its fire time."""
     window_start: NotRequired[Literal["drawn", "fixed"]]
     """When in its window the job starts: at a random moment for each fire time (drawn), or at
-    the fire time unless the load balancer moves it (fixed).
+    the fire time unless `chronosctl balance` moves it (fixed).
     """
     enabled: NotRequired[bool]
+    """Whether the job runs on its schedule."""
     id: str
     version: int
     created_at: str
@@ -4706,12 +4836,17 @@ class Namespace(TypedDict):
     """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     title: NotRequired[str]
+    """The namespace's display name."""
     description: NotRequired[str]
+    """A free-text description."""
     owner: NotRequired[str]
     """The team that owns the namespace."""
     labels: NotRequired[dict[str, str]]
+    """Key-value pairs that describe the namespace."""
     quotas: NotRequired[dict[str, int]]
-    """The namespace's resource limits. A quota that is not set is unlimited."""
+    """The namespace's limits: max_jobs, max_concurrent_jobs, max_executions_per_minute and
+    max_history_bytes. A quota that is not set is unlimited.
+    """
     weight: NotRequired[float]
     """The namespace's relative share of dispatch capacity when there is not enough for all."""
     allowed_hosts: NotRequired[list[str]]
@@ -4728,12 +4863,17 @@ class NamespaceRequest(TypedDict):
 
     name: str
     title: NotRequired[str]
+    """The namespace's display name."""
     description: NotRequired[str]
+    """A free-text description."""
     owner: NotRequired[str]
     """The team that owns the namespace."""
     labels: NotRequired[dict[str, str]]
+    """Key-value pairs that describe the namespace."""
     quotas: NotRequired[dict[str, int]]
-    """The namespace's resource limits. A quota that is not set is unlimited."""
+    """The namespace's limits: max_jobs, max_concurrent_jobs, max_executions_per_minute and
+    max_history_bytes. A quota that is not set is unlimited.
+    """
     weight: NotRequired[float]
     """The namespace's relative share of dispatch capacity when there is not enough for all."""
     allowed_hosts: NotRequired[list[str]]
@@ -4901,7 +5041,9 @@ class Notification(TypedDict):
     channel: str
     """The channel to notify, looked up in the job's namespace and then in `default`."""
     title: str
+    """The title of the message."""
     text: NotRequired[str]
+    """The text of the message."""
     urgent: NotRequired[bool]
     """Whether the notification may wake people, if the channel supports that."""
 
@@ -5162,7 +5304,9 @@ class Placement(TypedDict):
     latitude: NotRequired[float | None]
     """The latitude of the data or callers, for nearest routing."""
     longitude: NotRequired[float | None]
+    """The longitude of the data or callers, for nearest routing."""
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class PlacementRequest(TypedDict):
@@ -5204,7 +5348,9 @@ class PlacementRequest(TypedDict):
     latitude: NotRequired[float | None]
     """The latitude of the data or callers, for nearest routing."""
     longitude: NotRequired[float | None]
+    """The longitude of the data or callers, for nearest routing."""
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class PlacementRequestPatch(TypedDict):
@@ -5256,8 +5402,11 @@ class PlayedAnswer(TypedDict):
     """A request bin's response: its content, its timing and any simulated connection failure."""
 
     status: NotRequired[int]
+    """The HTTP status of the response."""
     headers: NotRequired[dict[str, str]]
+    """The response headers."""
     body: NotRequired[str]
+    """The response body."""
     delay: NotRequired[str]
     """How long to wait before responding, up to 5m."""
     body_time: NotRequired[str]
@@ -5290,6 +5439,7 @@ class Plugin(TypedDict):
     tags: NotRequired[list[str]]
     """Selects jobs that have one of these tags, such as team:data."""
     enabled: NotRequired[bool]
+    """Whether the plugin is called."""
     on_error: NotRequired[Literal["ignore", "fail"]]
     """What to do if the plugin fails or times out. ignore: continue without it. fail: reject
     the document or fail the run.
@@ -5303,6 +5453,7 @@ class Plugin(TypedDict):
     settings: NotRequired[dict[str, Any]]
     """Settings passed to the plugin on each call. Anyone who can view the plugin can read them."""
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class PluginCalls(TypedDict):
@@ -5343,6 +5494,7 @@ class PluginRequest(TypedDict):
     tags: NotRequired[list[str]]
     """Selects jobs that have one of these tags, such as team:data."""
     enabled: NotRequired[bool]
+    """Whether the plugin is called."""
     on_error: NotRequired[Literal["ignore", "fail"]]
     """What to do if the plugin fails or times out. ignore: continue without it. fail: reject
     the document or fail the run.
@@ -5356,6 +5508,7 @@ class PluginRequest(TypedDict):
     settings: NotRequired[dict[str, Any]]
     """Settings passed to the plugin on each call. Anyone who can view the plugin can read them."""
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class PluginRequestPatch(TypedDict):
@@ -5432,17 +5585,20 @@ class Policy(TypedDict):
     name: NotRequired[str]
     """The policy's title."""
     description: NotRequired[str]
+    """A free-text description."""
     type: NotRequired[str]
     """What the policy checks: job, when a job is saved; execution, before each run; or a
     resource kind, such as channel.
     """
     severity: NotRequired[Literal["error", "warning", "info"]]
+    """The severity with which violations are reported."""
     action: NotRequired[Literal["deny", "warn", "audit", "allow"]]
     """What happens when a rule is violated. deny: the request is rejected. warn or audit: the
     response includes a warning, so among runs only manual ones show it. allow: the violation
     appears only in previews.
     """
     enabled: NotRequired[bool]
+    """Whether the policy is enforced."""
     namespaces: NotRequired[list[str]]
     """The namespaces that the policy covers, such as prod or team-*. If empty, all namespaces."""
     tags: NotRequired[list[str]]
@@ -5452,11 +5608,15 @@ class Policy(TypedDict):
     days: NotRequired[list[Literal["mon", "tue", "wed", "thu", "fri", "sat", "sun"]]]
     """Apply the policy only on these days, such as mon."""
     timezone: NotRequired[str]
+    """The IANA time zone of `hours` and `days`."""
     stops_runs: NotRequired[bool]
     """Whether existing jobs that violate the policy are prevented from running."""
     rules: list[PolicyRule]
+    """The rules to check."""
     metadata: NotRequired[dict[str, str]]
+    """Additional information about the policy."""
     tests: NotRequired[list[PolicyTest]]
+    """Test cases, which must pass for the policy to be saved."""
 
 
 class PolicyPreview(TypedDict):
@@ -5487,17 +5647,20 @@ class PolicyRequest(TypedDict):
     name: NotRequired[str]
     """The policy's title."""
     description: NotRequired[str]
+    """A free-text description."""
     type: NotRequired[str]
     """What the policy checks: job, when a job is saved; execution, before each run; or a
     resource kind, such as channel.
     """
     severity: NotRequired[Literal["error", "warning", "info"]]
+    """The severity with which violations are reported."""
     action: NotRequired[Literal["deny", "warn", "audit", "allow"]]
     """What happens when a rule is violated. deny: the request is rejected. warn or audit: the
     response includes a warning, so among runs only manual ones show it. allow: the violation
     appears only in previews.
     """
     enabled: NotRequired[bool]
+    """Whether the policy is enforced."""
     namespaces: NotRequired[list[str]]
     """The namespaces that the policy covers, such as prod or team-*. If empty, all namespaces."""
     tags: NotRequired[list[str]]
@@ -5507,11 +5670,15 @@ class PolicyRequest(TypedDict):
     days: NotRequired[list[Literal["mon", "tue", "wed", "thu", "fri", "sat", "sun"]]]
     """Apply the policy only on these days, such as mon."""
     timezone: NotRequired[str]
+    """The IANA time zone of `hours` and `days`."""
     stops_runs: NotRequired[bool]
     """Whether existing jobs that violate the policy are prevented from running."""
     rules: list[PolicyRule]
+    """The rules to check."""
     metadata: NotRequired[dict[str, str]]
+    """Additional information about the policy."""
     tests: NotRequired[list[PolicyTest]]
+    """Test cases, which must pass for the policy to be saved."""
 
 
 class PolicyRequestPatch(TypedDict):
@@ -5539,8 +5706,11 @@ class PolicyRule(TypedDict):
     """A policy rule: a condition that must be true, and the message to show if it is not."""
 
     id: NotRequired[str]
+    """The rule's ID."""
     name: NotRequired[str]
+    """The rule's display name. Defaults to its ID."""
     description: NotRequired[str]
+    """A free-text description."""
     condition: NotRequired[Condition | None]
     """The condition that must be true. A rule without one always fails."""
     message: NotRequired[str]
@@ -5558,7 +5728,9 @@ class PolicyTest(TypedDict):
     """A test case for a policy: a document, and whether the policy should deny it."""
 
     document: dict[str, Any]
+    """The document to check."""
     denied: bool
+    """Whether the policy should deny the document."""
     at: NotRequired[str]
     """The RFC 3339 time at which to run the test. If empty, a time when the policy is active is
     used.
@@ -5889,6 +6061,7 @@ class Rate(TypedDict):
     since: NotRequired[str]
     """The first day (UTC) on which the prices apply, such as 2027-01-31."""
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class RatePoint(TypedDict):
@@ -5939,6 +6112,7 @@ class RateRequest(TypedDict):
     since: NotRequired[str]
     """The first day (UTC) on which the prices apply, such as 2027-01-31."""
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class RateRequestPatch(TypedDict):
@@ -6132,6 +6306,7 @@ class Region(TypedDict):
     priority: NotRequired[int]
     """The region's rank for priority routing. Jobs prefer the lowest value."""
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class RegionConfig(TypedDict):
@@ -6146,8 +6321,9 @@ class RegionConfig(TypedDict):
     regions: NotRequired[list[str]]
     """Use only these regions of the job's placement, in this order."""
     latitude: NotRequired[float | None]
-    """Latitude of the job's data or callers."""
+    """Latitude of the job's data or callers, for nearest routing."""
     longitude: NotRequired[float | None]
+    """Longitude of the job's data or callers, for nearest routing."""
 
 
 class RegionConfigPatch(TypedDict):
@@ -6236,6 +6412,7 @@ class RegionRequest(TypedDict):
     priority: NotRequired[int]
     """The region's rank for priority routing. Jobs prefer the lowest value."""
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class RegionRequestPatch(TypedDict):
@@ -6534,6 +6711,7 @@ class Repository(TypedDict):
     password for HTTPS, or a key for SSH.
     """
     branch: NotRequired[str]
+    """The Git branch to follow."""
     path: NotRequired[str]
     """The directory that contains the documents. If empty, the whole repository is read."""
     namespaces: NotRequired[list[str]]
@@ -6571,7 +6749,9 @@ class Repository(TypedDict):
     than 5 % also needs confirmation.
     """
     enabled: NotRequired[bool]
+    """Whether the repository is synced."""
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class RepositoryPlan(TypedDict):
@@ -6613,6 +6793,7 @@ class RepositoryRequest(TypedDict):
     password for HTTPS, or a key for SSH.
     """
     branch: NotRequired[str]
+    """The Git branch to follow."""
     path: NotRequired[str]
     """The directory that contains the documents. If empty, the whole repository is read."""
     namespaces: NotRequired[list[str]]
@@ -6651,7 +6832,9 @@ class RepositoryRequest(TypedDict):
     than 5 % also needs confirmation.
     """
     enabled: NotRequired[bool]
+    """Whether the repository is synced."""
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class RepositoryRequestPatch(TypedDict):
@@ -6800,9 +6983,13 @@ class RetryPolicy(TypedDict):
     """How a job retries failed attempts. Intervals are durations such as "1s"."""
 
     max_attempts: NotRequired[int]
+    """The number of attempts, including the first, from 1 to 200."""
     initial_interval: NotRequired[str]
+    """The backoff after the first failure. Jitter shortens each backoff by up to half."""
     max_interval: NotRequired[str]
+    """The longest backoff, up to 24h."""
     multiplier: NotRequired[float]
+    """The factor by which the backoff grows after each failure, from 1 to 10."""
 
 
 class RetryPolicyPatch(TypedDict):
@@ -6863,6 +7050,7 @@ class Role(TypedDict):
     """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     description: NotRequired[str]
+    """A free-text description."""
     permissions: NotRequired[list[str]]
     """The permissions that the role grants, such as job:read, job:* or *."""
     denied: NotRequired[list[str]]
@@ -6880,6 +7068,7 @@ class RoleRequest(TypedDict):
 
     name: str
     description: NotRequired[str]
+    """A free-text description."""
     permissions: NotRequired[list[str]]
     """The permissions that the role grants, such as job:read, job:* or *."""
     denied: NotRequired[list[str]]
@@ -6947,6 +7136,7 @@ class Rota(TypedDict):
     since: str
     """When the first shift began, as local time in the schedule's time zone: 2026-12-21 09:00."""
     timezone: NotRequired[str]
+    """The IANA time zone of `since` and `instead`."""
     instead: NotRequired[dict[str, str]]
     """Overrides that put another channel on call for a day, such as 2026-12-24: ann."""
 
@@ -6963,6 +7153,7 @@ class RotaRequest(TypedDict):
     since: str
     """When the first shift began, as local time in the schedule's time zone: 2026-12-21 09:00."""
     timezone: NotRequired[str]
+    """The IANA time zone of `since` and `instead`."""
     instead: NotRequired[dict[str, str]]
     """Overrides that put another channel on call for a day, such as 2026-12-24: ann."""
 
@@ -7027,12 +7218,15 @@ class Rule(TypedDict):
     longer_than: NotRequired[str]
     """How long a run may take before a `long` alert is raised, such as 30m."""
     objective: NotRequired[float]
-    """The percentage of runs that must succeed over 30 days, such as 99.5."""
+    """The percentage of runs that must succeed over 30 days, such as 99.5. With 0, there is no
+    objective.
+    """
     quiet: NotRequired[str]
     """Quiet hours without notifications, such as 22:00-07:00. Problems that persist are
     reported afterwards.
     """
     timezone: NotRequired[str]
+    """The IANA time zone of `done_by` and `quiet`."""
     channels: NotRequired[list[str]]
     """The channels to notify, or on-call schedules as @NAME. If empty, the channels in
     `default` and in the jobs' namespaces.
@@ -7044,6 +7238,7 @@ class Rule(TypedDict):
     remind_every: NotRequired[str]
     """How often to repeat the notification until the incident is acknowledged, such as 4h."""
     enabled: NotRequired[bool]
+    """Whether the alert rule is applied."""
 
 
 class RuleAdvice(TypedDict):
@@ -7099,12 +7294,15 @@ class RuleRequest(TypedDict):
     longer_than: NotRequired[str]
     """How long a run may take before a `long` alert is raised, such as 30m."""
     objective: NotRequired[float]
-    """The percentage of runs that must succeed over 30 days, such as 99.5."""
+    """The percentage of runs that must succeed over 30 days, such as 99.5. With 0, there is no
+    objective.
+    """
     quiet: NotRequired[str]
     """Quiet hours without notifications, such as 22:00-07:00. Problems that persist are
     reported afterwards.
     """
     timezone: NotRequired[str]
+    """The IANA time zone of `done_by` and `quiet`."""
     channels: NotRequired[list[str]]
     """The channels to notify, or on-call schedules as @NAME. If empty, the channels in
     `default` and in the jobs' namespaces.
@@ -7116,6 +7314,7 @@ class RuleRequest(TypedDict):
     remind_every: NotRequired[str]
     """How often to repeat the notification until the incident is acknowledged, such as 4h."""
     enabled: NotRequired[bool]
+    """Whether the alert rule is applied."""
 
 
 class RuleRequestPatch(TypedDict):
@@ -7234,7 +7433,9 @@ class Scaler(TypedDict):
     runs_per_worker: NotRequired[int]
     """The number of runs that one worker handles concurrently."""
     min_workers: NotRequired[int]
+    """The minimum number of workers."""
     max_workers: NotRequired[int]
+    """The maximum number of workers."""
     wait: NotRequired[str]
     """How long a run may wait for a worker, up to 1h. This lets short runs share a worker."""
     startup: NotRequired[str]
@@ -7259,6 +7460,7 @@ class Scaler(TypedDict):
     enabled: NotRequired[bool]
     """Whether the autoscaler applies its worker count."""
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class ScalerRequest(TypedDict):
@@ -7284,7 +7486,9 @@ class ScalerRequest(TypedDict):
     runs_per_worker: NotRequired[int]
     """The number of runs that one worker handles concurrently."""
     min_workers: NotRequired[int]
+    """The minimum number of workers."""
     max_workers: NotRequired[int]
+    """The maximum number of workers."""
     wait: NotRequired[str]
     """How long a run may wait for a worker, up to 1h. This lets short runs share a worker."""
     startup: NotRequired[str]
@@ -7309,6 +7513,7 @@ class ScalerRequest(TypedDict):
     enabled: NotRequired[bool]
     """Whether the autoscaler applies its worker count."""
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class ScalerRequestPatch(TypedDict):
@@ -7396,6 +7601,7 @@ class Schema(TypedDict):
     definition: dict[str, Any]
     """The JSON Schema for each event's `data`, such as {type: object, required: [total]}."""
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class SchemaRequest(TypedDict):
@@ -7407,6 +7613,7 @@ class SchemaRequest(TypedDict):
     definition: dict[str, Any]
     """The JSON Schema for each event's `data`, such as {type: object, required: [total]}."""
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class SchemaRequestPatch(TypedDict):
@@ -7458,6 +7665,7 @@ class Secret(TypedDict):
     namespace: str
     value: NotRequired[str]
     description: NotRequired[str]
+    """A free-text description."""
     hosts: NotRequired[list[str]]
     """The hosts to which the secret may be sent, such as api.example.com, *.example.com or
     10.0.0.1:8443. If empty, any host.
@@ -7472,6 +7680,7 @@ class SecretRequest(TypedDict):
     value: str
     """The secret's value. Write-only."""
     description: NotRequired[str]
+    """A free-text description."""
     hosts: NotRequired[list[str]]
     """The hosts to which the secret may be sent, such as api.example.com, *.example.com or
     10.0.0.1:8443. If empty, any host.
@@ -7507,6 +7716,7 @@ class Semaphore(TypedDict):
     permits: NotRequired[int]
     """The number of runs that may hold the semaphore at once. With 1, they run one at a time."""
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class SemaphoreRequest(TypedDict):
@@ -7517,6 +7727,7 @@ class SemaphoreRequest(TypedDict):
     permits: NotRequired[int]
     """The number of runs that may hold the semaphore at once. With 1, they run one at a time."""
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class SemaphoreRequestPatch(TypedDict):
@@ -7869,6 +8080,7 @@ class Subscription(TypedDict):
     history.
     """
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class SubscriptionRequest(TypedDict):
@@ -7911,6 +8123,7 @@ class SubscriptionRequest(TypedDict):
     history.
     """
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class SubscriptionRequestPatch(TypedDict):
@@ -8091,6 +8304,7 @@ class Target(TypedDict):
     wait: NotRequired[str]
     """The longest that a run waits for the target to accept runs again."""
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class TargetRequest(TypedDict):
@@ -8123,6 +8337,7 @@ class TargetRequest(TypedDict):
     wait: NotRequired[str]
     """The longest that a run waits for the target to accept runs again."""
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class TargetRequestPatch(TypedDict):
@@ -8193,6 +8408,7 @@ class Team(TypedDict):
     """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     title: NotRequired[str]
+    """The team's display name."""
     namespaces: NotRequired[list[str]]
     """The namespaces in which the team works."""
     members: NotRequired[dict[str, str]]
@@ -8206,6 +8422,7 @@ class TeamRequest(TypedDict):
 
     name: str
     title: NotRequired[str]
+    """The team's display name."""
     namespaces: NotRequired[list[str]]
     """The namespaces in which the team works."""
     members: NotRequired[dict[str, str]]
@@ -8661,6 +8878,7 @@ class Trigger(TypedDict):
     between: NotRequired[str]
     """Start runs only during this time of day, such as 02:00-03:00. Events at other times wait."""
     timezone: NotRequired[str]
+    """The IANA time zone of `between`."""
     webhook: NotRequired[
         Literal[""]
         | Literal[
@@ -8691,7 +8909,9 @@ class Trigger(TypedDict):
     silence: NotRequired[str]
     """Raise an alarm if the trigger receives no event for this long."""
     enabled: NotRequired[bool]
+    """Whether the trigger accepts events."""
     description: NotRequired[str]
+    """A free-text description."""
     unwatched: bool
     """Whether this node is not allowed to watch the trigger's files."""
 
@@ -8764,6 +8984,7 @@ class TriggerRequest(TypedDict):
     between: NotRequired[str]
     """Start runs only during this time of day, such as 02:00-03:00. Events at other times wait."""
     timezone: NotRequired[str]
+    """The IANA time zone of `between`."""
     webhook: NotRequired[
         Literal[""]
         | Literal[
@@ -8795,7 +9016,9 @@ class TriggerRequest(TypedDict):
     silence: NotRequired[str]
     """Raise an alarm if the trigger receives no event for this long."""
     enabled: NotRequired[bool]
+    """Whether the trigger accepts events."""
     description: NotRequired[str]
+    """A free-text description."""
 
 
 class TriggerRequestPatch(TypedDict):
@@ -8930,6 +9153,7 @@ class User(TypedDict):
     title: NotRequired[str]
     """The user's full name."""
     email: NotRequired[str]
+    """The user's email address."""
     roles: NotRequired[list[str]]
     """The roles granted, such as viewer, developer or a custom role."""
     namespaces: NotRequired[list[str]]
@@ -8951,6 +9175,7 @@ class User(TypedDict):
     this name is bound.
     """
     enabled: NotRequired[bool]
+    """Whether the user can log in and use their roles."""
     has_password: bool
     """Whether the user is a local account with a password."""
     sso_binding: SsoBinding | None
@@ -8964,6 +9189,7 @@ class UserRequest(TypedDict):
     title: NotRequired[str]
     """The user's full name."""
     email: NotRequired[str]
+    """The user's email address."""
     roles: NotRequired[list[str]]
     """The roles granted, such as viewer, developer or a custom role."""
     namespaces: NotRequired[list[str]]
@@ -8985,6 +9211,7 @@ class UserRequest(TypedDict):
     this name is bound.
     """
     enabled: NotRequired[bool]
+    """Whether the user can log in and use their roles."""
 
 
 class UserRequestPatch(TypedDict):
@@ -9175,14 +9402,21 @@ class Webhook(TypedDict):
     """The HTTP request that a job sends."""
 
     url: str
+    """The URL to call."""
     method: NotRequired[Literal["GET", "POST", "PUT", "PATCH", "DELETE", "HEAD"]]
+    """The HTTP method."""
     headers: NotRequired[dict[str, str]]
+    """The request headers."""
     body: NotRequired[str]
+    """The request body."""
     auth: NotRequired[WebhookAuth | None]
+    """The credentials to send."""
     success_codes: NotRequired[list[int | str]]
     """Status codes and ranges that count as success, such as "200-204". Defaults to "200-299"."""
     status_url: NotRequired[str]
-    """URL that reports whether the target has seen {execution_id}. It must return 404 if not."""
+    """For the effect_once guarantee, a URL that contains {execution_id}. It must return 2xx if
+    the target has seen that run, and 404 or 410 if not.
+    """
     cloudevent: NotRequired[dict[str, str] | None]
     """Sends each run as a CloudEvent. Set type, source, subject, dataschema, extensions, or
     mode (binary or structured). Setting any of them turns this on.
@@ -9192,7 +9426,9 @@ class Webhook(TypedDict):
     that server.
     """
     retry_codes: NotRequired[list[int | str]]
-    """Status codes that cause a retry. By default, codes that indicate a temporary error do."""
+    """Status codes and ranges that cause a retry. By default, all failures are retried if the
+    job sets `retry_policy`, and otherwise only temporary errors.
+    """
     follow_redirects: NotRequired[bool | None]
     """Whether to follow HTTP redirects. Null uses the node's setting."""
     signing_keys: NotRequired[list[str]]
@@ -9208,11 +9444,17 @@ class WebhookAuth(TypedDict):
     """
 
     type: Literal["basic", "bearer", "api_key"]
+    """The authentication method."""
     username: NotRequired[str]
+    """The user name, for `basic`."""
     password: NotRequired[str]
+    """The password, for `basic`."""
     token: NotRequired[str]
+    """The token, for `bearer`."""
     api_key: NotRequired[str]
+    """The key, for `api_key`."""
     header: NotRequired[str]
+    """The header in which `api_key` is sent."""
 
 
 class WebhookAuthPatch(TypedDict):
@@ -9411,14 +9653,19 @@ class Workflow(TypedDict):
     """A workflow stored in the cluster."""
 
     name: str
+    """The job's name, unique within its namespace."""
     namespace: NotRequired[str]
+    """The namespace that the job belongs to."""
     description: NotRequired[str]
+    """A free-text description."""
     schedule: str
-    """A cron expression with 5 or 6 fields, a shortcut such as @daily, @every 90s, or @at
-    <time>. Separate multiple cron expressions with semicolons.
+    """A cron expression with 5 or 6 fields, a shortcut such as @daily, @every 90s, @at <time>,
+    or @manually. Separate multiple cron expressions with semicolons.
     """
     timezone: NotRequired[str]
+    """The IANA time zone in which the schedule is evaluated."""
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"]]
+    """The cron dialect in which the schedule is written."""
     dst: NotRequired[Literal["debian", "skip", "shift", "both"]]
     """How to handle fire times affected by a daylight saving time change."""
     starts_at: NotRequired[str | None]
@@ -9428,20 +9675,32 @@ class Workflow(TypedDict):
     calendar: NotRequired[str]
     """Name of the business calendar that the job follows."""
     on_closed: NotRequired[Literal["skip", "next", "previous"]]
-    """How to handle a fire time at which the job's calendar is closed."""
+    """What happens to a fire time at which the job's calendar is closed: it is skipped, or
+    moved to the next or previous open time.
+    """
     webhook: NotRequired[Webhook | None]
+    """The HTTP request to send."""
     dispatch: NotRequired[Dispatch | None]
+    """The protocol and options of the target, as an alternative to `webhook`."""
     retry_policy: NotRequired[RetryPolicy]
+    """How failed attempts are retried."""
     timeout: NotRequired[str]
+    """The time limit of each attempt."""
     concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"]]
+    """What happens to a new run while an earlier one is unfinished. allow: it starts. forbid:
+    it is skipped. replace: it cancels the earlier run. queue: it waits.
+    """
     guarantee: NotRequired[Literal["at_least_once", "at_most_once", "effect_once"]]
-    """Delivery guarantee, which decides what happens if it is unknown whether an attempt took
-    effect.
+    """What happens if it is unknown whether an attempt took effect. at_least_once: it is
+    repeated. at_most_once: the run ends as unknown. effect_once: it is repeated only if
+    `webhook.status_url` reports that the target has not seen it.
     """
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
+    """Whether to run none, the latest or all of the missed fire times."""
     catch_up_window: NotRequired[str | None]
     """Missed fire times older than this duration are not caught up. Unlimited by default."""
     tags: NotRequired[dict[str, str]]
+    """Key-value pairs by which jobs are selected and grouped."""
     semaphores: NotRequired[list[str]]
     """Semaphores from which each run takes a permit, each by name or as namespace/name."""
     on_full: NotRequired[Literal["wait", "skip"]]
@@ -9455,12 +9714,13 @@ class Workflow(TypedDict):
     region_config: NotRequired[RegionConfig | None]
     """The regions in which the job may run, if several clusters share jobs."""
     window: NotRequired[str]
-    """Start window: the job may start up to this long after its fire time."""
+    """Start window (jitter): the job may start up to this long after its fire time."""
     window_start: NotRequired[Literal["drawn", "fixed"]]
     """When in its window the job starts: at a random moment for each fire time (drawn), or at
-    the fire time unless the load balancer moves it (fixed).
+    the fire time unless `chronosctl balance` moves it (fixed).
     """
     enabled: NotRequired[bool]
+    """Whether the job runs on its schedule."""
     id: str
     version: int
     created_at: str
@@ -9495,14 +9755,19 @@ class WorkflowDocument(TypedDict):
     """The user-editable fields of a workflow: its steps, their order, and job settings."""
 
     name: str
+    """The job's name, unique within its namespace."""
     namespace: NotRequired[str]
+    """The namespace that the job belongs to."""
     description: NotRequired[str]
+    """A free-text description."""
     schedule: NotRequired[str]
     """Schedule of the workflow, in the same format as a job's. By default it only runs
     manually.
     """
     timezone: NotRequired[str]
+    """The IANA time zone in which the schedule is evaluated."""
     dialect: NotRequired[Literal["debian", "quartz", "robfig", "kubernetes", "aws"]]
+    """The cron dialect in which the schedule is written."""
     dst: NotRequired[Literal["debian", "skip", "shift", "both"]]
     """How to handle fire times affected by a daylight saving time change."""
     starts_at: NotRequired[str | None]
@@ -9512,21 +9777,32 @@ class WorkflowDocument(TypedDict):
     calendar: NotRequired[str]
     """Name of the business calendar that the job follows."""
     on_closed: NotRequired[Literal["skip", "next", "previous"]]
-    """How to handle a fire time at which the job's calendar is closed."""
+    """What happens to a fire time at which the job's calendar is closed: it is skipped, or
+    moved to the next or previous open time.
+    """
     webhook: NotRequired[Webhook | None]
+    """The HTTP request to send."""
     dispatch: NotRequired[Dispatch | None]
+    """The protocol and options of the target, as an alternative to `webhook`."""
     retry_policy: NotRequired[RetryPolicy]
+    """How failed attempts are retried."""
     timeout: NotRequired[str]
     """Timeout for the whole workflow run, including delays and approvals."""
     concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"]]
+    """What happens to a new run while an earlier one is unfinished. allow: it starts. forbid:
+    it is skipped. replace: it cancels the earlier run. queue: it waits.
+    """
     guarantee: NotRequired[Literal["at_least_once", "at_most_once", "effect_once"]]
-    """Delivery guarantee, which decides what happens if it is unknown whether an attempt took
-    effect.
+    """What happens if it is unknown whether an attempt took effect. at_least_once: it is
+    repeated. at_most_once: the run ends as unknown. effect_once: it is repeated only if
+    `webhook.status_url` reports that the target has not seen it.
     """
     missed_run_policy: NotRequired[Literal["ignore", "execute_one", "execute_all"]]
+    """Whether to run none, the latest or all of the missed fire times."""
     catch_up_window: NotRequired[str | None]
     """Missed fire times older than this duration are not caught up. Unlimited by default."""
     tags: NotRequired[dict[str, str]]
+    """Key-value pairs by which jobs are selected and grouped."""
     semaphores: NotRequired[list[str]]
     """Semaphores from which each run takes a permit, each by name or as namespace/name."""
     on_full: NotRequired[Literal["wait", "skip"]]
@@ -9540,12 +9816,13 @@ class WorkflowDocument(TypedDict):
     region_config: NotRequired[RegionConfig | None]
     """The regions in which the job may run, if several clusters share jobs."""
     window: NotRequired[str]
-    """Start window: the job may start up to this long after its fire time."""
+    """Start window (jitter): the job may start up to this long after its fire time."""
     window_start: NotRequired[Literal["drawn", "fixed"]]
     """When in its window the job starts: at a random moment for each fire time (drawn), or at
-    the fire time unless the load balancer moves it (fixed).
+    the fire time unless `chronosctl balance` moves it (fixed).
     """
     enabled: NotRequired[bool]
+    """Whether the job runs on its schedule."""
     kind: NotRequired[Literal["workflow"]]
     inputs: NotRequired[dict[str, Any]]
     """The inputs that a run accepts, with their default values."""
@@ -9659,6 +9936,9 @@ class WorkflowSteps(TypedDict):
     nodes: dict[str, dict[str, Any]]
     """The workflow's steps, by ID."""
     edges: NotRequired[list[Edge]]
+    """The dependencies between steps. An edge can also be written as "extract -> load" or "load
+    -> report: failure".
+    """
     cleanup_timeout: NotRequired[str]
     """If set, a run that is cancelled or times out first runs its compensations and the steps
     after `complete` edges, for at most this long.
