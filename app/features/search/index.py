@@ -38,18 +38,23 @@ class TextIndex:
         """For each word, its texts, encoded as 2 * text number, plus 1 for a title match."""
         self._words = "\n"
         self._joined = 0
-        self._lengths = array("I")
+        self._weights = array("f")
         self._body_weights = array("f")
         self._embeddings = embeddings
         self._embedding_ids = array("I")
 
     def __len__(self) -> int:
-        return len(self._lengths)
+        return len(self._weights)
 
-    def add(self, title: str, body: str = "") -> int:
-        """Add a title and body to the index, and return the text's number."""
-        number = len(self._lengths)
-        self._lengths.append(len(title))
+    def add(
+        self, title: str, body: str = "", *, weight: float = 1.0, body_weight: float = BODY_WEIGHT
+    ) -> int:
+        """Add a title and body to the index, and return the text's number.
+
+        `weight` scales all keyword matches of the text, and `body_weight` those outside its title.
+        """
+        number = len(self._weights)
+        self._weights.append(weight / (1 + len(title) / LONG_TITLE))
         self._embedding_ids.append(
             self._embeddings.number(f"{' '.join(tokenize_text(title))}. {body}")
         )
@@ -59,7 +64,7 @@ class TextIndex:
         elsewhere = set(tokenize_text(body)) - in_title
         for word in elsewhere:
             self._postings[word].append(2 * number)
-        self._body_weights.append(BODY_WEIGHT / (1 + len(elsewhere) / LONG_TEXT))
+        self._body_weights.append(body_weight / (1 + len(elsewhere) / LONG_TEXT))
         return number
 
     def close(self) -> None:
@@ -90,7 +95,7 @@ class TextIndex:
             weight = float(np.log(1.0 + among / (np.count_nonzero(word_scores) + 0.5)))
             total += weight * word_scores
             weights += weight
-        total /= max(weights, 1e-6) * (1.0 + np.array(self._lengths, np.float32) / LONG_TITLE)
+        total *= np.array(self._weights, np.float32) / max(weights, 1e-6)
         if likeness is not None:
             embedding_ids = np.array(self._embedding_ids)
             embedding_ids[embedding_ids >= len(likeness)] = (

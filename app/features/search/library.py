@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from threading import Lock
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from app.features.search.destinations import PaletteDestination, palette_destinations
 from app.features.search.embeddings import EmbeddingStore
@@ -14,6 +14,13 @@ from app.features.search.schemas import ResultKind
 from app.features.templates.marketplace import BUILT_IN, CatalogEntry, catalogue
 from engine.model.templates.template import PublishedTemplate
 from engine.state.view import View
+
+SUMMARY_BODY_WEIGHT: Final = 0.9
+"""The weight of a word in a manual page's first paragraph, which says what the page is about."""
+SECTION_WEIGHT: Final = 0.75
+"""The weight of the rest of a page, so that a page about a topic ranks above a section on it."""
+REFERENCE_WEIGHT: Final = 0.8
+"""The weight of the reference chapter, which mentions every topic but explains few."""
 
 
 class LibraryEntry(NamedTuple):
@@ -48,7 +55,18 @@ class LibraryIndex:
                 _entry_for_template(shelf), f"template {newest.ref} {tags} {newest.description}"
             )
         for section in sections():
-            self._add(_entry_for_section(section), section.text)
+            self._add_section(section)
+
+    def _add_section(self, section: Section) -> None:
+        entry = _entry_for_section(section)
+        weight = REFERENCE_WEIGHT if section.name.startswith("reference/") else 1.0
+        if section.is_summary:
+            self.texts.add(
+                entry.title, section.text, weight=weight, body_weight=SUMMARY_BODY_WEIGHT
+            )
+        else:
+            self.texts.add(entry.title, section.text, weight=weight * SECTION_WEIGHT)
+        self.entries.append(entry)
 
     def _add(self, entry: LibraryEntry, body: str) -> None:
         self.texts.add(entry.title, body)

@@ -30,12 +30,16 @@ _MARKUP: Final = re.compile(r"!\[[^\]]*\]\([^)]*\)|\]\([^)]*\)|[`*|\[\]#]|-{3,}"
 
 
 class Section(NamedTuple):
-    """A heading of the manual and its text. `name` is the page's, such as targets/http."""
+    """A heading of the manual and its text. `name` is the page's, such as targets/http.
+
+    The first paragraph of a page is a section of its own, which has `is_summary` set.
+    """
 
     name: str
     page: str
     title: str
     text: str
+    is_summary: bool = False
 
 
 @cache
@@ -54,6 +58,22 @@ def find_page(name: str) -> Path | None:
     return pages().get(former.get(name, name))
 
 
+def section_text(text: str, anchor: str) -> str:
+    r"""Return the section of a page that has an anchor, with its subsections, or "" if none has.
+
+    >>> section_text("# Page\n## A, b\none\n### C\ntwo\n## D\nthree", "a-b")
+    '## A, b\none\n### C\ntwo'
+    """
+    prose = _CODE_BLOCK.sub(lambda example: " " * len(example[0]), text)
+    for heading in _HEADING.finditer(prose):
+        if re.sub(r"[^\w -]", "", heading[1]).lower().replace(" ", "-") == anchor:
+            level = heading[0].index(" ")
+            following = re.compile(rf"\n#{{1,{level}}} |\Z").search(prose, heading.end())
+            assert following is not None
+            return text[heading.start() : following.start()].rstrip()
+    return ""
+
+
 @cache
 def sections(folder: Path = FOLDER) -> tuple[Section, ...]:
     """Return all sections of all pages of the manual."""
@@ -67,5 +87,11 @@ def sections(folder: Path = FOLDER) -> tuple[Section, ...]:
 def _split_sections(name: str, text: str) -> Iterator[Section]:
     text = _CODE_BLOCK.sub(lambda example: example[0].replace("\n#", "\n #"), text)
     _, page, *parts = _HEADING.split(text)
+    summary, _, parts[0] = parts[0].strip().partition("\n\n")
+    yield Section(name, page, page, _strip_markup(summary), is_summary=True)
     for title, under in zip((page, *parts[1::2]), parts[::2], strict=True):
-        yield Section(name, page, title, " ".join(_MARKUP.sub(" ", under).split()))
+        yield Section(name, page, title, _strip_markup(under))
+
+
+def _strip_markup(text: str) -> str:
+    return " ".join(_MARKUP.sub(" ", text).split())
