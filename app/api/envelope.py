@@ -135,6 +135,12 @@ class Error(ResponseModel):
     message: str
     details: list[Detail]
     violations: NotRequired[Annotated[list[Violation], Field(default=[])]]
+    manual: NotRequired[
+        Annotated[
+            str,
+            Field(description="The section of the manual that helps, as `PAGE#ANCHOR`, if any."),
+        ]
+    ]
 
 
 class Envelope(ApiModel, Generic[D]):

@@ -9,6 +9,7 @@ import hashlib
 import json
 import logging
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from typing import Any, Final, Generic, TypeVar
 
 import orjson
@@ -133,6 +134,11 @@ def failure(
     error: dict[str, Any] = {"code": code, "message": message, "details": details}
     if broken := [violation.to_document() for violation in violations]:
         error["violations"] = broken
+    with suppress(OSError):  # a node that is out of file descriptors cannot import
+        from app.manual_links import error_topic
+
+        if topic := error_topic(code, message, details):
+            error["manual"] = topic
     extra = dict(headers or {})
     if code in _RETRIED:
         extra.setdefault("Retry-After", RETRY_AFTER_S)

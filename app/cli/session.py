@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Annotated, Final, NoReturn
 import typer
 
 from app.cli.logins import token_of
-from app.client.errors import ApiError, Unreachable
+from app.client.errors import ApiError, Unreachable, manual_topic
 from app.client.policy_warnings import collect_warnings, format_warning
 from app.config.environment import client_environment
 from app.formats.text import NotUnicode
@@ -93,10 +93,12 @@ def connected(
         print_notice(f"{message} [{error.code}]")
         for line in _detail_lines(error):
             print_notice(f"  {line}")
+        _print_manual_hint(error)
         raise typer.Exit(REFUSED) from None
     except Unreachable as error:
         print_notice(str(error))
         print_notice(f"  {remedy(error.reason)}")
+        _print_manual_hint(error)
         raise typer.Exit(NOT_REACHABLE) from None
     except InvalidDocument as error:
         for problem in error.problems:
@@ -110,6 +112,16 @@ def connected(
         # The URL or the document is so malformed that no request can be built.
         print_notice(f"cannot send a request to {url}: {error}")
         raise typer.Exit(WRONG_USAGE) from None
+
+
+def _print_manual_hint(error: ApiError | Unreachable) -> None:
+    if topic := manual_topic(error):
+        print_notice(f"  {manual_hint(topic)}")
+
+
+def manual_hint(topic: str) -> str:
+    """Return a hint with the command that prints a section of the manual."""
+    return f"for help, run: chronosctl manual '{topic}'"  # some shells expand an unquoted `#`
 
 
 def _detail_lines(error: ApiError) -> Iterator[str]:

@@ -4,4 +4,16 @@ from __future__ import annotations
 
 from app.sdk.chronos_client.errors import ApiError, Unreachable
 
-__all__ = ["ApiError", "Unreachable"]
+__all__ = ["ApiError", "Unreachable", "manual_topic"]
+
+
+def manual_topic(error: ApiError | Unreachable) -> str:
+    """Return the section of the manual that helps with a failed request, or "" if there is none.
+
+    It is not read from the response, because nodes of earlier releases do not send it.
+    """
+    from app.manual_links import UNREACHABLE, error_topic
+
+    if isinstance(error, Unreachable):
+        return UNREACHABLE
+    return error_topic(error.code, error.message, error.details)

@@ -9,11 +9,11 @@ from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 import streamlit as st
 
 from app.client.api import ApiClient
-from app.client.errors import ApiError, Unreachable
+from app.client.errors import ApiError, Unreachable, manual_topic
 from app.client.policy_warnings import collect_warnings, format_warning
 from app.config.environment import client_environment
 from app.console.cookie import session_cookie_name
-from app.console.widgets.format import clock, plain
+from app.console.widgets.format import clock, manual_link, plain
 from engine.core.ids import new_request_id
 from engine.guard.caller import ANONYMOUS
 
@@ -209,7 +209,8 @@ def show_failure(error: ApiError | Unreachable) -> None:
     if isinstance(error, ApiError):
         show_error(error)
     else:
-        st.error(f"**No response from the node.** {error.reason}", icon=":material/cloud_off:")
+        text = f"**No response from the node.** {error.reason}"
+        st.error(with_manual_link(text, error), icon=":material/cloud_off:")
 
 
 def show_error(error: ApiError) -> None:
@@ -223,7 +224,16 @@ def show_error(error: ApiError) -> None:
             break  # the message already describes this problem
         parts = [f"`{field}`" if field else "", plain(reason), plain(_hint_in_parentheses(detail))]
         lines.append(f"- {' '.join(filter(None, parts))}")
-    st.error("\n".join(lines), icon=":material/error:")
+    text = "\n".join(lines)
+    if not error.is_of_stranger:  # otherwise the link would lead to the login form
+        text = with_manual_link(text, error)
+    st.error(text, icon=":material/error:")
+
+
+def with_manual_link(text: str, error: ApiError | Unreachable) -> str:
+    """Add a link to the manual below an error's Markdown text, if a section helps with it."""
+    topic = manual_topic(error)
+    return f"{text}\n\n{manual_link(topic)}" if topic else text
 
 
 def _hint_in_parentheses(detail: Mapping[str, Any]) -> str:

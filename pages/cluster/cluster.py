@@ -13,7 +13,7 @@ import streamlit as st
 from app.client.errors import ApiError, Unreachable
 from app.console.page import Page
 from app.console.session import Console
-from app.console.widgets.format import clock, counted, plain
+from app.console.widgets.format import clock, counted, manual_link, plain
 from app.console.widgets.layout import card, header, unreachable
 
 if TYPE_CHECKING:
@@ -110,6 +110,12 @@ def _leader_after(console: Console, former: str) -> str:
     return former
 
 
+def _help_link(alarm: str) -> str:
+    from app.manual_links import alarm_topic
+
+    return f"({manual_link(alarm_topic(alarm), 'see the manual')})"
+
+
 @st.fragment(run_every="2s", key="cluster_live")
 def _live(console: Console) -> None:
     try:
@@ -119,18 +125,23 @@ def _live(console: Console) -> None:
         return
     history = status["history"]
     for alarm in status.get("alarms", []):
-        st.error(f"**{plain(status['node_id'])}**: {plain(alarm)}", icon=":material/error:")
+        st.error(
+            f"**{plain(status['node_id'])}**: {plain(alarm)} {_help_link(alarm)}",
+            icon=":material/error:",
+        )
     for failure in status.get("planning_faults", []):
         st.error(
             f"The job `{failure['job_id']}` cannot be scheduled, and is retried every "
-            f"minute: {plain(failure['error'])}. Other jobs are not affected.",
+            f"minute: {plain(failure['error'])}. Other jobs are not affected. "
+            + _help_link("job cannot be scheduled"),
             icon=":material/error:",
         )
     for step in status.get("clock_steps", [])[-1:]:
         st.warning(
             f"The clock was adjusted by {step['seconds']:+g} s while this node was the "
             f"leader, at {clock(step['at'], console.zone)}. Fire times that it jumped "
-            "over are treated as missed, and those that it repeats are not run again.",
+            "over are treated as missed, and those that it repeats are not run again. "
+            + _help_link("the clock jumped by"),
             icon=":material/schedule:",
         )
     dispatch = status.get("dispatch")

@@ -7,9 +7,9 @@ from typing import Any
 import pandas as pd
 import streamlit as st
 
-from app.client.errors import ApiError, Unreachable
+from app.client.errors import ApiError, Unreachable, manual_topic
 from app.console.session import Console
-from app.console.widgets.format import counted, fire_times, plain
+from app.console.widgets.format import counted, fire_times, manual_link, plain
 from app.console.widgets.layout import card
 from pages.jobs.plans import show_plan
 
@@ -23,6 +23,8 @@ def show_schedule_preview(console: Console, timing: dict[str, Any], identity: st
             for detail in error.details:
                 st.markdown(f":red[{plain(detail['reason'])}]")
                 st.caption(plain(detail.get("hint", "")))
+            if topic := manual_topic(error):
+                st.caption(manual_link(topic))
             return
         except Unreachable:
             st.caption("The node is not responding.")

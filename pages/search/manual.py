@@ -11,8 +11,9 @@ import streamlit as st
 
 from app.console.page import Page
 from app.console.session import Console
+from app.console.widgets.format import manual_link
 from app.console.widgets.layout import header
-from app.features.search.manual import CHAPTERS
+from app.features.search.manual import CHAPTERS, find_page, section_text
 
 PAGE = Page("Manual", ":material/menu_book:", 99, "Understand", hidden=True)
 DEFAULT_TOPIC: Final = "getting-started/tutorial"
@@ -23,11 +24,21 @@ _LINK: Final = re.compile(r"\[([^\]]+)\]\((?!https?://)([^)#]*)(#[^)]*)?\)")
 
 def render(console: Console) -> None:
     name = st.query_params.get("topic", DEFAULT_TOPIC)
-    page = console.client.read_manual(quote(name))
-    title, _, text = page["text"].partition("\n")
+    # The installed copy comes first, because help is also needed while the node is down.
+    if file := find_page(name):
+        name, text = f"{file.parent.name}/{file.stem}", file.read_text(encoding="utf-8")
+    else:
+        page = console.client.read_manual(quote(name))
+        name, text = page["name"], page["text"]
+    title, _, text = text.partition("\n")
     with header(title.removeprefix("# "), ""):
         pass
-    st.markdown(rewrite_links(text, page["name"]))
+    # Streamlit does not scroll to an anchor reliably, so a section is shown by itself.
+    if section := section_text(text, st.query_params.get("section", "")):
+        st.markdown(rewrite_links(section.replace("](#", f"](../{name}.md#"), name))
+        st.markdown(manual_link(name, "Read the whole page"))
+    else:
+        st.markdown(rewrite_links(text, name))
 
 
 def rewrite_links(text: str, name: str) -> str:
@@ -35,7 +46,7 @@ def rewrite_links(text: str, name: str) -> str:
 
     >>> text = "[there](../getting-started/install.md#disk), [why](../adr/0001.md)"
     >>> rewrite_links(text, "getting-started/tutorial")
-    '[there](manual?topic=getting-started/install), why'
+    '[there](manual?topic=getting-started/install&section=disk), why'
     """
 
     def to_page(link: re.Match[str]) -> str:
@@ -45,6 +56,6 @@ def rewrite_links(text: str, name: str) -> str:
         path = posixpath.normpath(posixpath.join(posixpath.dirname(name), file))
         section, _, page = path.partition("/")
         is_page = section in CHAPTERS and page.endswith(".md")
-        return f"[{label}](manual?topic={path.removesuffix('.md')})" if is_page else label
+        return manual_link(path.removesuffix(".md") + (part or ""), label) if is_page else label
 
     return _LINK.sub(to_page, _PICTURE.sub("", text))

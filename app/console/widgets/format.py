@@ -37,6 +37,11 @@ def plain(text: str | None) -> str:
     return _MARKDOWN_CHARACTERS.sub(r"\\\1", " ".join((text or "").split()))
 
 
+def manual_link(topic: str, label: str = "See the manual") -> str:
+    """Return a Markdown link to a page or section of the manual."""
+    return f"[{label}](manual?topic={topic.replace('#', '&section=')})"
+
+
 def clock(text: str | None, zone: str = "UTC") -> str:
     """Format a timestamp in a time zone, to the second. Return a dash if there is none.
 

@@ -10,8 +10,8 @@ from typing import Any, Final
 import streamlit as st
 
 from app.client.errors import ApiError, Unreachable
-from app.console.session import Console
-from app.console.widgets.format import plain
+from app.console.session import Console, with_manual_link
+from app.console.widgets.format import manual_link, plain
 
 DEMO_HISTORY: Final = "90d"
 TALL_PX: Final = 480
@@ -109,7 +109,8 @@ def unreachable(error: Unreachable) -> None:
     """Show a notice that the node is unreachable, and retry automatically."""
     with st.container(border=True, key="unreachable"):
         st.markdown(":material/cloud_off: **The node is not responding**")
-        st.caption(f"{error.url}: {error.reason}. Trying again every few seconds.")
+        text = f"{error.url}: {error.reason}. Trying again every few seconds."
+        st.caption(with_manual_link(text, error))
     _retry()
 
 
@@ -117,18 +118,21 @@ def show_invalid_key(error: ApiError) -> None:
     """Show a notice that the node rejected the console's API key, and how to fix it."""
     with st.container(border=True, key="no_key"):
         st.markdown(f":material/lock: **{plain(error.message)}**")
-        st.caption(
+        text = (
             "The console authenticates with the key in the environment variable "
             "CHRONOS_API_KEY. Set it to one of the keys under `auth` in the node's "
             "configuration, and restart the console."
         )
+        st.caption(with_manual_link(text, error))
 
 
 def not_permitted(message: str, remedy: str) -> None:
     """Show which permission the user is missing for this page, and who can grant it."""
+    from app.manual_links import error_topic
+
     with st.container(border=True, key="not_permitted"):
         st.markdown(f":material/lock: **{plain(message)}**")
-        st.caption(f"{plain(remedy)}.")
+        st.caption(f"{plain(remedy)}.\n\n{manual_link(error_topic('FORBIDDEN'))}")
 
 
 @st.fragment(run_every="3s")

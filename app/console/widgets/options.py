@@ -9,7 +9,7 @@ from typing import Any
 import streamlit as st
 
 from app.console.session import Console
-from app.console.widgets.format import plain
+from app.console.widgets.format import manual_link, plain
 from app.console.widgets.references import has_scheme, reference_choices
 from app.console.widgets.schema_form import schema_form
 from engine.model.resource import CONNECTION
@@ -72,7 +72,10 @@ def options_form(
         if CONNECTION in fields and CONNECTION not in without and console.may("connection:create"):
             console.link("New connection", "resources", new=CONNECTION)
     if protocol["lacks"]:
-        st.warning(plain(protocol["lacks"]), icon=":material/extension_off:")
+        from app.manual_links import MISSING_EXTRA
+
+        text = f"{plain(protocol['lacks'])}\n\n{manual_link(MISSING_EXTRA)}"
+        st.warning(text, icon=":material/extension_off:")
     for name, text in typed.errors:
         if name.partition(".")[0] not in fields:
             st.markdown(f":red[:material/error: {plain(f'{name} {text}'.strip())}]")

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final
 import typer
 
 from app.cli.output import Output, OutputOption, columns_of, fields, rows, show, write
-from app.cli.session import connected, refuse
+from app.cli.session import connected, manual_hint, refuse
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -48,7 +48,7 @@ def status(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     nodes = [node | {"clock": _clock(node)} for node in data["nodes"]]
     # The last column is added separately, because `rows` truncates long cells.
     table = columns_of([*zip(rows(nodes, COLUMNS), ["TASKS", *map(_tasks, nodes)], strict=True)])
-    show(data, output, [*fields(plain), *_alarms(data), "", *table])
+    show(data, output, [*fields(plain), *_alarm_lines(data), "", *table])
 
 
 def _clock(node: dict[str, Any]) -> str:
@@ -81,6 +81,15 @@ def _dispatch_summary(dispatch: types.DispatchStatus) -> str:
     if dispatch["queued"]:
         summary += f", {dispatch['queued']} queued, longest wait {dispatch['longest_wait_s']:g} s"
     return summary
+
+
+def _alarm_lines(status: types.ClusterStatus) -> Iterator[str]:
+    """Yield each alarm, followed by the command that shows the manual's section about it."""
+    for alarm in _alarms(status):
+        from app.manual_links import alarm_topic
+
+        yield alarm
+        yield f"  {manual_hint(alarm_topic(alarm))}"
 
 
 def _alarms(status: types.ClusterStatus) -> Iterator[str]:

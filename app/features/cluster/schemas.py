@@ -189,6 +189,18 @@ class ClusterStatus(ResponseModel):
             ),
         ]
     ]
+    alarm_manual: NotRequired[
+        Annotated[
+            dict[str, str],
+            Field(
+                default={},
+                description=(
+                    "The section of the manual that helps with each alarm, as `PAGE#ANCHOR`, by "
+                    "the alarm's text."
+                ),
+            ),
+        ]
+    ]
     traces: NotRequired[
         Annotated[
             TracesStatus | None,

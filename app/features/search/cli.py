@@ -46,10 +46,21 @@ def manual(
     name: Annotated[
         str,
         typer.Argument(
-            help="Name of the manual page as shown by `search`, such as getting-started/install."
+            help=(
+                "Name of the manual page as shown by `search`, such as getting-started/install. "
+                "To print one section, add its anchor, as in getting-started/install#extras."
+            )
         ),
     ],
 ) -> None:
     """Print a page of the manual as Markdown."""
-    with connected(context) as client:
-        write(client.read_manual(quote(name))["text"])
+    from app.features.search.manual import find_page, section_text
+
+    name, _, anchor = name.partition("#")
+    # The installed copy comes first, because help is also needed without a node or a login.
+    if file := find_page(name):
+        text = file.read_text(encoding="utf-8")
+    else:
+        with connected(context) as client:
+            text = client.read_manual(quote(name))["text"]
+    write(section_text(text, anchor) or text)

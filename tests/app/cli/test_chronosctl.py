@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shlex
 import socket
 from collections.abc import Iterator
 from pathlib import Path
@@ -218,6 +219,18 @@ def test_cluster_status_shows_alarms(
     assert "+90.000 s  0.1.0" in output
     assert f"failing: {', '.join(tasks)}" in output
     assert "10 of 10 slots in use, 3 queued, longest wait 4.5 s" in output
+    assert "chronosctl manual 'operations/troubleshooting#jobs-and-workers'" in output
+    topics = json_output(run("cluster", "status", "-o", "json"))["alarm_manual"]
+    assert list(topics) == alarms["alarms"]
+
+
+def test_an_error_names_a_section_that_can_be_read_without_a_node(run: Run) -> None:
+    result = run("job", "explain", "61 * * * *")
+    assert (result.exit_code, result.stdout) == (1, "")
+    command = shlex.split(result.stderr.partition("for help, run: chronosctl")[2])
+    section = run("--url", "http://127.0.0.1:9", *command).stdout
+    assert section.startswith("### A schedule is invalid\n")
+    assert "\n#" not in section
 
 
 @pytest.mark.parametrize("word", ["join", "leave"])

@@ -26,6 +26,7 @@ async def test_health_reports_whether_the_node_can_serve(
     response = await client.get("/health")
     assert response.status_code == 503
     assert response.json()["error"]["code"] == "NO_LEADER"
+    assert response.json()["error"]["manual"] == "operations/troubleshooting#there-is-no-leader"
 
 
 async def test_health_reports_a_clock_that_delays_schedules(

@@ -46,6 +46,7 @@ def test_alarms_clock_offsets_and_clock_steps_are_shown(node: PageNode) -> None:
     node.set_status(PEERS, alarms=[alarm], clock_steps=[step])
     app = node.pages.open("cluster.cluster")
     assert plain(alarm) in app.error[0].value
+    assert "(manual?topic=operations/recovery&section=disk-failures)" in app.error[0].value
     assert "The clock was adjusted by -90 s while this node was the leader" in app.warning[0].value
     assert list(app.dataframe[0].value["clock"]) == ["+0.000 s", "-1.500 s", "–"]
 
