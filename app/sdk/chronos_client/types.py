@@ -1764,6 +1764,10 @@ class ClusterStatus(TypedDict):
     """Whether this node is on standby, and so runs no jobs until it is released."""
     alarms: NotRequired[list[str]]
     """Problems on this node that need an operator's attention, one sentence each."""
+    alarm_manual: NotRequired[dict[str, str]]
+    """The section of the manual that helps with each alarm, as `PAGE#ANCHOR`, by the alarm's
+    text.
+    """
     traces: NotRequired[TracesStatus | None]
     """Statistics of the run traces that this node exported. Null if trace export is off."""
     planning_faults: NotRequired[list[dict[str, str]]]
