@@ -16,7 +16,7 @@ from tests.bench.add import batch_creation
 from tests.bench.airflow import airflow_executable, compare_with_airflow
 from tests.bench.anomalies import anomalies
 from tests.bench.brokers import messages
-from tests.bench.burst import burst, policy_overhead
+from tests.bench.burst import burst, burst_scaling, policy_overhead
 from tests.bench.canaries import canaries
 from tests.bench.capacity import capacity
 from tests.bench.claims import claims
@@ -58,6 +58,7 @@ BENCHES: dict[str, Callable[[bool], Iterator[Row]]] = {
     "brokers": lambda quick: messages(2_000, is_quick=True) if quick else messages(10_000),
     "burst-1000": lambda _quick: burst(1_000),
     "burst-10000": lambda _quick: burst(10_000),
+    "burst-scaling": lambda _quick: burst_scaling(10_000, 100_000),
     "policies": lambda quick: policy_overhead(10_000, 1 if quick else 5),
     "shares": lambda quick: shares(2_000, 1) if quick else shares(10_000, 5),
     "workflows": lambda quick: workflows(50, 500) if quick else workflows(1_000, 10_000),
@@ -103,6 +104,7 @@ SLOW = {
     "anomalies",
     "brokers",
     "burst-10000",
+    "burst-scaling",
     "canaries",
     "demo",
     "depots",

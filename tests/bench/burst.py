@@ -1,4 +1,4 @@
-"""Benchmark of many jobs due in the same second on one node, measured at the target."""
+"""Benchmark of many jobs due in the same second, measured at the target."""
 
 from __future__ import annotations
 
@@ -6,16 +6,17 @@ import tempfile
 import time
 from collections.abc import Iterator
 from datetime import UTC, datetime
+from itertools import pairwise
 from pathlib import Path
 from statistics import median, quantiles
 from typing import NamedTuple
 
-from tests.bench.load import cpu_s
+from tests.bench.load import Document, add, cpu_s
 from tests.bench.sink import Sink
 from tests.bench.table import Row
-from tests.kit.cluster import Cluster, Node
+from tests.kit.cluster import Node, cluster, wait_for
 
-ARRIVALS_S = 45.0
+ARRIVALS_S = 120.0
 DUPLICATE_WAIT_S = 0.5  # how long to wait for duplicate deliveries
 RULES = 100
 
@@ -27,6 +28,8 @@ class Burst(NamedTuple):
     different: int
     cpu_s: float
     added_s: float
+    recorded_s: float
+    """When the leader's history had all runs, in seconds after the due time."""
 
     @property
     def middle(self) -> float:
@@ -42,19 +45,19 @@ class Burst(NamedTuple):
 def _add(node: Node, url: str, count: int, due: int) -> float:
     """Create jobs that are due at Unix time `due`, and return the seconds that it took."""
     due_text = datetime.fromtimestamp(due, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
-    documents = [
-        {
-            "name": f"b{k}",
+
+    def job(number: int) -> Document:
+        webhook = {"url": f"{url}/j/{number}", "method": "POST", "body": "{}"}
+        return {
+            "name": f"b{number}",
             "schedule": f"@at {due_text}",
-            "webhook": {"url": f"{url}/j/{k}", "method": "POST", "body": "{}"},
+            "webhook": webhook,
             "enabled": True,
         }
-        for k in range(count)
-    ]
-    begun = time.monotonic()
-    node.request("POST", "/api/v1/jobs/batch", json={"jobs": documents})
-    assert time.time() < due - 1, "the batch was not in ahead of the due second"
-    return time.monotonic() - begun
+
+    took = add(node, 0, count, job)
+    assert time.time() < due - 1, "the jobs were not in ahead of the due second"
+    return took
 
 
 def _add_policy(node: Node, count: int) -> None:
@@ -67,29 +70,34 @@ def _add_policy(node: Node, count: int) -> None:
     node.request("POST", "/api/v1/policies", json=policy)
 
 
-def _burst(count: int, rules: int = 0) -> Burst:
-    with tempfile.TemporaryDirectory() as folder, Sink() as sink:
-        cluster = Cluster(Path(folder), 1)
-        node = cluster.nodes[0]
-        try:
-            cluster.start()
-            if rules:
-                _add_policy(node, rules)
-            due = int(time.time()) + 5 + count // 1500
-            added = _add(node, sink.url, count, due)
-            time.sleep(max(0.0, due - 0.5 - time.time()))
-            cpu = cpu_s(node)
-            end = due + ARRIVALS_S
-            while sink.count() < count and time.time() < end:
-                time.sleep(0.05)
-            time.sleep(DUPLICATE_WAIT_S)
-            cpu = cpu_s(node) - cpu
-            arrivals = sink.arrivals()
-        finally:
-            node.stop()
+def _burst(count: int, rules: int = 0, size: int = 1) -> Burst:
+    with (
+        tempfile.TemporaryDirectory() as folder,
+        Sink() as sink,
+        cluster(Path(folder), size) as nodes,
+    ):
+        leader = nodes.leader()
+        if rules:
+            _add_policy(leader, rules)
+        due = int(time.time()) + 5 + count // 1500
+        added = _add(leader, sink.url, count, due)
+        time.sleep(max(0.0, due - 1 - time.time()))
+        cpu = sum(map(cpu_s, nodes.nodes))
+        while sink.count() < count and time.time() < due + ARRIVALS_S:
+            time.sleep(0.05)
+        wait_for(lambda: _succeeded(leader) == count, what="all runs are recorded")
+        recorded = time.time() - due
+        time.sleep(DUPLICATE_WAIT_S)
+        cpu = sum(map(cpu_s, nodes.nodes)) - cpu
+        arrivals = sink.arrivals()
     assert len(arrivals) > 1, "nothing arrived"
     different = len({path for _at, path in arrivals})
-    return Burst(sorted(arrived - due for arrived, _path in arrivals), different, cpu, added)
+    late = sorted(arrived - due for arrived, _path in arrivals)
+    return Burst(late, different, cpu, added, recorded)
+
+
+def _succeeded(node: Node) -> int:
+    return int(node.request("GET", "/api/v1/executions?status=success&limit=1")["total"])
 
 
 def burst(count: int) -> Iterator[Row]:
@@ -103,6 +111,24 @@ def burst(count: int) -> Iterator[Row]:
     yield Row(f"{name}: lateness p50 / p99", f"{result.middle:.3f} / {result.most:.3f} s")
     yield Row(f"{name}: CPU of the node a POST", f"{result.cpu_s / arrived * 1e6:,.0f} us")
     yield Row(f"{name}: added by one batch", f"{result.added_s:.2f} s")
+
+
+def burst_scaling(*counts: int) -> Iterator[Row]:
+    """Compare bursts of several sizes on three nodes, and the rates as their backlog shrinks."""
+    for count in counts:
+        name, result = f"{count:,} jobs due at once, three nodes", _burst(count, size=3)
+        lost = f"{count - result.different} / {len(result.late) - result.different}"
+        times = f"{result.late[-1]:.1f} / {result.recorded_s:.1f} / {result.cpu_s:.1f} s"
+        rates = [
+            count / 4 / (end - start)
+            for start, end in pairwise(quantiles(result.late, n=4) + result.late[-1:])
+        ]
+        yield Row(f"{name}: missed / double", lost)
+        yield Row(f"{name}: all sent / all recorded / CPU", times)
+        yield Row(
+            f"{name}: POSTs per second in the last three quarters",
+            " / ".join(f"{rate:,.0f}" for rate in rates),
+        )
 
 
 def policy_overhead(count: int, rounds: int) -> Iterator[Row]:
