@@ -41,6 +41,7 @@ JOBS_EVERY_US: Final = 30 * SECOND_US  # a job's last run changes without an edi
 JOBS_EARLY_US: Final = 60 * SECOND_US  # after a start the state is still being restored
 JOBS_EARLY_EVERY_US: Final = 4 * SECOND_US
 JOBS_PAUSE_FACTOR: Final = 9  # pause after a jobs export, as a multiple of its duration: 10% CPU
+JOBS_PATIENCE_US_MAX: Final = 60 * SECOND_US  # the longest wait for a quiet round
 PRUNE_EVERY_US: Final = 3600 * SECOND_US
 PRUNE_RETRY_US: Final = 20 * SECOND_US
 ALARM_FAILURES: Final = 3  # consecutive, so that a restart or an election raises no alarm
@@ -300,7 +301,7 @@ class Exporter:
             wait_us = 0
         if now - self._jobs_at < max(wait_us, JOBS_PAUSE_FACTOR * self._jobs_took_us):
             return
-        patience_us = JOBS_PAUSE_FACTOR * self._jobs_took_us
+        patience_us = min(JOBS_PAUSE_FACTOR * self._jobs_took_us, JOBS_PATIENCE_US_MAX)
         deferrals_max = patience_us // (self._interval_s * SECOND_US) + (
             changes == self._job_changes
         )
