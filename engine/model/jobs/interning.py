@@ -9,7 +9,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from enum import Enum
-from operator import attrgetter
+from itertools import compress
+from operator import attrgetter, is_not
 from typing import Any, Final
 
 from msgspec import NODEFAULT
@@ -34,13 +35,14 @@ class _FieldInterner:
             field for field in fields(kind) if field.name not in unlike and not _is_enum(field)
         ]
         self._values: Callable[[Value], tuple[Any, ...]] = attrgetter(*(f.name for f in shared))
-        self._fields = [(field.name, _initial_cache(field), _default(field)) for field in shared]
+        self._caches = [(field.name, _initial_cache(field)) for field in shared]
+        self._defaults = [_default(field) for field in shared]
 
     def share(self, value: Value) -> None:
         """Replace, in place, each field value that equals one seen before."""
-        for current, (name, cache, default) in zip(self._values(value), self._fields, strict=True):
-            if current is default:
-                continue
+        values = self._values(value)
+        is_set = map(is_not, values, self._defaults)  # most are not, so they are skipped in C
+        for current, (name, cache) in compress(zip(values, self._caches, strict=True), is_set):
             key = tuple(current.items()) if type(current) is dict else current
             interned = cache.get(key)
             if interned is None:
