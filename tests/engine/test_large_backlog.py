@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from app.features.executions.queries import page_of_runs
 from app.features.notifications.alerts import ongoing_alerts
 from app.node import health
 from engine.core.clock import SECOND_US, SystemClock
@@ -186,3 +187,16 @@ def test_the_backlog_of_one_job_raises_one_alert(backlog: Backlog) -> None:
     backlog.store.apply(RecordTargets(epoch=backlog.view.epoch, opened=(circuit,), closed=()))
     alerts = ongoing_alerts(backlog.view, (), list, {}, backlog.store.now_us())
     assert [alert.execution_id for alert in alerts] == backlog.ids[-1:]
+
+
+async def test_a_page_of_open_runs_looks_up_only_the_jobs_that_it_shows() -> None:
+    backlog = Backlog()
+    view = backlog.view
+    view.job, view.sent_by = (
+        backlog._counted(get, lambda _: 1) for get in (view.job, view.sent_by)
+    )
+    history = SimpleNamespace(executions=lambda **_: ([], None, 0))
+    services: Any = SimpleNamespace(view=view, queries=history)
+    page = await page_of_runs(services, job_id=None, statuses=None, limit=BOUND, cursor=None)
+    assert (len(page["executions"]), page["total"]) == (BOUND, RUNS)
+    assert backlog.reads == RUNS + BOUND  # one copy of the list, and the jobs of the page

@@ -5,6 +5,8 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Sequence
 from functools import partial
+from heapq import nlargest
+from operator import attrgetter
 from typing import TYPE_CHECKING, Final, cast
 
 from starlette.concurrency import run_in_threadpool
@@ -29,6 +31,7 @@ if TYPE_CHECKING:
 POLL_S: Final = 0.02
 HISTORY_WAIT_S: Final = 5.0
 _OPEN: Final = "open"
+_order: Final = attrgetter("scheduled_us", "id")
 
 
 async def page_of_job(
@@ -86,23 +89,17 @@ async def page_of_runs(
     if cursor is not None and not in_history:
         since, identity = decode_cursor(cursor[len(_OPEN) :], (int, str))
         position = (since, identity)
-    rows = []
-    for execution in view.open_executions(job_id):
-        if statuses is not None and execution.status.value not in statuses:
-            continue
-        if since_us is not None and execution.scheduled_us < since_us:
-            continue
-        if until_us is not None and execution.scheduled_us >= until_us:
-            continue
-        job = view.job(execution.job_id)
-        if namespace is not None and (job is None or job.namespace != namespace):
-            continue
-        name = f"{job.name if job else ''} {execution.id}".casefold()
-        if not all(term in name for term in words):
-            continue
-        rows.append((execution.scheduled_us, execution.id, execution, view.sent_by(execution)))
-    rows.sort(key=lambda row: row[:2], reverse=True)
-    total_open = len(rows)
+    runs = view.open_executions(job_id)
+    # There may be 100,000 open runs, so each filter is applied only if it is given.
+    if statuses is not None:
+        runs = [run for run in runs if run.status in statuses]
+    if since_us is not None:
+        runs = [run for run in runs if run.scheduled_us >= since_us]
+    if until_us is not None:
+        runs = [run for run in runs if run.scheduled_us < until_us]
+    if namespace is not None or words:
+        runs = [run for run in runs if _matches(run, view.job(run.job_id), namespace, words)]
+    total_open = len(runs)
     query_history = partial(
         services.queries.executions,
         job_id=job_id,
@@ -114,13 +111,15 @@ async def page_of_runs(
     )
     documents_shown: list[ExecutionShape] = []
     if not in_history:
-        ahead = [row for row in rows if position is None or row[:2] < position][offset:]
-        documents_shown = [describe_execution(row[2], row[3]) for row in ahead[:limit]]
+        if position is not None:
+            runs = [run for run in runs if _order(run) < position]
+        ahead = nlargest(offset + limit + 1, runs, key=_order)[offset:]
+        documents_shown = [describe_execution(run, view.sent_by(run)) for run in ahead[:limit]]
         if len(ahead) >= limit:
             last = ahead[limit - 1]
             _, _, total = await run_in_threadpool(query_history, limit=1)
             has_more = len(ahead) > limit or total > 0
-            following = _OPEN + encode_cursor(last[0], last[1]) if has_more else None
+            following = _OPEN + encode_cursor(*_order(last)) if has_more else None
             return {
                 "executions": documents_shown,
                 "total": total_open + total,
@@ -138,6 +137,14 @@ async def page_of_runs(
         "list[ExecutionShape]", finished
     )
     return {"executions": executions, "total": total_open + total, "next_cursor": following}
+
+
+def _matches(run: Execution, job: Job | None, namespace: str | None, words: Sequence[str]) -> bool:
+    """Return whether an open run is in a namespace, and its job's name or its ID has all words."""
+    if namespace is not None and (job is None or job.namespace != namespace):
+        return False
+    text = f"{job.name if job else ''} {run.id}".casefold()
+    return all(word in text for word in words)
 
 
 async def find_job_execution(services: Services, ref: str, execution_id: str) -> ExecutionDetail:
