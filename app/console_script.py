@@ -17,7 +17,8 @@ from app.console.login import (
     show_missing_permission,
     sync_session_cookie,
 )
-from app.console.navigation import SECTIONS, ConsolePage, find_pages, is_offered
+from app.console.menu import Menu
+from app.console.navigation import ConsolePage, find_pages
 from app.console.session import Console, connect, show_error, sync_browser_url
 from app.console.together.presence import show_presence
 from app.console.widgets.browser_history import install_back_button_handler
@@ -37,35 +38,36 @@ def main() -> None:
     targets: dict[str, Any] = {}
     console = Console(connect(), targets)
     knows = is_authenticated(console)
-    menu: dict[str, list[Any]] = {section: [] for section in SECTIONS}
     for entry in discovered:
-        page = st.Page(
+        targets[entry.path] = st.Page(
             functools.partial(draw, entry, console),
             title=entry.page.title,
             icon=entry.page.icon,
             url_path=entry.path,
             default=entry.path == "overview",
-            visibility="visible" if is_offered(entry.page, console) else "hidden",
         )
-        targets[entry.path] = page
-        menu[entry.page.section].append(page)
-    sections: dict[str, Any] = {section: pages for section, pages in menu.items() if pages}
-    chosen = st.navigation(sections, expanded=True, position="sidebar" if knows else "hidden")
+    chosen = st.navigation(list(targets.values()), position="hidden")
     sync_session_cookie()
     if not knows:
         st.html(STYLE)
         login_page(console)
         return
+    current = next(entry for entry in discovered if targets[entry.path] is chosen)
+    menu = Menu(console, discovered, targets, current)
     with st.sidebar:
         palette(console)
+        menu.show_entries()
         console.choose_zone()
         account_menu(console)
+        if "manual" in targets:
+            st.page_link(targets["manual"], width="stretch")
         sidebar_footer(console)
         install_back_button_handler()
     st.html(STYLE)
     console.show_flash()
     sync_browser_url(chosen.url_path)
     show_presence(chosen.url_path, st.query_params)
+    menu.show_tabs()
     chosen.run()
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import importlib
 from collections.abc import Callable, Container
 from dataclasses import dataclass
+from typing import Final
 
 from streamlit.string_util import validate_icon_or_emoji
 
@@ -12,12 +13,28 @@ from app.console.page import Page
 from app.console.session import Console
 from app.feature import features
 
-SECTIONS = ("", "Operate", "Build", "Understand", "Platform", "Govern")
+MENU: Final = {
+    "Overview": ":material/space_dashboard:",
+    "Jobs": ":material/list_alt:",
+    "Workflows": ":material/account_tree:",
+    "Runs": ":material/history:",
+    "Alerts": ":material/notifications:",
+    "Events": ":material/bolt:",
+    "Insights": ":material/insights:",
+    "SQL": ":material/database:",
+    "Reports": ":material/summarize:",
+    "Marketplace": ":material/storefront:",
+    "Cluster": ":material/hub:",
+    "Settings": ":material/settings:",
+}
+"""The menu's entries and their icons. A new feature gets a tab in one of them, not an entry."""
+SECTIONS: Final = (*MENU, "")
+"""The sections that a page can name. A hidden page that belongs to no entry names none."""
 
 
 @dataclass(frozen=True, slots=True)
 class ConsolePage:
-    """A page's URL path, its menu entry, and the function that renders it."""
+    """A page's URL path, its metadata, and the function that renders it."""
 
     path: str
     page: Page
@@ -52,8 +69,8 @@ def _check_page(entry: ConsolePage, taken_paths: Container[str]) -> None:
     """Raise an exception for a page that would break the menu, and so every other page."""
     if entry.path in taken_paths:
         raise ValueError(f"another page already has the URL /{entry.path}; rename the module")
-    if entry.page.section not in SECTIONS:
-        raise ValueError(f"the page's section must be one of {SECTIONS}")
+    if entry.page.section not in (SECTIONS if entry.page.hidden else MENU):
+        raise ValueError(f"the page's section must be one of {', '.join(MENU)}")
     if not entry.page.title.strip() or not isinstance(entry.page.order, int):
         raise ValueError("the page needs a title, and an integer as its order")
     validate_icon_or_emoji(entry.page.icon)

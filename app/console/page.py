@@ -9,10 +9,18 @@ from dataclasses import dataclass
 class Page:
     """Metadata of a console page. The page's URL path is the name of its module.
 
-    A `hidden` page has no menu entry, and is reached by a link with parameters. `keywords` are
-    extra search terms for the command palette, and `kinds` are the resource kinds that the page
-    covers. The menu entry is also left out for users who do not have the permission `needs` in any
-    namespace and, for a page marked `with_logins`, while authentication is off.
+    Attributes:
+        title: the label of the page's tab.
+        icon: a Streamlit icon, such as ":material/note:".
+        order: the position of the tab.
+        section: the menu entry that the page is a tab of, such as "Jobs" or "Settings".
+        hidden: whether the page has no tab, and is reached by a link with parameters.
+        keywords: extra search terms for the command palette.
+        kinds: the resource kinds that the page covers.
+        needs: a permission. Users who do not have it in any namespace get no tab.
+        with_logins: whether there is no tab while authentication is off.
+        tab_once_used: resource kinds. The page is listed under "More" until there is a resource of
+            one of them.
     """
 
     title: str
@@ -24,3 +32,4 @@ class Page:
     kinds: tuple[str, ...] = ()
     needs: str = ""
     with_logins: bool = False
+    tab_once_used: tuple[str, ...] = ()

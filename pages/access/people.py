@@ -8,6 +8,7 @@ import streamlit as st
 
 from app.console.page import Page
 from app.console.session import Console
+from app.console.widgets.format import manual_link
 from app.console.widgets.layout import header
 from pages.access.keys import keys
 from pages.access.members import members
@@ -15,17 +16,24 @@ from pages.access.owners import owners
 from pages.access.roles import roles
 
 PAGE = Page(
-    "People",
+    "Access",
     ":material/group:",
     0,
-    "Govern",
-    with_logins=True,
-    keywords="users teams roles permissions access accounts passwords api keys who can owners",
+    "Settings",
+    keywords="users teams roles permissions access accounts passwords api keys who can owners "
+    "people invite",
 )
 PEOPLE: Final = "People"
 ROLES: Final = "Roles"
 KEYS: Final = "Keys"
 OWNERS: Final = "Owners"
+LOGINS_OFF: Final = (
+    "**Logins are off,** so everyone who can open this console is an administrator, and the access "
+    "that you give here has no effect yet. To turn logins on, restart the node with "
+    "`CHRONOS_AUTH__TYPE=api_key`, and log in as `admin` with the password in the file "
+    "`admin-password` in its data directory. "
+    + manual_link("security/users-and-roles#log-in-for-the-first-time")
+)
 
 
 def render(console: Console) -> None:
@@ -35,7 +43,7 @@ def render(console: Console) -> None:
         if is_admin
         else "the API keys of your programs"
     )
-    with header("People", about):
+    with header("Access", about):
         view = KEYS
         if is_admin:
             view = st.segmented_control(
@@ -47,6 +55,8 @@ def render(console: Console) -> None:
                 key="people_view",
                 bind="query-params",
             )
+    if not console.person:
+        st.warning(LOGINS_OFF, icon=":material/lock_open:")
     if view == PEOPLE:
         members(console)
     elif view == ROLES:

@@ -21,7 +21,7 @@ from app.console.widgets.layout import card, confirm_button, empty_state, first_
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page("Smart schedules", ":material/schedule:", 1, "Understand")
+PAGE = Page("Recommendations", ":material/schedule:", 0, "Insights", keywords="smart schedules")
 VIEWS = ["One job", "Crowded minutes"]
 JOBS_MAX = 1000
 ADVICE_COMMENT_PREFIX = "advice: "
@@ -29,7 +29,7 @@ ADVICE_COMMENT_PREFIX = "advice: "
 
 
 def render(console: Console) -> None:
-    with header("Smart schedules", "suggested from past runs, tested on later ones"):
+    with header("Recommendations", "suggested from past runs, tested on later ones"):
         pass
     view = st.segmented_control(
         "View", VIEWS, default=VIEWS[0], key="schedules_view", bind="query-params", required=True

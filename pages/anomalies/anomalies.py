@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 PAGE = Page(
-    "Anomalies", ":material/troubleshoot:", 0, "Understand", keywords="slower slow unusual outlier"
+    "Anomalies", ":material/troubleshoot:", 1, "Insights", keywords="slower slow unusual outlier"
 )
 STATES = ["open", "acknowledged", "muted", "resolved"]
 COLORS = ["red", "orange", "gray", "green"]

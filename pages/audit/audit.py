@@ -26,10 +26,10 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 PAGE = Page(
-    "Audit",
+    "Audit log",
     ":material/policy:",
-    30,
-    "Govern",
+    4,
+    "Settings",
     needs="admin:audit",
     keywords="who changed history log proof evidence legal hold",
 )
@@ -48,7 +48,7 @@ _KIND: Final = re.compile(r"^([a-z_]+)//?")
 
 
 def render(console: Console) -> None:
-    with header("Audit", f"who did what · {console.times}"):
+    with header("Audit log", f"who did what · {console.times}"):
         exporting = st.container(width="content")
     filters = _filters()
     with exporting:

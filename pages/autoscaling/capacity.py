@@ -22,10 +22,11 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Capacity",
     ":material/groups:",
-    2,
-    "Understand",
+    4,
+    "Insights",
     keywords="workers autoscale scaling keda replicas pods hpa load plan",
     kinds=("scaler",),
+    tab_once_used=("scaler",),
 )
 STATES: Final = {"told": "green", "asked": "blue", "failing": "red", "off": "gray"}
 NAMES_SHOWN: Final = 3

@@ -21,7 +21,11 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 PAGE = Page(
-    "Catch-up", ":material/event_repeat:", 14, "Operate", keywords="backfill missed rerun past"
+    "Backfills",
+    ":material/event_repeat:",
+    2,
+    "Jobs",
+    keywords="backfill missed rerun past catch-up",
 )
 WHICH: Final[dict[Literal["undone", "skipped", "failed", "all"], str]] = {
     "undone": "skipped or failed",
@@ -33,7 +37,7 @@ STATES: Final = {"running": "blue", "done": "green", "cancelled": "gray"}
 
 
 def render(console: Console) -> None:
-    with header("Catch-up", f"missed fire times and backfills · {console.times}"):
+    with header("Backfills", f"missed fire times and backfills · {console.times}"):
         pass
     left, right = st.columns([2, 1])
     with left:

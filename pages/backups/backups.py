@@ -19,8 +19,8 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Backups",
     ":material/backup:",
-    95,
-    "Platform",
+    1,
+    "Cluster",
     needs="admin:cluster",
     keywords="restore recovery disaster snapshot copy s3 bucket point in time",
     kinds=("backup",),

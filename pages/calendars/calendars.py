@@ -20,7 +20,11 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 PAGE = Page(
-    "Business days", ":material/event_busy:", 4, "Build", keywords="calendars holidays weekend ics"
+    "Calendars",
+    ":material/event_busy:",
+    2,
+    "Settings",
+    keywords="calendars holidays weekend ics business days",
 )
 WEEKDAYS: Final = ("MON", "TUE", "WED", "THU", "FRI", "SAT", "SUN")
 BLANK: Final[types.CalendarRequest] = {
@@ -42,7 +46,7 @@ def render(console: Console) -> None:
     names = [calendar["name"] for calendar in calendars]
     if saved := st.session_state.pop(_SAVED, None):
         st.session_state["calendar_name"] = saved  # must be set before the select box is drawn
-    with header("Business days", "calendars of the days and times on which jobs must not run"):
+    with header("Calendars", "calendars of the days and times on which jobs must not run"):
         chosen = st.selectbox(
             "Calendar",
             [*names, NEW],

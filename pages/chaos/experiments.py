@@ -18,13 +18,14 @@ from engine.model.faults import FAULTS
 from pages.chaos.experiment_chart import describe_experiment_chart, experiment_chart
 
 PAGE = Page(
-    "Experiments",
+    "Chaos experiments",
     ":material/science:",
-    97,
-    "Platform",
+    6,
+    "Cluster",
     needs="experiment:read",
     keywords="chaos fault injection game day resilience outage",
     kinds=("experiment",),
+    tab_once_used=("experiment",),
 )
 ACTIVE_STATES: Final = ("begins", "running")
 STATES: Final = {
@@ -53,7 +54,8 @@ MEASURES: Final[dict[str, Any]] = {
 def render(console: Console) -> None:
     experiments = console.client.experiments.list_states()["experiments"]
     with header(
-        "Experiments", f"chaos experiments: injected faults and their results · {console.times}"
+        "Chaos experiments",
+        f"chaos experiments: injected faults and their results · {console.times}",
     ):
         if any(status["state"] in ACTIVE_STATES for status in experiments) and console.may(
             "experiment:run"

@@ -19,7 +19,7 @@ from app.console.widgets.layout import card, header, unreachable
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page("Cluster", ":material/hub:", 40, "Platform")
+PAGE = Page("Cluster", ":material/hub:", 0, "Cluster")
 CATCH_UP_OPTION = "Catch up according to each job's policy"
 MOST_CURRENT = "the most current node"
 HANDOVER_POLLS = 12

@@ -15,11 +15,12 @@ from app.console.widgets.states import select_status, status_actions
 PAGE = Page(
     "Cold storage",
     ":material/warehouse:",
-    96,
-    "Platform",
+    5,
+    "Cluster",
     needs="admin:cluster",
     keywords="depots old history archive parquet s3 bucket storage disk retention lake",
     kinds=("depot",),
+    tab_once_used=("depot",),
 )
 STATES: Final = {"kept": "green", "empty": "blue", "failing": "red", "off": "gray"}
 

@@ -19,8 +19,8 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Compliance",
     ":material/verified_user:",
-    40,
-    "Govern",
+    6,
+    "Settings",
     needs="admin:audit",
     with_logins=True,
     keywords="soc2 hipaa gdpr pci controls evidence attest",

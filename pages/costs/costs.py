@@ -24,8 +24,8 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Costs",
     ":material/payments:",
-    2,
-    "Understand",
+    3,
+    "Insights",
     keywords="money bill price budget spend expensive dearer cheaper chargeback finops cloud",
     kinds=("rate", "budget"),
 )

@@ -20,8 +20,8 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Dead letters",
     ":material/unsubscribe:",
-    21,
-    "Operate",
+    1,
+    "Runs",
     keywords="failed dlq redrive retry resend again",
     needs="execution:read",
 )

@@ -24,7 +24,7 @@ from engine.model.runs.public_request import HTTP_LIKE_OPTIONS, SERVER_OPTIONS
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page("Run again", ":material/replay:", 23, "Operate", hidden=True)
+PAGE = Page("Run again", ":material/replay:", 11, "Runs", hidden=True)
 EXAMPLE: Final = "Content-Type: application/json"
 
 

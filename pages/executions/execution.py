@@ -37,7 +37,7 @@ from pages.replay.replay_session import failing_step
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page("Execution", ":material/receipt_long:", 21, "Operate", hidden=True)
+PAGE = Page("Run", ":material/receipt_long:", 10, "Runs", hidden=True)
 OPEN = ("running", "pending")
 FAILED = ("failed", "unknown")
 SHOWN_MAX = 16 * 1024

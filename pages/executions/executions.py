@@ -19,13 +19,13 @@ from app.console.widgets.rows import linked_table
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page("Executions", ":material/history:", 20, "Operate")
+PAGE = Page("Runs", ":material/history:", 0, "Runs", keywords="executions history")
 STATUSES = ["running", "pending", "success", "failed", "skipped", "cancelled", "unknown"]
 PAGE_SIZE = 50
 
 
 def render(console: Console) -> None:
-    with header("Executions", f"newest first · {console.times}"):
+    with header("Runs", f"newest first · {console.times}"):
         if st.button("Refresh", icon=":material/refresh:"):
             st.rerun()
     filters = _filters(console)

@@ -16,11 +16,12 @@ from pages.fleet.upgrades import upgrades
 PAGE = Page(
     "Fleet",
     ":material/lan:",
-    42,
-    "Platform",
+    4,
+    "Cluster",
     needs="cluster:read",
     keywords="clusters members regions control plane versions upgrade order baselines",
     kinds=("cluster", "baseline"),
+    tab_once_used=("cluster",),
 )
 CLUSTERS: Final = "Clusters"
 UPGRADES: Final = "Upgrades"

@@ -26,8 +26,8 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Forecasts",
     ":material/online_prediction:",
-    1,
-    "Understand",
+    2,
+    "Insights",
     keywords="tonight batch over end predict risk",
 )
 HORIZONS: Final = ["24h", "48h", "7d"]

@@ -20,13 +20,14 @@ if TYPE_CHECKING:
 
 
 PAGE = Page(
-    "Repositories",
+    "Git sync",
     ":material/source:",
-    45,
-    "Build",
+    7,
+    "Settings",
     needs="admin:cluster",
-    keywords="git gitops github gitlab gitea sync drift branch commit plan",
+    keywords="git gitops github gitlab gitea sync drift branch commit plan repositories",
     kinds=("repository",),
+    tab_once_used=("repository",),
 )
 STATES: Final = {
     "synced": "green",
@@ -43,9 +44,7 @@ LISTED: Final = 100
 
 
 def render(console: Console) -> None:
-    with header(
-        "Repositories", f"Git repositories that the cluster is synced with · {console.times}"
-    ):
+    with header("Git sync", f"Git repositories that the cluster is synced with · {console.times}"):
         status_actions(console, "repository", "Repositories")
     repositories = console.client.repositories.list_states()["repositories"]
     if not repositories:

@@ -33,8 +33,8 @@ from engine.model.resource import CONNECTION
 PAGE = Page(
     "Import crontab",
     ":material/terminal:",
-    29,
-    "Build",
+    3,
+    "Jobs",
     needs="job:create",
     keywords="cron move migrate",
 )

@@ -22,7 +22,7 @@ from app.console.widgets.upload import encoding_choice, show_file_problems
 from app.formats.spelled import Order, Sign
 from engine.core.errors import InvalidDocument
 
-PAGE = Page("Import history", ":material/upload_file:", 30, "Build", needs="execution:create")
+PAGE = Page("Import history", ":material/upload_file:", 5, "Jobs", needs="execution:create")
 ENDINGS: Final = ["csv", "tsv", "txt", "parquet", "jsonl", "ndjson", "json"]
 PREVIEW_ROWS: Final = 8
 REFUSALS_SHOWN: Final = 200
@@ -315,7 +315,7 @@ def _result(console: Console, chosen: ImportSelection) -> None:
         if account.refusals:
             _refusals(account)
         if not was_dry and account.imported:
-            console.link("Executions", "executions")
+            console.link("Runs", "executions")
 
 
 def _console_hint(hint: str) -> str:

@@ -25,8 +25,8 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Import jobs",
     ":material/move_to_inbox:",
-    28,
-    "Build",
+    4,
+    "Jobs",
     needs="job:create",
     keywords="kubernetes cronjob systemd timer airflow dag eventbridge dkron rundeck cronicle "
     "github actions cloud scheduler move migrate",

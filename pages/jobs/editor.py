@@ -30,7 +30,7 @@ from pages.jobs.new_job import new_job_document
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page("Job editor", ":material/edit:", 0, "Build", hidden=True)
+PAGE = Page("Job editor", ":material/edit:", 11, "Jobs", hidden=True)
 FIELDS = (
     "name",
     "namespace",

@@ -36,7 +36,7 @@ from pages.jobs.why import why
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page("Job", ":material/work:", 11, "Operate", hidden=True)
+PAGE = Page("Job", ":material/work:", 10, "Jobs", hidden=True)
 ANONYMOUS_USER: Final = "anonymous"
 """The name recorded for changes made on a node without authentication."""
 PACE_S: Final = 4.0

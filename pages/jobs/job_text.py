@@ -22,7 +22,7 @@ from pages.jobs.plans import show_plan, show_times
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page("Job as text", ":material/code:", 0, "Build", hidden=True)
+PAGE = Page("Job as text", ":material/code:", 12, "Jobs", hidden=True)
 HEIGHT_PX = 620
 
 

@@ -18,7 +18,7 @@ from pages.jobs.run_bars import RUNS, run_bars
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page("Jobs", ":material/list_alt:", 10, "Operate")
+PAGE = Page("Jobs", ":material/list_alt:", 0, "Jobs")
 PAGE_SIZE = 50
 SELECTED_MAX: Final = 1_000
 DEMO_TAG = "chronos-demo:true"

@@ -22,12 +22,12 @@ if TYPE_CHECKING:
 
 
 PAGE = Page(
-    "Notifications",
+    "Alerts",
     ":material/notifications:",
-    14,
-    "Operate",
+    0,
+    "Alerts",
     needs="channel:read",
-    keywords="alerts incidents mail slack pager on-call channels who was told",
+    keywords="alerts incidents mail slack pager on-call channels who was told notifications",
     kinds=("channel", "rota", "rule"),
 )
 CHOSEN: Final = "incident"
@@ -61,7 +61,7 @@ ADDRESSES: Final = """
 
 def render(console: Console) -> None:
     channels = console.client.channels.list()
-    with header("Notifications", f"incidents and their notifications · {console.times}"):
+    with header("Alerts", f"incidents and their notifications · {console.times}"):
         pass
     left, right = st.columns([3, 2])
     with left:

@@ -18,7 +18,7 @@ from app.console.widgets.layout import card, empty_state, header
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page("Calendar", ":material/calendar_month:", 24, "Operate")
+PAGE = Page("Heatmap", ":material/calendar_month:", 3, "Runs", keywords="calendar")
 YEARS: Final = 5
 DAY: Final = "calendar_day"
 
@@ -26,7 +26,7 @@ DAY: Final = "calendar_day"
 def render(console: Console) -> None:
     # the viewer's clock, only used to choose the initial year
     today = datetime.now(UTC).astimezone(ZoneInfo(console.zone)).date()  # noqa: TID251
-    with header("Calendar", "runs, failures and durations by day and hour"):
+    with header("Heatmap", "runs, failures and durations by day and hour"):
         selected = st.segmented_control(
             "Show",
             list(MEASURES),

@@ -18,7 +18,7 @@ from app.console.widgets.layout import empty_state, header, tall, unreachable
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page("Live", ":material/bolt:", 26, "Operate")
+PAGE = Page("Live", ":material/bolt:", 4, "Runs")
 SHOWN: Final = 200
 PACE_S: Final = 1.0
 HEARTBEAT: Final = "15s"

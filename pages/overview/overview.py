@@ -21,7 +21,7 @@ from pages.overview.gantt import frame_of, gantt
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page("Overview", ":material/space_dashboard:", 0, "")
+PAGE = Page("Overview", ":material/space_dashboard:", 0, "Overview")
 SPANS: Final = {
     "15m": timedelta(minutes=15),
     "1h": timedelta(hours=1),

@@ -21,7 +21,7 @@ from pages.overview.gantt import frame_of, gantt
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page("Timeline", ":material/view_timeline:", 22, "Operate")
+PAGE = Page("Timeline", ":material/view_timeline:", 2, "Runs")
 WINDOWS: Final = {
     "15m": timedelta(minutes=15),
     "1h": timedelta(hours=1),

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 PAGE = Page(
-    "Pauses", ":material/pause_circle:", 13, "Operate", keywords="freeze blackout maintenance hold"
+    "Pauses", ":material/pause_circle:", 1, "Jobs", keywords="freeze blackout maintenance hold"
 )
 SCOPES: Final = {"job": "Job", "tag": "Tag", "namespace": "Namespace", "all": "All jobs"}
 COLORS: Final = {"active": "orange", "planned": "blue", "over": "gray"}

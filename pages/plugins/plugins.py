@@ -22,11 +22,12 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Plugins",
     ":material/extension:",
-    97,
-    "Platform",
+    1,
+    "Marketplace",
     needs="plugin:read",
     keywords="webassembly wasm extension hook rust go transform validate custom metrics",
     kinds=("plugin",),
+    tab_once_used=("plugin",),
 )
 STATES: Final = {"on": "green", "not ready": "blue", "resting": "red", "off": "gray"}
 NUMBERS: Final = {

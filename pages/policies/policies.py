@@ -23,11 +23,12 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Policies",
     ":material/rule:",
-    20,
-    "Govern",
+    5,
+    "Settings",
     needs="policy:read",
     kinds=("policy", "exception"),
     keywords="rules compliance guardrails exceptions deny https naming change freeze",
+    tab_once_used=("policy",),
 )
 TEXT: Final = "policy_text"
 CHOSEN: Final = "policy"

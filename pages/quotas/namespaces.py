@@ -19,13 +19,14 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 PAGE = Page(
-    "Limits",
+    "Quotas",
     ":material/speed:",
-    10,
-    "Govern",
+    3,
+    "Settings",
     kinds=("namespace", "semaphore"),
     needs="namespace:read",
-    keywords="namespaces quotas semaphores mutex locks fair shares only one two at once database",
+    keywords="namespaces quotas semaphores mutex locks fair shares only one two at once database "
+    "limits",
 )
 UsageField = Literal["jobs", "running", "begun_this_minute", "history_bytes"]
 QUOTAS: Final[dict[str, tuple[UsageField, str]]] = {
@@ -40,7 +41,7 @@ MB: Final = 1_000_000
 
 def render(console: Console) -> None:
     namespaces = console.client.namespaces.use_of()["namespaces"]
-    with header("Limits", "namespace quotas, and semaphores that limit concurrent runs"):
+    with header("Quotas", "namespace quotas, and semaphores that limit concurrent runs"):
         pass
     left, right = st.columns([3, 2])
     with left:

@@ -22,10 +22,11 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Conflicts",
     ":material/call_merge:",
-    44,
-    "Platform",
+    3,
+    "Cluster",
     needs="admin:cluster",
     keywords="regions merge versions edited at once federation resolve",
+    tab_once_used=("region",),
 )
 STATES: Final = {"open": "red", "settled": "gray", "decided": "green"}
 SHOWN: Final = 200

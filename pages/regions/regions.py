@@ -22,10 +22,11 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Regions",
     ":material/public:",
-    43,
-    "Platform",
+    2,
+    "Cluster",
     keywords="map federation failover countries residency placement multi-region",
     kinds=("region", "placement"),
+    tab_once_used=("region",),
 )
 PACE: Final = "5s"
 PAGE_SIZE: Final = 50

@@ -29,7 +29,7 @@ from pages.replay.replay_session import (
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page("Replay", ":material/slow_motion_video:", 22, "Operate", hidden=True)
+PAGE = Page("Replay", ":material/slow_motion_video:", 5, "Runs")
 
 
 def render(console: Console) -> None:

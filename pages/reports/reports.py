@@ -28,7 +28,7 @@ from engine.core.clock import SystemClock, to_datetime
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page("Reports", ":material/summarize:", 5, "Understand")
+PAGE = Page("Reports", ":material/summarize:", 0, "Reports")
 FORMS = {
     "html": ("HTML", "html", "text/html"),
     "pdf": ("PDF", "pdf", "application/pdf"),

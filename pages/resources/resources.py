@@ -31,8 +31,8 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Resources",
     ":material/category:",
-    7,
-    "Build",
+    8,
+    "Settings",
     keywords="yaml versions history undo connections brokers servers channels rules rotas teams "
     "roles users keys",
 )

@@ -15,7 +15,7 @@ from app.console.widgets.format import manual_link
 from app.console.widgets.layout import header
 from app.features.search.manual import CHAPTERS, find_page, section_text
 
-PAGE = Page("Manual", ":material/menu_book:", 99, "Understand", hidden=True)
+PAGE = Page("Manual", ":material/menu_book:", 0, "", hidden=True)
 DEFAULT_TOPIC: Final = "getting-started/tutorial"
 _PICTURE: Final = re.compile(r"^!\[[^\]]*\]\([^)]*\)$", re.MULTILINE)
 """Matches the manual's images, which are removed because they are not shipped."""

@@ -19,8 +19,8 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Secrets",
     ":material/key:",
-    6,
-    "Build",
+    1,
+    "Settings",
     needs="secret:read",
     keywords="passwords tokens credentials api keys vaults openbao",
     kinds=("secret", "vault"),

@@ -22,7 +22,7 @@ from pages.sql.query_result import query_result_card
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page("SQL", ":material/database:", 10, "Build")
+PAGE = Page("SQL", ":material/database:", 0, "SQL")
 ROWS_MAX: Final = 500
 RECENT_MAX: Final = 20
 FIRST: Final = "SELECT status, count(*) AS runs\nFROM executions\nGROUP BY ALL ORDER BY runs DESC"

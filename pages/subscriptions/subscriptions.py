@@ -23,11 +23,12 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Subscriptions",
     ":material/outbound:",
-    37,
-    "Operate",
+    1,
+    "Events",
     needs="subscription:read",
     keywords="events webhooks publish subscribe mesh deliver replay kafka nats dead letters",
     kinds=("subscription",),
+    tab_once_used=("subscription",),
 )
 STATES: Final = {"delivered": "green", "behind": "blue", "failing": "red", "off": "gray"}
 SHOWN: Final = 100

@@ -18,11 +18,12 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Targets",
     ":material/target:",
-    38,
-    "Operate",
+    5,
+    "Insights",
     needs="execution:read",
     keywords="circuit breaker open close down slow host limits rate latency errors outage retry",
     kinds=("target",),
+    tab_once_used=("target",),
 )
 LENGTHS: Final = ("15m", "1h", "4h", "1d")
 COLORS: Final = {"open": "orange", "half-open": "yellow", "closed": "green"}

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 
-PAGE = Page("Marketplace", ":material/storefront:", 5, "Build")
+PAGE = Page("Marketplace", ":material/storefront:", 0, "Marketplace")
 VIEWS = ["Templates", "Installed"]
 COLUMNS = 3
 CATEGORY_LABELS = {

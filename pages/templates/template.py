@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 
-PAGE = Page("Template", ":material/extension:", 6, "Build", hidden=True)
+PAGE = Page("Template", ":material/extension:", 10, "Marketplace", hidden=True)
 
 
 def render(console: Console) -> None:

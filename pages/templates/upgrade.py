@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 
-PAGE = Page("Upgrade", ":material/upgrade:", 7, "Build", hidden=True)
+PAGE = Page("Upgrade", ":material/upgrade:", 11, "Marketplace", hidden=True)
 Side = Literal["mine", "theirs"]
 SIDES: dict[Side, str] = {"mine": "Keep mine", "theirs": "Use the template's"}
 KINDS = {

@@ -24,11 +24,11 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Triggers",
     ":material/bolt:",
-    36,
-    "Operate",
+    0,
+    "Events",
     needs="trigger:read",
-    keywords="events webhook cloudevents start when something happens debounce batch "
-    "kafka nats rabbitmq redis mqtt s3 topic queue",
+    keywords="events webhook cloudevents start when something happens debounce batch kafka nats "
+    "rabbitmq redis mqtt s3 topic queue",
     kinds=("trigger",),
 )
 CHOSEN: Final = "trigger"

@@ -18,13 +18,14 @@ from pages.webhook_studio.capture import show_capture
 from pages.webhook_studio.dialogs import capture_job_dialog, new_bin_dialog
 
 PAGE = Page(
-    "Webhooks",
+    "Request bins",
     ":material/webhook:",
-    8,
-    "Build",
+    2,
+    "Events",
     needs="capture:read",
-    keywords="studio bins capture inspect request signature forward replay hook",
+    keywords="studio bins capture inspect request signature forward replay hook webhooks",
     kinds=("bin",),
+    tab_once_used=("bin",),
 )
 PACE: Final = "2s"
 SHOWN: Final = 200
@@ -33,7 +34,7 @@ SIGNED: Final = {True: "signed", False: "not signed", None: ""}
 
 
 def render(console: Console) -> None:
-    with header("Webhooks", f"captured requests, exactly as received · {console.times}"):
+    with header("Request bins", f"captured requests, exactly as received · {console.times}"):
         if console.may("bin:create") and st.button("New bin", icon=":material/add:"):
             st.dialog("New bin")(new_bin_dialog)(console)
     bins = console.client.bins.list()

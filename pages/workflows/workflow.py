@@ -23,8 +23,8 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Workflows",
     ":material/account_tree:",
-    1,
-    "Build",
+    0,
+    "Workflows",
     keywords="graph dag steps canvas builder yaml critical path approval",
 )
 SHOWN = 1_000

@@ -22,7 +22,6 @@ AXE = {
 }
 COLORS = {"runOnly": {"type": "rule", "values": ["color-contrast"]}, "resultTypes": ["violations"]}
 """Checks color contrast only, since nothing else differs between themes."""
-SCOPE = {"exclude": [["[data-testid=stSidebarNav]"]]}  # its sections are Streamlit's own markup
 STREAMLIT_ELEMENTS = ("stMetricChart", "stDataFrame", "stToolbar", "stHeader")
 
 
@@ -54,10 +53,10 @@ def current_accessibility_violations(
     if not page.evaluate("'axe' in window"):
         page.evaluate(Axe().axe_script)
     # Playwright is slow to transfer objects, and axe also describes everything that passed.
-    run = "async arguments_ => (await axe.run(...arguments_)).violations"
+    run = "async rules => (await axe.run(rules)).violations"
     return [
         (violation["id"], node["target"])
-        for violation in page.evaluate(run, [SCOPE, rules])
+        for violation in page.evaluate(run, rules)
         if violation["impact"] in ("serious", "critical")
         for node in violation["nodes"]
         if not any(part in str(node["target"]) + node["html"] for part in STREAMLIT_ELEMENTS)

@@ -47,3 +47,21 @@ def test_job_page_updates_live_and_back_restores_the_filtered_list(
     page.wait_for_url("**/jobs?jobs_q=follow")
     idle(page)
     expect(page.get_by_text("1 job ·")).to_be_visible()
+
+
+def test_the_menu_fits_on_one_screen_and_a_feature_gets_its_tab_once_used(
+    node: Node, console: str, page: Page
+) -> None:
+    page.goto(f"{console}/forecasts")
+    idle(page)
+    menu, tabs = page.locator(".st-key-menu"), page.locator(".st-key-page_tabs")
+    expect(menu.get_by_role("link")).to_have_count(12)
+    expect(menu.get_by_role("link").last).to_be_in_viewport()
+    expect(page.locator(".st-key-menu_current")).to_contain_text("Insights")
+
+    menu.get_by_role("link", name="Events").click()
+    expect(tabs.get_by_role("link")).to_have_text(["Triggers"])
+    node.request("POST", "/api/v1/bins", json={"name": "inbox"})
+    tabs.get_by_role("button", name="More").click()
+    page.get_by_role("link", name="Subscriptions").click()
+    expect(tabs.get_by_role("link")).to_have_text(["Triggers", "Subscriptions", "Request bins"])

@@ -15,6 +15,6 @@ def suspension_notice(document: Mapping[str, Any]) -> None:
     if reason := document.get("suspended_reason"):
         st.warning(
             f"{plain(document['name'])} is {plain(reason)}. An administrator can restore "
-            "the permission, or transfer ownership under People › Owners.",
+            "the permission, or transfer ownership under Settings › Access › Owners.",
             icon=":material/person_off:",
         )

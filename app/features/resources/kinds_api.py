@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 from collections import Counter
+from functools import cache
+from typing import Any
 
 from fastapi import Depends
+from pydantic import BaseModel
 from starlette.requests import Request
 
 from app.api.deps import confirm_read, services_of
@@ -14,6 +17,11 @@ from app.api.routing import ApiRouter
 from engine.model.kinds import KINDS
 
 router = ApiRouter(prefix="/api/v1", needs="", tags=["kinds"], dependencies=[Depends(confirm_read)])
+
+
+@cache  # the console lists the kinds whenever it opens a page with tabs
+def _schema_of(spec: type[BaseModel]) -> dict[str, Any]:
+    return spec.model_json_schema()
 
 
 @router.get("/kinds")
@@ -31,7 +39,7 @@ async def list_kinds(request: Request) -> Reply[Kinds]:
             "about": kind.description,
             "is_global": kind.is_global,
             "total": totals.pop(kind.name, 0),
-            "schema": kind.spec.model_json_schema(),
+            "schema": _schema_of(kind.spec),
         }
         for kind in sorted(KINDS.values(), key=lambda kind: kind.plural)
     ]

@@ -48,11 +48,11 @@ def test_menu_lists_only_permitted_pages(console: Console) -> None:
     assert not {"policies", "audit", "compliance", "secrets", "namespaces"} & offered_pages(console)
 
 
-def test_menu_hides_user_pages_without_authentication(console: Console) -> None:
+def test_menu_hides_compliance_without_authentication(console: Console) -> None:
     every = {page.page.needs: {"everywhere": True} for page in find_pages()}
     st.session_state[WHO] = {"name": "anonymous", "permissions": every}
-    assert {"policies", "namespaces"} <= offered_pages(console)
-    assert not {"people", "compliance"} & offered_pages(console)
+    assert {"people", "policies", "namespaces"} <= offered_pages(console)
+    assert "compliance" not in offered_pages(console)
 
 
 def test_forbidden_error_names_who_can_grant_the_permission() -> None:
@@ -72,4 +72,4 @@ def test_forbidden_page_names_who_can_grant_the_permission(
     console.client = SimpleNamespace(auth=auth)
     audit = next(entry.page for entry in find_pages() if entry.path == "audit")
     login.show_missing_permission(audit, console)
-    assert messages == ["Audit needs admin:audit, which ann lacks", "bob can grant it"]
+    assert messages == ["Audit log needs admin:audit, which ann lacks", "bob can grant it"]

@@ -84,7 +84,7 @@ def test_an_upload_is_previewed_tried_and_imported(page: AppTest, module_pages: 
 
     press(at, "Import")
     assert counts(at) == ["1", "0", "1"], "the row is not a duplicate, so it was not written before"
-    press(at, "Executions")
+    press(at, "Runs")
     assert module_pages.went == [("executions", {})]
 
     (run,) = runs_of(module_pages, "orders")

@@ -124,7 +124,7 @@ def test_the_list_is_filtered_and_links_to_dedicated_pages(
     assert "robot (1)" in unescaped_texts(at)
     at.text_input(key="resources_filter").set_value("nothing").run(timeout=30)
     assert len(at.dataframe[0].value) == 0
-    press(at, "Also in Notifications")
+    press(at, "Also in Alerts")
     assert module_pages.went == [("notifications", {})]
 
 
