@@ -14,7 +14,8 @@ from app.console.widgets import descriptions
 from app.console.widgets.explore import explore
 from app.console.widgets.format import clock, counted, percent, plain
 from app.console.widgets.layout import card, header
-from app.console.widgets.states import select_status, status_actions
+from app.console.widgets.resource_form import edit_link, status_actions
+from app.console.widgets.states import select_status
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -38,7 +39,7 @@ def render(console: Console) -> None:
         "Capacity",
         f"the workers needed for upcoming runs, based on their durations · {console.times}",
     ):
-        status_actions(console, "autoscaler", "Scalers")
+        status_actions(console, "scaler", "autoscaler")
     scaler = _scaler(console)
     plan = console.client.capacity.plan(scaler=scaler)
     _plan(console, plan)
@@ -64,7 +65,9 @@ def _scaler(console: Console) -> str | None:
         "needed by open runs": [status["needed"] for status in autoscalers],
     }
     about = "autoscalers with the worker counts that they request"
-    return select_status("scaler", autoscalers, columns, STATES, about)["scaler"]
+    name = select_status("scaler", autoscalers, columns, STATES, about)["scaler"]
+    edit_link(console, "scaler", name)
+    return name
 
 
 def _plan(console: Console, plan: types.CapacityPlan) -> None:

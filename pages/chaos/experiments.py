@@ -13,7 +13,8 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header, unreachable
-from app.console.widgets.states import select_status, status_actions
+from app.console.widgets.resource_form import edit_link, status_actions
+from app.console.widgets.states import select_status
 from engine.model.faults import FAULTS
 from pages.chaos.experiment_chart import describe_experiment_chart, experiment_chart
 
@@ -66,7 +67,7 @@ def render(console: Console) -> None:
                 "Stop all",
                 lambda key: console.client.experiments.stop_all(idempotency_key=key),
             )
-        status_actions(console, "experiment", "Experiments")
+        status_actions(console, "experiment", "experiment")
     if not experiments:
         empty_state(
             "No chaos experiment yet",
@@ -91,6 +92,7 @@ def render(console: Console) -> None:
         )
         if not runs:
             _begin(console, chosen)
+        edit_link(console, "experiment", chosen)
 
 
 def _report(console: Console, name: str, runs: bool) -> None:

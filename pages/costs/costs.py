@@ -16,6 +16,7 @@ from app.console.widgets import descriptions
 from app.console.widgets.explore import explore
 from app.console.widgets.format import counted, plain
 from app.console.widgets.layout import card, empty_state, header
+from app.console.widgets.resource_form import ResourceForm, new_resource_button
 from pages.costs.bill import compare_bill
 
 if TYPE_CHECKING:
@@ -57,7 +58,7 @@ def render(console: Console) -> None:
             key="cost_period",
             bind="query-params",
         )
-        console.link("New price", "resources", kind="Rates")
+        new_resource_button(console, "rate", "New price", _new_price)
     period = PERIODS[chosen]
     summary = console.client.cost.summary(period=period, timezone=console.zone)
     if not summary["total_cost"] and summary["unpriced_jobs"]:
@@ -73,12 +74,31 @@ def render(console: Console) -> None:
     _savings(console)
     if console.may("rate:read"):
         compare_bill(console)
+        console.link("All prices", "resources", kind="Rates")
     if summary["unpriced_jobs"]:
         runs = counted(summary["unpriced_executions"], "run")
         jobs = counted(summary["unpriced_jobs"], "job")
         st.caption(
             f":material/info: {runs} of {jobs} have no cost, because no price applies to them."
         )
+
+
+def _new_price(form: ResourceForm) -> None:
+    services = form.console.client.cost.list_prices()["services"]
+    titles = {"": "None: use my own prices"} | {price["name"]: price["title"] for price in services}
+    form.show(
+        {
+            "name": {},
+            "service": {"enum": [*titles], "x-option-labels": titles},
+            "cpu_hour": {"x-label": "Dollars per CPU-hour"},
+            "gib_hour": {"x-label": "Dollars per GiB-hour"},
+            "jobs": {"x-placeholder": "All jobs"},
+            "tags": {},
+        }
+    )
+    form.show_remaining()
+    if form.submit_button():
+        form.close(form.save(form.values()))
 
 
 def _first_rate(console: Console, summary: types.CostSummary) -> None:
@@ -109,9 +129,7 @@ def _first_rate(console: Console, summary: types.CostSummary) -> None:
             )
             if saved is not None:
                 st.rerun()
-        st.caption(
-            "To set other prices, or prices for particular jobs, create a `rate` under Resources."
-        )
+        st.caption("To set your own prices, or prices for particular jobs, choose **New price**.")
 
 
 def _totals(summary: types.CostSummary) -> None:
@@ -227,7 +245,9 @@ def _budgets(console: Console) -> None:
             with st.container(horizontal=True, vertical_alignment="center"):
                 st.badge(budget["state"], color=STATES[budget["state"]])
                 st.markdown(f"**{plain(budget['name'])}** &nbsp; {plain(budget['words'])}")
-        console.link("New budget", "resources", kind="Budgets")
+        with st.container(horizontal=True, vertical_alignment="center"):
+            new_resource_button(console, "budget", "New budget")
+            console.link("All budgets", "resources", kind="Budgets")
 
 
 def _savings(console: Console) -> None:

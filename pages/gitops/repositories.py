@@ -13,7 +13,8 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header
-from app.console.widgets.states import select_status, status_actions
+from app.console.widgets.resource_form import edit_link, status_actions
+from app.console.widgets.states import select_status
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -45,7 +46,7 @@ LISTED: Final = 100
 
 def render(console: Console) -> None:
     with header("Git sync", f"Git repositories that the cluster is synced with · {console.times}"):
-        status_actions(console, "repository", "Repositories")
+        status_actions(console, "repository", "repository")
     repositories = console.client.repositories.list_states()["repositories"]
     if not repositories:
         empty_state(
@@ -99,6 +100,7 @@ def _repository_details(console: Console, status: types.RepositoryStatus) -> Non
             st.caption("The cluster is in sync with the repository.")
         if st.button("Sync now", icon=":material/sync:", key="sync_now"):
             sync()
+        edit_link(console, "repository", name)
     with card("Plan", "What a branch would change if it were merged", key="repository_plan"):
         _plan(console, name)
 

@@ -14,11 +14,14 @@ from app.console.together.text import text_editor
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, confirm_button, header
 from app.console.widgets.references import reference_choices
+from app.console.widgets.resource_form import main_fields, ref_of
 from app.console.widgets.schema_form import (
     EMPTY_VALUES,
     REQUIRED_MARK,
+    more_options,
     schema_form,
     show_field_errors,
+    with_fields,
 )
 from app.console.widgets.started_by import unwatched_folder_warning
 from app.console.widgets.suspension import suspension_notice
@@ -40,11 +43,6 @@ PREFILLED_FIELDS: Final = ("namespace", "job")
 """The fields of a new resource that a link can prefill."""
 TESTABLE_KINDS: Final = (CONNECTION, VAULT)
 """The resource kinds whose login the node can test."""
-
-
-def ref_of(resource: Json) -> str:
-    """Return a resource's name, prefixed with its namespace if it has one."""
-    return "/".join(filter(None, (resource.get("namespace"), name_of(resource))))
 
 
 def path_of(kind: types.KindOfThing, *segments: str) -> str:
@@ -106,7 +104,11 @@ def resource_editor(console: Console, kind: types.KindOfThing, key: str) -> None
         if not stored:
             _identity_fields(writing, kind)
         namespace = writing.read()[0].get("namespace") or "default"
-        schema_form(writing, kind["schema"], reference_choices(console, namespace))
+        schema, choices = kind["schema"], reference_choices(console, namespace)
+        main = main_fields(kind["name"], schema)
+        schema_form(writing, with_fields(schema, main), choices)
+        others = [name for name in schema["properties"] if name not in main]
+        more_options(writing, with_fields(schema, others), choices)
     with text:
         _text(writing, _room(kind, writing, stored))
         if stored and stored["used_by"]:

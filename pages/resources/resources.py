@@ -13,6 +13,7 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import empty_state, header
+from app.console.widgets.resource_form import ref_of
 from app.console.widgets.rows import linked_table
 from engine.model.kinds import KINDS
 from pages.resources.resource_editor import (
@@ -20,7 +21,6 @@ from pages.resources.resource_editor import (
     describe_kind,
     id_of,
     path_of,
-    ref_of,
     resource_editor,
     title_of,
 )

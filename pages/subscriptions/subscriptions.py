@@ -14,7 +14,8 @@ from app.console.session import Console, show_error
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.moments import moment_field
-from app.console.widgets.states import select_status, status_actions
+from app.console.widgets.resource_form import edit_link, status_actions
+from app.console.widgets.states import select_status
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -36,8 +37,7 @@ SHOWN: Final = 100
 
 def render(console: Console) -> None:
     with header("Subscriptions", f"deliver events to other programs · {console.times}"):
-        may_create = console.may("subscription:create")
-        status_actions(console, "subscription", "Subscriptions", may_create=may_create)
+        status_actions(console, "subscription", "subscription")
     specs = {
         f"{spec['namespace']}/{spec['name']}": spec for spec in console.client.subscriptions.list()
     }
@@ -62,6 +62,7 @@ def render(console: Console) -> None:
     }
     about = "subscriptions with events and targets"
     chosen = select_status("subscription", statuses, columns, STATES, about)
+    edit_link(console, "subscription", chosen["subscription"])
     try:
         _undelivered(console, chosen["subscription"])
     except ApiError as error:

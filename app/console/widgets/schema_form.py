@@ -1,9 +1,14 @@
-"""Form generated from a JSON Schema, in which each field edits its part of a document."""
+"""Form generated from a JSON Schema, in which each field edits its part of a document.
+
+A field's schema can set its label in `x-label`, its placeholder in `x-placeholder`, and the labels
+of its `enum` values in `x-option-labels`.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
+from itertools import chain
 from typing import Any, Final, Protocol
 
 import streamlit as st
@@ -96,6 +101,28 @@ def schema_form(
                     show_field_errors(writing, name)
 
 
+def with_fields(schema: Mapping[str, Any], names: Iterable[str]) -> dict[str, Any]:
+    """Return an object's schema with only the given fields, in that order."""
+    return {**schema, "properties": {name: schema["properties"][name] for name in names}}
+
+
+def more_options(writing: EditableDocument, schema: Mapping[str, Any], choices: Choices) -> None:
+    """Show a schema's fields in a collapsed section.
+
+    It opens if one of them has an error, or a value in a document that was saved before.
+    """
+    fields = {name for name, part in schema["properties"].items() if not part.get("readOnly")}
+    if not fields:
+        return
+    notable = {field.partition(".")[0] for field, _ in writing.errors}
+    if writing.version:
+        notable |= writing.read()[0].keys()
+    key = f"_expanded_{writing.identity}"  # so that it stays open when the error is corrected
+    st.session_state[key] = st.session_state.get(key) or bool(fields & notable)
+    with st.expander("More options", expanded=st.session_state[key]):
+        schema_form(writing, schema, choices)
+
+
 def _rows(
     fields: Mapping[str, Mapping[str, Any]], needed: Iterable[str]
 ) -> Iterator[Sequence[str]]:
@@ -123,12 +150,19 @@ def show_field_errors(writing: EditableDocument, name: str) -> None:
 
 
 def _resolved(part: Mapping[str, Any], definitions: Mapping[str, Any]) -> dict[str, Any]:
-    """Resolve a schema's references, and reduce a nullable type to its non-null part."""
+    """Resolve a schema's references, and reduce a union to its first type or all its constants."""
     schema = dict(part)
     if "$ref" in schema:
         schema = definitions[schema.pop("$ref").rpartition("/")[2]] | schema
     if "anyOf" in schema:
-        schema = _resolved(schema.pop("anyOf")[0], definitions) | schema
+        members = [_resolved(member, definitions) for member in schema.pop("anyOf")]
+        values = [
+            [member["const"]] if "const" in member else member.get("enum")
+            for member in members
+            if member.get("type") != "null"
+        ]
+        constants = {"enum": [*chain(*filter(None, values))]} if all(values) else {}
+        schema = members[0] | constants | schema
     if "items" in schema:
         schema["items"] = _resolved(schema["items"], definitions)
     return schema
@@ -144,10 +178,10 @@ class _Field:
         self._name = name
         self._schema = schema
         self._default = schema.get("default")
-        self._is_needed = is_needed
+        self._placeholder: str = schema.get("x-placeholder", "")
         self._key = f"{writing.identity}_{name}"
         label = " ".join(LABEL_SPELLINGS.get(word, word) for word in name.split("_"))
-        label = label[:1].upper() + label[1:]
+        label = schema.get("x-label") or label[:1].upper() + label[1:]
         self._label = label + (REQUIRED_MARK if is_needed else "")
 
     def draw(self, value: Any, choices: Choices, *, is_off: bool) -> None:
@@ -163,7 +197,14 @@ class _Field:
         elif "enum" in schema:
             options = schema["enum"]
             selected = value if value in options else None
-            st.selectbox(self._label, options, **self._widget_arguments(selected), **arguments)
+            labels = {"": "None", **schema.get("x-option-labels", {})}
+            st.selectbox(
+                self._label,
+                options,
+                format_func=lambda option: str(labels.get(option, option)),
+                **self._widget_arguments(selected),
+                **arguments,
+            )
         elif kind == "boolean":
             st.toggle(self._label, **self._widget_arguments(value is True), **arguments)
         elif kind in NUMBERS:
@@ -204,7 +245,7 @@ class _Field:
 
         arguments = {
             **arguments,
-            "placeholder": "unchanged" if is_stored and value else "",
+            "placeholder": "unchanged" if is_stored and value else self._placeholder,
             "key": self._key,
             "on_change": take,
         }
@@ -242,7 +283,8 @@ class _Field:
             self._label,
             list(dict.fromkeys([*options, *chosen])),
             accept_new_options="enum" not in items,
-            placeholder="Choose" if options else "Type a value and press Enter",
+            placeholder=self._placeholder
+            or ("Choose" if options else "Type a value and press Enter"),
             **self._widget_arguments(chosen, read),
             **arguments,
         )
@@ -277,7 +319,11 @@ class _Field:
                 )
         else:
             st.text_input(
-                self._label, autocomplete="off", **self._widget_arguments(text), **arguments
+                self._label,
+                autocomplete="off",
+                placeholder=self._placeholder,
+                **self._widget_arguments(text),
+                **arguments,
             )
 
 

@@ -13,5 +13,6 @@ WITHOUT_INPUT = ("list_experiment_states", "stop_all_experiments")
 
 PAGES = [
     ("chaos.experiments", {}),
+    ("chaos.experiments", {"new": "experiment"}),
     ("chaos.experiments", {"experiment": "default/$resource:experiment"}),
 ]

@@ -24,5 +24,6 @@ WITHOUT_INPUT = (
 
 PAGES = [
     ("costs.costs", {}),
+    ("costs.costs", {"new": "rate"}),
     ("costs.costs", {"cost_why": "true", "cost_savings": "true", "cost_group": "Job"}),
 ]

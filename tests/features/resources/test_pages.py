@@ -74,6 +74,14 @@ def test_a_secret_is_saved_and_never_in_the_text(
     assert module_node.door.opener.secret("default/slack").value == "s3cret"
 
 
+def test_optional_fields_are_collapsed_and_enumerations_are_lists(module_pages: Pages) -> None:
+    at = module_pages.open("resources.resources", new="trigger")
+    assert field(at, "selectbox", "Webhook").options[:2] == ["None", "github"]
+    (more,) = at.expander
+    assert not more.proto.expanded
+    assert field(more, "text_input", "Debounce")
+
+
 def test_errors_are_shown_at_their_fields_and_input_is_preserved(
     module_pages: Pages, rota: str
 ) -> None:

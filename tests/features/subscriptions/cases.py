@@ -11,4 +11,5 @@ WITHOUT_INPUT = ("list_subscription_states",)
 
 PAGES = [
     ("subscriptions.subscriptions", {}),
+    ("subscriptions.subscriptions", {"new": "subscription"}),
 ]
