@@ -14,9 +14,11 @@ from app.console.session import Console, show_error
 from app.console.widgets.changes import redraw_on_changes
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card, empty_state, header
+from app.console.widgets.resource_form import edit_link, is_form_open, new_resource_button
 from app.console.widgets.row_selection import url_row_selection
 from app.console.widgets.started_by import unwatched_folder_warning
-from pages.triggers.message_trigger import message_trigger_dialog
+from pages.triggers.instructions import api_instructions, webhook_instructions
+from pages.triggers.trigger_form import trigger_form
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -48,10 +50,7 @@ PACE_S: Final = 5.0
 
 def render(console: Console) -> None:
     with header("Triggers", f"start jobs when events arrive · {console.times}"):
-        if console.may("trigger:create"):
-            if st.button("Read messages", icon=":material/move_to_inbox:"):
-                st.dialog("New message trigger")(message_trigger_dialog)(console)
-            console.link("New trigger", "resources", new="trigger")
+        new_resource_button(console, "trigger", "New trigger", trigger_form, is_primary=True)
     triggers = console.client.triggers.list()
     if not triggers:
         empty_state(
@@ -82,13 +81,25 @@ def render(console: Console) -> None:
     )
     chosen = st.query_params.get(CHOSEN, names[0])
     for name, trigger in zip(names, triggers, strict=True):
-        if name == chosen and trigger.get("unwatched"):
-            unwatched_folder_warning(trigger)
+        if name == chosen:
+            _details(console, name, trigger)
     try:
         _events(console, chosen)
     except ApiError as error:
         show_error(error)
-    redraw_on_changes("trigger_runs", pace_s=PACE_S, filters={"kind": "queued,ended"})
+    if not is_form_open():
+        redraw_on_changes("trigger_runs", pace_s=PACE_S, filters={"kind": "queued,ended"})
+
+
+def _details(console: Console, name: str, trigger: types.Trigger) -> None:
+    """Show how to send events to a trigger."""
+    edit_link(console, "trigger", name)
+    if trigger.get("unwatched"):
+        unwatched_folder_warning(trigger)
+    if trigger["webhook"]:
+        webhook_instructions(console, trigger)
+    elif not (trigger["files"] or trigger["connection"]):
+        api_instructions(console, trigger)
 
 
 @st.fragment(run_every=PACE_S, key="trigger_sources")

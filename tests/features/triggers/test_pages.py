@@ -1,12 +1,19 @@
-"""Tests for the triggers page: creating message triggers and showing source errors."""
+"""Tests for the triggers page: creating and testing triggers, and showing source errors."""
 
 from __future__ import annotations
+
+import json
+import subprocess
 
 import pytest
 
 from app.features.triggers.metrics import SourceState, source_states
 from engine.core.errors import NotReady
+from engine.model.events.hooks import SENDERS
+from pages.triggers.webhook_examples import WebhookRequest, example_body, new_secret
 from tests.kit.fixtures.pages import Pages, pages_of
+from tests.kit.page_node import field, press, texts
+from tests.kit.programs import require_program
 from tests.kit.served import ServedNode
 
 PAGE = "triggers.triggers"
@@ -59,11 +66,59 @@ def test_events_are_shown_even_without_a_leader(
 
 
 def test_a_trigger_is_created_from_a_job_connection_and_topic(module_pages: Pages) -> None:
-    at = module_pages.open_part(PAGE, "message_trigger_dialog")
-    assert at.button[-1].disabled
-    at.text_input(key="reading_topic").input("invoices").run()
-    at.button[-1].click().run()
+    at = module_pages.open(PAGE, new="trigger", job="backup")
+    field(at, "Secret").set_value("only for webhooks").run()
+    at.button_group[0].set_value("Message").run()
+    field(at, "Topic ∗").set_value("invoices")
+    press(at, "Create")
+    assert "is required" in texts(at)
+    press(at, "New connection")
+    field(at, "Name ∗").set_value("second")
+    field(at, "URL ∗").set_value("nats://second.example")
+    press(at, "Create")
+    (connection,) = (box for box in at.selectbox if box.label == "Connection ∗")
+    connection.set_value("second")
+    press(at, "Create")
     assert not at.exception
-    trigger = module_pages.client.triggers.read("default/backup-by-messages")
-    assert (trigger["job"], trigger["connection"]) == ("backup", "broker")
-    assert trigger["topic"] == "invoices"
+    trigger = module_pages.client.triggers.read("default/backup-message")
+    assert (trigger["job"], trigger["connection"]) == ("backup", "second")
+    assert (trigger["topic"], trigger["webhook"]) == ("invoices", "")
+
+
+def test_a_new_webhook_trigger_shows_its_secret_once_and_can_be_tested(module_pages: Pages) -> None:
+    at = module_pages.open(PAGE, new="trigger", job="backup")
+    field(at, "Debounce").set_value("soon")
+    press(at, "Create")
+    assert (field(at, "Debounce").value, at.expander[0].proto.expanded) == ("soon", True)
+    field(at, "Debounce").set_value("")
+    press(at, "Create")
+    url, secret, _ = (block.value for block in at.code)
+    assert url == f"{module_pages.client.url}/hooks/default/backup-webhook"
+    assert "accepted the event" in press(at, "Send test").success[0].value
+
+    at = module_pages.open(PAGE, trigger="default/backup-webhook")
+    assert url in texts(at)
+    assert secret not in texts(at)
+    field(at, "Secret").set_value("wrong")
+    assert "no valid token signature" in texts(press(at, "Send test"))
+    press(at, "Replace secret now")
+    assert secret not in texts(at)
+    assert "accepted the event" in press(at, "Send test").success[0].value
+
+
+@pytest.mark.external
+@pytest.mark.parametrize("sender", SENDERS)
+def test_the_example_requests_start_the_job(module_pages: Pages, sender: str) -> None:
+    require_program("curl")
+    require_program("openssl")
+    client, secret = module_pages.client, new_secret(sender)
+    hook = {"webhook": sender, "secret": secret, "event_types": ["order.*"]}
+    client.triggers.create({"name": sender, "job": "backup", **hook})
+    request = WebhookRequest(sender, secret, "order.it-s", example_body(sender, "order.it's"))
+    path = f"/hooks/default/{sender}"
+    script = request.curl(client.url + path)
+    for response in (
+        subprocess.run(["sh", "-c", script], capture_output=True, check=True, timeout=60).stdout,
+        client.send("POST", path, content=request.body, headers=request.headers()).content,
+    ):
+        assert json.loads(response)["data"]["events"][0]["results"][0]["execution_id"]
