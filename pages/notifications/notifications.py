@@ -15,7 +15,9 @@ from app.console.session import Console, show_error
 from app.console.widgets.changes import redraw_on_changes
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card, empty_state, header
+from app.console.widgets.resource_form import is_form_open, new_resource_button
 from app.console.widgets.row_selection import url_row_selection
+from pages.notifications.channel_form import channel_form
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -44,19 +46,6 @@ KINDS: Final = {
     "experiment": "failures that experiments inject",
 }
 PACE_S: Final = 5.0
-ADDRESSES: Final = """
-| to | address |
-| --- | --- |
-| mail | `smtp://user:password@mail.example.com:587?to=ops@example.com` |
-| Slack, Teams, Discord | the webhook's address, as they show it |
-| Telegram | `https://api.telegram.org/bot<token>/sendMessage?chat_id=...` |
-| ntfy | `https://ntfy.sh/topic` |
-| a phone | open `/phone` of a node there: it writes the address |
-| PagerDuty | `pagerduty://<integration key>` |
-| Alertmanager | `alertmanager+http://host:9093` |
-| a webhook of yours | `https://...`, with `#whsec_...` it is signed |
-| all others | as Apprise has them |
-"""
 
 
 def render(console: Console) -> None:
@@ -81,7 +70,8 @@ def render(console: Console) -> None:
             names = [channel["name"] for channel in channels]
             _rules(console, [*names, *(f"@{schedule['name']}" for schedule in rotas)])
             _on_call_schedules(console, rotas)
-    redraw_on_changes("incident_changes", pace_s=PACE_S, filters={"kind": "incident"})
+    if not is_form_open():
+        redraw_on_changes("incident_changes", pace_s=PACE_S, filters={"kind": "incident"})
 
 
 def _incidents(console: Console) -> None:
@@ -196,19 +186,9 @@ def _channels(console: Console, channels: list[types.Channel]) -> None:
     with card("Channels", counted(len(channels), "channel"), key="channels"):
         for channel in channels:
             _channel(console, channel)
-        with st.form("channel", clear_on_submit=True, border=False):
-            name = st.text_input("Name", placeholder="ops")
-            address = st.text_input(
-                "Address",
-                type="password",
-                autocomplete="off",
-                placeholder="https://hooks.slack.com/...",
-                help=ADDRESSES,
-            )
-            if st.form_submit_button("Add", type="primary", icon=":material/add:"):
-                save_resource(
-                    console, "channels", {"name": name, "address": address}, "Channel added"
-                )
+        new_resource_button(
+            console, "channel", "New channel", channel_form, is_primary=not channels
+        )
 
 
 def _channel(console: Console, channel: types.Channel) -> None:
@@ -259,8 +239,7 @@ def _on_call_schedules(console: Console, rotas: list[types.Rota]) -> None:
                     f"**@{plain(schedule['name'])}** :gray[{plain(turns)}]", width="stretch"
                 )
                 _edit(console, "rota", schedule)
-        if st.button("Add an on-call schedule", icon=":material/add:"):
-            console.go("resources", new="rota")
+        new_resource_button(console, "rota", "New on-call schedule")
 
 
 def _rule_summary(rule: types.Rule) -> str:
