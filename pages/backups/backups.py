@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
-import shlex
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 import streamlit as st
 
+from app.client.errors import ApiError, Unreachable
 from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, empty_state, header
-from app.console.widgets.states import select_status, status_actions
+from app.console.widgets.resource_form import edit_link, status_actions
+from app.console.widgets.states import select_status
+from pages.backups.backup_form import backup_form, restore_command
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -30,7 +33,7 @@ STATES: Final = {"kept": "green", "new": "blue", "failing": "red", "off": "gray"
 
 def render(console: Console) -> None:
     with header("Backups", f"online backups of the cluster · {console.times}"):
-        status_actions(console, "backup", "Backups")
+        status_actions(console, "backup", "backup", backup_form)
     backups = console.client.backups.list_states()["backups"]
     if not backups:
         empty_state(
@@ -59,12 +62,9 @@ def _backup_details(console: Console, backup: types.BackupStatus) -> None:
             st.caption(
                 "To restore the cluster to any point in this period, run this on a new machine:"
             )
-            st.code(
-                _restore_command(console.client.backups.read(name), backup["through"]),
-                "bash",
-            )
+            restore_command(console.client.backups.read(name), backup["through"])
         elif backup["state"] == "new":
-            st.caption("The first backup is in progress.")
+            _await_first_backup(console, name)
         if st.button("Back up now", icon=":material/backup:", key="backup_now"):
             done = console.carry_out(
                 f"backup_{name}",
@@ -73,9 +73,13 @@ def _backup_details(console: Console, backup: types.BackupStatus) -> None:
             )
             if done is not None:
                 st.rerun()
+        edit_link(console, "backup", name)
 
 
-def _restore_command(backup: types.Backup, at: str | None) -> str:
-    """Return the shell command that restores a backup to the time `at`."""
-    source = f"s3://{backup['place']}" if backup.get("connection") else backup["place"]
-    return f"chronos restore {shlex.quote(source)} --at {at} --data-dir /var/lib/chronos"
+@st.fragment(run_every="2s", key="first_backup")
+def _await_first_backup(console: Console, name: str) -> None:
+    """Redraw the page once a new backup has succeeded or failed."""
+    st.caption("The first backup is in progress.")
+    with suppress(ApiError, Unreachable):
+        if console.client.backups.status(name)["state"] != "new":
+            st.rerun()

@@ -10,7 +10,9 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card, empty_state, header
-from app.console.widgets.states import select_status, status_actions
+from app.console.widgets.resource_form import ResourceForm, edit_link, status_actions
+from app.console.widgets.states import select_status
+from pages.backups.location_fields import location_fields
 
 PAGE = Page(
     "Cold storage",
@@ -27,7 +29,7 @@ STATES: Final = {"kept": "green", "empty": "blue", "failing": "red", "off": "gra
 
 def render(console: Console) -> None:
     with header("Cold storage", "archives of the attempts of old runs · days are in UTC"):
-        status_actions(console, "storage location", "Depots")
+        status_actions(console, "depot", "storage location", _new_location)
     depots = console.client.depots.list_states()["depots"]
     if not depots:
         empty_state(
@@ -56,3 +58,13 @@ def render(console: Console) -> None:
             st.code(question, "sql")
         else:
             st.caption("No attempts are old enough to be moved yet.")
+        edit_link(console, "depot", depot["depot"])
+
+
+def _new_location(form: ResourceForm) -> None:
+    if not location_fields(form, default_name="archive"):
+        return
+    form.show({"after": {"x-label": "Move attempts older than"}})
+    form.show_remaining(without=["connection"])
+    if form.submit_button():
+        form.close(form.save(form.values()))

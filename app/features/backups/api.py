@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import os
+
+from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from app.api.deps import Key, actor_of, node_services, services_of
 from app.api.envelope import errors
-from app.api.problems import Reply, answer
+from app.api.problems import Reply, answer, fetched
 from app.api.resources import find_resource
 from app.api.status import StatusRouter, each
-from app.features.backups.schemas import BackupStates, BackupStatus
+from app.features.backups.schemas import BackupFolders, BackupStates, BackupStatus
 from app.features.backups.writes import BackupWrites
 from app.node.services import Services
 from engine.core.clock import rfc3339
@@ -17,6 +20,14 @@ from engine.model.kinds import KINDS
 from engine.model.resource import BACKUP, Resource
 
 router = StatusRouter(BACKUP, needs="admin:cluster")
+
+
+@router.get("/-/folders")
+async def list_backup_folders(request: Request) -> Reply[BackupFolders]:
+    """List the directories in which this node may store backups and cold storage."""
+    allowed = services_of(request).config.cluster.backup_folders
+    folders = await run_in_threadpool(lambda: [os.path.realpath(folder) for folder in allowed])
+    return fetched(request, {"folders": folders})
 
 
 @router.post(

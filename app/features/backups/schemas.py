@@ -33,6 +33,15 @@ class BackupStatus(ResponseModel):
     ]
 
 
+class BackupFolders(ResponseModel):
+    """The directories in which a node may store backups and cold storage."""
+
+    folders: Annotated[
+        list[str],
+        Field(description="The setting `cluster.backup_folders`, with symbolic links resolved."),
+    ]
+
+
 @renamed()
 class BackupStates(ResponseModel):
     """The status of all backups."""

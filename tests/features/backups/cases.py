@@ -7,8 +7,9 @@ CASES = {
     "run_backup": Case("backups/$resource:backup/-/run"),
 }
 
-WITHOUT_INPUT = ("list_backup_states",)
+WITHOUT_INPUT = ("list_backup_folders", "list_backup_states")
 
 PAGES = [
     ("backups.backups", {}),
+    ("backups.backups", {"new": "backup"}),
 ]

@@ -10,4 +10,5 @@ WITHOUT_INPUT = ("list_depot_states",)
 
 PAGES = [
     ("cold_storage.depots", {}),
+    ("cold_storage.depots", {"new": "depot"}),
 ]

@@ -1,0 +1,60 @@
+"""Form fields for the name and destination of a backup or of cold storage."""
+
+from __future__ import annotations
+
+from pathlib import PurePosixPath
+from typing import Final
+
+import streamlit as st
+
+from app.console.widgets.format import plain
+from app.console.widgets.references import has_scheme, reference_choices
+from app.console.widgets.resource_form import ResourceForm
+
+FOLDER, BUCKET = "Folder", "S3 bucket"
+SETTING: Final = "cluster:\n  backup_folders: [/mnt/backups]"
+VARIABLE: Final = "export CHRONOS_CLUSTER__BACKUP_FOLDERS=/mnt/backups"
+
+
+def location_fields(form: ResourceForm, *, default_name: str) -> bool:
+    """Show the fields, or the setting that is missing. Return whether the form can be completed."""
+    name = {"default": default_name}
+    if form.choose("Destination", (FOLDER, BUCKET)) == BUCKET:
+        bucket = {"x-label": "Bucket and prefix", "x-placeholder": "company-backups/chronos"}
+        form.show(
+            {"name": name, "place": bucket, "connection": {}},
+            required=["connection"],
+            choices=reference_choices(form.console, "default", has_scheme(("http", "https"))),
+        )
+        st.caption(
+            "The connection needs the storage's URL, the auth method `aws`, an access key as its "
+            "username and password, and a scope such as `eu-central-1/s3`."
+        )
+        form.new_connection_button()
+        return True
+    folders: list[str] = form.console.client.request("GET", "/api/v1/backups/-/folders")["folders"]
+    if not folders:
+        _missing_setting()
+        return False
+    suggestion = str(PurePosixPath(folders[0], form.typed("name", default_name)))
+    form.show({"name": name, "place": {"x-label": "Folder", "default": suggestion}})
+    allowed = ", ".join(folders)
+    st.caption(f"Allowed folders: {plain(allowed)}. In a cluster, all nodes must share the folder.")
+    if not any(map(PurePosixPath(form.values()["place"]).is_relative_to, folders)):
+        reason = (
+            f"must be in {allowed}. To use another folder, add it to the setting "
+            "cluster.backup_folders on every node, and restart the nodes"
+        )
+        form.problems.append(("place", reason))
+    return True
+
+
+def _missing_setting() -> None:
+    st.warning(
+        "This node is not allowed to write to any folder. Allow one, or choose **S3 bucket**.",
+        icon=":material/folder_off:",
+    )
+    st.markdown("Add the folder to the configuration file of every node, and restart the nodes:")
+    st.code(SETTING, "yaml")
+    st.markdown("Without a configuration file, set this variable before you start Chronos:")
+    st.code(VARIABLE, language=None, wrap_lines=True)
