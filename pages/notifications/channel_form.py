@@ -26,7 +26,7 @@ SCHEMES: Final = (
     "pagerduty+http",
 )
 """The built-in address schemes. The node passes others to an extension or to Apprise."""
-SIMILAR_APPRISE_SCHEMES: Final = ("httpsms", "smpp", "smpps")
+SIMILAR_APPRISE_SCHEMES: Final = ("httpsms", "smpp", "smpps", "telegram")
 """Schemes that look like a misspelled built-in one, but are not."""
 OTHER_ADDRESSES: Final = """
 | Service | Address |
