@@ -21,7 +21,7 @@ MIN_SLOWDOWN: Final = 1.25
 """Minimum slowdown factor for an hour to justify a schedule change."""
 MIN_FAILURE_RATE_INCREASE: Final = 0.05
 """Minimum increase in the failure rate for an hour to justify a schedule change."""
-_DENSE_SCHEDULE_HOURS: Final = 12
+DENSE_SCHEDULE_HOURS: Final = 12
 """A job that runs in at least this many hours of the day may skip a bad hour."""
 
 
@@ -97,7 +97,7 @@ def suggest_schedule(runs: Runs, slots: Sequence[Slot], timing: Timing) -> Sched
             else "no hour is significantly worse than the others"
         )
         return ScheduleAdvice(reason=reason)
-    if len(today) >= _DENSE_SCHEDULE_HOURS:
+    if len(today) >= DENSE_SCHEDULE_HOURS:
         return _drop_hours(timing, today, bad[: len(today) // 4])
     free = [slot.hour for slot in slots if slot.hour not in today]
     moved: dict[int, int] = {}

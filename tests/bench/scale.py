@@ -86,7 +86,7 @@ PAGES: Final = {
     "Live": "/live",
     "Anomalies": "/anomalies",
     "Forecasts": "/forecasts",
-    "Smart schedules": "/schedules",
+    "Recommendations": "/schedules",
     "Reports": "/reports",
     "Editor": "/editor?id={job}",
     "Replay": "/replay?id={old}",

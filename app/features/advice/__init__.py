@@ -6,6 +6,7 @@ FEATURE = Feature(
     requires=("executions", "jobs"),
     routes=(
         Routes("api:router", under=("/api/v1/jobs/*/recommendations",)),
+        Routes("ranking_api:router", under=("/api/v1/recommendations",)),
         Routes("balance_api:router", under=("/api/v1/balance",)),
     ),
     commands=(

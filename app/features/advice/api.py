@@ -5,10 +5,8 @@ Recommendations are based on the job's run history.
 
 from __future__ import annotations
 
-import math
-from typing import Annotated, Final, Literal, cast
+from typing import Annotated, Final, Literal
 
-import numpy as np
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
@@ -18,7 +16,6 @@ from analytics.advice.preview import DAYS, what_if
 from analytics.advice.preview import Outlook as SimulatedOutlook
 from analytics.anomaly_detection import seed_of
 from analytics.models.runs import Runs
-from analytics.stats.hours import hours_of_week
 from app.api.deps import (
     IfVersion,
     Key,
@@ -30,14 +27,21 @@ from app.api.deps import (
 from app.api.envelope import errors
 from app.api.problems import Refusal, Reply, answer, fetched
 from app.api.routing import ApiRouter, needs
+from app.features.advice.documents import (
+    COMMENT_PREFIX,
+    finite_or_none,
+    hourly_load,
+    policy_document,
+    recovery_documents,
+    slot_document,
+)
 from app.features.advice.schemas import AppliedAdvice, Outlook, Recommendations, WhatIf
 from app.features.jobs.documents import job_model
-from app.features.jobs.schemas import RetryPolicy as RetryPolicyShape
 from app.node.services import Services
-from engine.core.clock import DAY_US, HOUR_US, rfc3339
+from engine.core.clock import DAY_US, rfc3339
 from engine.history.queries.job_patterns import hourly_starts
-from engine.model.jobs.document import job_document, retry_policy_document
-from engine.model.jobs.job import Document, Job, RetryPolicy
+from engine.model.jobs.document import job_document
+from engine.model.jobs.job import Document, Job
 from engine.timing.parse import Timing, schedule_of
 
 router = ApiRouter(
@@ -121,7 +125,7 @@ async def apply_recommendations(
     if not changes:
         reason = advice.retry.reason if part == "retry" else advice.schedule.reason
         raise Refusal("CONFLICT", f"there is no recommendation to apply: {reason}")
-    comment = "advice: " + "; ".join([*reasons, *([note] if note else [])])
+    comment = COMMENT_PREFIX + "; ".join([*reasons, *([note] if note else [])])
     changed = await services.gate.jobs.update(
         job.id,
         job_document(job) | changes,
@@ -147,33 +151,23 @@ def _changes(advice: Advice, part: str) -> tuple[Document, list[str]]:
         changes["schedule"] = advice.schedule.schedule
         reasons.append(advice.schedule.reason)
     if part != "schedule" and advice.retry.policy:
-        changes["retry_policy"] = _policy(advice.retry.policy)
+        changes["retry_policy"] = policy_document(advice.retry.policy)
         reasons.append(advice.retry.reason)
     return changes, reasons
 
 
 def _advice(services: Services, job: Job) -> tuple[Runs, Advice]:
     runs = Runs.of_table(services.queries.job_runs(job.id, RUNS_MAX), job.spec.timezone)
+    now = services.clock.now_us()
+    starts = hourly_starts(services.history, now - DAYS * DAY_US, now)
     advice = advise(
         runs,
         job.spec.timing,
         job.spec.retry_policy,
-        load=_hourly_load(services, job.spec.timezone),
+        load=hourly_load(starts, job.spec.timezone),
         seed=seed_of(job.id),
     )
     return runs, advice
-
-
-def _hourly_load(services: Services, timezone: str) -> list[float]:
-    """Return the cluster's recent average run starts per minute, by local hour of day."""
-    now = services.clock.now_us()
-    starts = hourly_starts(services.history, now - DAYS * DAY_US, now)
-    if not starts:
-        return [0.0] * 24
-    at_us = np.array(list(starts), dtype=np.int64) * HOUR_US
-    hours = hours_of_week(at_us, timezone) % 24
-    totals = np.bincount(hours, weights=np.array(list(starts.values())), minlength=24)
-    return [float(total) / (DAYS * 60) for total in totals]
 
 
 def _document(services: Services, job: Job, advice: Advice) -> Recommendations:
@@ -186,31 +180,15 @@ def _document(services: Services, job: Job, advice: Advice) -> Recommendations:
         "enough": advice.has_enough_runs,
         "schedule": spec.schedule,
         "timezone": spec.timezone,
-        "optimal_time_slots": [
-            {
-                "hour": slot.hour,
-                "score": round(slot.score, 4),
-                "success_rate": slot.success_rate,
-                "success_low": slot.success_low,
-                "runs": slot.runs,
-                "failures": slot.failures,
-                "duration_ms": _finite_or_none(slot.duration_ms),
-                "lateness_ms": _finite_or_none(slot.lateness_ms),
-                "load": slot.load,
-            }
-            for slot in advice.slots
-        ],
+        "optimal_time_slots": [slot_document(slot) for slot in advice.slots],
         "suggested_schedule": suggested.text if suggested else None,
         "why": advice.schedule.reason,
         "insights": list(advice.insights),
         "confidence": advice.confidence,
         "retry": {
-            "suggested": _policy(advice.retry.policy) if advice.retry.policy else None,
+            "suggested": policy_document(advice.retry.policy) if advice.retry.policy else None,
             "why": advice.retry.reason,
-            "cures": [
-                {"attempt": cure.attempt, "tried": cure.attempted, "cured": cure.recovered}
-                for cure in advice.retry.recoveries
-            ],
+            "cures": recovery_documents(advice.retry),
         },
         "backtest": {
             "learned": test.learned,
@@ -246,15 +224,7 @@ def _outlook(timing: Timing, outlook: SimulatedOutlook) -> Outlook:
     return {
         "schedule": timing.text,
         "fires": outlook.fires,
-        "failing": _finite_or_none(outlook.failing),
-        "turnaround_ms": _finite_or_none(outlook.turnaround_ms),
+        "failing": finite_or_none(outlook.failing),
+        "turnaround_ms": finite_or_none(outlook.turnaround_ms),
         "by_hour": list(outlook.by_hour),
     }
-
-
-def _policy(policy: RetryPolicy) -> RetryPolicyShape:
-    return cast(RetryPolicyShape, retry_policy_document(policy))
-
-
-def _finite_or_none(value: float) -> float | None:
-    return value if math.isfinite(value) else None

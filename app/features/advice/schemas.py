@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Annotated, Any, Literal
 
 from pydantic import Field
 
@@ -114,6 +114,89 @@ class AppliedAdvice(ResponseModel):
     previous_version: int
     new_version: int
     rolled_back_by: str
+
+
+class RecommendationGain(ResponseModel):
+    """The estimated failed runs, milliseconds and retries that a change saves in 30 days.
+
+    `time_ms` is the time from the scheduled time to the end of a run, summed over all runs. A
+    negative value is a cost of the change.
+    """
+
+    failures: int
+    time_ms: int
+    retries: int
+
+
+class RecommendedSchedule(ResponseModel):
+    """A recommended schedule, with the job's results in each hour of the day as evidence.
+
+    Hours are in `timezone`. `tested_runs` is the number of later runs on which it was verified.
+    """
+
+    current: str
+    suggested: str
+    timezone: str
+    removed_hours: list[int]
+    added_hours: list[int]
+    hours: list[TimeSlot]
+    tested_runs: int
+
+
+class RecommendedRetries(ResponseModel):
+    """A recommended retry policy, with the results of each attempt as evidence.
+
+    `attempts` counts how often each retry was `tried`, and how often it succeeded (`cured`).
+    """
+
+    current: RetryPolicy
+    suggested: RetryPolicy
+    attempts: list[dict[str, int]]
+
+
+class RankedRecommendation(ResponseModel):
+    """One recommended change to a version of a job.
+
+    `part` names the field that is set, and is the `part` with which the change is applied.
+    """
+
+    job_id: str
+    job_name: str
+    namespace: str
+    version: int
+    enabled: bool
+    runs: int
+    part: Literal["schedule", "retry"]
+    reason: str
+    gain: RecommendationGain
+    schedule: RecommendedSchedule | None
+    retry: RecommendedRetries | None
+
+
+class AppliedRecommendation(ResponseModel):
+    """An applied recommendation that is still the newest version of its job."""
+
+    job_id: str
+    job_name: str
+    namespace: str
+    version: int
+    at: str
+    by: str
+    reason: str
+
+
+class RankedRecommendations(ResponseModel):
+    """Recommendations across jobs, ranked by the failed runs, then the time and retries saved."""
+
+    recommendations: list[RankedRecommendation]
+    analyzed: Annotated[int, Field(description="Number of jobs that were analyzed in full.")]
+    truncated: Annotated[
+        bool, Field(description="Whether more jobs may have a recommendation than were analyzed.")
+    ]
+    applied: Annotated[
+        list[AppliedRecommendation],
+        Field(description="The latest 25 applied recommendations that can still be undone."),
+    ]
 
 
 class BalancePeak(ResponseModel):

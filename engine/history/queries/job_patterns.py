@@ -38,6 +38,40 @@ class ImportedVersion(NamedTuple):
     is_import: bool
 
 
+class Candidate(NamedTuple):
+    """A job whose recent runs suggest a better schedule or retry policy.
+
+    Attributes:
+        rated_us: one fire time for each hour of the day that has enough runs to be rated.
+        worse_us: those of them whose hour is slower or fails more often than the others.
+        has_retries: whether enough runs were retried to judge the retry policy.
+    """
+
+    job_id: JobId
+    rated_us: list[Instant]
+    worse_us: list[Instant]
+    has_retries: bool
+
+
+def recommendation_candidates(
+    history: Readable, since_us: Instant, *, job_runs: int, hour_runs: int, retried_runs: int
+) -> list[Candidate]:
+    """Return the jobs that may have a recommendation, the most promising first.
+
+    The keyword arguments are the runs that a job, an hour of the day and a retry policy need.
+    """
+    least = {"job_runs": job_runs, "hour_runs": hour_runs, "retried_runs": retried_runs}
+    with history.cursor() as db:
+        rows = db.execute(sql("recommendation_candidates"), {"since": since_us, **least}).fetchall()
+    return [Candidate(*row) for row in rows]
+
+
+def count_runs(history: Readable) -> int:
+    """Return the number of finished runs in the history."""
+    with history.cursor() as db:
+        return int(db.execute("SELECT count(*) FROM executions").fetchall()[0][0])
+
+
 def hourly_starts(history: Readable, since_us: Instant, until_us: Instant) -> dict[int, int]:
     """Return the number of scheduled runs due in a window, by hour since the epoch."""
     window = {"since": since_us, "until": until_us}

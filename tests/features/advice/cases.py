@@ -19,7 +19,7 @@ CASES = {
     "apply_recommendations": Case("jobs/$job/recommendations/apply", status=409),
 }
 
-WITHOUT_INPUT = ("read_balance",)
+WITHOUT_INPUT = ("read_balance", "list_recommendations")
 
 
 async def new_batch(data: Data) -> str:

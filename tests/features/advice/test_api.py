@@ -2,16 +2,22 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+from typing import Any
+
 import httpx
 import pytest
 
 from analytics.demo import facts
-from tests.kit.door import Door
+from app.features.advice import ranking
+from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
+from tests.kit.door import Door, open_door
 
 pytestmark = pytest.mark.slow
 
 JOB = "/api/v1/jobs/demo/report-build"
 ADVICE = f"{JOB}/recommendations"
+RANKED = "/api/v1/recommendations"
 OFF = "/api/v1/balance?switched_off=true"
 
 
@@ -40,6 +46,45 @@ async def test_recommendation_is_returned_previewed_applied_and_rolled_back(
     assert "agreed" in versions[0]["comment"]
     back = await client.post(done["rolled_back_by"].removeprefix("POST "))
     assert back.json()["data"]["job"]["schedule"] == "0 * * * *"
+
+
+async def test_ranked_list_follows_imports_and_changes_and_is_bounded(
+    door: Door, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def ranked(query: str = "") -> dict[str, Any]:
+        return dict((await client.get(RANKED + query)).json()["data"])
+
+    assert (await ranked())["recommendations"] == []
+    await client.post("/api/v1/demo?history=40d")
+    assert door.history.wait_for(door.store.index, 60)
+    (row,) = (await ranked())["recommendations"]
+    assert row["job_name"] == facts.BEST_HOUR.name
+    assert row["schedule"]["suggested"] == "0 0-13,15-23 * * *"
+    assert row["schedule"]["removed_hours"] == [facts.BAD_HOUR]
+    assert row["gain"]["failures"] > 0 < row["gain"]["time_ms"]
+    assert (await ranked("?namespace=default"))["recommendations"] == []
+    with monkeypatch.context() as patch:
+        patch.setattr(ranking, "JOBS_MAX", 0)
+        assert (await ranked())["truncated"]
+    done = (await client.post(f"{ADVICE}/apply")).json()["data"]
+    after = await ranked()
+    assert (after["recommendations"], after["analyzed"], after["truncated"]) == ([], 0, False)
+    assert [(job["job_id"], job["version"]) for job in after["applied"]] == [(row["job_id"], 2)]
+    await client.post(done["rolled_back_by"].removeprefix("POST "))
+    undone = await ranked()
+    assert (undone["recommendations"], undone["applied"]) == ([row | {"version": 3}], [])
+
+
+async def test_cached_ranking_is_limited_to_the_callers_namespaces(tmp_path: Path) -> None:
+    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+        root = bearer(ADMIN)
+        await client.post("/api/v1/demo?history=40d", headers=root)
+        assert door.history.wait_for(door.store.index, 60)
+        insider = await issue_key(client, "ann", ["viewer"], "demo")
+        outsider = await issue_key(client, "eve", ["viewer"], "red")
+        for headers, count in ((root, 1), (outsider, 0), (insider, 1)):
+            data = (await client.get(RANKED, headers=headers)).json()["data"]
+            assert len(data["recommendations"]) == data["analyzed"] == count
 
 
 async def test_recommendation_without_enough_runs_cannot_be_applied(
