@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from functools import partial
+from textwrap import shorten
 from typing import TYPE_CHECKING, Literal
 
 import pandas as pd
@@ -15,10 +16,10 @@ from app.console.session import Console, show_error
 from app.console.widgets import descriptions
 from app.console.widgets.changes import redraw_on_changes
 from app.console.widgets.comments import comments
-from app.console.widgets.explore import explore_runs
+from app.console.widgets.explore import explore, explore_runs
 from app.console.widgets.format import clock, counted, percent, plain
 from app.console.widgets.layout import card, empty_state, header
-from app.console.widgets.row_selection import url_row_selection
+from pages.anomalies import hours
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -27,10 +28,23 @@ PAGE = Page(
     "Anomalies", ":material/troubleshoot:", 1, "Insights", keywords="slower slow unusual outlier"
 )
 STATES = ["open", "acknowledged", "muted", "resolved"]
-COLORS = ["red", "orange", "gray", "green"]
 DEFAULT_STATES = ["open", "acknowledged"]
 PACE_S = 5.0
-CHOSEN, DETECTOR = "anomalies_finding", "detector"
+CHOSEN, DETECTOR, TYPE = "anomalies_finding", "detector", "type"
+AnomalyType = Literal["slowdown", "speedup", "failures", "irregular", "outlier"]
+TYPES: dict[AnomalyType, tuple[str, str]] = {
+    "slowdown": ("Slowdown", "orange"),
+    "failures": ("Failures", "red"),
+    "irregular": ("Irregular runs", "violet"),
+    "outlier": ("Outlier", "blue"),
+    "speedup": ("Speedup", "green"),
+}
+"""The label and color of each type of anomaly."""
+LISTED_MAX = 100
+LIST_PX, LIST_ROWS = 600, 7
+"""The height at which the list scrolls, and the number of anomalies that fit in it."""
+LONG_CHART_RUNS = 1_500
+"""The runs to chart when an anomaly began long ago, so that the time before it is visible."""
 Action = Literal["acknowledge", "mute", "resolve", "reopen"]
 ACTIONS: dict[Action, tuple[str, str, str]] = {
     "acknowledge": (":material/visibility:", "acknowledged", "Mark this anomaly as seen."),
@@ -45,39 +59,70 @@ ACTIONS: dict[Action, tuple[str, str, str]] = {
 
 
 def render(console: Console) -> None:
-    with header(
-        "Anomalies", f"unusual runs, detected automatically for every job · {console.times}"
-    ):
+    with header("Anomalies"):
         pass
-    identity = st.query_params.get("job", "")
-    if identity:
+    if identity := st.query_params.get("job", ""):
         _job(console, identity)
         return
     if linked := st.query_params.get("finding", ""):
         _linked(console, linked)
         return
-    states = st.pills(
-        "State",
-        STATES,
-        default=DEFAULT_STATES,
-        selection_mode="multi",
-        key="anomalies_state",
-        bind="query-params",
-    )
-    page = console.client.findings.list(state=",".join(states) or None, limit=200).first()
-    latest = ""
-    if page["findings"]:
-        _list(console, page["findings"], page["total"])
-        latest = page["findings"][0]["id"]
-    else:
-        _empty_list(console, states)
-    if chosen := st.query_params.get(CHOSEN, latest):  # still shown after its state is filtered out
+    only_type, states = _filters()
+    page = console.client.findings.list(
+        state=",".join(states) or None, type=only_type, sort="longest", limit=LISTED_MAX
+    ).first()
+    # A linked anomaly is still shown after a filter has hidden it.
+    chosen = st.query_params.get(CHOSEN, "")
+    if not page["findings"]:
+        _empty_list(console)
+        if chosen:
+            _show_anomaly(console, chosen)
+        return
+    chosen = chosen or page["findings"][0]["id"]
+    listed, detail = st.columns([1, 2])
+    with listed:
+        _list(page["findings"], page["total"], chosen)
+    with detail:
         _show_anomaly(console, chosen)
 
 
-def _empty_list(console: Console, states: list[str]) -> None:
-    """Show the empty state, mentioning any anomalies that the state filter hides."""
-    hidden = console.client.findings.list(limit=1).first()["total"] if states else 0
+def _filters() -> tuple[AnomalyType | None, list[str]]:
+    """Show the filters by type and by state, whose values are stored in the URL."""
+    only_type = next((name for name in TYPES if name == st.query_params.get(TYPE)), None)
+    labels = {"": "All"} | {name: label for name, (label, _) in TYPES.items()}
+    st.session_state["anomalies_type"] = only_type or ""
+    with st.container(horizontal=True, horizontal_alignment="distribute"):
+        st.segmented_control(
+            "Type",
+            list(labels),
+            format_func=lambda name: labels[name],
+            required=True,
+            key="anomalies_type",
+            on_change=lambda: _filter_by_type(st.session_state["anomalies_type"]),
+            label_visibility="collapsed",
+        )
+        states = st.pills(
+            "State",
+            STATES,
+            default=DEFAULT_STATES,
+            selection_mode="multi",
+            key="anomalies_state",
+            bind="query-params",
+            label_visibility="collapsed",
+        )
+    return only_type, states
+
+
+def _filter_by_type(name: str) -> None:
+    for parameter in (CHOSEN, DETECTOR) if name else (CHOSEN, DETECTOR, TYPE):
+        st.query_params.pop(parameter, None)
+    if name:
+        st.query_params[TYPE] = name
+
+
+def _empty_list(console: Console) -> None:
+    """Show the empty state, mentioning any anomalies that the filters hide."""
+    hidden = console.client.findings.list(limit=1).first()["total"]
     if not hidden:
         empty_state(
             "Nothing unusual found so far",
@@ -88,12 +133,11 @@ def _empty_list(console: Console, states: list[str]) -> None:
         _await_findings(console)
         return
     empty_state(
-        f"No {' or '.join(states)} anomalies",
-        f"The filter hides {counted(hidden, 'result')} in other states. An anomaly is "
-        "resolved automatically after twenty normal runs.",
+        "No anomalies match the filters",
+        f"The filters hide {counted(hidden, 'result')} of other types or in other states.",
         key="anomalies",
     )
-    st.button("Show all", icon=":material/filter_alt_off:", on_click=_show_all_states)
+    st.button("Show all", icon=":material/filter_alt_off:", on_click=_show_all)
 
 
 @st.fragment(key="findings_awaited")
@@ -104,37 +148,49 @@ def _await_findings(console: Console) -> None:
         st.rerun()
 
 
-def _show_all_states() -> None:
+def _show_all() -> None:
     st.session_state["anomalies_state"] = STATES
+    st.query_params.pop(TYPE, None)
 
 
-def _list(console: Console, anomalies: list[types.Finding], total: int) -> None:
-    table = pd.DataFrame(
-        {
-            "state": [[anomaly["state"]] for anomaly in anomalies],
-            "job": [anomaly["job_name"] for anomaly in anomalies],
-            "evidence": [anomaly["evidence"] for anomaly in anomalies],
-            "what": [anomaly["title"] for anomaly in anomalies],
-            "runs": [anomaly["runs"] for anomaly in anomalies],
-            "latest": [console.time_of(anomaly, anomaly["last_at"]) for anomaly in anomalies],
-            "namespace": [anomaly["namespace"] for anomaly in anomalies],
-        }
-    )
-    identities = [anomaly["id"] for anomaly in anomalies]
-    with card("Detected anomalies", f"{total} · choose one to see its chart", key="findings"):
-        st.dataframe(
-            table,
-            **url_row_selection(
-                CHOSEN, identities, f"findings_{hash(''.join(identities))}", DETECTOR
-            ),
-            hide_index=True,
-            row_height=36,
-            alt=f"{len(anomalies):,} of {total:,} anomalies, the latest first",
-            column_config={
-                "state": st.column_config.MultiselectColumn(options=STATES, color=COLORS),
-                "evidence": st.column_config.TextColumn(width=470),
-            },
+def _list(anomalies: list[types.Finding], total: int, chosen: str) -> None:
+    """Show the ranked anomalies. The URL names the chosen one."""
+    labels = {
+        anomaly["id"]: (
+            f":gray[{rank}] &nbsp;{_name(anomaly)}  \n"
+            f":gray[{plain(shorten(anomaly['evidence'], 90))}]"
         )
+        for rank, anomaly in enumerate(anomalies, 1)
+    }
+    key = f"findings_{hash(''.join(labels))}"
+
+    def choose() -> None:
+        st.query_params.pop(DETECTOR, None)
+        st.query_params[CHOSEN] = st.session_state[key]
+
+    st.session_state[key] = chosen if chosen in labels else None
+    count = f"{len(anomalies)} of {total:,}" if total > len(anomalies) else ""
+    with (
+        card("Longest-lasting first", count, key="findings"),
+        st.container(height=LIST_PX if len(anomalies) > LIST_ROWS else "content", border=False),
+    ):
+        st.radio(
+            "Anomaly",
+            list(labels),
+            index=None,
+            format_func=lambda identity: labels[identity],
+            key=key,
+            on_change=choose,
+            label_visibility="collapsed",
+            width="stretch",
+        )
+
+
+def _name(anomaly: types.Finding) -> str:
+    """Return an anomaly's job with badges for its type and, unless it is open, its state."""
+    label, color = TYPES[anomaly.get("type", "outlier")]
+    state = "" if anomaly["state"] == "open" else f" :gray-badge[{anomaly['state']}]"
+    return f"**{plain(anomaly['job_name'])}** :{color}-badge[{label}]{state}"
 
 
 def _linked(console: Console, identity: str) -> None:
@@ -151,8 +207,12 @@ def _show_anomaly(console: Console, identity: str) -> None:
     except ApiError as error:
         show_error(error)
         return
-    _finding(console, finding)
-    _chart(console, finding["job_id"], _chart_detector(finding))
+    with st.container(border=True, key="card_finding", gap="xsmall"):
+        _summary(console, finding)
+        data = _chart(console, finding["job_id"], finding)
+        _actions(console, finding)
+    if data:
+        _detectors(data)
     comments(console, f"finding/{finding['id']}", finding["namespace"])
 
 
@@ -165,31 +225,42 @@ def _chart_detector(finding: types.Finding) -> str:
     return {"shared_failure": "failure_spike", "shared_gap": "cadence"}.get(found_by, found_by)
 
 
-def _finding(console: Console, finding: types.Finding) -> None:
-    name = f"{plain(finding['job_name'])}: {finding['title'].lower()}"
-    with card(name, finding["explanation"], key="finding"):
-        st.markdown(plain(finding["evidence"]))
-        state_text = f"{finding['state']} by {finding['by']}" if finding["by"] else finding["state"]
-        note_text = f" · {finding['note']}" if finding["note"] else ""
-        first, last = (
-            console.time_of(finding, at) for at in (finding["first_at"], finding["last_at"])
-        )
-        st.caption(plain(f"{first} to {last} · {state_text}{note_text}"))
-        with st.container(horizontal=True, vertical_alignment="bottom"):
-            note = st.text_input("Note", key=f"note_{finding['id']}", placeholder="Why", width=320)
+def _summary(console: Console, finding: types.Finding) -> None:
+    st.markdown(f"{_name(finding)} :gray[{plain(finding['namespace'])}]")
+    st.markdown(plain(finding["evidence"]))
+    state = f"{finding['state']} by {finding['by']}" if finding["by"] else ""
+    first, last = (console.time_of(finding, at) for at in (finding["first_at"], finding["last_at"]))
+    st.caption(plain(" · ".join(filter(None, (f"{first} to {last}", state, finding["note"])))))
+
+
+def _actions(console: Console, finding: types.Finding) -> None:
+    if console.may("finding:update", finding["namespace"]):
+        with st.container(horizontal=True, vertical_alignment="center", gap="xsmall"):
+            note = st.text_input(
+                "Note",
+                key=f"note_{finding['id']}",
+                placeholder="Note (optional)",
+                label_visibility="collapsed",
+                width=220,
+            )
             for action, (icon, state, effect) in ACTIONS.items():
                 if state != finding["state"] and st.button(
                     action.capitalize(), icon=icon, help=effect, key=f"{action}_{finding['id']}"
                 ):
                     _change_state(console, finding["id"], action, note)
-            if st.button("Open run", icon=":material/receipt_long:", key="finding_run"):
-                console.go("execution", id=finding["execution_id"])
-            if finding["imported"]:
-                st.caption("Imported: this cluster has no such job.")
-            elif st.button("Open job", icon=":material/work:", key="finding_job"):
-                console.go("job", id=finding["job_id"])
-            if st.button("Link", icon=":material/link:", key="finding_link"):
-                console.go("anomalies", finding=finding["id"])
+    with st.container(horizontal=True, vertical_alignment="center"):
+        if st.button(
+            "Open run", icon=":material/receipt_long:", type="tertiary", key="finding_run"
+        ):
+            console.go("execution", id=finding["execution_id"])
+        if not finding["imported"] and st.button(
+            "Open job", icon=":material/work:", type="tertiary", key="finding_job"
+        ):
+            console.go("job", id=finding["job_id"])
+        if st.button("Permalink", icon=":material/link:", type="tertiary", key="finding_link"):
+            console.go("anomalies", finding=finding["id"])
+        if finding["imported"]:
+            st.caption("Imported: this cluster has no such job.")
 
 
 def _change_state(console: Console, identity: str, action: Action, note: str) -> None:
@@ -218,43 +289,65 @@ def _job(console: Console, identity: str) -> None:
             "Open job", icon=":material/work:", key="anomalies_job"
         ):
             console.go("job", id=job["job_id"])
-    _chart(console, job["job_id"])
+    with st.container(border=True, key="card_judged", gap="xsmall"):
+        data = _chart(console, job["job_id"])
+    if data:
+        _detectors(data, expanded=True)
 
 
-def _chart(console: Console, job_id: str, usual: str | None = None) -> None:
-    """Chart a job's runs and expected range, using the URL's detector or else `usual`."""
+def _chart(
+    console: Console, job_id: str, finding: types.Finding | None = None
+) -> types.Anomalies | None:
+    """Chart a job's runs with the URL's detector, or else the anomaly's, and return the data."""
+    name = st.query_params.get(DETECTOR) or (_chart_detector(finding) if finding else None)
+    is_old = finding is not None and finding["state"] == "resolved"
+    is_long = is_old or name in ("lasting_change", "failing_hour")
     try:
         data = console.client.jobs.anomalies(
-            job_id, detector=st.query_params.get(DETECTOR) or usual
+            job_id, detector=name, runs=LONG_CHART_RUNS if is_long else None
         )
     except ApiError as error:
         show_error(error)
-        return
-    _choose_detector(data)
-    detector = next(
-        candidate for candidate in data["detectors"] if candidate["name"] == data["detector"]
-    )
-    caption = f"{detector['explanation']} · {console.times_of(data)}"
-    with card(detector["title"], caption, key="judged"):
-        if not data["enough"]:
-            st.caption(
-                f"Not enough data: it needs {data['least']} runs, there are {len(data['runs'])}."
-            )
-            return
-        st.markdown(f"{_badge(data['verdict'])} :gray[{data['verdict']['words']}]")
-        zone = console.zone_of(data)
-        explore_runs(
-            console,
-            figures.runs_with_expected_range(data, zone),
-            partial(_runs, data, zone),
-            key=f"judged_{job_id}_{data['detector']}",
-            alt=descriptions.anomaly_chart(data, detector["title"], zone),
-        )
+        return None
+    if not data["enough"]:
         st.caption(
-            "The grey band is the expected range, red marks runs outside it, and a dashed "
-            "line marks a new job version."
+            f"Not enough data: it needs {data['least']} runs, there are {len(data['runs'])}."
         )
-    _back_tests(data)
+    elif data["detector"] == "failing_hour":
+        _hours_chart(data, finding)
+    else:
+        _runs_chart(console, data)
+    return data
+
+
+def _hours_chart(data: types.Anomalies, finding: types.Finding | None) -> None:
+    """Chart failures by hour in the job's time zone, which the anomaly's evidence also uses."""
+    runs, zone = data["runs"], data.get("timezone") or "UTC"
+    if finding and finding["detector"] == data["detector"]:
+        since, until = finding["first_at"], finding["last_at"]
+        runs = [run for run in runs if since <= run["scheduled_time"] <= until] or runs
+    rates = hours.failure_rates(runs, zone)
+    alt = hours.describe_failures(rates, zone)
+    explore(hours.failures_figure(rates), key=f"hours_{data['job_id']}", alt=alt)
+    since = clock(runs[0]["scheduled_time"], zone)[:10]
+    st.caption(f"Failures by hour of the day since {since} · times in {zone}")
+
+
+def _runs_chart(console: Console, data: types.Anomalies) -> None:
+    zone, title = console.zone_of(data), _detector_titles(data)[data["detector"]]
+    figure = figures.runs_with_expected_range(data, zone)
+    if data["unit"] == "share":
+        figure["layout"]["yaxis"] |= {"tickformat": ".0%", "title": {"text": "failure rate"}}
+    st.markdown(f"{_badge(data['verdict'])} :gray[{data['verdict']['words']}]")
+    explore_runs(
+        console,
+        figure,
+        partial(_runs, data, zone),
+        key=f"judged_{data['job_id']}_{data['detector']}",
+        alt=descriptions.anomaly_chart(data, title, zone),
+    )
+    versions = ", and a dashed line marks a new job version" if data["deploys"] else ""
+    st.caption(f"The grey band is the expected range{versions} · {console.times_of(data)}")
 
 
 def _runs(data: types.Anomalies, zone: str, ids: list[str]) -> pd.DataFrame:
@@ -269,19 +362,28 @@ def _runs(data: types.Anomalies, zone: str, ids: list[str]) -> pd.DataFrame:
     )
 
 
-def _choose_detector(data: types.Anomalies) -> None:
-    """Show the detector selector, whose value is stored in the URL."""
+def _detector_titles(data: types.Anomalies) -> dict[str, str]:
     titles = {detector["name"]: detector["title"] for detector in data["detectors"]}
+    return titles | {"lasting_change": "Slowdown or speedup"}
+
+
+def _detectors(data: types.Anomalies, *, expanded: bool = False) -> None:
+    """Show the detector selector, whose value is stored in the URL, and the detectors' tests."""
+    titles = _detector_titles(data)
     key = f"detector_{data['job_id']}"
     st.session_state[key] = data["detector"]
-    st.selectbox(
-        "Detector",
-        list(titles),
-        format_func=lambda name: titles[name],
-        key=key,
-        on_change=lambda: st.query_params.update({DETECTOR: st.session_state[key]}),
-        width=320,
-    )
+    with st.expander("Detection method", expanded, key=f"detectors_{expanded}"):
+        st.selectbox(
+            "Detector",
+            list(titles),
+            format_func=lambda name: titles[name],
+            key=key,
+            on_change=lambda: st.query_params.update({DETECTOR: st.session_state[key]}),
+            width=320,
+        )
+        explanations = {detector["name"]: detector["explanation"] for detector in data["detectors"]}
+        st.markdown(plain(explanations[data["detector"]]))
+        _back_tests(data)
 
 
 def _badge(verdict: types.Verdict) -> str:
@@ -291,26 +393,20 @@ def _badge(verdict: types.Verdict) -> str:
 
 
 def _back_tests(data: types.Anomalies) -> None:
-    with card(
-        "How the detector was chosen",
-        "each detector is tested on synthetic anomalies injected into this job's history",
-        key="back_tests",
-    ):
-        if not data["back_tests"]:
-            st.caption(
-                "There are too few runs to compare detectors, so the one with the fewest "
-                "assumptions is used."
-            )
-            return
-        titles = {detector["name"]: detector["title"] for detector in data["detectors"]}
-        table = pd.DataFrame(
-            {
-                "detector": [titles[test["detector"]] for test in data["back_tests"]],
-                "synthetic anomalies found": [
-                    percent(test["found"]) for test in data["back_tests"]
-                ],
-                "false alarms": [percent(test["false_alarms"]) for test in data["back_tests"]],
-            }
+    tests, titles = data["back_tests"], _detector_titles(data)
+    if not tests:
+        st.caption(
+            "There are too few runs to compare detectors, so the one with the fewest "
+            "assumptions is used."
         )
-        alt_text = f"How well {counted(len(table), 'detector')} found the synthetic anomalies"
-        st.dataframe(table, hide_index=True, key="back_tests_table", alt=alt_text)
+        return
+    st.caption("To choose a detector, Chronos adds synthetic anomalies to a copy of the history.")
+    table = pd.DataFrame(
+        {
+            "detector": [titles[test["detector"]] for test in tests],
+            "synthetic anomalies found": [percent(test["found"]) for test in tests],
+            "false alarms": [percent(test["false_alarms"]) for test in tests],
+        }
+    )
+    alt_text = f"How well {counted(len(table), 'detector')} found the synthetic anomalies"
+    st.dataframe(table, hide_index=True, key="back_tests_table", alt=alt_text)

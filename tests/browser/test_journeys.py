@@ -296,7 +296,6 @@ def test_imported_log_shows_its_anomalies(
     page.get_by_role("link", name="Anomalies").first.click()
     page.wait_for_url("**/anomalies*")
     idle(page)
-    choose_row(page)
     expect(page.get_by_text("latest run unusual")).to_be_visible()
     expect(page.get_by_text("Imported: this cluster has no such job.")).to_be_visible()
     idle(page)

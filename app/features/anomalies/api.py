@@ -21,7 +21,7 @@ from app.api.envelope import errors
 from app.api.paging import page_of
 from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
-from app.features.anomalies.schemas import Anomalies, Findings, Signal, Verdict
+from app.features.anomalies.schemas import Anomalies, AnomalyType, Findings, Signal, Verdict
 from app.features.anomalies.schemas import Finding as FindingShape
 from app.features.anomalies.writes import FindingWrites
 from engine.core.clock import rfc3339
@@ -66,8 +66,15 @@ async def list_findings(
     limit: Limit = 100,
     cursor: Cursor = None,
     offset: Offset = 0,
+    only_type: Annotated[
+        AnomalyType | None, Query(alias="type", description="Only anomalies of this type.")
+    ] = None,
+    sort: Annotated[
+        Literal["newest", "longest"],
+        Query(description="`longest` lists long-lasting anomalies first, and resolved ones last."),
+    ] = "newest",
 ) -> Reply[Findings]:
-    """List the retained anomalies, newest first."""
+    """List the retained anomalies, by default the newest first."""
     services = services_of(request)
     states = _parse_states(state)
     only = await run_in_threadpool(_resolve_job_id, services, job_id) if job_id else None
@@ -76,16 +83,34 @@ async def list_findings(
         for finding in services.view.findings()
         if (states is None or finding.state.value in states)
         and (only is None or finding.job_id == only)
+        and (only_type is None or _anomaly_type(finding) == only_type)
     ]
-    page, following = page_of(
-        matching, lambda finding: (-finding.last_us, finding.id), limit, cursor, offset
-    )
+    order = _longest_first if sort == "longest" else _newest_first
+    page, following = page_of(matching, order, limit, cursor, offset)
     page_documents = [
         finding_document(finding, services.view.job(finding.job_id)) for finding in page
     ]
     return fetched(
         request, {"findings": page_documents, "total": len(matching), "next_cursor": following}
     )
+
+
+def _newest_first(finding: Finding) -> tuple[int | str, ...]:
+    return -finding.last_us, finding.id
+
+
+def _longest_first(finding: Finding) -> tuple[int | str, ...]:
+    is_resolved = finding.state is FindingState.RESOLVED
+    return int(is_resolved), finding.first_us - finding.last_us, *_newest_first(finding)
+
+
+def _anomaly_type(finding: Finding) -> AnomalyType:
+    if finding.detector in ("lasting_change", "level_shift"):
+        # The nearer edge of the expected range, on a log scale, also fits one that has ended.
+        return "slowdown" if finding.value**2 >= finding.low * finding.high else "speedup"
+    if finding.signal == "failures":
+        return "failures"
+    return "irregular" if finding.signal == "cadence" else "outlier"
 
 
 def _resolve_job_id(services: Services, ref: str) -> str:
@@ -121,6 +146,7 @@ def finding_document(finding: Finding, job: Job | None) -> FindingShape:
         "detector": finding.detector,
         "title": title,
         "explanation": explanation,
+        "type": _anomaly_type(finding),
         "signal": cast("Signal", finding.signal),
         "state": finding.state.value,
         "first_at": rfc3339(finding.first_us),

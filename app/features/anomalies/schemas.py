@@ -9,6 +9,7 @@ from pydantic import Field
 from app.api.envelope import ResponseModel
 
 Signal = Literal["duration", "failures", "cadence", "mixed"]
+AnomalyType = Literal["slowdown", "speedup", "failures", "irregular", "outlier"]
 
 
 class Finding(ResponseModel):
@@ -30,6 +31,18 @@ class Finding(ResponseModel):
     detector: str
     title: str
     explanation: str
+    type: NotRequired[
+        Annotated[
+            AnomalyType,
+            Field(
+                default="outlier",
+                description=(
+                    "What is unusual: a lasting slowdown or speedup, failures, irregular gaps "
+                    "between runs, or single outliers."
+                ),
+            ),
+        ]
+    ]
     signal: Signal
     state: Literal["open", "acknowledged", "muted", "resolved"]
     first_at: str
@@ -47,7 +60,7 @@ class Finding(ResponseModel):
 
 
 class Findings(ResponseModel):
-    """A page of anomalies, newest first."""
+    """A page of anomalies."""
 
     findings: list[Finding]
     total: int

@@ -112,7 +112,7 @@ def test_imported_run_is_shown_as_the_last_run_if_there_is_no_other(node: PageNo
 def test_linked_anomaly_is_selected_and_its_detector_is_stored_in_the_url(node: PageNode) -> None:
     job = node.client.jobs.read(JOB)["id"]
     app = node.pages.open("anomalies.anomalies", anomalies_finding="fin_1")
-    assert app.session_state[f"findings_{hash('fin_1')}"] == {"selection": {"rows": [0]}}
+    assert app.radio[0].value == "fin_1"
     assert EVIDENCE in unescaped_texts(app)
     assert app.selectbox(key=f"detector_{job}").value == "duration_outlier"
     app.selectbox(key=f"detector_{job}").set_value("level_shift").run()
@@ -129,8 +129,21 @@ def test_muted_anomaly_keeps_its_note_and_is_hidden_by_the_state_filter(node: Pa
     assert "in other states" in texts(app)
     assert EVIDENCE in unescaped_texts(app)  # the link still shows it
     press(app, "Show all")
-    assert app.dataframe[0].value["state"].tolist() == [["muted"]]
+    assert "muted" in app.radio[0].options[0]
     node.client.findings.judge("fin_1", "reopen")
+
+
+def test_anomaly_type_comes_from_the_url(node: PageNode) -> None:
+    app = node.pages.open("anomalies.anomalies", type="slowdown")
+    assert "No anomalies match" in texts(app)
+    app.button_group(key="anomalies_type").set_value("outlier").run()
+    assert app.query_params["type"] == "outlier"
+    assert app.radio[0].value == "fin_1"
+
+
+def test_failures_at_one_hour_are_charted_by_hour(node: PageNode) -> None:
+    app = node.pages.open("anomalies.anomalies", job=JOB, detector="failing_hour")
+    assert f"highest at {facts.BAD_HOUR + 9}:00" in app.get("plotly_chart")[0].proto.alt
 
 
 def test_job_with_too_few_runs_shows_a_notice(node: PageNode) -> None:
@@ -167,6 +180,18 @@ def test_advice_lists_the_changed_fire_times_and_is_undone_in_a_later_session(
     node.wait_for_history()
     press(node.pages.open("advice.schedules", job=JOB), "Undo")
     assert node.client.jobs.read(JOB)["schedule"] == facts.BEST_HOUR.schedule
+
+
+def test_ranked_recommendation_is_applied_and_undone_in_its_row(node: PageNode) -> None:
+    app = node.pages.open("advice.schedules")
+    assert f"Skip the runs at {facts.BAD_HOUR + 9}:00" in texts(app)
+    press(app, "Apply")
+    assert node.client.jobs.read(JOB)["schedule"] != facts.BEST_HOUR.schedule
+    assert "Skip the runs" in texts(app)
+    assert "Applied recommendations" in texts(node.pages.open("advice.schedules"))
+    press(app, "Undo")
+    assert node.client.jobs.read(JOB)["schedule"] == facts.BEST_HOUR.schedule
+    assert "Apply" in buttons(app)
 
 
 def test_report_filters_come_from_the_url(node: PageNode) -> None:

@@ -61,6 +61,25 @@ async def test_pagination_is_stable_when_anomalies_are_added(
     assert wrong.json()["error"]["details"][0]["field"] == "cursor"
 
 
+async def test_anomalies_are_filtered_by_type_and_sorted_by_how_long_they_last(
+    door: Door, client: httpx.AsyncClient
+) -> None:
+    await finding(door, client)
+    (short,) = door.store.view.findings()
+    slower = replace(short, id="fin_2", detector="lasting_change", first_us=short.first_us - 9)
+    faster = replace(slower, id="fin_3", value=100.0, first_us=short.first_us - 5)
+    door.store.apply(RecordFindings(findings=(slower, faster)))
+
+    async def types(query: str) -> list[str]:
+        listed = (await client.get(f"/api/v1/findings?{query}")).json()["data"]["findings"]
+        return [anomaly["type"] for anomaly in listed]
+
+    assert await types("sort=longest") == ["slowdown", "speedup", "outlier"]
+    assert await types("type=slowdown") == ["slowdown"]
+    await client.post("/api/v1/findings/fin_2/resolve")
+    assert await types("sort=longest") == ["speedup", "outlier", "slowdown"]
+
+
 async def test_invalid_request_is_rejected_with_its_field(
     door: Door, client: httpx.AsyncClient
 ) -> None:
