@@ -185,18 +185,14 @@ def _forecast_traces(points: Sequence[Json], clock: ChartClock, size: float) -> 
 
 
 def batch_timeline(ends: Sequence[Json], zone: str, by: str | None = None) -> Figure:
-    """Build a timeline of a batch, with one bar per job.
+    """Build a timeline of a batch, with one row per job and one bar per run.
 
-    Each bar runs from the job's first start to its median finish, and on to its 90th percentile
-    finish.
+    Each bar runs from the run's start to its median finish, and on to its 90th percentile finish.
     """
-    clock = chart_clock_for((job[name] for job in ends for name in ("begins", "p90")), zone)
-    # Show the number of runs. Otherwise two short runs would look like one that takes hours.
-    runs = [f", {job['fires']} runs" if job["fires"] > 1 else "" for job in ends]
-    names = [
-        escape_for_plotly(f"{job['job_name']} ({job['namespace']}{run_count})")
-        for job, run_count in zip(ends, runs, strict=True)
-    ]
+    # Nodes of earlier releases report only the span of all of a job's runs.
+    bars = [(_batch_row_name(job), run) for job in ends for run in job.get("runs") or [job]]
+    names, runs = [name for name, _ in bars], [run for _, run in bars]
+    clock = chart_clock_for((run[name] for run in runs for name in ("begins", "p90")), zone)
     traces = []
     for name, since, until, color in (
         ("median", "begins", "p50", ACCENT),
@@ -208,20 +204,28 @@ def batch_timeline(ends: Sequence[Json], zone: str, by: str | None = None) -> Fi
                 "orientation": "h",
                 "name": name,
                 "y": names,
-                "base": [clock.position(job[since]) for job in ends],
-                "x": [_span_ms(job[since], job[until]) for job in ends],
-                "marker": {"color": color},
-                "text": [f"{clock.label(job[since])} to {clock.label(job[until])}" for job in ends],
+                "base": [clock.position(run[since]) for run in runs],
+                "x": [_span_ms(run[since], run[until]) for run in runs],
+                # The outline keeps a short run visible on an axis of many hours.
+                "marker": {"color": color, "line": {"color": color, "width": 2}},
+                "text": [f"{clock.label(run[since])} to {clock.label(run[until])}" for run in runs],
                 "textposition": "none",
                 "hovertemplate": "%{y}<br>%{text}<extra></extra>",
             }
         )
-    figure = time_figure(traces, clock, "", height=90 + 24 * len(names))
+    figure = time_figure(traces, clock, "", height=120 + 24 * len(ends))
     figure["layout"] |= {"barmode": "overlay", "bargap": 0.35}
     figure["layout"]["yaxis"] |= {"autorange": "reversed", "type": "category"}
     if by is not None:
         figure["layout"]["shapes"] = [rule(x=clock.position(by), color=STATUS_COLOR["failed"])]
     return figure
+
+
+def _batch_row_name(job: Json) -> str:
+    fires, drawn = job["fires"], len(job.get("runs", ()))
+    count = f"{drawn} of {fires}" if 0 < drawn < fires else f"{fires}"
+    runs = f", {count} runs" if fires > 1 else ""
+    return escape_for_plotly(f"{job['job_name']} ({job['namespace']}{runs})")
 
 
 def reliability(numbers: Mapping[str, Sequence[float]]) -> Figure:

@@ -16,7 +16,7 @@ from bisect import bisect_right
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from operator import itemgetter
-from typing import Final, TypeAlias
+from typing import Final, NamedTuple, TypeAlias
 
 import numpy as np
 from numpy.typing import NDArray
@@ -30,6 +30,8 @@ from engine.model.jobs.dependencies import sort_by_dependencies
 FinishTimes: TypeAlias = list[tuple[Instant, NDArray[np.float64]]]
 """For each fire time, when a job's runs up to then finish in each simulation (microseconds UTC)."""
 DRAWS: Final = 2_000
+SPAN_DRAWS: Final = 200
+"""The number of simulations from which the times of a single run are estimated."""
 RUNS_MIN: Final = 10
 JOBS_MAX: Final = 300
 DECIDERS_MAX: Final = 5
@@ -64,6 +66,14 @@ class LastFinisher:
     share: float
 
 
+class RunSpan(NamedTuple):
+    """A run's median start, and its median and 90th percentile finish, in microseconds UTC."""
+
+    begins: Instant
+    p50: Instant
+    p90: Instant
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class JobEnd:
     """The forecast start and finish of one job in a batch, in microseconds UTC.
@@ -72,6 +82,7 @@ class JobEnd:
         begins: when its first run typically starts.
         p50, p90: the median and 90th percentile finish time of its last run.
         fires: its number of fire times.
+        runs: its simulated runs, except those that are skipped in most simulations.
     """
 
     job_id: JobId
@@ -79,6 +90,7 @@ class JobEnd:
     p50: Instant
     p90: Instant
     fires: int
+    runs: tuple[RunSpan, ...]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -116,10 +128,11 @@ def batch_finish(
         return None
     chance = np.random.default_rng(seed)
     over: dict[JobId, FinishTimes] = {}
+    spans: dict[JobId, list[RunSpan]] = {}
     by_id = {job.job_id: job for job in with_history}
     awaited = {name for job in with_history for name in job.after}
     for name in sort_by_dependencies({job.job_id: job.after for job in with_history})[0]:
-        finish_times = _simulate_finish_times(by_id[name], chance, now_us, over)
+        finish_times, spans[name] = _simulate_finish_times(by_id[name], chance, now_us, over)
         over[name] = finish_times if name in awaited else finish_times[-1:]
     ends = np.stack([over[job.job_id][-1][1] for job in with_history])
     last = ends.max(axis=0)
@@ -140,14 +153,16 @@ def batch_finish(
         fires=sum(job.count for job in with_history),
         ends=tuple(
             sorted(
-                map(_summarize_job, with_history, ends),
+                map(
+                    _summarize_job, with_history, ends, (spans[job.job_id] for job in with_history)
+                ),
                 key=lambda job_end: (job_end.begins, job_end.job_id),
             )
         ),
     )
 
 
-def _summarize_job(job: BatchJob, ends: NDArray[np.float64]) -> JobEnd:
+def _summarize_job(job: BatchJob, ends: NDArray[np.float64], spans: list[RunSpan]) -> JobEnd:
     late_ms = float(np.nanmedian(np.maximum(0.0, job.runs.lateness_ms)))
     return JobEnd(
         job_id=job.job_id,
@@ -155,6 +170,7 @@ def _summarize_job(job: BatchJob, ends: NDArray[np.float64]) -> JobEnd:
         p50=int(np.quantile(ends, 0.5)),
         p90=int(np.quantile(ends, 0.9)),
         fires=job.count,
+        runs=tuple(spans),
     )
 
 
@@ -164,7 +180,7 @@ def _has_enough_runs(runs: Runs) -> bool:
 
 def _simulate_finish_times(
     job: BatchJob, chance: np.random.Generator, now_us: Instant, others: Mapping[JobId, FinishTimes]
-) -> FinishTimes:
+) -> tuple[FinishTimes, list[RunSpan]]:
     """Simulate when a job's runs finish. `others` has the results of its dependencies."""
     free = np.full(DRAWS, -np.inf)
     if job.open_us is not None:
@@ -172,17 +188,22 @@ def _simulate_finish_times(
         longer = took_us[took_us > now_us - job.open_us]
         begun_us, pool = (job.open_us, longer) if len(longer) else (now_us, took_us)
         free = begun_us + chance.choice(pool, DRAWS)
-    over = [(0, free)]
+    over, spans = [(0, free)], []
     for fire in job.fires[-FIRES_MAX:]:
         late_us, took_us = _sample_runs(job.runs, fire, chance)
         awaited = [_finish_time_at(others[name], fire) for name in job.after if name in others]
         if awaited and len(awaited) == len(job.after):
             late_us[:] = 0  # past start delays were caused by waiting for these jobs
-        end = np.maximum.reduce([fire + late_us, np.full(DRAWS, now_us), *awaited]) + took_us
+        start = np.maximum.reduce([fire + late_us, np.full(DRAWS, now_us), *awaited])
+        end = start + took_us
         begins = free <= fire if job.forbids_overlap else np.ones(DRAWS, dtype=np.bool_)
         free = np.where(begins, np.maximum(free, end), free)
         over.append((fire, free))
-    return over
+        if 2 * np.count_nonzero(begins) >= DRAWS:
+            starts, ends = np.sort(start[:SPAN_DRAWS]), np.sort(end[:SPAN_DRAWS])
+            median, high = SPAN_DRAWS // 2, SPAN_DRAWS * 9 // 10
+            spans.append(RunSpan(int(starts[median]), int(ends[median]), int(ends[high])))
+    return over, spans
 
 
 def _finish_time_at(runs: FinishTimes, fire: Instant) -> NDArray[np.float64]:

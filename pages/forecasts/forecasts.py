@@ -48,10 +48,7 @@ MORNING: Final = 8
 
 
 def render(console: Console) -> None:
-    caption = (
-        f"tested on later runs, and only shown if they beat a simple baseline · {console.times}"
-    )
-    with header("Forecasts", caption):
+    with header("Forecasts", console.times):
         if st.button(
             "Train now",
             icon=":material/model_training:",

@@ -117,16 +117,13 @@ def upcoming_runs(runs: Sequence[Mapping[str, Any]], zone: str) -> str:
 
 
 def batch_chart(ends: Sequence[Mapping[str, Any]], zone: str) -> str:
-    """Describe the chart of a batch forecast, which has one bar per job."""
+    """Describe the chart of a batch forecast, which has one bar per run."""
     last = max(ends, key=itemgetter("p50"))
     until = (
         f"the last is {last['job_name']}, "
         f"with a median finish time of {format_in_zone(last['p50'], zone)}"
     )
-    return (
-        f"{counted(len(ends), 'job')} in the batch, each shown from its first start to "
-        f"its end; {until}"
-    )
+    return f"{counted(len(ends), 'job')} in the batch, with one bar per run; {until}"
 
 
 def reliability(numbers: Mapping[str, Sequence[float]]) -> str:

@@ -262,4 +262,8 @@ def _job_end_document(job_end: JobEnd, job: Job | None) -> BatchJobEnd:
         "p50": rfc3339(job_end.p50),
         "p90": rfc3339(job_end.p90),
         "fires": job_end.fires,
+        "runs": [
+            {"begins": rfc3339(run.begins), "p50": rfc3339(run.p50), "p90": rfc3339(run.p90)}
+            for run in job_end.runs
+        ],
     }

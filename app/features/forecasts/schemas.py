@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Literal
+from typing import Annotated, Any, Literal, NotRequired
 
 from pydantic import Field
 
@@ -149,6 +149,14 @@ class Risks(ResponseModel):
     silent: int
 
 
+class BatchRun(ResponseModel):
+    """The median start of one run in a batch, and its median and 90th percentile finish."""
+
+    begins: str
+    p50: str
+    p90: str
+
+
 class BatchJobEnd(ForecastJob):
     """The forecast end of one job in a batch of jobs.
 
@@ -159,6 +167,15 @@ class BatchJobEnd(ForecastJob):
     p50: str
     p90: str
     fires: int
+    runs: NotRequired[
+        Annotated[
+            list[BatchRun],
+            Field(
+                default=[],
+                description="The job's last 50 runs, except those that are likely to be skipped.",
+            ),
+        ]
+    ]
 
 
 class BatchDecider(ForecastJob):

@@ -88,7 +88,7 @@ def test_each_point_carries_its_execution_id() -> None:
     assert trace["customdata"] == [[SUMMER], [WINTER]]
 
 
-def test_batch_timeline_has_one_bar_per_job() -> None:
+def test_batch_timeline_has_one_bar_per_run() -> None:
     def end(job: str, begins: str, p50: str, p90: str, fires: int = 1) -> dict[str, Any]:
         times = {"begins": begins, "p50": p50, "p90": p90}
         return {"job_name": job, "namespace": "ops", "fires": fires, **times}
@@ -103,6 +103,8 @@ def test_batch_timeline_has_one_bar_per_job() -> None:
     assert median["y"] == ["load (ops)", "mail (ops, 2 runs)"]
     assert median["x"] == [30 * 60_000, 10 * 60_000]
     assert [base[11:16] for base in ninety["base"]] == ["01:30", "02:10"]
+    twice = figures.batch_timeline([ends[1] | {"runs": ends}], "UTC")["data"][0]
+    assert (twice["y"], twice["x"]) == (["mail (ops, 2 runs)"] * 2, median["x"])
 
 
 @pytest.mark.parametrize(

@@ -51,6 +51,14 @@ def test_slowest_job_determines_the_finish() -> None:
     assert result.p50 < result.p90
 
 
+def test_each_run_has_its_own_span_unless_it_is_skipped() -> None:
+    (short,) = finish(job("short", 0.25, fires=3)).ends
+    assert [minutes(run.begins) for run in short.runs] == [0, 1, 2]
+    assert all(run.begins < run.p50 < run.p90 < run.begins + MINUTE_US for run in short.runs)
+    (overlapping,) = finish(job("long", 30, fires=3)).ends
+    assert len(overlapping.runs) == 1
+
+
 def test_two_equal_jobs_both_determine_the_finish_and_end_later_than_one() -> None:
     both = finish(job("one", 30), job("other", 30))
     assert sum(decider.share for decider in both.deciders) == 1.0
