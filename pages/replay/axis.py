@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from analytics.charts.colors import STATUS_COLOR
+from analytics.charts.colors import ACCENT, STATUS_COLOR
 from app.console.widgets.format import counted
 
 LINE_PX: Final = 46
@@ -13,7 +13,6 @@ AROUND_PX: Final = 64
 ABOVE_PX: Final = 18
 """Space above the first row for a step's label."""
 _GREY: Final = "#7C8794"
-_CURRENT_COLOR: Final = "#6366F1"
 
 Json = Mapping[str, Any]
 
@@ -32,9 +31,11 @@ def axis(steps: Sequence[Json], cursor: int) -> dict[str, Any]:
             "what": step["kind"],
             "after": f"{step['offset_ms']:,.1f} ms",
             "state": _state(step, cursor),
+            "is_current": step["number"] == cursor,
             "label": step["kind"] if step["number"] == cursor else "",
         }
-        for step in steps
+        # A retry has the same time as its error, so failed steps are drawn last to stay visible.
+        for step in sorted(steps, key=lambda step: (step["attempt"], step["failed"]))
     ]
     lines = len({point["attempt"] for point in values})
     x = {
@@ -66,9 +67,9 @@ def axis(steps: Sequence[Json], cursor: int) -> dict[str, Any]:
         },
     }
     states = {
-        "here": _CURRENT_COLOR,
         "failed": STATUS_COLOR["failed"],
-        "taken": STATUS_COLOR["success"],
+        "succeeded": STATUS_COLOR["success"],
+        "taken": ACCENT,
         "upcoming": _GREY,
     }
     return {
@@ -88,7 +89,7 @@ def axis(steps: Sequence[Json], cursor: int) -> dict[str, Any]:
                         "legend": None,
                     },
                     "size": {
-                        "condition": {"test": "datum.state == 'here'", "value": 260},
+                        "condition": {"test": "datum.is_current", "value": 320},
                         "value": 110,
                     },
                     "tooltip": [
@@ -108,11 +109,12 @@ def axis(steps: Sequence[Json], cursor: int) -> dict[str, Any]:
 
 
 def _state(step: Json, cursor: int) -> str:
-    if step["number"] == cursor:
-        return "here"
+    """Return the state that colors a step. Only the end of a successful attempt is green."""
     if step["failed"]:
         return "failed"
-    return "taken" if step["number"] < cursor else "upcoming"
+    if step["kind"] == "complete":
+        return "succeeded"
+    return "taken" if step["number"] <= cursor else "upcoming"
 
 
 def describe_axis(steps: Sequence[Json], cursor: int) -> str:

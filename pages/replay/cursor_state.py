@@ -39,6 +39,8 @@ class CursorState:
         field_number: identifies the input field that shows the step. Every move, except one typed
             into the field, creates a new field, because the browser may still send the old field's
             value.
+        unlinked: whether the page chose this run itself, so that the URL does not name it yet.
+            Writing the URL before the first move would trap the browser's Back button.
     """
 
     name: str
@@ -47,6 +49,7 @@ class CursorState:
     total: int = 0
     playing: bool = False
     field_number: int = 0
+    unlinked: bool = False
     _left: set[str] = field(default_factory=set)
     _url_written_s: float = 0.0
 
@@ -55,7 +58,9 @@ class CursorState:
         self._remember_previous(self.url_step)
         self.go_on(cursor)
         self.url_step, self.playing = str(cursor), False
-        st.query_params[STEP] = self.url_step
+        run = {"id": self.name} if self.unlinked else {}
+        st.query_params.update({**run, STEP: self.url_step})
+        self.unlinked = False
 
     def go_on(self, cursor: int) -> None:
         """Move the cursor to a step without stopping playback."""
@@ -97,3 +102,9 @@ def cursor_state_for(name: str) -> CursorState:
     number = stored.field_number + 1 if stored is not None else 0
     fresh = st.session_state[_KEY] = CursorState(name, cursor, text, field_number=number)
     return fresh
+
+
+def unlinked_run() -> str:
+    """Return the run that the page chose itself and that the URL does not name yet, or ""."""
+    stored: CursorState | None = st.session_state.get(_KEY)
+    return stored.name if stored is not None and stored.unlinked else ""

@@ -23,7 +23,7 @@ BADGES: Final = {
     "running": "blue",
     "paused": "blue",
     "at_breakpoint": "orange",
-    "completed": "green",
+    "completed": "gray",
 }
 
 

@@ -16,6 +16,7 @@ from app.console.widgets.upload import show_file_problems
 from app.features.replay.downloads import download_session
 from engine.core.errors import InvalidDocument
 from pages.replay.comparison import compare
+from pages.replay.cursor_state import STEP, cursor_state_for, unlinked_run
 from pages.replay.inspector import panes
 from pages.replay.navigation import controls, step_timeline
 from pages.replay.playback import PlaybackSpeed, Player
@@ -24,6 +25,7 @@ from pages.replay.replay_session import (
     RecordedRunSource,
     ReplayNavigator,
     UploadedSessionSource,
+    failing_step,
 )
 
 if TYPE_CHECKING:
@@ -31,24 +33,66 @@ if TYPE_CHECKING:
 
 PAGE = Page("Replay", ":material/slow_motion_video:", 5, "Runs")
 
+FILE = "replay_file"
+SEARCHED_RUNS = 50
+"""How many recent runs are searched for one that has recorded steps."""
+
 
 def render(console: Console) -> None:
-    identity = st.query_params.get("id", "")
-    walk = (
-        ReplayNavigator(console, identity, RecordedRunSource(identity))
-        if identity
-        else _from_file(console)
-    )
-    if walk is None:
-        return
+    was_shown = FILE in st.session_state  # Streamlit drops a widget's state on other pages
+    stepper = st.container()
+    with card("Open an exported session", key="file"):
+        file = st.file_uploader(
+            "Session", type="json", key=FILE, label_visibility="collapsed", on_change=_leave_run
+        )
+    with stepper:
+        if file is not None:
+            _replay_file(console, file)
+            return
+        identity = (
+            st.query_params.get("id") or (was_shown and unlinked_run()) or _open_latest(console)
+        )
+        if identity:
+            facts = _replay(ReplayNavigator(console, identity, RecordedRunSource(identity)))
+            compare(console, identity, facts)
+            return
+        with header("Replay"):
+            pass
+        empty_state(
+            "No run to replay yet",
+            "Once a job has run, you can step through its requests, responses and errors here.",
+            key="replay",
+        )
+
+
+def _leave_run() -> None:
+    for parameter in ("id", STEP, "other"):
+        st.query_params.pop(parameter, None)
+
+
+def _open_latest(console: Console) -> str:
+    """Open the latest failed run at its error, or else the latest run. Return its ID, or ""."""
+    for statuses in (["failed"], ["success", "unknown", "cancelled"]):
+        page = console.client.executions.list(status=statuses, limit=SEARCHED_RUNS).first()
+        for run in page["executions"]:
+            if run["attempts"] and run.get("job_version") != 0:  # imported runs have no steps
+                state = cursor_state_for(run["id"])
+                state.unlinked = True
+                if STEP not in st.query_params:
+                    state.go_on(failing_step(console.client, run["id"]))
+                return run["id"]
+    return ""
+
+
+def _replay(walk: ReplayNavigator) -> Mapping[str, Any]:
+    """Show the stepper, and return the summary of the replayed run."""
     facts = walk.facts()
     player = Player(walk)
     pace = player.pace
     # A fragment's interval is fixed when it is created, so it is recreated when the pace changes.
     every = pace.every_s if pace is not None else None
     st.fragment(run_every=every, key="replay_walk")(_walk)(player, pace)
-    if identity:
-        compare(console, identity, facts)
+    return facts
 
 
 def _walk(player: Player, drawn: PlaybackSpeed | None) -> None:
@@ -86,7 +130,9 @@ def _offer_to_reset(walk: ReplayNavigator, error: ApiError) -> None:
 def _draw_step(player: Player, position: types.ReplayPlace) -> None:
     walk, facts = player.walk, position["execution"]
     of_file = isinstance(walk.source, UploadedSessionSource)
-    origin = f"from a file · run {facts['id']}" if of_file else f"execution {facts['id']}"
+    origin = f"from a file · run {facts['id']}" if of_file else f"run {facts['id']}"
+    if walk.cursor_state.unlinked:
+        origin = f"the latest {'failed ' * (facts['status'] == 'failed')}run · {facts['id']}"
     with header(f"Replay of {facts['job_name'] or facts['job_id'] or 'a run'}", origin):
         if not of_file:
             _header_actions(walk, facts)
@@ -103,20 +149,11 @@ def _draw_step(player: Player, position: types.ReplayPlace) -> None:
         )
 
 
-def _from_file(console: Console) -> ReplayNavigator | None:
-    """Let the user upload a replay session that was exported from any cluster."""
-    with header("Replay", "step through the recorded steps of a run"):
-        console.link("Executions", "executions")
-    with card("Open an exported session", "or open a run and press Replay", key="file"):
-        file = st.file_uploader(
-            "Session", type="json", key="replay_file", label_visibility="collapsed"
-        )
-    if file is None:
-        return None
+def _replay_file(console: Console, file: UploadedFile) -> None:
+    """Replay a session that was exported from any cluster."""
     walk = ReplayNavigator(console, file.file_id, source := UploadedSessionSource(file))
-    if source.is_new and not _load_session(walk, source, file):
-        return None
-    return walk
+    if not source.is_new or _load_session(walk, source, file):
+        _replay(walk)
 
 
 def _load_session(walk: ReplayNavigator, source: UploadedSessionSource, file: UploadedFile) -> bool:
@@ -139,13 +176,18 @@ def _load_session(walk: ReplayNavigator, source: UploadedSessionSource, file: Up
 def _header_actions(walk: ReplayNavigator, facts: Mapping[str, Any]) -> None:
     """Show the buttons that return to the run, rerun it and export the replay session."""
     console = walk.console
-    if st.button("Execution", icon=":material/receipt_long:", key="open_execution"):
+    if st.button("Open run", icon=":material/receipt_long:", key="open_execution"):
         console.go("execution", id=walk.name)
-    if facts.get("completed_at") and st.button(
-        "Edit and rerun",
-        icon=":material/edit:",
-        key="again_changed",
-        help="Repeat this run with a modified request.",
+    may_rerun = console.may("execution:replay", facts.get("namespace", ""))
+    if (
+        may_rerun
+        and facts.get("completed_at")
+        and st.button(
+            "Edit and rerun",
+            icon=":material/edit:",
+            key="again_changed",
+            help="Repeat this run with a modified request.",
+        )
     ):
         console.go("again", id=walk.name)
     for form, mime, icon in (

@@ -19,6 +19,7 @@ from app.client.api import ApiClient
 from app.features.replay.recordings import recent_recordings
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.state.messages.executions import RecordExecutions
+from pages.replay.axis import axis
 from pages.replay.comparison import UNCHANGED_PREFIX, side_by_side
 from tests.kit.fixtures.pages import Pages, pages_of
 from tests.kit.recordings import attempt, failed, retried, step, succeeded
@@ -301,6 +302,20 @@ def test_the_replay_and_run_pages_link_to_each_other(pages: Pages, run: str) -> 
     press(pages.open("replay.replay", id=run), "open_execution")
     press(pages.open("executions.execution", id=run), "open_replay")
     assert [page for page, _ in pages.went] == ["execution", "replay"]
+
+
+def test_the_latest_failed_run_opens_at_its_red_step(pages: Pages, module_node: ServedNode) -> None:
+    job = create_job(pages.client, "latest", 1)
+    run = record(module_node, pages.client, job, failed(1))
+    record(module_node, pages.client, job, succeeded(1))
+    at = pages.open("replay.replay")
+    assert "the latest failed run" in texts(at)
+    assert "id" not in at.query_params
+    at = press(at, "replay_back")
+    assert (at.query_params["id"], step_of(at)) == (run, "4")
+    steps = pages.client.evaluate_replay({"execution_id": run, "around": 9})["around"]
+    states = [point["state"] for point in axis(steps, 5)["data"]["values"]]
+    assert states == ["taken"] * 3 + ["failed"] * 2
 
 
 def test_without_an_execution_a_file_can_be_opened(pages: Pages) -> None:
