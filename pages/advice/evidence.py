@@ -54,6 +54,10 @@ def hours_figure(change: types.RecommendedSchedule) -> Figure:
         _TITLE | {"y": 1, "text": f"Time to finish, by hour ({change['timezone']})"},
         _TITLE | {"y": 0.4, "text": "Failure rate"},
     ]
+    if not any(slot["failures"] for slot in slots):  # leave out the empty lower chart
+        figure["data"] = [figure["data"][0] | {"yaxis": "y"}]
+        frame["yaxis"] = frame.pop("yaxis2") | {"domain": [0, 1], "nticks": 5}
+        frame["annotations"].pop()
     return figure
 
 
@@ -82,7 +86,7 @@ def attempts_figure(change: types.RecommendedRetries) -> Figure:
         ("failed again", "failed", [row["tried"] - row["cured"] for row in attempts]),
     )
     bars = [
-        {"type": "bar", "name": name, "x": names, "y": runs, "width": 0.5}
+        {"type": "bar", "name": name, "x": names, "y": runs, "width": 0.3}
         | {"marker": {"color": STATUS_COLOR[status]}}
         for name, status, runs in series
     ]

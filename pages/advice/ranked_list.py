@@ -114,15 +114,14 @@ def _summary(row: types.RankedRecommendation) -> None:
     if schedule := row["schedule"]:
         removed, added = _hours(schedule["removed_hours"]), _hours(schedule["added_hours"])
         title = f"Run at {added} instead of {removed}" if added else f"Skip the runs at {removed}"
-        basis = (
-            f"`{schedule['current']}` → `{schedule['suggested']}`  \nBased on "
-            f"{counted(row['runs'], 'run')}, and verified on the last {schedule['tested_runs']:,}."
-        )
+        change = f"`{schedule['current']}` → `{schedule['suggested']}`"
+        tested = schedule["tested_runs"]
+        basis = f"Based on {counted(row['runs'], 'run')}, and verified on the last {tested:,}."
     else:
         assert row["retry"] is not None
-        title, basis = _retry_title(row["retry"]), plain(sentence(row["reason"]))
+        title, change, basis = _retry_title(row["retry"]), "", plain(sentence(row["reason"]))
     st.markdown(f"#### {title}", anchors=False)
-    st.markdown(_gain_text(row["gain"]))
+    st.markdown(f"{_gain_text(row['gain'])}\n\n{change}")
     st.caption(basis)
 
 
@@ -150,7 +149,7 @@ def _gain_text(gain: types.RecommendationGain) -> str:
     )
     saved = " and ".join(f":green[**{text}**]" for amount, text in amounts if amount > 0)
     added = " and ".join(f":orange[**{text}**]" for amount, text in amounts if amount < 0)
-    text = f"Saves about {saved} a month" if saved else "Saves less than one run a month"
+    text = f"Saves about {saved} a month" if saved else "The monthly gain is small"
     return f"{text}, but adds {added}." if added else f"{text}."
 
 
@@ -200,7 +199,7 @@ def _crowded_minute_summary(plan: types.BalancePlan, with_disabled: bool) -> Non
     st.markdown(f"**{counted(len(plan['moves']), 'job')}**{state}")
     st.markdown("#### Spread out start times", anchors=False)
     st.markdown(
-        f"The busiest minute has :green[**{counted(after['starts'], 'start')}**] instead of "
+        f"The busiest minute would have :green[**{counted(after['starts'], 'start')}**] instead of "
         f"{before['starts']:,}."
     )
     st.caption("Each job stays within its start window. **Crowded minutes** lists the moves.")

@@ -230,7 +230,8 @@ def _summary(console: Console, finding: types.Finding) -> None:
     st.markdown(plain(finding["evidence"]))
     state = f"{finding['state']} by {finding['by']}" if finding["by"] else ""
     first, last = (console.time_of(finding, at) for at in (finding["first_at"], finding["last_at"]))
-    st.caption(plain(" · ".join(filter(None, (f"{first} to {last}", state, finding["note"])))))
+    period = f"{first} to {last}" + ("" if console.by_job else f" {console.zone}")
+    st.caption(plain(" · ".join(filter(None, (period, state, finding["note"])))))
 
 
 def _actions(console: Console, finding: types.Finding) -> None:
