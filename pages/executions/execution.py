@@ -1,4 +1,4 @@
-"""Console page for one run: its attempts, their steps, the request and the responses."""
+"""Console page for one run: its outcome, its output, and the request."""
 
 from __future__ import annotations
 
@@ -6,32 +6,20 @@ import json
 from functools import partial
 from typing import TYPE_CHECKING
 
-import pandas as pd
 import streamlit as st
 
 from analytics.charts.units import duration
-from app.client.errors import ApiError, Unreachable
-from app.client.run_summary import (
-    answer_words,
-    is_call,
-    progress_words,
-    runs_a_command,
-    takes_change,
-)
+from app.client.errors import Unreachable
+from app.client.run_summary import progress_words, takes_change
 from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.comments import comments
 from app.console.widgets.differences import differences_table
-from app.console.widgets.format import (
-    clock,
-    counted,
-    injected,
-    localize_timestamps,
-    plain,
-    status_badge,
-)
+from app.console.widgets.format import localize_timestamps, plain, status_badge
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.reasons import link_reason
+from app.features.executions.output import LOG_METHODS, error_line
+from pages.executions.run_output import method_of, run_output
 from pages.replay.replay_session import failing_step
 
 if TYPE_CHECKING:
@@ -40,7 +28,6 @@ if TYPE_CHECKING:
 PAGE = Page("Run", ":material/receipt_long:", 10, "Runs", hidden=True)
 OPEN = ("running", "pending")
 FAILED = ("failed", "unknown")
-SHOWN_MAX = 16 * 1024
 EFFECTS = {
     "failure": (
         "Injected by the chaos experiment **{}**. This failure does not reflect the target's "
@@ -55,44 +42,46 @@ EFFECTS = {
 def render(console: Console) -> None:
     identity = st.query_params.get("id", "")
     if not identity:
-        empty_state("No run chosen", "Open one from the Executions page.", key="execution")
+        empty_state("No run chosen", "Open one from the list of runs.", key="execution")
         return
     execution = console.client.executions.read(identity)
-    with header(execution["job_name"] or execution["job_id"], f"execution {identity}"):
+    with header(execution["job_name"] or execution["job_id"], f"run {identity}"):
         _actions(console, execution)
     if chaos := execution.get("injected"):
         st.info(
             EFFECTS[chaos["effect"]].format(plain(chaos["experiment"])), icon=":material/science:"
         )
-    _facts(console, execution)
+    _outcome(console, execution)
     if execution["status"] in OPEN:
         _watch(console, execution)
-    _related_runs(console, execution)
-    if runs_a_command(execution) and execution["status"] == "running":
-        _output(console, identity)
-    for attempt in execution.get("attempts_detail", []):
-        _attempt(attempt, console.zone_of(execution), execution)
     if missing := execution.get("attempts_missing"):
         st.warning(f"Attempts are missing: {plain(missing)}", icon=":material/warehouse:")
-    if (label := imported_under(execution)) is not None:
-        st.caption(
-            f":material/upload_file: Imported under the label {plain(label)}. This run "
-            "happened in another system, so its attempts and request are not available."
-        )
-    elif execution.get("request"):
-        with card("Request", "secrets hidden", key="request"):
-            st.code(json.dumps(execution["request"], indent=2), language="json")
+    left, right = st.columns([2.6, 1])
+    with left:
+        run_output(console, execution)
+        if (label := imported_under(execution)) is not None:
+            st.caption(
+                f":material/upload_file: Imported under the label {plain(label)}. This run "
+                "happened in another system, so its attempts and request are not available."
+            )
+        elif execution.get("request"):
+            with st.expander("Request"):
+                st.code(json.dumps(execution["request"], indent=2), language="json")
+                st.caption("Secrets are redacted.")
+    with right:
+        _details(console, execution)
+    _related_runs(console, execution)
     comments(console, f"run/{identity}", execution["namespace"])
 
 
 @st.fragment(run_every="1s")
 def _watch(console: Console, execution: types.ExecutionDetail) -> None:
-    """Show an open run's progress, and redraw the page when its status changes."""
+    """Show an open run's progress, and redraw the page when its status or attempt changes."""
     try:
         now = console.client.executions.read(execution["id"])
     except Unreachable:  # try again at the next refresh
         return
-    if now["status"] != execution["status"]:
+    if _stage(now) != _stage(execution):
         st.rerun()
     if progress := now.get("progress"):  # nodes of earlier releases do not report progress
         ends = console.time_of(execution, progress["ends_at"])
@@ -100,18 +89,8 @@ def _watch(console: Console, execution: types.ExecutionDetail) -> None:
             st.progress(progress["share"], plain(progress_words(progress)))
 
 
-@st.fragment(run_every="1s")
-def _output(console: Console, identity: str) -> None:
-    """Show the output that a running command has written so far."""
-    try:
-        written = console.client.executions.read_output(identity)
-    except (ApiError, Unreachable):  # try again at the next refresh
-        return
-    with card("Output so far", written["node_id"], key="output"):
-        if written["text"]:
-            st.code(written["text"][-SHOWN_MAX:], language=None, wrap_lines=True)
-        else:
-            st.caption("No output yet. Live output is available on the node that runs the command.")
+def _stage(execution: types.ExecutionDetail) -> tuple[str, int, int]:
+    return execution["status"], execution["attempts"], len(execution.get("attempts_detail", []))
 
 
 def _actions(console: Console, execution: types.ExecutionDetail) -> None:
@@ -176,34 +155,49 @@ def _cancel(console: Console, identity: str) -> None:
     cancelled = console.carry_out(
         f"cancel_{identity}",
         lambda key: console.client.executions.cancel(identity, idempotency_key=key),
-        "Execution cancelled",
+        "Run cancelled",
     )
     if cancelled is not None:
         st.rerun()
 
 
-def _facts(console: Console, execution: types.ExecutionDetail) -> None:
-    with card("Outcome", key="outcome"):
+def _outcome(console: Console, execution: types.ExecutionDetail) -> None:
+    """Show a run's status and the reason for it, and the error line of a failed run."""
+    error, reason = execution["error"], execution["reason"] or ""
+    if error and error in reason:
+        error, reason = reason, ""
+    zone, has_failed = console.zone_of(execution), execution["status"] in FAILED
+    headline, *notes = [
+        plain(localize_timestamps(text, zone)) for text in (error, reason) if text
+    ] or [""]
+    parts = [status_badge(execution["status"]), headline, *(f":gray[{note}]" for note in notes)]
+    with st.container(key="run_outcome", gap="xsmall"):
+        with st.container(horizontal=True, vertical_alignment="center"):
+            st.markdown(" &nbsp; ".join(filter(None, parts)), width="content")
+            link_reason(console, execution["reason"] or "")
+            if has_failed and imported_under(execution) is None:
+                console.link(
+                    "Show suggested fixes", "job", id=execution["job_id"], job_tab="Repairs"
+                )
+        method = method_of(execution)
+        # A response is not repeated here, because its beginning is visible below.
+        if has_failed and method in LOG_METHODS:
+            line = error_line(execution["response"], method)
+            if line:
+                st.markdown(f":red[**{plain(line)}**]")
+
+
+def _details(console: Console, execution: types.ExecutionDetail) -> None:
+    with card("Details", key="details"):
         facts = {
-            "Status": status_badge(execution["status"]),
-            "Why": plain(_reason_text(console, execution)) or "–",
             "Scheduled": console.time_of(execution, execution["scheduled_time"]),
             "Started": console.time_of(execution, execution["started_at"]),
             "Ended": console.time_of(execution, execution["completed_at"]),
             "Duration": duration(execution["duration"] if execution["completed_at"] else None),
             "Trigger": execution["trigger"],
-            "Node": execution["node_id"] or "–",
+            "Node": plain(execution["node_id"]) or "–",
         }
-        st.table(facts, border="horizontal", alt="The outcome of the run")
-        link_reason(console, execution["reason"] or "")
-        if execution["status"] in FAILED and imported_under(execution) is None:
-            console.link("Show suggested fixes", "job", id=execution["job_id"], job_tab="Repairs")
-
-
-def _reason_text(console: Console, execution: types.ExecutionDetail) -> str:
-    return localize_timestamps(
-        execution["reason"] or execution["error"], console.zone_of(execution)
-    )
+        st.table(facts, border="horizontal", alt="The times, trigger and node of the run")
 
 
 def _related_runs(console: Console, execution: types.ExecutionDetail) -> None:
@@ -234,44 +228,3 @@ def imported_under(execution: types.ExecutionDetail) -> str | None:
     """Return the label under which a run was imported, or None if it ran in this cluster."""
     kind, colon, label = execution["node_id"].partition(":")
     return label if colon and kind == "import" else None
-
-
-def _attempt_summary(attempt: types.AttemptDetail, zone: str, *, is_http: bool) -> list[str]:
-    """Return the parts of an attempt's one-line summary: outcome, response, node and start."""
-    response = answer_words(attempt, is_http=is_http)
-    parts = [attempt["outcome"] or "running", injected(attempt), response, attempt["node_id"]]
-    return [plain(part) for part in parts if part] + [clock(attempt["started_at"], zone)]
-
-
-def _attempt(attempt: types.AttemptDetail, zone: str, execution: types.ExecutionDetail) -> None:
-    number = attempt["attempt"]
-    with card(
-        f"Attempt {number}",
-        " · ".join(_attempt_summary(attempt, zone, is_http=is_call(execution))),
-        key=f"attempt_{number}",
-    ):
-        if attempt["error"]:
-            st.markdown(f":red[{plain(attempt['error'])}]")
-        steps = attempt["steps"]
-        if steps:
-            table = pd.DataFrame(
-                {
-                    "step": [step["kind"] for step in steps],
-                    "after ms": [step["offset_ms"] for step in steps],
-                    "detail": [step["detail"] for step in steps],
-                }
-            )
-            st.dataframe(
-                table,
-                hide_index=True,
-                key=f"steps_{number}",
-                alt=f"{counted(len(steps), 'step')} of attempt {number}",
-                column_config={
-                    "step": st.column_config.TextColumn(width=110),
-                    "after ms": st.column_config.NumberColumn(width=110, format="%.1f"),
-                    "detail": st.column_config.JsonColumn(width="large"),
-                },
-            )
-        if attempt["response"]:
-            st.caption("Output" if runs_a_command(execution) else "Response")
-            st.code(attempt["response"], language=None, wrap_lines=True)

@@ -124,7 +124,26 @@ def test_running_command_shows_its_output(node: PageNode) -> None:
     node.door.services.outputs.put(run, 2, "42 % of <b>all</b>")
     app = show(node, run)
     assert "42 % of <b>all</b>" in [block.value for block in app.code]
+    app.selectbox(key=f"attempt_{run}_2").select(1).run()
     assert "exit status 3" in unescaped_texts(app)
+    assert "42 %" not in texts(app)
+
+
+def test_failed_command_shows_its_error_line_and_searchable_output(node: PageNode) -> None:
+    job = node.create_job(
+        "full", dispatch={"type": "command", "command": {"run": "/dump", "mode": "host"}}
+    )
+    log = "copied\n" * 225 + "\x1b[31mERROR: disk full\x1b[0m\ncleaning up\n"
+    app = show(node, node.finished_run(job, response=log))
+    assert ":red[**ERROR: disk full**]" in unescaped_texts(app)
+    assert app.code[0].value.endswith("ERROR: disk full\ncleaning up")
+    assert len(app.get("download_button")) == 1
+    assert not app.dataframe
+    field(app, "Search the output").set_value("Disk").run()
+    assert app.code[0].value == "226: ERROR: disk full"
+    assert "Found in 1 of 227 lines" in texts(app)
+    app.session_state["attempt_steps"] = True
+    assert app.run().dataframe[0].value["step"].tolist() == ["request", "complete"]
 
 
 def test_run_again_needs_confirmation_and_opens_the_replay(node: PageNode) -> None:
