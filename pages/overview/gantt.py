@@ -166,6 +166,8 @@ def _bars(
     if mark["runs"] > 1 and lane["cell_s"]:
         end = min(end, begin + lane["cell_s"] * 1000)
     wide = max(end, begin + frame.span_ms * WIDTH_MIN)
+    if end <= frame.span_ms < wide:  # widen the latest runs to the left, or they would be cut off
+        begin, wide = frame.span_ms * (1 - WIDTH_MIN), frame.span_ms
     tooltip = _tooltip_fields(mark, frame)
     bottom = top + height
     for status, share in _shares(mark):

@@ -1,4 +1,4 @@
-"""Console overview page: the cluster's health, recent failures and upcoming runs."""
+"""Console overview page: what needs attention, and recent and upcoming runs."""
 
 from __future__ import annotations
 
@@ -13,9 +13,10 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets import descriptions
 from app.console.widgets.changes import redraw_on_changes
-from app.console.widgets.format import ago, clock, counted, percent, plain, status_badge
+from app.console.widgets.format import ago, clock, counted, percent, plain
 from app.console.widgets.layout import card, first_job, header, unreachable
 from pages.overview import charts
+from pages.overview.attention import needs_attention
 from pages.overview.gantt import frame_of, gantt
 
 if TYPE_CHECKING:
@@ -32,7 +33,19 @@ LANES_MAX: Final = 14
 UNUSUAL_MAX: Final = 3
 ROWS_MAX: Final = 5
 """Maximum number of rows in a card beside the charts."""
+DEFAULT_WINDOW: Final = "24h"
 PACE_S = 5.0
+LONG_WINDOW_PACE_S: Final = 15.0
+"""Minimum interval between refreshes of a window over an hour, which is more expensive to query."""
+FEATURES: Final = {
+    "jobs": "Jobs",
+    "schedules": "Recommendations",
+    "anomalies": "Anomalies",
+    "marketplace": "Marketplace",
+    "replay": "Replay",
+    "sql": "SQL",
+    "reports": "Reports",
+}
 
 
 def render(console: Console) -> None:
@@ -46,7 +59,7 @@ def render(console: Console) -> None:
         window = st.segmented_control(
             "Window",
             list(SPANS),
-            default="1h",
+            default=DEFAULT_WINDOW,
             key="overview_window",
             bind="query-params",
             label_visibility="collapsed",
@@ -56,24 +69,26 @@ def render(console: Console) -> None:
             "New job", type="primary", icon=":material/add:", shortcut="N"
         ):
             console.go("editor")
-    _live(console, window or "1h")
+    _live(console, window or DEFAULT_WINDOW)
 
 
 @st.fragment(run_every="30s", key="overview_live")
 def _live(console: Console, window: str) -> None:
-    redraw_on_changes("overview_changes", pace_s=PACE_S)
+    pace_s = PACE_S if SPANS[window] <= timedelta(hours=1) else LONG_WINDOW_PACE_S
+    redraw_on_changes("overview_changes", pace_s=pace_s)
     # the viewer's clock, only used for display, as in "2 min ago"
     now = datetime.now(UTC)  # noqa: TID251
     try:
         data = console.client.overview(window=window, timeline=False)
+        needs_attention(console, data, console.client.cluster.status().get("alarms", []), now)
         board = console.client.timeline(
             since=(now - SPANS[window]).isoformat(), until=now.isoformat(), lanes=LANES_MAX
         )
     except Unreachable as error:
         unreachable(error)
         return
+    _feature_links(console)
     _cards(console, data, window)
-    _questions(console)
     left, right = st.columns([2.2, 1])
     with left:
         _executions(console, board, window)
@@ -82,7 +97,7 @@ def _live(console: Console, window: str) -> None:
             alt_text = descriptions.throughput(data["series"], window)
             st.echarts_chart(options, key="overview_throughput", height=220, alt=alt_text)
     with right:
-        _attention(console, data, now)
+        _questions(console)
         _anomalies(console)
         _up_next(data, now)
     st.caption(f"updated {clock(now.isoformat(), console.zone)[11:]}")
@@ -92,7 +107,7 @@ def _executions(console: Console, board: types.Timeline, window: str) -> None:
     """Show recent runs with one lane per job. A bar for many runs opens the timeline."""
     lanes, total = len(board["lanes"]), board["lanes_total"]
     lanes_note = f"{lanes} of {total} jobs, those with failures first · " if total > lanes else ""
-    with card("Executions", f"{lanes_note}last {window} · click a bar to open it", key="timeline"):
+    with card("Runs", f"{lanes_note}last {window} · click a bar to open it", key="timeline"):
         if not lanes:
             st.caption("Nothing ran in this window.")
             return
@@ -129,7 +144,7 @@ def _cards(console: Console, data: types.Overview, window: str) -> None:
             color="red" if counts["failed"] else "gray",
             bars=[bucket["failed"] for bucket in series],
         )
-        console.link("Failed executions", "executions", executions_status="failed")
+        console.link("Failed runs", "executions", executions_status="failed")
     with row[1], _number("runs"):
         _metric(
             "Runs / min",
@@ -137,11 +152,11 @@ def _cards(console: Console, data: types.Overview, window: str) -> None:
             f"{sum(counts.values())} in {window}",
             bars=[bucket["success"] + bucket["failed"] for bucket in series],
         )
-        console.link("Executions", "executions")
+        console.link("All runs", "executions")
     with row[2], _number("running"):
         _metric("Running now", data["running"], f"{data['pending']} waiting")
         st.space("stretch")
-        console.link("Running executions", "executions", executions_status="running")
+        console.link("Runs in progress", "executions", executions_status="running")
     with row[3], _number("lateness"):
         _metric(
             "Lateness p95",
@@ -153,7 +168,7 @@ def _cards(console: Console, data: types.Overview, window: str) -> None:
     with row[4], _number("jobs"):
         _metric("Jobs", data["jobs_total"], f"{data['jobs_enabled']} enabled")
         st.space("stretch")
-        console.link("Jobs", "jobs")
+        console.link("All jobs", "jobs")
 
 
 def _number(key: str) -> Any:
@@ -180,21 +195,10 @@ def _metric(
     )
 
 
-def _attention(console: Console, data: types.Overview, now: datetime) -> None:
-    with card("Needs attention", key="attention"):
-        if not data["attention"]:
-            st.caption(":material/check: Nothing failed or is late in this window.")
-        for row in data["attention"][:ROWS_MAX]:
-            with st.container(horizontal=True, vertical_alignment="center", wrap=False):
-                st.markdown(
-                    f"**{row['job_name']}** {status_badge(row['status'])} ×{row['count']}  \n"
-                    f":gray[{ago(row['last_at'], now)} · {plain(row['reason'][:60])}]",
-                    width="stretch",
-                )
-                if st.button(
-                    "Open", key=f"attention_{row['job_id']}_{row['status']}", type="tertiary"
-                ):
-                    console.go("job", id=row["job_id"])
+def _feature_links(console: Console) -> None:
+    with st.container(horizontal=True, gap="xsmall", key="overview_features"):
+        for page, label in FEATURES.items():
+            console.link(label, page)
 
 
 def _anomalies(console: Console) -> None:
@@ -203,7 +207,7 @@ def _anomalies(console: Console) -> None:
     if not response["findings"]:
         return
     more = response["total"] - len(response["findings"])
-    with card("Unusual", f"{more:,} more" if more else "", key="unusual"):
+    with card("Anomalies", f"{more:,} more" if more else "", key="unusual"):
         for anomaly in response["findings"]:
             with st.container(horizontal=True, vertical_alignment="center", wrap=False):
                 st.markdown(
@@ -216,10 +220,10 @@ def _anomalies(console: Console) -> None:
 
 def _questions(console: Console) -> None:
     """Show links that answer the most common questions."""
-    with st.container(horizontal=True, key="filters_questions"):
-        console.link("Show skipped runs", "executions", executions_status="skipped")
-        console.link("Show anomalies", "anomalies")
-        console.link("Show batch forecast", "forecasts")
+    with card("Investigate", key="questions"):
+        console.link("What got slower?", "anomalies", type="slowdown")
+        console.link("Which runs were skipped?", "executions", executions_status="skipped")
+        console.link("When will the batch finish?", "forecasts")
 
 
 def _up_next(data: types.Overview, now: datetime) -> None:

@@ -168,7 +168,7 @@ def test_finished_run_shows_its_error_and_can_run_again(
     idle(page)
     facts = page.get_by_test_id("stTableStyledTable").first
     expect(facts.get_by_text("replay", exact=True)).to_be_visible()
-    expect(facts.get_by_text("failed", exact=True)).to_be_visible()  # without a reload
+    expect(page.locator(".st-key-run_outcome")).to_contain_text("HTTP 503")  # without a reload
 
 
 def test_live_page_shows_new_events(
@@ -191,7 +191,7 @@ def test_failure_count_links_to_the_failed_runs(
 ) -> None:
     page.goto(console)
     idle(page)
-    page.get_by_role("link", name="Failed executions").click()
+    page.get_by_role("link", name="Failed runs").click()
     page.wait_for_url("**/executions?executions_status=failed")
     idle(page)
     expect(page.get_by_role("combobox", name="Status")).to_have_value("failed")

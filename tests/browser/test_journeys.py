@@ -59,11 +59,7 @@ def broken(node: Node) -> str:
 def test_user_finds_why_a_run_failed(console: str, page: Page, broken: str) -> None:
     page.goto(console)
     idle(page)
-    expect(page.get_by_text("nightly-load failing")).to_be_visible()
-    page.get_by_role("button", name="Open", exact=True).click()
-    page.wait_for_url(f"**/job?id={broken}")
-    idle(page)
-    choose_row(page)
+    page.get_by_role("link", name="default/nightly-load").click()
     page.wait_for_url("**/execution?id=*")
     idle(page)
     expect(page.get_by_text("HTTP 503").first).to_be_visible()

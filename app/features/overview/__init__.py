@@ -3,6 +3,7 @@
 from app.feature import Command, Feature, Heading, Routes
 
 FEATURE = Feature(
+    requires=("executions",),
     routes=(
         Routes("api:router", under=("/api/v1/overview",)),
         Routes("timeline_api:router", under=("/api/v1/timeline",)),

@@ -13,6 +13,7 @@ from app.api.deps import confirm_read, services_of, window_us
 from app.api.envelope import errors
 from app.api.problems import Reply, fetched
 from app.api.routing import ApiRouter
+from app.features.overview.failures import describe_failures
 from app.features.overview.schemas import Overview
 
 router = ApiRouter(
@@ -44,10 +45,12 @@ async def overview(
     span = window_us(window)
     now = services.clock.now_us()
     past = await run_in_threadpool(services.queries.overview, span, now, bars=timeline)
+    failures = await run_in_threadpool(describe_failures, services, past["attention"], now - span)
     running, pending = count_open(view)
     total, enabled = await run_in_threadpool(view.count_jobs)
     data = {
         **past,
+        **failures,
         "window": window,
         "running": running,
         "pending": pending,

@@ -6,25 +6,31 @@ from collections.abc import Iterator
 
 import pytest
 
+from app.api.problems import answer
+from engine.core.clock import DAY_US
+from engine.model.runs.execution import AttemptOutcome
 from engine.state.messages.findings import RecordFindings
 from tests.engine.history.events import make_finding
 from tests.kit.page_node import (
     PageNode,
+    buttons,
     press,
     texts,
+    unescaped_texts,
 )
 
 pytestmark = pytest.mark.slow
 
 LINKS = {
-    "Failed executions": ("executions", {"executions_status": "failed"}),
-    "Executions": ("executions", {}),
-    "Running executions": ("executions", {"executions_status": "running"}),
+    "Failed runs": ("executions", {"executions_status": "failed"}),
+    "All runs": ("executions", {}),
+    "Runs in progress": ("executions", {"executions_status": "running"}),
     "By minute": ("sql", {"query": "lateness-by-minute"}),
     "Jobs": ("jobs", {}),
-    "Show skipped runs": ("executions", {"executions_status": "skipped"}),
-    "Show anomalies": ("anomalies", {}),
-    "Show batch forecast": ("forecasts", {}),
+    "Which runs were skipped?": ("executions", {"executions_status": "skipped"}),
+    "What got slower?": ("anomalies", {"type": "slowdown"}),
+    "Recommendations": ("schedules", {}),
+    "When will the batch finish?": ("forecasts", {}),
     "View": ("anomalies", {"finding": "fin_1"}),
 }
 
@@ -53,7 +59,50 @@ def test_overview_merges_runs_on_one_axis_and_links_to_details(node: PageNode) -
     assert "time axis in UTC" in texts(app)
     (timeline,), (overview,) = node.requests("GET", "timeline"), node.requests("GET", "overview")
     assert timeline.query_params["lanes"] == "14"
-    assert dict(overview.query_params) == {"window": "1h", "timeline": "false"}
+    assert dict(overview.query_params) == {"window": "24h", "timeline": "false"}
     for label in LINKS:
         node.pages.come_back(press(app, label))
     assert node.pages.went == list(LINKS.values())
+
+
+def test_failing_job_needs_attention_until_it_succeeds(
+    node: PageNode, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    job = node.create_job("backup", enabled=True)
+    node.finished_run(job, response="an earlier error")
+    run = node.finished_run(job, response="![x](y) is full")
+    now_us = node.door.clock.now_us
+    monkeypatch.setattr(type(node.door.clock), "now_us", lambda _: now_us() + 3 * DAY_US)
+    app = node.pages.open("overview.overview")
+    assert "![x](y) is full" in unescaped_texts(app)
+    assert "2 failed runs" in texts(app)
+    assert "![x](" not in texts(app)
+    node.pages.come_back(press(app, "**default/backup**"))
+    press(app, "1 failing job")
+    assert node.pages.went == [("execution", {"id": run}), ("jobs", {"jobs_state": "failing"})]
+
+    node.client.executions.cancel(node.client.jobs.trigger(job["id"])["id"])
+    assert [row["execution_id"] for row in node.client.overview()["failing"]] == [run]
+    node.finished_run(job, AttemptOutcome.SUCCESS)
+    assert "No failing jobs" in texts(node.pages.open("overview.overview"))
+
+
+def test_alarms_and_incidents_are_listed_without_duplicates(node: PageNode) -> None:
+    run = node.finished_run(node.create_job("disabled"))
+    node.set_status(alarms=["the backup is failing: no space"])
+    incident = {"id": "inc_1", "cause": "", "execution_id": "", "opened_at": None, "jobs": []}
+    incidents = [
+        incident | {"kind": "failed", "title": "repeated", "jobs": ["default/disabled"]},
+        incident | {"kind": "alarm", "title": "the backup is failing"},
+        incident | {"kind": "not_done", "title": "overdue"},
+    ]
+    with node.overriding("GET", "incidents", answer({"incidents": incidents, "total": 3})):
+        app = node.pages.open("overview.overview")
+        links = [label for label in buttons(app) if label.startswith("**")]
+        for label in links:
+            node.pages.come_back(press(app, label))
+    assert node.pages.went == [
+        ("cluster", {}),
+        ("execution", {"id": run}),
+        ("notifications", {"incident": "inc_1"}),
+    ]
