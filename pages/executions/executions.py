@@ -67,7 +67,7 @@ def render(console: Console) -> None:
             [row["id"] for row in rows],
             key=f"executions_table_{hash(filter_key)}_{cursors[-1]}",
             height="stretch",
-            alt=f"{counted(len(rows), 'execution')} of {page['total']:,}",
+            alt=f"{counted(len(rows), 'run')} of {page['total']:,}",
             column_config={
                 "status": st.column_config.MultiselectColumn(
                     options=STATUSES,

@@ -1,4 +1,4 @@
-"""A table in which selecting a row opens a page."""
+"""Tables whose rows open a page."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ def linked_table(
     alt: str,
     **options: Any,
 ) -> None:
-    """Show a table, and open the page of the row that the user selects.
+    """Show a table, and open a row's page when the user clicks its first cell or selects it.
 
     The rows may have changed in the meantime, so a selection refers to the row that was shown when
     it was made.
@@ -36,8 +36,8 @@ def linked_table(
         alt: a description of the table for screen readers.
         options: more arguments for `st.dataframe`.
     """
-    if chosen := st.session_state.pop(f"{key}_opened", None):
-        console.go(page, id=chosen)
+    links = dict.fromkeys(table.columns[:1], link_column(console, page, ids, key=key))
+    options["column_config"] = links | options.get("column_config", {})
     st.dataframe(
         table,
         key=key,
@@ -48,6 +48,27 @@ def linked_table(
         alt=alt,
         **options,
     )
+
+
+def link_column(console: Console, page: str, ids: Sequence[str], *, key: str) -> Any:
+    """Return the configuration of a table column whose cells open `page` with their row's ID.
+
+    It uses buttons, because Streamlit's link column opens a new browser tab with a new session.
+    """
+    if chosen := st.session_state.pop(f"{key}_opened", None):
+        console.go(page, id=chosen)
+    return st.column_config.ButtonColumn(
+        type="tertiary",
+        alignment="left",
+        key=f"{key}_link",
+        on_click=partial(_store_clicked_id, key, tuple(ids)),
+    )
+
+
+def _store_clicked_id(key: str, ids: Sequence[str]) -> None:
+    click = st.session_state[f"{key}_link"]
+    if click and click["row"] < len(ids):
+        st.session_state[f"{key}_opened"] = ids[click["row"]]
 
 
 def _store_selected_id(key: str, ids: Sequence[str]) -> None:
