@@ -12,6 +12,7 @@ from app.console.page import Page
 from app.console.session import Console, show_error
 from app.console.widgets.format import counted, plain
 from app.console.widgets.layout import empty_state, first_job, header, tall
+from app.console.widgets.rows import link_column
 from pages.jobs.bulk import ACTIONS, confirm_bulk_action, last_action, undoable_changes
 from pages.jobs.run_bars import RUNS, run_bars
 
@@ -80,7 +81,8 @@ def _all_that_match(
     most = min(total, SELECTED_MAX)
     if not st.checkbox(f"all {most:,}", key=f"jobs_all_{hash(filter_key)}"):
         return []
-    return console.client.jobs.list(**filters, limit=most).first()["jobs"]
+    page: types.Jobs = console.client.request("GET", "/api/v1/jobs", filters | {"limit": most})
+    return page["jobs"]
 
 
 def _offer_to_clear_demo(console: Console) -> None:
@@ -119,7 +121,9 @@ def _filters() -> tuple[dict[str, Any], str]:
         tag = st.text_input(
             "Tag", key="jobs_tag", bind="query-params", placeholder="team:data", width=180
         )
-        state = st.pills("State", ["enabled", "disabled"], key="jobs_state", bind="query-params")
+        state = st.pills(
+            "State", ["enabled", "disabled", "failing"], key="jobs_state", bind="query-params"
+        )
         st.space("stretch")
         sort = st.selectbox(
             "Sort by",
@@ -140,7 +144,8 @@ def _filters() -> tuple[dict[str, Any], str]:
         "q": search or None,
         "namespace": namespace or None,
         "tag": tags or None,
-        "enabled": state == "enabled" if state else None,
+        "enabled": {"enabled": True, "disabled": False}.get(state or ""),
+        "failing": True if state == "failing" else None,
     }
     return filters, sort
 
@@ -174,6 +179,7 @@ def _table(console: Console, jobs: list[types.ListedJob], key: str) -> list[type
             height="stretch",
             alt=f"{counted(len(jobs), 'job')} with their schedules and latest runs",
             column_config={
+                "job": link_column(console, "job", [job["id"] for job in jobs], key="jobs"),
                 "last": st.column_config.MultiselectColumn(
                     options=STATUSES, color=COLORS, width=80
                 ),

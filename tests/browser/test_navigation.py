@@ -47,6 +47,8 @@ def test_job_page_updates_live_and_back_restores_the_filtered_list(
     page.wait_for_url("**/jobs?jobs_q=follow")
     idle(page)
     expect(page.get_by_text("1 job ·")).to_be_visible()
+    page.locator("[data-testid=stDataFrame] .dvn-scroller").click(position={"x": 70, "y": 53})
+    page.wait_for_url(f"**/job?id={job}")  # the name is a link
 
 
 def test_the_menu_fits_on_one_screen_and_a_feature_gets_its_tab_once_used(

@@ -9,6 +9,7 @@ import pytest
 from streamlit.testing.v1 import AppTest
 
 from app.api.problems import answer, failure
+from engine.model.runs.execution import AttemptOutcome
 from pages.jobs.bulk import ACTIONS
 from pages.jobs.jobs import SORTS
 from tests.kit.page_node import (
@@ -88,6 +89,17 @@ def test_jobs_are_filtered_by_tag_and_sorted(node: PageNode) -> None:
     app = node.pages.open("jobs.jobs", jobs_tag="team:data, tier:1", jobs_sort="Newest")
     assert listed(app) == ["second", "first"]
     assert list(app.dataframe[0].value["tags"][0]) == ["team:data", "tier:1"]
+
+
+def test_failing_filter_lists_enabled_jobs_that_have_not_recovered(node: PageNode) -> None:
+    for name in ("broken", "disabled", "recovered"):
+        job = node.create_job(name, namespace="failing", enabled=name != "disabled")
+        node.finished_run(job)
+    node.finished_run(job, AttemptOutcome.SUCCESS)
+    app = node.pages.open("jobs.jobs", jobs_namespace="failing", jobs_state="failing")
+    assert listed(app) == ["broken"]
+    others = node.client.request("GET", "/api/v1/jobs", {"namespace": "failing", "failing": False})
+    assert [job["name"] for job in others["jobs"]] == ["disabled", "recovered"]
 
 
 def test_every_offered_sort_order_exists_in_the_api() -> None:
