@@ -72,6 +72,15 @@ async def list_jobs(
     request: Request,
     namespace: str | None = None,
     enabled: bool | None = None,
+    failing: Annotated[
+        bool | None,
+        Query(
+            description=(
+                "Only enabled jobs that have not succeeded since their latest failed run. If "
+                "false, only the other jobs."
+            )
+        ),
+    ] = None,
     tag: Annotated[
         list[str] | None,
         Query(
@@ -101,7 +110,7 @@ async def list_jobs(
 ) -> Reply[Jobs]:
     """List jobs with optional filters. The default order is by namespace and name."""
     services = services_of(request)
-    predicate = _filter(namespace, enabled, tag or [], q)
+    predicate = _filter(services.view, namespace, enabled, failing, tag or [], q)
     after: SortKey | None = None
     if cursor is not None:
         kinds = (str, str, str, str) if sort.removeprefix("-") == "name" else (str, int, str, str)
@@ -182,12 +191,17 @@ def _page_by_name(
 
 
 def _filter(
-    namespace: str | None, enabled: bool | None, tags: list[str], q: str | None
+    view: View,
+    namespace: str | None,
+    enabled: bool | None,
+    failing: bool | None,
+    tags: list[str],
+    q: str | None,
 ) -> Callable[[StoredJob], bool] | None:
     """Return a predicate for the job list's filters, or None if there are no filters."""
     pairs = parse_tag_filters(tags)
     terms = q.casefold().split() if q else []
-    if namespace is None and enabled is None and not pairs and not terms:
+    if namespace is None and enabled is None and failing is None and not pairs and not terms:
         return None
 
     def wanted(job: StoredJob) -> bool:
@@ -195,6 +209,10 @@ def _filter(
             return False
         if enabled is not None and job.enabled is not enabled:
             return False
+        if failing is not None:
+            last = view.last_run(job.id)
+            if bool(job.enabled and last and last.failures) is not failing:
+                return False
         job_tags = job.spec.tags
         for key, value in pairs:
             if key not in job_tags or value not in (None, job_tags[key]):
