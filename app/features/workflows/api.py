@@ -31,6 +31,7 @@ from app.features.executions.api import inputs_of, read_inputs
 from app.features.executions.queries import catch_up, find_execution, page_of_job
 from app.features.executions.schemas import ExecutionDetail, RunInputs
 from app.features.jobs.edit_api import JobEdit, replace_job
+from app.features.workflows.grid import add_step_states
 from app.features.workflows.resume import ResumePlanner
 from app.features.workflows.runs import describe_finished_run, describe_open_run, summary
 from app.features.workflows.schemas import (
@@ -193,11 +194,24 @@ async def list_workflow_runs(
     limit: Limit = 20,
     cursor: Cursor = None,
     offset: Offset = 0,
+    steps: Annotated[
+        bool,
+        Query(
+            description=(
+                "Include `node_states`, without outputs, attempts and workers. After 50,000 "
+                "steps and fan-out entries, the remaining runs are listed without it."
+            )
+        ),
+    ] = False,
 ) -> Reply[WorkflowRuns]:
     """List the runs of a workflow, newest first."""
-    job = _find(request, ref)
-    page = await page_of_job(services_of(request), job.id, status, limit, cursor, offset)
+    services, job = services_of(request), _find(request, ref)
+    if steps:
+        await catch_up(services)
+    page = await page_of_job(services, job.id, status, limit, cursor, offset)
     runs = [summary(run) for run in page["executions"]]
+    if steps:
+        await run_in_threadpool(add_step_states, services.view, services.history, job, runs)
     return fetched(
         request, {"runs": runs, "total": page["total"], "next_cursor": page["next_cursor"]}
     )

@@ -13,7 +13,7 @@ from app.features.workflows.resume import PastWork
 from app.features.workflows.schemas import ItemCounts, NodeState, NodeStatus, WorkflowRun
 from app.features.workflows.worker_results import recorded_results
 from engine.core.clock import rfc3339
-from engine.history.queries.workflow_records import records_of
+from engine.history.queries.workflow_records import RunRecords, records_of
 from engine.history.queries.workflow_steps import PastStep, steps_of
 from engine.history.readable import Readable
 from engine.model.jobs.job import Job
@@ -35,36 +35,47 @@ _NOT_REACHED: Final = Step(
 
 def describe_open_run(progress: Progress) -> WorkflowRun:
     """Describe a workflow run that is in progress, including the state of each step."""
-    graph = graph_of(progress.workflow)
-    states = {
-        name: _current_step_state(progress.steps.get(name), progress.items.get(name))
-        for name, node in graph.nodes.items()
-        if not node.compensates or name in progress.steps
-    }
     run = describe_execution(progress.run, progress.workflow)
-    inputs = graph.workflow.inputs | progress.inputs
+    inputs = graph_of(progress.workflow).workflow.inputs | progress.inputs
     cleaning_up = progress.abort.reason if progress.abort else ""
+    states = open_step_states(progress)
     document = _run_fields(run, progress.workflow.version)
     document.update({"inputs": inputs, "node_states": states, "cleaning_up": cleaning_up})
     return document
 
 
+def open_step_states(progress: Progress) -> dict[str, NodeState]:
+    """Return the state of each step of a workflow run that is in progress."""
+    return {
+        name: _current_step_state(progress.steps.get(name), progress.items.get(name))
+        for name, node in graph_of(progress.workflow).nodes.items()
+        if not node.compensates or name in progress.steps
+    }
+
+
 def describe_finished_run(history: Readable, run: Execution, workflow: Job) -> WorkflowRun:
     """Describe a finished workflow run from the history and the current definition."""
     steps, records = steps_of(history, run["id"]), records_of(history, run["id"])
+    states = finished_step_states(graph_of(workflow), steps, records)
+    document = summary(run)
+    document.update({"inputs": records.start.inputs, "node_states": states})
+    return document
+
+
+def finished_step_states(
+    graph: Graph, steps: list[PastStep], records: RunRecords
+) -> dict[str, NodeState]:
+    """Return the state of each step of a finished workflow run, given its history."""
     written: defaultdict[str, list[PastStep]] = defaultdict(list)
     for step in steps:
         written[step.node].append(step)
-    graph, work = graph_of(workflow), PastWork(steps, records)
+    work = PastWork(steps, records)
     over = {name: _recorded_step_state(ends, work) for name, ends in written.items()}
     states = _infer_unrecorded_steps(graph, written, work) | over
     for name in records.workers.keys() & states.keys():
         statuses = [REUSED if key in work.outputs[name] else "skipped" for key in work.keys[name]]
         states[name]["workers"] = recorded_results(name, records.workers[name], steps, statuses)
-    ordered = {name: states[name] for name in [*graph.nodes, *over] if name in states}
-    document = summary(run)
-    document.update({"inputs": records.start.inputs, "node_states": ordered})
-    return document
+    return {name: states[name] for name in [*graph.nodes, *over] if name in states}
 
 
 def _infer_unrecorded_steps(

@@ -484,3 +484,34 @@ async def test_a_completion_callback_passes_on_its_full_output(door, client, lea
     leader.finish()
     steps = (await response_data(client.get(f"{path}/runs/{run['id']}")))["node_states"]
     assert steps["b"]["output"] == 9_000
+
+
+async def test_listed_steps_have_the_same_states_as_in_each_run(
+    client: httpx.AsyncClient, leader: FakeLeader, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    nodes = NIGHTLY["nodes"] | {"sign": {"type": "condition", "config": {"expression": "true"}}}
+    edges = ["extract -> load", "load -> sign", "sign -> publish: true"]
+    document = NIGHTLY | {"nodes": nodes, "edges": edges}
+    created = await response_data(client.post("/api/v1/workflows", json=document), 201)
+    path = f"/api/v1/workflows/{created['id']}"
+    leader.broken.add("load")
+    failed = await response_data(client.post(f"{path}/trigger"), 202)
+    leader.finish()
+    leader.broken.clear()
+    await response_data(client.post(f"{path}/runs/{failed['id']}/restart"), 202)
+    leader.finish()
+    await response_data(client.post(f"{path}/trigger"), 202)
+    leader.step()
+
+    runs = (await response_data(client.get(f"{path}/runs?steps=true")))["runs"]
+    assert sorted(run["status"] for run in runs) == ["failed", "running", "success"]
+    for run in runs:
+        states = (await response_data(client.get(f"{path}/runs/{run['id']}")))["node_states"]
+        for state in states.values():
+            state.pop("output", None)
+            state.pop("attempts", None)
+        assert run["node_states"] == states
+
+    monkeypatch.setattr("app.features.workflows.grid.RESULTS_MAX", 1)
+    runs = (await response_data(client.get(f"{path}/runs?steps=true")))["runs"]
+    assert ["node_states" in run for run in runs] == [True, True, False]
