@@ -12,6 +12,7 @@ from pydantic import TypeAdapter
 from app.console.session import Console
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card
+from app.console.widgets.options import unused_options
 from app.console.widgets.references import has_scheme, reference_choices
 from app.console.widgets.schema_form import Choices, schema_form
 from app.features.jobs.target_schemas import Webhook
@@ -78,7 +79,8 @@ def step_form(console: Console, drawing: CanvasState, name: str, errors: Faults)
             config = step.get(CONFIG)
             values = config if isinstance(config, dict) else {}
             part = _part(drawing, (NODES, name, CONFIG), values, errors)
-            _fields(part, schema, choices, _HIDDEN_ALIASES.get(kind, ""))
+            unused = unused_options("command" if kind == SCRIPT else kind, values)
+            _fields(part, schema, choices, (_HIDDEN_ALIASES.get(kind, ""), *unused))
         part = _part(drawing, (NODES, name), step, errors)
         without: tuple[str, ...] = (*ON_CANVAS, *(STEP_JOB_FIELDS if kind in CONFIGS else ()))
         if kind not in (SCRIPT, "command") and "every_worker" not in step:
@@ -109,12 +111,12 @@ def _schema_for_type(console: Console, kind: str) -> tuple[Json | None, Sequence
     return None, ()
 
 
-def _fields(part: StepPart, schema: Json, choices: Choices, hidden_alias: str) -> None:
+def _fields(part: StepPart, schema: Json, choices: Choices, hidden: Sequence[str]) -> None:
     """Show a workflow step's main fields, with the rest in the More expander.
 
-    The field `hidden_alias` is shown only if it has a value.
+    A field in `hidden` is shown only if it has a value.
     """
-    names = [name for name in schema["properties"] if name != hidden_alias or name in part.values]
+    names = [name for name in schema["properties"] if name not in hidden or name in part.values]
     first = {*names[:VISIBLE_FIELDS], *schema.get("required", ())}
     remaining = [name for name in names if name not in first]
     schema_form(part, schema, choices, without={*schema["properties"]} - first)

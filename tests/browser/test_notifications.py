@@ -21,7 +21,7 @@ def test_the_displayed_curl_command_reports_an_external_job(
     idle(page)
     fill(page, "Name", "offsite-backup")
     fill(page, "Schedule", "0 3 * * *")
-    page.get_by_text("Monitor an external job").click()
+    page.get_by_text("Heartbeat monitor").click()
     idle(page)
     page.get_by_role("button", name="Save").click()
     page.wait_for_url("**/job?id=*")

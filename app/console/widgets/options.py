@@ -4,17 +4,24 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, Final
 
 import streamlit as st
 
 from app.console.session import Console
 from app.console.widgets.format import manual_link, plain
 from app.console.widgets.references import has_scheme, reference_choices
-from app.console.widgets.schema_form import schema_form
+from app.console.widgets.schema_form import EMPTY_VALUES, schema_form
 from engine.model.resource import CONNECTION
 
 Json = Mapping[str, Any]
+MAIN_OPTIONS: Final = {
+    "command": ("run", "directory"),
+    "container": ("connection", "image", "command"),
+}
+"""The options to show first, for protocols whose other options are collapsed."""
+SANDBOX_OPTIONS: Final = ("network", "read", "write", "cpus", "memory", "processes")
+"""The options of a command that apply only in the mode `sandbox`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,5 +87,25 @@ def options_form(
         if name.partition(".")[0] not in fields:
             st.markdown(f":red[:material/error: {plain(f'{name} {text}'.strip())}]")
     names = reference_choices(console, namespace, has_scheme(protocol["schemes"]))
-    schema_form(typed, protocol["schema"], names, without=without)
-    return typed.read()[0]
+    values, _ = typed.read()
+    unused = unused_options(protocol["name"], values)
+    hidden, main = {*without, *unused}, MAIN_OPTIONS.get(protocol["name"], fields)
+    others = fields.keys() - {*main, *hidden}
+    schema_form(typed, protocol["schema"], names, without=hidden | others)
+    if others:
+        is_notable = any(_is_notable(typed, name, fields[name]) for name in others)
+        with st.expander("More options", expanded=is_notable):
+            schema_form(typed, protocol["schema"], names, without=fields.keys() - others)
+    return {name: value for name, value in values.items() if name not in unused}
+
+
+def unused_options(protocol: str, values: Json) -> Sequence[str]:
+    """Return the options of a protocol that have no effect, given the values of the others."""
+    return SANDBOX_OPTIONS if protocol == "command" and values.get("mode") != "sandbox" else ()
+
+
+def _is_notable(typed: OptionsDraft, name: str, schema: Json) -> bool:
+    """Return whether an option has an error, or had a non-default value when the form opened."""
+    default = schema.get("default", EMPTY_VALUES.get(schema.get("type")))
+    has_error = any(path.partition(".")[0] == name for path, _ in typed.errors)
+    return has_error or typed.initial_values.get(name, default) != default

@@ -26,12 +26,14 @@ EMPTY_WEBHOOK: Final[dict[str, Any]] = {
     "auth": None,
 }
 WORKFLOW: Final = "workflow"
-TARGET_LABELS: Final = {
-    "http": "Call a URL",
-    "report": "Write a report",
-    "heartbeat": "Monitor an external job",
+MAIN_TYPES: Final = {
+    "http": "HTTP request",
+    "command": "Command",
+    "container": "Container",
+    "heartbeat": "Heartbeat monitor",
 }
-"""Labels for the target types that are not labelled with their protocol's title."""
+"""The labels of the target types that have their own button. The rest are listed under More."""
+MORE: Final = "More"
 
 
 def target(console: Console, draft: Draft, namespace: str) -> dict[str, Any]:
@@ -40,21 +42,8 @@ def target(console: Console, draft: Draft, namespace: str) -> dict[str, Any]:
     protocols = {
         protocol["name"]: protocol for protocol in console.client.list_protocols()["protocols"]
     }
-    acts = TARGET_LABELS | {
-        name: protocol["title"] for name, protocol in protocols.items() if name not in TARGET_LABELS
-    }
-    kind = stored.get("type", "http")
-    if kind != WORKFLOW:  # workflows have their own page
-        acts.pop(WORKFLOW, None)
     with card("Target", "what each run does", key="target"):
-        act = st.pills(
-            "Target type",
-            list(dict.fromkeys([*acts, kind])),
-            default=kind,
-            format_func=lambda name: acts.get(name, name),
-            required=True,
-            **draft.field("act"),
-        )
+        act = _target_type(draft, protocols, stored.get("type", "http"))
         if act == "http":
             webhook = draft.base.get("webhook") or EMPTY_WEBHOOK
             return {"webhook": _webhook(console, draft, webhook, namespace)}
@@ -77,6 +66,32 @@ def target(console: Console, draft: Draft, namespace: str) -> dict[str, Any]:
         return {
             "dispatch": {"type": act, act: options_form(console, protocols[act], typed, namespace)}
         }
+
+
+def _target_type(draft: Draft, protocols: Mapping[str, Mapping[str, Any]], stored: str) -> str:
+    """Show the choice of target types, and return the selected one."""
+    selected = st.pills(
+        "Target type",
+        [*MAIN_TYPES, MORE],
+        default=stored if stored in MAIN_TYPES else MORE,
+        format_func=lambda name: MAIN_TYPES.get(name, name),
+        required=True,
+        **draft.field("act"),
+    )
+    if selected != MORE:
+        return str(selected)
+    titles = {"report": "Report"} | {name: entry["title"] for name, entry in protocols.items()}
+    # Workflows have their own page.
+    names = [name for name in titles if name not in (*MAIN_TYPES, WORKFLOW)]
+    if stored not in (*MAIN_TYPES, *names):
+        names.append(stored)
+    return st.selectbox(
+        "Other target type",
+        names,
+        names.index(stored) if stored in names else 0,
+        format_func=lambda name: titles.get(name, name),
+        **draft.field("other_act"),
+    )
 
 
 def _report(console: Console, draft: Draft, ordered: Mapping[str, Any]) -> dict[str, Any]:

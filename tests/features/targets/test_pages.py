@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 from streamlit.testing.v1 import AppTest
 
+from app.console.widgets.target import MAIN_TYPES, MORE
 from app.features.targets.protocols_api import known_protocols
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.model.targets import PROTOCOLS
@@ -28,7 +29,11 @@ def connections(module_node: ServedNode) -> None:
 
 def choose(at: AppTest, label: str) -> AppTest:
     act = next(group for group in at.button_group if group.label == "Target type")
-    return act.set_value(label).run(timeout=30)
+    if label in MAIN_TYPES.values():
+        return act.set_value(label).run(timeout=30)
+    act.set_value(MORE).run(timeout=30)
+    name = next(protocol["name"] for protocol in known_protocols() if protocol["title"] == label)
+    return field(at, "selectbox", "Other target type").set_value(name).run(timeout=30)
 
 
 def save(pages: Pages, at: AppTest, name: str) -> Any:
@@ -108,7 +113,7 @@ def test_a_missing_library_shows_the_install_command(
 
 
 def test_a_heartbeat_is_edited_in_the_same_form(module_pages: Pages) -> None:
-    at = choose(module_pages.open("jobs.editor"), "Monitor an external job")
+    at = choose(module_pages.open("jobs.editor"), "Heartbeat monitor")
     field(at, "text_input", "Grace").set_value("10m")
     job = save(module_pages, at, "external")
     assert (job["dispatch"]["type"], options(job)) == ("heartbeat", {"grace": "10m"})
@@ -168,7 +173,7 @@ def test_a_connection_can_be_tested_and_takes_a_multiline_key(module_pages: Page
 def test_a_multiline_command_is_saved_with_the_defaults_of_commands(module_pages: Pages) -> None:
     at = module_pages.open("jobs.editor")
     assert "3 attempts, stops after 5m" in texts(at)
-    assert "1 attempt, stops after 24h" in texts(choose(at, "Commands"))
+    assert "1 attempt, stops after 24h" in texts(choose(at, "Command"))
     field(at, "text_area", "Run").set_value("cd /srv\n./dump")
     field(at, "text_area", "Env").set_value("PATH: /usr/bin")
     job = save(module_pages, at, "dump")
@@ -176,10 +181,20 @@ def test_a_multiline_command_is_saved_with_the_defaults_of_commands(module_pages
     assert (job["timeout"], job["retry_policy"]["max_attempts"]) == ("24h", 1)
 
 
+def test_sandbox_options_are_shown_and_saved_only_in_that_mode(module_pages: Pages) -> None:
+    at = choose(module_pages.open("jobs.editor"), "Command")
+    assert "Memory" not in [number.label for number in at.number_input]
+    field(at, "text_area", "Run").set_value("date")
+    field(at, "selectbox", "Mode").set_value("sandbox").run(timeout=30)
+    field(at, "number_input", "Memory").set_value(64).run(timeout=30)
+    field(at, "selectbox", "Mode").set_value("host").run(timeout=30)
+    assert options(save(module_pages, at, "unboxed")) == {"run": "date"}
+
+
 def test_an_entered_timeout_is_kept_when_the_target_type_changes(module_pages: Pages) -> None:
     at = module_pages.open("jobs.editor")
     field(at, "text_input", "Timeout").set_value("36h").run(timeout=30)
-    assert "1 attempt, stops after 36h" in texts(choose(at, "Commands"))
+    assert "1 attempt, stops after 36h" in texts(choose(at, "Command"))
 
 
 def test_a_container_command_is_a_string_or_a_list(module_pages: Pages) -> None:
