@@ -26,6 +26,7 @@ from pages.jobs.job_preview import show_save_plan, show_schedule_preview
 from pages.jobs.job_timing import TIMING
 from pages.jobs.natural_language import describes_existing_job, job_description_input
 from pages.jobs.new_job import new_job_document
+from pages.jobs.prerequisites import missing_prerequisite, show_prerequisite
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -79,10 +80,10 @@ def render(console: Console) -> None:
             pass
         job_description_input(console, draft)
         return
-    with header(f"Edit {base['name']}" if identity else "New job", "every field of the job"):
+    with header(f"Edit {base['name']}" if identity else "New job"):
         if identity and st.button("As text", icon=":material/code:"):
             console.go("job_text", id=identity)
-        summary = st.empty()
+        summary = st.container(horizontal=True, vertical_alignment="center", width="content")
         save = st.button(
             "Save",
             type="primary",
@@ -104,11 +105,17 @@ def render(console: Console) -> None:
         )
         notify_channels = alert_channels_card(console, draft)
     with right:
-        show_schedule_preview(console, {name: document[name] for name in TIMING}, identity)
-        show_save_plan(console, document, identity)
-    if protocol != HEARTBEAT:
-        attempts = counted(document["retry_policy"]["max_attempts"], "attempt")
-        summary.caption(plain(f"{attempts}, stops after {document['timeout']}"), width="content")
+        if missing := missing_prerequisite(console, document):
+            show_prerequisite(missing)
+        timing = {name: document[name] for name in TIMING}
+        show_schedule_preview(console, timing, identity, can_run=not missing)
+        show_save_plan(console, document, identity, can_run=not missing)
+    with summary:
+        if missing:
+            st.markdown(":orange-badge[:material/warning: Cannot run yet]", width="content")
+        if protocol != HEARTBEAT:
+            attempts = counted(document["retry_policy"]["max_attempts"], "attempt")
+            st.caption(plain(f"{attempts}, stops after {document['timeout']}"), width="content")
     draft.record_initial_values()
     if save:
         _save(console, stored, document, draft, notify_channels)
@@ -132,7 +139,7 @@ def _draft_notice(draft: Draft, stored: Mapping[str, Any]) -> None:
 def _general_errors(draft: Draft) -> None:
     """Show server errors that concern the whole job or fields which the form does not show."""
     if draft.errors:
-        count = counted(len(draft.errors), "fault")
+        count = counted(len(draft.errors), "error")
         st.markdown(f":red-badge[:material/error: Not saved: {count}, shown at the fields]")
     for name, text in draft.errors:
         if not any(error_belongs_to(name, field) for field in FIELDS):

@@ -30,6 +30,7 @@ from pages.jobs.canaries import canary_card, canary_form
 from pages.jobs.dependencies import dependency_links
 from pages.jobs.heartbeat_instructions import heartbeat_instructions
 from pages.jobs.placement import show_placement
+from pages.jobs.prerequisites import missing_prerequisite, show_prerequisite
 from pages.jobs.repairs import repairs
 from pages.jobs.why import why
 
@@ -116,7 +117,9 @@ def _actions(console: Console, job: types.Job) -> None:
     if console.may("job:update", namespace) and st.button(
         "Edit", icon=":material/edit:", shortcut="E"
     ):
-        console.go("workflow" if _protocol(job) == "workflow" else "editor", id=ref)
+        if _protocol(job) == "workflow":
+            console.go("workflow", id=ref, workflow_tab="Editor")
+        console.go("editor", id=ref)
     if job["enabled"]:
         if console.may("job:disable", namespace) and st.button(
             "Disable", icon=":material/toggle_off:"
@@ -189,6 +192,9 @@ def _history(console: Console, job: types.Job) -> None:
     )
     rows = console.client.jobs.list_executions(job["id"], limit=50).first()["executions"]
     if not rows:
+        if missing := missing_prerequisite(console, job):
+            show_prerequisite(missing)
+            return
         coming = f" Its first run is at {clock(job['next_run'], zone)}." if job["next_run"] else ""
         st.caption(f"It has not run yet.{coming}")
         return

@@ -14,7 +14,10 @@ from app.console.widgets.layout import card
 from pages.jobs.plans import show_plan
 
 
-def show_schedule_preview(console: Console, timing: dict[str, Any], identity: str) -> None:
+def show_schedule_preview(
+    console: Console, timing: dict[str, Any], identity: str, *, can_run: bool
+) -> None:
+    """Show a schedule in words or its errors and, if the job can run, its next fire times."""
     with card("Schedule", key="preview"):
         fields = {name: text for name, text in timing.items() if text or name == "schedule"}
         try:
@@ -30,6 +33,8 @@ def show_schedule_preview(console: Console, timing: dict[str, Any], identity: st
             st.caption("The node is not responding.")
             return
         st.markdown(f"**{preview['words']}**")
+        if not can_run:
+            return
         effect = preview.get("effect")
         if effect and (effect["removed"] or effect["added"]):
             st.markdown(f":orange-badge[:material/edit_calendar: {effect['words']}]")
@@ -40,11 +45,14 @@ def show_schedule_preview(console: Console, timing: dict[str, Any], identity: st
             st.caption(f":material/schedule: {preview['clock_change']['words']}")
 
 
-def show_save_plan(console: Console, document: dict[str, Any], identity: str) -> None:
+def show_save_plan(
+    console: Console, document: dict[str, Any], identity: str, *, can_run: bool
+) -> None:
     """Show what saving the job would change, if the node can compute that."""
     try:
         plan = console.client.assistant.plan_job({"document": document, "job": identity})
     except (ApiError, Unreachable):
         return
-    with card("Effect of saving", key="plan"):
-        show_plan(plan)
+    if can_run or plan["differences"] or plan["warnings"] or not plan["allowed"]:
+        with card("Effect of saving", key="plan"):
+            show_plan(plan, can_run=can_run)

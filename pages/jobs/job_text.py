@@ -18,6 +18,7 @@ from app.console.yaml_drafts import YamlDraft, yaml_draft_for
 from app.formats.document import write_yaml
 from engine.core.errors import InvalidDocument
 from pages.jobs.plans import show_plan, show_times
+from pages.jobs.prerequisites import missing_prerequisite, show_prerequisite
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -82,8 +83,12 @@ def _plan(console: Console, identity: str, writing: YamlDraft) -> None:
     except Unreachable:
         st.caption("The node is not responding.")
     else:
-        show_plan(plan)
-        show_times(plan, console.zone)
+        missing = missing_prerequisite(console, document) if plan["allowed"] else None
+        show_plan(plan, can_run=not missing)
+        if missing:
+            show_prerequisite(missing)
+        else:
+            show_times(plan, console.zone)
 
 
 def _save(console: Console, job: types.Job, writing: YamlDraft) -> None:

@@ -18,17 +18,20 @@ if TYPE_CHECKING:
 _VERBS: Final = {"create": "Create job", "update": "Update job"}
 
 
-def show_plan(plan: types.JobPlan) -> None:
-    """Show what a planned job change would alter, and any policy warnings or violations."""
+def show_plan(plan: types.JobPlan, *, can_run: bool = True) -> None:
+    """Show what a planned job change would alter, and any policy warnings or violations.
+
+    Unless the job `can_run`, nothing is shown that suggests that it will.
+    """
     if plan["differences"]:
         differences_table(plan["differences"])
     for impact in (plan["effect"], plan["cost"]):
-        if impact:
+        if impact and can_run:
             st.caption(plain(impact["words"]))
     for item in plan["warnings"]:
         message = f"{item['message']} ({item['policy_name']})"
         st.markdown(f":orange-badge[:material/warning: {plain(message)}]")
-    if plan["allowed"]:
+    if plan["allowed"] and can_run:
         st.markdown(":green-badge[:material/verified: All policies allow this]")
     for item in plan["violations"]:
         message = f"{item['message']} ({item['policy_name']})"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 from streamlit.testing.v1 import AppTest
@@ -107,7 +108,7 @@ def test_draft_survives_an_unreachable_node_and_is_cleared_after_saving(node: Pa
 def test_report_job_is_saved_with_its_report_options(node: PageNode) -> None:
     app = node.pages.open("jobs.editor")
     (target,) = (group for group in app.button_group if group.label == "Target type")
-    target.set_value("Write a report").run()
+    target.set_value("More").run()  # a report is the first of the other types
     field(app, "Name").set_value("weekly")
     press(field(app, "Period").set_value("12h").run(), "Save")
     job = node.client.jobs.read("default/weekly")
@@ -179,3 +180,32 @@ def test_failure_notifications_are_saved_as_a_separate_alert_rule(node: PageNode
     (channels,) = (widget for widget in app.multiselect if widget.label == "Channels to notify")
     press(channels.set_value(["default/ops"]).run(), "Save")
     assert node.client.rules.read("default/job.watched")["channels"] == ["default/ops"]
+
+
+@pytest.mark.parametrize(
+    ("kind", "options", "remedy"),
+    [
+        ("command", {"run": "date"}, "CHRONOS_DISPATCHER__COMMANDS__MODES=host"),
+        ("command", {"run": "date", "labels": {"host": "db1"}}, "worker --labels host=db1"),
+        ("container", {"image": "alpine"}, "CHRONOS_DISPATCHER__CONTAINERS__SOCKET="),
+    ],
+)
+def test_job_that_nothing_can_run_shows_the_remedy_instead_of_run_times(
+    node: PageNode, kind: str, options: dict[str, object], remedy: str
+) -> None:
+    job = node.create_job(f"{kind}-{len(options)}", dispatch={"type": kind, kind: options})
+    for page in ("jobs.editor", "jobs.job"):
+        app = node.pages.open(page, id=job["id"])
+        assert "cannot run yet" in app.warning[0].value
+        assert remedy in texts(app)
+        assert "All policies allow" not in texts(app)
+        assert "first run is at" not in texts(app)
+        assert not app.dataframe
+
+
+def test_command_job_has_no_warning_where_commands_are_allowed(tmp_path: Path) -> None:
+    with PageNode().serve(tmp_path, dispatcher={"commands": {"modes": ["host"]}}) as node:
+        job = node.create_job("date", dispatch={"type": "command", "command": {"run": "date"}})
+        app = node.pages.open("jobs.editor", id=job["id"])
+        assert not app.warning
+        assert "All policies allow" in texts(app)
