@@ -15,7 +15,7 @@ from app.console.saving import save_form
 from app.console.session import Console
 from app.console.together.text import text_editor
 from app.console.widgets.format import clock, localize_timestamps, plain
-from app.console.widgets.layout import card, confirm_button, header
+from app.console.widgets.layout import card
 from app.console.yaml_drafts import YamlDraft, new_yaml_draft, yaml_draft_for
 from app.formats.workflow_text import workflow_document_from_text, workflow_source_text
 from engine.core.errors import InvalidDocument
@@ -23,13 +23,14 @@ from engine.model.targets.workflow import CONFIGS
 from engine.model.workflows.workflow_document import STEPS
 from pages.workflows.canvas.component import canvas
 from pages.workflows.canvas.editor_state import CanvasState, canvas_state_for
-from pages.workflows.inputs import run_button_with_inputs
 from pages.workflows.steps import step_form
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 PAGE: Final = "workflow"
+MANUALLY: Final = "@manually"
+FORM_FIELDS: Final = ("name", "schedule")
 TYPES: Final = ("http", *CONFIGS, *sorted({*STEPS} - {"http", *CONFIGS}))
 NEW_WORKFLOW_YAML: Final = """\
 kind: workflow
@@ -37,46 +38,30 @@ name: my-workflow
 namespace: {namespace}
 enabled: true
 timezone: {zone}
-# schedule: "0 2 * * *"   # without one it is run by hand
+schedule: "@manually"  # or a cron expression, such as 0 2 * * *
 nodes: {{}}
 edges: []
 """
 
 
-def workflow_editor(console: Console, stored: types.Workflow | None) -> None:
-    """Show the editor for an existing workflow, or for a new one if `stored` is None."""
+def workflow_draft(console: Console, stored: types.Workflow | None) -> YamlDraft:
+    """Return the unsaved text of an existing workflow, or of a new one if `stored` is None."""
     if stored:
-        writing = yaml_draft_for(
-            f"workflow {stored['id']}", workflow_source_text(stored), stored["version"]
-        )
-        name, caption = f"{stored['namespace']}/{stored['name']}", f"version {stored['version']}"
-    else:
-        new = NEW_WORKFLOW_YAML.format(
-            namespace=console.default_namespace_for("workflow:create"), zone=console.zone
-        )
-        writing = new_yaml_draft("new workflow", new)
-        name, caption = "New workflow", "a graph of steps that run in order"
-    with header(name, caption):
-        if st.button("All workflows", icon=":material/arrow_back:"):
-            console.go(PAGE)
-        namespace = stored["namespace"] if stored else ""
-        if stored and console.may("workflow:delete", namespace):
-            _deletion(console, stored)
-        if stored and console.may("job:trigger", namespace):
-            _run(console, stored, is_changed=writing.is_changed)
-        save = console.may(f"workflow:{'update' if stored else 'create'}", namespace) and st.button(
-            "Save", type="primary", icon=":material/check:", shortcut="Ctrl+Enter"
-        )
-    if save:
-        _save(console, writing, stored)
-    room = f"job/{stored['id']}" if stored else f"new/workflow/{writing.identity}"
-    _draw(console, canvas_state_for(writing), room)
+        text = workflow_source_text(stored)
+        return yaml_draft_for(f"workflow {stored['id']}", text, stored["version"])
+    namespace = console.default_namespace_for("workflow:create")
+    text = NEW_WORKFLOW_YAML.format(namespace=namespace, zone=console.zone)
+    return new_yaml_draft("new workflow", text)
 
 
 @st.fragment(key="workflow_drawing")
-def _draw(console: Console, drawing: CanvasState, room: str) -> None:
-    """Show the workflow's graph and YAML. Only this fragment reruns during editing."""
-    writing, data = drawing.writing, drawing.data()
+def workflow_editor(console: Console, writing: YamlDraft, stored: types.Workflow | None) -> None:
+    """Show a workflow's main fields, graph and YAML. Only this fragment reruns during editing."""
+    drawing = canvas_state_for(writing)
+    room = f"job/{stored['id']}" if stored else f"new/workflow/{writing.identity}"
+    data = drawing.data()
+    _fields_and_save(console, drawing, stored)
+    notices = st.container()  # always drawn, so that the editors below are not mounted again
     left, right = st.columns([5, 4])
     with right:
         form = st.container()  # filled in later, once the errors in the text are known
@@ -97,8 +82,47 @@ def _draw(console: Console, drawing: CanvasState, room: str) -> None:
         _show_plan(plan, console.zone)
         if drawing.error:
             errors = [("", drawing.error), *errors]
-        for field, text in writing.errors or errors:
-            st.error(plain(f"{field} {text}".strip()), icon=":material/error:")
+        for field, text in [] if writing.errors else errors:
+            place = notices if field in FORM_FIELDS else st
+            place.error(plain(f"{field} {text}".strip()), icon=":material/error:")
+    for field, text in writing.errors:
+        notices.error(f"**Not saved:** {plain(f'{field} {text}')}", icon=":material/error:")
+
+
+def _fields_and_save(console: Console, drawing: CanvasState, stored: types.Workflow | None) -> None:
+    """Show the workflow's name and schedule as fields, and the Save button."""
+    permission = "workflow:update" if stored else "workflow:create"
+    may_save = console.may(permission, stored["namespace"] if stored else "")
+    name, schedule, button = st.columns([3, 3, 1], vertical_alignment="bottom")
+    name.text_input("Name", **_bind_to_yaml(drawing, "name", empty=""))
+    schedule.text_input(
+        "Schedule",
+        placeholder="None: runs only when started",
+        help="A cron expression such as `0 2 * * *`, or `@daily`, or `@every 90m`.",
+        **_bind_to_yaml(drawing, "schedule", empty=MANUALLY),
+    )
+    if may_save and button.button(
+        "Save", type="primary", icon=":material/check:", shortcut="Ctrl+Enter", width="stretch"
+    ):
+        _save(console, drawing.writing, stored)
+
+
+def _bind_to_yaml(drawing: CanvasState, field: str, *, empty: str) -> dict[str, Any]:
+    """Return the arguments of a text input that shows and edits a top-level field of the YAML.
+
+    `empty` is the field's value for which the input is blank.
+    """
+    key = f"{drawing.writing.identity}_field_{field}"
+    document, unreadable = drawing.writing.read()
+    value = str(document.get(field) or empty)
+    text = "" if value == empty else value
+    if not unreadable and st.session_state.get(key) != text:
+        st.session_state[key] = text
+
+    def store() -> None:
+        drawing.put((field,), st.session_state[key].strip() or empty)
+
+    return {"key": key, "on_change": store, "disabled": bool(unreadable), "autocomplete": "off"}
 
 
 def _plan(
@@ -189,42 +213,9 @@ def _save(console: Console, writing: YamlDraft, stored: types.Workflow | None) -
 
     intent = f"save_{writing.name}_{writing.version}_{hash(writing.text)}"
     saved, warnings = save_form(console, writing, intent, write)
+    console.flash_with_warnings(f"Saved as version {saved['version']}", warnings)
     if stored:
         writing.is_saved(saved["version"])
-    else:
-        writing.discard()
-    console.flash_with_warnings(f"Saved as version {saved['version']}", warnings)
+        st.rerun()
+    writing.discard()
     console.go(PAGE, id=saved["id"])
-
-
-def _run(console: Console, stored: types.Workflow, *, is_changed: bool) -> None:
-    """Show the button that runs the saved workflow, after asking for its inputs."""
-    icon = ":material/play_arrow:"
-    inputs = run_button_with_inputs(
-        stored["inputs"], "Run", icon, key=stored["id"], disabled=is_changed
-    )
-    if inputs is None:
-        return
-    run = console.carry_out(
-        f"run_{stored['id']}_{inputs}",
-        lambda key: console.client.workflows.trigger(
-            stored["id"], {"inputs": inputs}, idempotency_key=key
-        ),
-        "Running",
-    )
-    if run is not None:
-        console.go(PAGE, id=stored["id"], run=run["id"])
-
-
-def _deletion(console: Console, stored: types.Workflow) -> None:
-    def delete() -> None:
-        done = console.carry_out(
-            f"delete_{stored['id']}",
-            lambda key: console.client.workflows.delete(stored["id"], idempotency_key=key),
-            "Deleted",
-        )
-        if done is not None:
-            console.go(PAGE)
-
-    effect = "The workflow's active runs will be cancelled. Their history is kept."
-    confirm_button("Delete", "workflow", effect, delete, ":material/delete:")

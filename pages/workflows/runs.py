@@ -9,28 +9,27 @@ from typing import TYPE_CHECKING, Any, Final
 
 import streamlit as st
 
-from analytics.charts.colors import STATUS_COLOR
 from app.console.session import Console
-from app.console.widgets.format import clock, counted, plain, status_badge
+from app.console.widgets.format import clock, plain, status_badge
 from app.console.widgets.layout import card, confirm_button, header
 from pages.workflows.canvas.component import canvas
 from pages.workflows.canvas.graph import graph_of
 from pages.workflows.editor import PAGE
 from pages.workflows.inputs import changed_inputs
+from pages.workflows.states import (
+    COLORS,
+    OPEN,
+    duration_of,
+    is_approval_step,
+    step_needing_attention,
+)
 from pages.workflows.worker_results import worker_results
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-OPEN: Final = ("pending", "running")
-_COLORS: Final = {
-    **STATUS_COLOR,
-    "ready": STATUS_COLOR["pending"],
-    "waiting": STATUS_COLOR["unknown"],
-    "reused": STATUS_COLOR["success"],
-}
 _RESUME: Final = "A new run repeats what failed or was compensated, and reuses everything else."
-_RESUME_AGAIN: Final = "This run was already resumed. Resuming it again sends the same steps twice."
+_FORCE: Final = "Needed if an `at_most_once` step may already have taken effect."
 
 
 def workflow_run(console: Console, workflow: types.Workflow, identity: str) -> None:
@@ -61,24 +60,36 @@ def _draw(console: Console, workflow: types.Workflow, run: types.WorkflowRun) ->
     with left:
         chosen = canvas(_graph(workflow, run), key=f"run_{run['id']}", label="Steps of the run")
     with right:
-        _step(console, workflow, run, chosen or _first_pending_approval(workflow, run))
+        name = chosen or st.query_params.get("step") or step_needing_attention(workflow, run)
+        _step(console, workflow, run, name)
 
 
 def _summary(console: Console, workflow: types.Workflow, run: types.WorkflowRun) -> None:
-    times = f"{clock(run['started_at'], console.zone)} to {clock(run['ended_at'], console.zone)}"
-    st.markdown(f"{status_badge(run['status'])} {times}")
+    started = f"started {clock(run['started_at'], console.zone)}" if run["started_at"] else ""
+    took = f"took {duration}" if (duration := duration_of(run)) else ""
+    st.markdown(f"{status_badge(run['status'])} {', '.join(filter(None, (started, took)))}")
+    _related_runs(console, run)
     if run["error"]:
         st.error(plain(run["error"]), icon=":material/error:")
     if run.get("cleaning_up"):
         st.info(f"Cleaning up: {plain(run['cleaning_up'])}", icon=":material/cleaning_services:")
-    for resume in run.get("resumed_as", ()):
-        label = f"Resumed as run {resume['id']}: {resume['status']}"
-        console.link(label, PAGE, id=workflow["id"], run=resume["id"])
     if run["workflow_version"] != workflow["version"]:
         st.caption(
             f"This run used version {run['workflow_version']}, but the graph shows the "
             "current version."
         )
+
+
+def _related_runs(console: Console, run: types.WorkflowRun) -> None:
+    """Link to the run that this one resumed, and to the runs that resumed this one."""
+    if run["replay_of"]:
+        label = "Open the earlier run that this one continues"
+        console.link(label, PAGE, id=run["workflow_id"], run=run["replay_of"])
+    for resume in run.get("resumed_as", ()):
+        with st.container(border=True, horizontal=True, vertical_alignment="center"):
+            text = f"**This run was resumed.** New run: {status_badge(resume['status'])}"
+            st.markdown(text, width="content")
+            console.link(f"Open run {resume['id']}", PAGE, id=run["workflow_id"], run=resume["id"])
 
 
 def _graph(workflow: types.Workflow, run: types.WorkflowRun) -> dict[str, Any]:
@@ -92,21 +103,12 @@ def _state(state: types.NodeState | None) -> dict[str, Any]:
     if state is None:
         return {}
     items = state.get("items")
+    progress = f"{items['succeeded']} of {items['total']}" if items else ""
     return {
         "state": state["status"],
-        "color": _COLORS.get(state["status"]),
-        "note": f"{items['succeeded']} of {items['total']}" if items else "",
+        "color": COLORS.get(state["status"]),
+        "note": progress or duration_of(state),
     }
-
-
-def _first_pending_approval(workflow: types.Workflow, run: types.WorkflowRun) -> str:
-    """Return the first step that is waiting for approval, or "" if there is none."""
-    waiting = (name for name, state in run["node_states"].items() if state["status"] == "waiting")
-    return next((name for name in waiting if _is_approval_step(workflow, name)), "")
-
-
-def _is_approval_step(workflow: types.Workflow, name: str) -> bool:
-    return workflow["nodes"].get(name, {}).get("type") == "approval"
 
 
 def _step(console: Console, workflow: types.Workflow, run: types.WorkflowRun, name: str) -> None:
@@ -115,7 +117,7 @@ def _step(console: Console, workflow: types.Workflow, run: types.WorkflowRun, na
         st.caption("Choose a step to see its result.")
         return
     with card(plain(name), key="workflow_step"):
-        st.markdown(status_badge(state["status"]))
+        st.markdown(f"{status_badge(state['status'])} {duration_of(state)}")
         for label, time in (
             ("Started", state.get("started_at")),
             ("Ended", state.get("ended_at")),
@@ -124,13 +126,14 @@ def _step(console: Console, workflow: types.Workflow, run: types.WorkflowRun, na
             if time:
                 st.caption(f"{label} {clock(time, console.zone)}")
         if items := state.get("items"):
-            st.caption(f"{counted(items['total'], 'entry')}, {items['failed']} failed")
+            st.caption(f"Entries: {items['total']:,}, failed: {items['failed']:,}")
         if state.get("error"):
             st.error(plain(state["error"]), icon=":material/error:")
         if state.get("output") is not None:
             st.code(json.dumps(state["output"], indent=2, ensure_ascii=False), language="json")
         if state.get("execution_id"):
-            console.link("Open run", "execution", id=state["execution_id"])
+            label = "Open the last entry's run" if items else "Open the step's run"
+            console.link(label, "execution", id=state["execution_id"])
         if state["status"] == "waiting":
             _approval_form(console, workflow, run, name)
 
@@ -138,7 +141,7 @@ def _step(console: Console, workflow: types.Workflow, run: types.WorkflowRun, na
 def _approval_form(
     console: Console, workflow: types.Workflow, run: types.WorkflowRun, name: str
 ) -> None:
-    if not _is_approval_step(workflow, name) or not console.may(
+    if not is_approval_step(workflow, name) or not console.may(
         "workflow:approve", run["namespace"]
     ):
         return
@@ -184,21 +187,28 @@ def _actions(console: Console, workflow: types.Workflow, run: types.WorkflowRun)
                 ":material/stop_circle:",
             )
         return
-    if run["status"] == "success" or not console.may("execution:replay", run["namespace"]):
-        return
-    resumed = bool(run.get("resumed_as"))
-    label = "Resume again" if resumed else "Resume"
-    with st.popover(label, icon=":material/replay:", type="secondary" if resumed else "primary"):
-        st.markdown(_RESUME_AGAIN if resumed else _RESUME)
+    is_resumable = run["status"] != "success" and not run.get("resumed_as")
+    if is_resumable and console.may("execution:replay", run["namespace"]):
+        _resume_button(console, workflow, run)
+
+
+def _resume_button(console: Console, workflow: types.Workflow, run: types.WorkflowRun) -> None:
+    ref, identity = workflow["id"], run["id"]
+    has_failed_step = any(state["status"] == "failed" for state in run["node_states"].values())
+    label = "Resume from failed step" if has_failed_step else "Resume run"
+    with st.popover(label, icon=":material/replay:", type="primary"):
+        st.markdown(_RESUME)
         inputs = changed_inputs(workflow["inputs"] | run["inputs"], key=identity)
-        force = st.checkbox("Force, even if this repeats work", key=f"force_{identity}")
-        if not st.button("Resume now", type="primary", disabled=resumed and not force):
+        force = st.checkbox(
+            "Force, even if this repeats work", key=f"force_{identity}", help=_FORCE
+        )
+        if not st.button("Resume now", type="primary"):
             return
     request: types.Restart = {"inputs": inputs}
     if force:  # older nodes reject the field
         request["force"] = True
     fresh = console.carry_out(
-        f"restart_{identity}_{inputs}_{force}_{len(run.get('resumed_as', ()))}",
+        f"restart_{identity}_{inputs}_{force}",
         lambda key: console.client.workflows.restart_run(
             ref, identity, request, idempotency_key=key
         ),

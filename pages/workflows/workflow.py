@@ -9,12 +9,13 @@ import streamlit as st
 
 from app.console.page import Page
 from app.console.session import Console
-from app.console.widgets.changes import redraw_on_changes
 from app.console.widgets.format import clock
-from app.console.widgets.layout import card, empty_state, header
+from app.console.widgets.layout import confirm_button, empty_state, header
 from app.console.widgets.rows import linked_table
 from app.console.widgets.started_by import started_by
-from pages.workflows.editor import workflow_editor
+from pages.workflows.editor import workflow_draft, workflow_editor
+from pages.workflows.grid import runs_grid
+from pages.workflows.inputs import run_button_with_inputs
 from pages.workflows.runs import workflow_run
 
 if TYPE_CHECKING:
@@ -28,29 +29,28 @@ PAGE = Page(
     keywords="graph dag steps canvas builder yaml critical path approval",
 )
 SHOWN = 1_000
-RUNS_SHOWN = 20
-PACE_S = 2.0
 
 
 def render(console: Console) -> None:
     identity, run = st.query_params.get("id", ""), st.query_params.get("run", "")
-    if not identity and "new" not in st.query_params:
+    if identity and run:
+        workflow_run(console, console.client.workflows.read(identity), run)
+    elif identity:
+        _workflow(console, console.client.workflows.read(identity))
+    elif "new" in st.query_params:
+        with header("New workflow"):
+            _back_button(console)
+        workflow_editor(console, workflow_draft(console, None), None)
+    else:
         _list(console)
-        return
-    stored = console.client.workflows.read(identity) if identity else None
-    if stored and run:
-        workflow_run(console, stored, run)
-        return
-    workflow_editor(console, stored)
-    if stored:
-        _runs(console, stored)
 
 
 def _list(console: Console) -> None:
     page = console.client.workflows.list(limit=SHOWN)
     workflows, total = page["workflows"], page["total"]
     with header("Workflows", "jobs with several steps that depend on each other"):
-        if st.button("New", type="primary", icon=":material/add:"):
+        may_create = console.may("workflow:create")
+        if may_create and st.button("New", type="primary", icon=":material/add:"):
             console.go("workflow", new="1")
     if not workflows:
         text = "Draw a workflow here, or write it in a file and run `chronosctl apply -f FILE`."
@@ -76,18 +76,63 @@ def _list(console: Console) -> None:
     linked_table(console, table, "workflow", ids, key="workflows", alt="Workflows by name")
 
 
-@st.fragment(key="workflow_runs")
-def _runs(console: Console, workflow: types.Workflow) -> None:
-    """Show a workflow's latest runs, updating as new ones start."""
-    identity = workflow["id"]
-    runs = console.client.workflows.list_runs(identity, limit=RUNS_SHOWN).first()["runs"]
-    named = {"q": workflow["name"], "namespace": workflow["namespace"]}
-    with card("Runs", console.times, key="workflow_runs"):
-        redraw_on_changes("workflow_changes", pace_s=PACE_S, filters=named)
+def _workflow(console: Console, workflow: types.Workflow) -> None:
+    """Show a saved workflow: the grid of its runs, or its editor."""
+    top = st.container()
+    runs, editor = st.tabs(["Runs", "Editor"], key="workflow_tab", bind="query-params")
+    draft = workflow_draft(console, workflow) if editor.open else None
+    namespace = workflow["namespace"]
+    schedule = console.client.jobs.next_fires(workflow["id"], count=1)["words"]
+    caption = f"{schedule} · version {workflow['version']}"
+    with top:
+        with header(f"{namespace}/{workflow['name']}", caption):
+            _back_button(console)
+            if console.may("workflow:delete", namespace):
+                _delete_button(console, workflow)
+            if console.may("job:trigger", namespace):
+                _run_button(console, workflow, is_changed=bool(draft and draft.is_changed))
         started_by(console, workflow)
-        if not runs:
-            st.caption("It has not run yet.")
-        for run in runs:
-            with st.container(horizontal=True, vertical_alignment="center", gap="small"):
-                began = clock(run["started_at"] or run["scheduled_time"], console.zone)
-                console.link(f"{began} {run['status']}", "workflow", id=identity, run=run["id"])
+    if draft:
+        with editor:
+            workflow_editor(console, draft, workflow)
+    else:
+        with runs:
+            runs_grid(console, workflow)
+
+
+def _back_button(console: Console) -> None:
+    if st.button("All workflows", icon=":material/arrow_back:"):
+        console.go("workflow")
+
+
+def _run_button(console: Console, stored: types.Workflow, *, is_changed: bool) -> None:
+    """Show the button that runs the saved workflow, after asking for its inputs."""
+    icon = ":material/play_arrow:"
+    inputs = run_button_with_inputs(
+        stored["inputs"], "Run", icon, key=stored["id"], disabled=is_changed
+    )
+    if inputs is None:
+        return
+    run = console.carry_out(
+        f"run_{stored['id']}_{inputs}",
+        lambda key: console.client.workflows.trigger(
+            stored["id"], {"inputs": inputs}, idempotency_key=key
+        ),
+        "Running",
+    )
+    if run is not None:
+        console.go("workflow", id=stored["id"], run=run["id"])
+
+
+def _delete_button(console: Console, stored: types.Workflow) -> None:
+    def delete() -> None:
+        done = console.carry_out(
+            f"delete_{stored['id']}",
+            lambda key: console.client.workflows.delete(stored["id"], idempotency_key=key),
+            "Deleted",
+        )
+        if done is not None:
+            console.go("workflow")
+
+    effect = "The workflow's active runs will be cancelled. Their history is kept."
+    confirm_button("Delete", "workflow", effect, delete, ":material/delete:")

@@ -130,7 +130,7 @@ def test_a_workflow_is_drawn_undone_saved_and_run(node: Node, console: str, page
     expect(graph.get_by_role("group", name="join-2, join")).to_have_count(0)
     step.press("Control+Shift+Z")
     expect(text).to_contain_text("target_node: join-2")
-    expect(text).to_contain_text("# schedule:")
+    expect(text).to_contain_text("# or a cron expression")
     assert not accessibility_violations(page)
 
     page.get_by_role("button", name="Save").click()
@@ -140,7 +140,7 @@ def test_a_workflow_is_drawn_undone_saved_and_run(node: Node, console: str, page
     run = page.get_by_label("Steps of the run")
     expect(run.get_by_role("group", name=re.compile("join-2, join, success"))).to_be_visible()
     stored = node.request("GET", "/api/v1/workflows/default/my-workflow")
-    assert "# schedule:" in stored["source"]
+    assert "# or a cron expression" in stored["source"]
 
 
 def test_workflow_starts_on_a_new_file_and_waits_for_approval(
@@ -167,7 +167,7 @@ def test_workflow_starts_on_a_new_file_and_waits_for_approval(
     page.goto(f"{console}/workflow?id={workflow}")
     expect(page.get_by_role("link", name="default/new-files")).to_be_visible()
     (inbox / "monday.csv").write_text("id\n7\n")
-    page.get_by_role("link", name="running").click()
+    page.get_by_role("link", name=re.compile("^sign in the run .*: waiting")).click()
     page.wait_for_url("**run=*")
     expect(page.get_by_text("Publish it?", exact=True)).to_be_visible()
     idle(page)
@@ -193,11 +193,18 @@ def test_failed_workflow_resumes_with_a_new_input(node: Node, console: str, page
     run = page.get_by_label("Steps of the run")
     expect(run.get_by_role("group", name=re.compile("^check, http, failed"))).to_be_visible()
     idle(page)
-    page.get_by_role("button", name="Resume").click()
+    page.get_by_role("button", name="Resume from failed step").click()
     fill(page, "answer", "200")
     page.get_by_role("button", name="Resume now").click()
     expect(run.get_by_role("group", name=re.compile("^tell, join, success"))).to_be_visible()
     expect(run.get_by_role("group", name=re.compile("^check, http, success"))).to_be_visible()
+
+    page.get_by_role("button", name="arrow_back Workflow").click()
+    failed_step = page.get_by_role("link", name=re.compile("^check in the run .*: failed"))
+    expect(failed_step).to_be_visible()
+    idle(page)
+    failed_step.click()
+    page.wait_for_url("**/execution?id=*")
 
 
 def test_job_is_created_from_a_natural_language_description(

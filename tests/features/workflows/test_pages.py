@@ -9,9 +9,10 @@ import pytest
 from app.console.widgets.schema_form import REQUIRED_MARK
 from app.formats.workflow_text import workflow_document_from_text, workflow_source_text
 from pages.workflows.editor import TYPES
+from pages.workflows.grid import grid_data
 from tests.features.workflows.test_api import FakeLeader
 from tests.kit.fixtures.pages import Pages, write, written
-from tests.kit.page_node import press, unescaped_texts
+from tests.kit.page_node import buttons, field, press, unescaped_texts
 from tests.kit.served import ServedNode
 
 PAGE = "workflows.workflow"
@@ -57,7 +58,7 @@ def test_the_list_links_to_a_new_workflow(pages: Pages) -> None:
 
 def test_the_yaml_is_saved_with_its_comments(module_pages: Pages) -> None:
     workflow = create(module_pages, "saved")
-    at = module_pages.open(PAGE, id=workflow["id"])
+    at = module_pages.open(PAGE, id=workflow["id"], workflow_tab="Editor")
     assert not at.exception
     assert written(at) == workflow["source"]
     edited = workflow["source"].replace("slow", "quick")
@@ -68,9 +69,22 @@ def test_the_yaml_is_saved_with_its_comments(module_pages: Pages) -> None:
     assert saved["edges"] == workflow["edges"]
 
 
+def test_name_and_schedule_are_fields_and_a_taken_name_is_reported(module_pages: Pages) -> None:
+    create(module_pages, "taken")
+    at = module_pages.open(PAGE, new="1")
+    write(at, written(at).replace("nodes: {}", "nodes: {wait: {type: join}}"))
+    field(at, "Name").set_value("taken").run()
+    field(at, "Schedule").set_value("0 3 * * *").run()
+    assert "Not saved" in press(at, "Save").error[0].value
+    write(at, written(at).replace("name: taken", "name: free"))
+    assert (field(at, "Name").value, len(at.error)) == ("free", 0)
+    press(at, "Save")
+    assert module_pages.client.workflows.read("default/free")["schedule"] == "0 3 * * *"
+
+
 def test_saving_does_not_overwrite_a_newer_version(module_pages: Pages) -> None:
     client, workflow = module_pages.client, create(module_pages, "contested")
-    at = module_pages.open(PAGE, id=workflow["id"])
+    at = module_pages.open(PAGE, id=workflow["id"], workflow_tab="Editor")
     write(at, workflow["source"].replace("slow", "quick"))
     client.workflows.patch(workflow["id"], {"description": "newer"})
     assert not press(at, "Save").exception
@@ -82,7 +96,8 @@ def test_the_plan_shows_a_missed_deadline(module_pages: Pages) -> None:
     nodes = {"wait": {"type": "delay", "config": {"duration": "4h10m"}}}
     document = {"name": "late", "schedule": "0 2 * * *", "nodes": nodes}
     workflow = module_pages.client.workflows.create(document)
-    assert "10m late" in unescaped_texts(module_pages.open(PAGE, id=workflow["id"], by="06:00"))
+    at = module_pages.open(PAGE, id=workflow["id"], workflow_tab="Editor", by="06:00")
+    assert "10m late" in unescaped_texts(at)
 
 
 @pytest.fixture
@@ -100,7 +115,7 @@ def _labelled(elements: Any, label: str) -> Any:
 @pytest.mark.usefixtures("chosen")
 def test_the_form_of_the_selected_step_edits_the_yaml(module_pages: Pages) -> None:
     workflow = create(module_pages, "form")
-    at = module_pages.open(PAGE, id=workflow["id"])
+    at = module_pages.open(PAGE, id=workflow["id"], workflow_tab="Editor")
     assert not at.exception
     _labelled(at.selectbox, "Method").set_value("POST").run()
     _labelled(at.text_input, "Timeout").set_value("1h").run()
@@ -141,25 +156,32 @@ def test_a_waiting_step_is_shown_first_and_approved(
     assert steps["sign"]["status"] == "success"
 
 
-def test_a_failed_run_is_resumed_again_only_by_force(
+def test_a_failed_run_is_resumed_once_and_both_runs_are_in_the_grid(
     module_pages: Pages, leader: FakeLeader
 ) -> None:
-    workflow = create(module_pages, "resumed")["id"]
+    client, stored = module_pages.client, create(module_pages, "resumed")
+    workflow = stored["id"]
+    assert "No runs yet" in unescaped_texts(module_pages.open(PAGE, id=workflow))
     leader.broken.add("resumed.load")
     run = start(module_pages, leader, workflow)
+    assert "Step **load** failed" in unescaped_texts(module_pages.open(PAGE, id=workflow))
     at = module_pages.open(PAGE, id=workflow, run=run)
-    assert "HTTP 400" in unescaped_texts(at)
-    assert "Choose a step" in unescaped_texts(at)
+    assert "Open the step's run" in buttons(at), "the failed step is selected"
+    leader.broken.remove("resumed.load")
     press(at, "Resume now")
     leader.finish()
     at = module_pages.open(PAGE, id=workflow, run=run)
-    assert "already resumed" in unescaped_texts(at)
-    assert _labelled(at.button, "Resume now").disabled
-    press(at.checkbox(key=f"force_{run}").check().run(), "Resume now")
-    first, second = module_pages.client.workflows.read_run(workflow, run)["resumed_as"]
-    assert module_pages.went == [
-        ("workflow", {"id": workflow, "run": resume["id"]}) for resume in (first, second)
-    ]
+    assert "This run was resumed" in unescaped_texts(at)
+    assert "Resume now" not in buttons(at)
+
+    failed = client.workflows.read_run(workflow, run)
+    (resume,) = failed["resumed_as"]
+    assert module_pages.went == [("workflow", {"id": workflow, "run": resume["id"]})]
+    runs = client.workflows.list_runs(workflow, steps=True).first()["runs"]
+    load, sign = (row["cells"] for row in grid_data(stored, runs, "UTC")["rows"])
+    assert [cell["status"] for cell in load + sign] == ["failed", "success", "skipped", "waiting"]
+    assert load[0]["params"] == {"id": failed["node_states"]["load"]["execution_id"]}
+    assert sign[1]["params"] == {"id": workflow, "run": resume["id"], "step": "sign"}
 
 
 def test_a_run_is_started_with_the_entered_inputs(module_pages: Pages) -> None:

@@ -1,0 +1,52 @@
+"""Colours, durations and other facts about workflow runs and steps, shared by their views."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from typing import TYPE_CHECKING, Final
+
+from analytics.charts.colors import STATUS_COLOR
+from analytics.charts.units import milliseconds
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
+OPEN: Final = ("pending", "running")
+COLORS: Final = {
+    **STATUS_COLOR,
+    "ready": STATUS_COLOR["pending"],
+    "waiting": STATUS_COLOR["unknown"],
+    "reused": STATUS_COLOR["success"],
+}
+_HOUR_S: Final = 3_600
+
+
+def seconds_of(state: types.WorkflowRun | types.NodeState) -> float | None:
+    """Return how many seconds a run or step took, or None unless it started and ended."""
+    started, ended = state.get("started_at"), state.get("ended_at")
+    if not started or not ended:
+        return None
+    return (datetime.fromisoformat(ended) - datetime.fromisoformat(started)).total_seconds()
+
+
+def duration_of(state: types.WorkflowRun | types.NodeState) -> str:
+    """Format how long a run or step took. Return "" if it has not ended or took no time."""
+    seconds = seconds_of(state)
+    if not seconds:
+        return ""
+    return milliseconds(seconds * 1000) if seconds < 2 * _HOUR_S else f"{seconds / _HOUR_S:.1f} h"
+
+
+def step_needing_attention(workflow: types.Workflow, run: types.WorkflowRun) -> str:
+    """Return the first step that waits for approval, or else that failed first, or else ""."""
+    states = run.get("node_states", {})
+    for name, state in states.items():
+        if state["status"] == "waiting" and is_approval_step(workflow, name):
+            return name
+    failed = [name for name, state in states.items() if state["status"] in ("failed", "unknown")]
+    return min(failed, key=lambda name: states[name].get("ended_at") or "", default="")
+
+
+def is_approval_step(workflow: types.Workflow, name: str) -> bool:
+    """Return whether a workflow has an approval step of this name."""
+    return workflow["nodes"].get(name, {}).get("type") == "approval"
