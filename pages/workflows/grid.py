@@ -72,7 +72,7 @@ def _latest_run(
     console: Console, workflow: types.Workflow, runs: Sequence[types.WorkflowRun]
 ) -> None:
     """Show the status of the latest run that was not skipped, and the step that holds it up."""
-    run = next((run for run in runs if run["status"] != "skipped"), runs[0])
+    run = max(runs, key=lambda run: (run["status"] != "skipped", _start_of(run)))
     text = f"**Latest run** {status_badge(run['status'])}"
     if run["status"] != "success" and (name := step_needing_attention(workflow, run)):
         state = run["node_states"][name]
@@ -87,10 +87,10 @@ def _latest_run(
 
 
 def grid_data(
-    workflow: types.Workflow, newest_first: Sequence[types.WorkflowRun], zone: str
+    workflow: types.Workflow, listed: Sequence[types.WorkflowRun], zone: str
 ) -> dict[str, Any]:
     """Return what the grid draws: a column for each run, oldest first, and a row for each step."""
-    runs = sorted(newest_first, key=_start_of)
+    runs = sorted(listed, key=_start_of)
     resumed = {run["replay_of"] for run in runs}
     longest = max(seconds_of(run) or 0 for run in runs) or 1
     columns = [

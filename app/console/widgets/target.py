@@ -85,13 +85,14 @@ def _target_type(draft: Draft, protocols: Mapping[str, Mapping[str, Any]], store
     names = [name for name in titles if name not in (*MAIN_TYPES, WORKFLOW)]
     if stored not in (*MAIN_TYPES, *names):
         names.append(stored)
-    return st.selectbox(
+    other = st.selectbox(
         "Other target type",
         names,
         names.index(stored) if stored in names else 0,
         format_func=lambda name: titles.get(name, name),
         **draft.field("other_act"),
     )
+    return str(other)
 
 
 def _report(console: Console, draft: Draft, ordered: Mapping[str, Any]) -> dict[str, Any]:
