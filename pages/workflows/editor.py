@@ -86,7 +86,8 @@ def workflow_editor(console: Console, writing: YamlDraft, stored: types.Workflow
             place = notices if field in FORM_FIELDS else st
             place.error(plain(f"{field} {text}".strip()), icon=":material/error:")
     for field, text in writing.errors:
-        notices.error(f"**Not saved:** {plain(f'{field} {text}')}", icon=":material/error:")
+        reason = plain(f"{field}: {text}" if field else text)
+        notices.error(f"**Not saved.** {reason}", icon=":material/error:")
 
 
 def _fields_and_save(console: Console, drawing: CanvasState, stored: types.Workflow | None) -> None:

@@ -199,7 +199,7 @@ def test_failed_workflow_resumes_with_a_new_input(node: Node, console: str, page
     expect(run.get_by_role("group", name=re.compile("^tell, join, success"))).to_be_visible()
     expect(run.get_by_role("group", name=re.compile("^check, http, success"))).to_be_visible()
 
-    page.get_by_role("button", name="arrow_back Workflow").click()
+    page.get_by_role("button", name="Workflow").click()
     failed_step = page.get_by_role("link", name=re.compile("^check in the run .*: failed"))
     expect(failed_step).to_be_visible()
     idle(page)
