@@ -6,6 +6,7 @@ from functools import cache
 
 from starlette.requests import Request
 
+from app.api.deps import services_of
 from app.api.problems import Reply, fetched
 from app.api.routing import ApiRouter
 from app.features.targets.protocols_schemas import ProtocolOfJobs, Protocols
@@ -19,7 +20,15 @@ router = ApiRouter(prefix="/api/v1", needs="", tags=["kinds"])
 @router.get("/protocols")
 async def list_protocols(request: Request) -> Reply[Protocols]:
     """List the protocols that jobs can use besides HTTP and reports, with option schemas."""
-    return fetched(request, {"protocols": known_protocols()})
+    settings = services_of(request).config.dispatcher
+    return fetched(
+        request,
+        {
+            "protocols": known_protocols(),
+            "command_modes": list(settings.commands.modes),
+            "has_container_engine": settings.containers.socket is not None,
+        },
+    )
 
 
 @cache

@@ -37,6 +37,12 @@ class Protocols(ResponseModel):
     """The protocols that this node supports in addition to HTTP and reports."""
 
     protocols: list[ProtocolOfJobs]
+    command_modes: Annotated[
+        list[str], Field(description="The modes in which this node may run commands itself.")
+    ]
+    has_container_engine: Annotated[
+        bool, Field(description="Whether this node may run containers on its own machine.")
+    ]
 
 
 class WorkingConnection(ResponseModel):
