@@ -12,6 +12,10 @@ EXTRAS_STAMP := .venv/.extras$(subst $() ,,$(RUN_EXTRAS:%=+%))
 RUN_STAMP := $(or $(wildcard $(STAMP)),$(EXTRAS_STAMP))
 # Bytecode is written on first import, since compiling every module would take 200 MB more.
 RUN := env -u PYTHONDONTWRITEBYTECODE $(PY)
+# COMMANDS=host lets the nodes of `run` and `cluster` run shell commands. The assignment keeps an
+# unrelated environment variable of that name from enabling them.
+COMMANDS :=
+NODE_SETTINGS := $(if $(COMMANDS),CHRONOS_DISPATCHER__COMMANDS__MODES="$(COMMANDS)")
 # Without bytecode, every process that a test starts would compile all modules again.
 PYTEST := env -u PYTHONDONTWRITEBYTECODE $(PY) -m tests.kit.reaper \
 	$(PY) -m pytest -ra -n auto --dist loadfile --no-loadscope-reorder
@@ -21,8 +25,8 @@ MKDOCS := $(PY) -m uv tool run --from mkdocs==1.6.1 --with mkdocs-material==9.8.
 
 .PHONY: run setup test test-extended test-all check docs cluster bench torture format clean
 
-run: $(RUN_STAMP)   ## the console with an embedded node: EXTRAS="kafka sql" adds extras
-	@$(RUN) -m streamlit run app
+run: $(RUN_STAMP)   ## the console with an embedded node: EXTRAS="kafka sql" adds extras, COMMANDS=host allows shell commands
+	@$(NODE_SETTINGS) $(RUN) -m streamlit run app
 
 setup: $(STAMP)     ## a .venv from the lock file; a no-op when current
 
@@ -67,7 +71,7 @@ docs: setup         ## the manual as a static site, in data/var/site
 	@echo "To read it: $(PY) -m http.server --bind 127.0.0.1 --directory data/var/site"
 
 cluster: $(RUN_STAMP) ## three nodes on loopback and the console on top
-	@$(RUN) -m app cluster
+	@$(NODE_SETTINGS) $(RUN) -m app cluster
 
 bench: setup        ## the benchmark table
 	@$(PY) -m tests.bench

@@ -41,6 +41,17 @@ def console(
         Path | None,
         typer.Option("--data-dir", help="Data directory (cluster.data_dir) of the embedded node."),
     ] = None,
+    commands: Annotated[
+        str | None,
+        typer.Option(
+            "--commands",
+            metavar="MODES",
+            help=(
+                "Let the embedded node run shell commands as you (dispatcher.commands.modes): "
+                "host, sandbox or host,sandbox."
+            ),
+        ),
+    ] = None,
     cert_file: Annotated[
         Path | None,
         typer.Option(
@@ -68,6 +79,9 @@ def console(
         elif data_dir is not None or not has_node_url():
             folder = (data_dir or load_config().cluster.data_dir).resolve()
             environment |= {URL: "", "CHRONOS_CLUSTER__DATA_DIR": str(folder)}
+        if commands is not None:
+            _check_command_modes(commands, is_embedded=not environment[URL])
+            environment["CHRONOS_DISPATCHER__COMMANDS__MODES"] = commands
         if data_dir is not None:
             # the option requests an embedded node in this directory
             data_dir.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -75,6 +89,16 @@ def console(
         typer.echo(f"chronos: {error}", err=True)
         raise typer.Exit(WRONG_USAGE) from None
     os.execve(sys.executable, command, environment)  # noqa: S606  # the same Python, no shell
+
+
+def _check_command_modes(modes: str, *, is_embedded: bool) -> None:
+    """Raise an error if the value of `--commands` is invalid or would have no effect."""
+    if not is_embedded:
+        raise ValueError(
+            "--commands applies only to an embedded node; omit --url and unset CHRONOS_URL, or "
+            "set dispatcher.commands.modes on that node"
+        )
+    load_config(flags={"dispatcher": {"commands": {"modes": modes}}})
 
 
 def _https_flags(cert_file: Path | None, key_file: Path | None) -> list[str]:

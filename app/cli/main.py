@@ -6,9 +6,13 @@ Exit codes: 0 success, 1 refused or failed, 2 incorrect usage, 3 cluster not rea
 from __future__ import annotations
 
 import json
-from collections.abc import Callable
+import os
+import re
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from enum import StrEnum
 from pathlib import Path
-from typing import Any, Final
+from typing import Annotated, Any, Final
 
 import typer
 from typer.core import TyperCommand, TyperGroup
@@ -26,13 +30,26 @@ SUMMARIES_FILE: Final = Path(__file__).with_name("summaries.json")
 
 `python -m tests.kit.reference` generates it.
 """
+SHARED_GROUPS: Final = {
+    "config": (Heading.BUILD, "Manage secrets, connections, calendars and other configuration."),
+    "insight": (Heading.UNDERSTAND, "Show recommendations, anomalies, forecasts and costs."),
+    "insight recommend": (Heading.UNDERSTAND, "Recommend better schedules, and apply them."),
+}
+"""The heading and help of each group that several features add to, but none declares."""
+COMPLETION_VARIABLE: Final = "_CHRONOSCTL_COMPLETE"
+"""The environment variable with which a shell requests completions."""
 
 
 class FeatureCommands(TyperGroup):
-    """The commands that features declare. Only the command that is run is imported."""
+    """A group with its own commands, and those that features declare below it.
 
+    Only the command that is run and the groups that contain it are imported.
+    """
+
+    prefix = ""
+    """The start of the declared names in this group, such as `job `. It is empty at the top."""
     _summaries: dict[str, str] | None = None
-    """The content of `SUMMARIES_FILE` while the help is being printed."""
+    """The content of `SUMMARIES_FILE` while the commands are being listed for a user."""
 
     def resolve_command(self, ctx: Any, args: list[str]) -> Any:
         import_http_libraries()
@@ -40,39 +57,84 @@ class FeatureCommands(TyperGroup):
 
     def format_help(self, ctx: Any, formatter: Any) -> None:
         import_help_formatter()
+        with self._summaries_only():
+            super().format_help(ctx, formatter)
+
+    def shell_complete(self, ctx: Any, incomplete: str) -> Any:
+        with self._summaries_only():
+            return super().shell_complete(ctx, incomplete)
+
+    @contextmanager
+    def _summaries_only(self) -> Iterator[None]:
         self._summaries = json.loads(SUMMARIES_FILE.read_bytes())
         try:
-            super().format_help(ctx, formatter)
+            yield
         finally:
             self._summaries = None
 
     def list_commands(self, ctx: Any) -> list[str]:
         declared = [command for feature in features() for command in feature.commands]
-        declared.sort(key=lambda command: list(Heading).index(command.heading))
-        return list(dict.fromkeys(command.name for command in declared))
+        names = [name for command in declared for name in command.names]
+        below = (name.removeprefix(self.prefix) for name in names if name.startswith(self.prefix))
+        words = sorted({name.partition(" ")[0] for name in below})
+        if not self.prefix:
+            headings = {name: heading for name, (heading, _) in SHARED_GROUPS.items()}
+            headings |= {command.name: command.heading for command in declared}
+            words.sort(key=lambda word: list(Heading).index(headings.get(word, Heading.OPERATE)))
+        return list(dict.fromkeys([*self.commands, *words]))
 
     def get_command(self, ctx: Any, cmd_name: str) -> Any:
-        for feature in features(first=cmd_name):
-            for declared in feature.commands:
-                if declared.name == cmd_name:
-                    return self._command(feature, declared)
-        return None
+        if " " in cmd_name:
+            return None
+        if (command := self.commands.get(cmd_name) or self._find(cmd_name)) is not None:
+            return command
+        singular = re.sub(r"ies$", "y", cmd_name).removesuffix("s")
+        group = self._find(singular)
+        return group if isinstance(group, TyperGroup) else None
 
-    def _command(self, feature: Feature, declared: Command) -> Any:
+    def _find(self, word: str) -> Any:
+        """Return the command that features declare in this group under a name, or None."""
+        name = self.prefix + word
+        if name in SHARED_GROUPS:
+            heading, summary = SHARED_GROUPS[name]
+            return self._adopt(_empty_group(summary), word, heading)
+        is_group = False
+        for feature in features(first=word):
+            for declared in feature.commands:
+                if name in declared.names:
+                    return self._adopt(self._load(feature, declared, name), word, declared.heading)
+                is_group |= declared.name.startswith(f"{name} ")
+        # Commands stay available if the feature that declared their group is removed.
+        return self._adopt(_empty_group(""), word, Heading.OPERATE) if is_group else None
+
+    def _load(self, feature: Feature, declared: Command, name: str) -> Any:
+        is_hidden = declared.hidden or name != declared.name
         summaries = self._summaries if feature.is_builtin else None
-        if summaries and (declared.hidden or declared.name in summaries):
-            command = TyperCommand(declared.name, help=summaries.get(declared.name))
+        if summaries and (is_hidden or name in summaries):
+            command = TyperCommand(name, help=summaries.get(name))
         else:
             command = _load_command(feature, declared)
-        command.name = declared.name
-        command.hidden |= declared.hidden
-        command.rich_help_panel = declared.heading.value
+        command.hidden |= is_hidden
         return command
+
+    def _adopt(self, command: Any, word: str, heading: Heading) -> Any:
+        """Make a command a member of this group."""
+        command.name = word
+        command.rich_help_panel = None if self.prefix else heading.value
+        if isinstance(command, FeatureCommands):
+            command.prefix = f"{self.prefix}{word} "
+        return command
+
+
+def _empty_group(summary: str) -> FeatureCommands:
+    return FeatureCommands(help=summary, no_args_is_help=True)
 
 
 def _load_command(feature: Feature, declared: Command) -> Any:
     try:
         target = feature.resolve(declared.ref)
+        if feature.is_builtin and isinstance(target, typer.Typer):
+            target.info.cls = FeatureCommands
         command: Any = get_group(target) if isinstance(target, typer.Typer) else _command_of(target)
     except (Exception, SystemExit) as error:
         if feature.is_builtin:
@@ -119,8 +181,37 @@ def root(
     remember_encoding(encoding)
 
 
+class Shell(StrEnum):
+    """The shells for which `chronosctl` has a completion script."""
+
+    BASH = "bash"
+    ZSH = "zsh"
+    FISH = "fish"
+
+
+@app.command(rich_help_panel=Heading.START.value)
+def completion(shell: Annotated[Shell, typer.Argument(help="The shell that you use.")]) -> None:
+    """Print a shell script that completes commands and options when you press Tab.
+
+    bash, in ~/.bashrc: source <(chronosctl completion bash)
+
+    zsh, in ~/.zshrc after compinit: source <(chronosctl completion zsh)
+
+    fish, in ~/.config/fish/config.fish: chronosctl completion fish | source
+    """
+    from typer._completion_shared import get_completion_script
+
+    typer.echo(
+        get_completion_script(prog_name="chronosctl", complete_var=COMPLETION_VARIABLE, shell=shell)
+    )
+
+
 def main() -> None:
     """Entry point of `chronosctl`."""
+    if COMPLETION_VARIABLE in os.environ:
+        from typer._completion_classes import completion_init
+
+        completion_init()
     app()
 
 

@@ -91,7 +91,7 @@ def test_every_page_is_declared():
 def test_names_of_commands_services_and_pages_are_unique():
     names = Counter()
     for feature in FEATURES.values():
-        names.update(("command", command.name) for command in feature.commands)
+        names.update(("command", name) for command in feature.commands for name in command.names)
         names.update(("service", service.name) for service in feature.services)
         names.update(("page", page) for page in feature.pages)
     assert [name for name, count in names.items() if count > 1] == []
@@ -142,6 +142,7 @@ async def test_a_slow_import_delays_only_the_requests_that_need_it(client, monke
         ({"routes": (Routes("api:router", under="/api/v1/x"),)}, "under as a tuple of str"),
         ({"routes": Routes("api:router")}, "routes as a tuple of Routes"),
         ({"commands": (Command("audit", "cli:app", Heading.BUILD),)}, "audit, which already"),
+        ({"commands": (Command("config", "cli:app"),)}, "config, which already"),
         ({"setup": "wiring:setup"}, "setup, which only built-in features"),
         ({"server_commands": ("cli:serve",)}, "server_commands, which only built-in features"),
     ],

@@ -24,8 +24,9 @@ def command(words):
 @pytest.mark.parametrize(
     ("former", "current"),
     [
-        ("watch", "heartbeat"),
-        ("calendar", "heatmap"),
+        ("watch", "job heartbeat"),
+        ("calendar", "run heatmap"),
+        ("job trigger", "job run"),
         ("events", "event tail"),
         ("studio turn", "studio convert"),
     ],
@@ -37,7 +38,7 @@ def test_a_former_command_is_a_hidden_alias(former, current):
 
 
 def test_depot_is_a_hidden_alias_of_cold_storage():
-    old, new = command("depot"), command("cold-storage")
+    old, new = command("depot"), command("cluster cold-storage")
     assert (old.hidden, new.hidden) == (True, False)
     assert old.commands.keys() == new.commands.keys()
 

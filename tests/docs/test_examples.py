@@ -30,6 +30,8 @@ PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md"))]
 PROGRAMS = {"chronosctl": get_command(chronosctl), "chronos": get_command(chronos)}
 FENCE = re.compile(r"^```(\w*)\n(.*?)^```", re.DOTALL | re.MULTILINE)
 INLINE = re.compile(r"`((?:chronosctl|chronos) [^`]+)`")
+KIND_OF = {"autoscaler": "scaler", "on-call": "rota"}
+"""The resource kinds whose commands have another name."""
 SHELL_OPERATORS = frozenset("();<>|&")
 COMMAND_PREFIX = re.compile(r"[A-Z_]+=.*|[\d*/,-]+")
 """What may precede a command on its line: variable assignments or crontab fields."""
@@ -115,10 +117,10 @@ def documents(page: Path) -> Iterator[dict[str, Any]]:
     for language, body in FENCE.findall(page.read_text(encoding="utf-8")):
         if language != "yaml" or "..." in body:
             continue
-        kind = re.match(r"# chronosctl (\w+) apply", body)
+        kind = re.match(r"# chronosctl (?:\w+ )?([\w-]+) apply", body)
         for document in parse(body, named(page)):
             if isinstance(document, dict):
-                yield {"kind": kind[1], **document} if kind else document
+                yield {"kind": KIND_OF.get(kind[1], kind[1]), **document} if kind else document
 
 
 @pytest.mark.parametrize("page", PAGES, ids=named)

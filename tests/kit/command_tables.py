@@ -34,7 +34,7 @@ def client_commands() -> str:
 def client_summaries() -> dict[str, str]:
     """Return the text that `chronosctl --help` shows for each built-in command."""
     names = {command.name for feature in builtin_features() for command in feature.commands}
-    commands = _subcommands(get_command(chronosctl))
+    commands = dict(_descendants("", get_command(chronosctl)))
     return {name: commands[name].help.split("\n\n")[0] for name in sorted(names & set(commands))}
 
 
@@ -54,9 +54,17 @@ def _sections(program: str, root: Any) -> str:
     options = table(("Global option", "Description"), _parameter_rows(root))
     sections = (
         f"### {program} {name}\n\n{table(HEAD, _rows(name, command))}"
-        for name, command in sorted(_subcommands(root).items())
+        for name, command in sorted(_descendants("", root))
+        if " " not in name or _subcommands(command)
     )
     return "\n".join([options, *sections])
+
+
+def _descendants(prefix: str, group: Any) -> Iterator[tuple[str, Any]]:
+    """Yield the visible commands at every level below a group, with their full names."""
+    for name, command in _subcommands(group).items():
+        yield prefix + name, command
+        yield from _descendants(f"{prefix}{name} ", command)
 
 
 def _subcommands(command: Any) -> dict[str, Any]:
@@ -68,13 +76,17 @@ def _subcommands(command: Any) -> dict[str, Any]:
 
 
 def _rows(path: str, command: Any) -> Iterator[tuple[str, str]]:
-    """Yield the rows of a command and its parameters, then those of its subcommands."""
+    """Yield the rows of a command and its parameters, then those of its subcommands.
+
+    A subcommand that is a group has a section of its own.
+    """
     subcommands = _subcommands(command)
     usage = [path, *_usage(command), *(["COMMAND"] if subcommands else [])]
     yield f"**`{' '.join(usage)}`**", prose(command.help.split("\n\n")[0])
     yield from _parameter_rows(command)
     for name, subcommand in subcommands.items():
-        yield from _rows(f"{path} {name}", subcommand)
+        if not _subcommands(subcommand):
+            yield from _rows(f"{path} {name}", subcommand)
 
 
 def _usage(command: Any) -> Iterator[str]:

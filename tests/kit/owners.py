@@ -41,7 +41,7 @@ def was_deleted(text):
 
 def owned_names(feature):
     """Return a feature's routes, commands, pages and metrics, as the recordings name them."""
-    names = {f"chronosctl {command.name}" for command in feature.commands}
+    names = {f"chronosctl {name}" for command in feature.commands for name in command.names}
     names |= {f"/{page}" for page in feature.pages}
     for module in ROOT.joinpath(*feature.package.split(".")).rglob("*.py"):
         names.update(re.findall(r'MetricFamily\(\s*"(\w+)"', module.read_text(encoding="utf-8")))

@@ -21,9 +21,9 @@ FEATURE = Feature(
     commands=(
         Command("login", "login_cli:login", Heading.START),
         Command("logout", "login_cli:logout", Heading.START),
-        Command("auth", "cli:app", Heading.GOVERN),
-        Command("key", "keys_cli:app", Heading.GOVERN),
-        Command("owner", "owners_cli:app", Heading.GOVERN),
+        Command("access", "cli:app", Heading.GOVERN, aliases=("auth",)),
+        Command("access key", "keys_cli:app", aliases=("key",)),
+        Command("access owner", "owners_cli:app", aliases=("owner",)),
     ),
     pages=("people",),
     services=(

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 app = typer.Typer(
-    help="Show your identity, check permissions and set passwords.", no_args_is_help=True
+    help="Manage permissions, API keys, quotas, policies and the audit log.", no_args_is_help=True
 )
 
 Permission = Annotated[

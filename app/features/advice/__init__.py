@@ -1,6 +1,6 @@
 """Recommendations for schedules and retries, and balancing of crowded start times."""
 
-from app.feature import Command, Feature, Heading, Routes
+from app.feature import Command, Feature, Routes
 
 FEATURE = Feature(
     requires=("executions", "jobs"),
@@ -10,8 +10,8 @@ FEATURE = Feature(
         Routes("balance_api:router", under=("/api/v1/balance",)),
     ),
     commands=(
-        Command("advice", "cli:advice", Heading.UNDERSTAND),
-        Command("balance", "cli:balance", Heading.UNDERSTAND),
+        Command("insight recommend job", "cli:advice", aliases=("advice",)),
+        Command("insight recommend balance", "cli:balance", aliases=("balance",)),
     ),
     pages=("schedules",),
 )

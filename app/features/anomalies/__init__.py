@@ -1,11 +1,11 @@
 """Detection of anomalies in the runs of jobs."""
 
-from app.feature import Command, Feature, Heading, Routes, Service
+from app.feature import Command, Feature, Routes, Service
 from engine.core.extras import missing_extra
 
 FEATURE = Feature(
     routes=(Routes("api:router", under=("/api/v1/findings", "/api/v1/jobs/*/anomalies")),),
-    commands=(Command("finding", "cli:app", Heading.UNDERSTAND),),
+    commands=(Command("insight anomaly", "cli:app", aliases=("finding",)),),
     pages=("anomalies",),
     services=(
         Service(

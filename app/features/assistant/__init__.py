@@ -13,7 +13,7 @@ FEATURE = Feature(
     ),
     commands=(
         Command("ask", "cli:ask", Heading.BUILD),
-        Command("suggest", "cli:suggest", Heading.BUILD),
-        Command("troubleshoot", "cli:troubleshoot", Heading.UNDERSTAND),
+        Command("insight recommend schedule", "cli:suggest", aliases=("suggest",)),
+        Command("job troubleshoot", "cli:troubleshoot", aliases=("troubleshoot",)),
     ),
 )

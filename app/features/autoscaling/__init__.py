@@ -1,6 +1,6 @@
 """Capacity planning, and autoscalers for workers."""
 
-from app.feature import Command, Feature, Heading, Routes, Service, any_resource
+from app.feature import Command, Feature, Routes, Service, any_resource
 
 FEATURE = Feature(
     requires=("forecasts",),
@@ -12,8 +12,8 @@ FEATURE = Feature(
     # Peer nodes present their own token.
     public_paths=("/internal/scalers",),
     commands=(
-        Command("scaler", "cli:scalers", Heading.BUILD),
-        Command("capacity", "cli:app", Heading.UNDERSTAND),
+        Command("cluster autoscaler", "cli:scalers", aliases=("scaler",)),
+        Command("insight capacity", "cli:app", aliases=("capacity",)),
     ),
     pages=("capacity",),
     services=(Service("autoscalers", "wiring:applier", when=any_resource("scaler")),),

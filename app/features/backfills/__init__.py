@@ -1,6 +1,6 @@
 """Backfills, which run past fire times, and the list of missed fire times."""
 
-from app.feature import Command, Feature, Heading, Routes
+from app.feature import Command, Feature, Routes
 
 FEATURE = Feature(
     routes=(
@@ -9,8 +9,8 @@ FEATURE = Feature(
         ),
     ),
     commands=(
-        Command("missed", "cli:missed", Heading.OPERATE),
-        Command("backfill", "cli:app", Heading.OPERATE),
+        Command("job missed", "cli:missed", aliases=("missed",)),
+        Command("job backfill", "cli:app", aliases=("backfill",)),
     ),
     pages=("catch_up",),
 )

@@ -1,11 +1,11 @@
 """Online backups, and restoring a cluster from them."""
 
-from app.feature import Command, Feature, Heading, Routes, Service, any_resource
+from app.feature import Command, Feature, Routes, Service, any_resource
 
 FEATURE = Feature(
     requires=("plugins",),
     routes=(Routes("api:router", under=("/api/v1/backups/-", "/api/v1/backups/*/-")),),
-    commands=(Command("backup", "cli:app", Heading.BUILD),),
+    commands=(Command("cluster backup", "cli:app", aliases=("backup",)),),
     server_commands=("server_cli:backup", "server_cli:restore"),
     pages=("backups",),
     services=(Service("backups", "wiring:backup_writer", when=any_resource("backup")),),

@@ -1,9 +1,9 @@
 """Business calendars, which say when jobs must not run."""
 
-from app.feature import Command, Feature, Heading, Routes
+from app.feature import Command, Feature, Routes
 
 FEATURE = Feature(
     routes=(Routes("api:router", under=("/api/v1/calendars",)),),
-    commands=(Command("calendars", "cli:app", Heading.BUILD),),
+    commands=(Command("config calendar", "cli:app", aliases=("calendars",)),),
     pages=("calendars",),
 )

@@ -1,10 +1,10 @@
 """Canaries, which try a new version of a job on a share of its runs."""
 
-from app.feature import Command, Feature, Heading, Routes, Service
+from app.feature import Command, Feature, Routes, Service
 
 FEATURE = Feature(
     requires=("jobs",),
     routes=(Routes("api:router", under=("/api/v1/jobs/*/canary",)),),
-    commands=(Command("canary", "cli:app", Heading.RESOURCES),),
+    commands=(Command("job canary", "cli:app", aliases=("canary",)),),
     services=(Service("canaries", "wiring:controller"),),
 )

@@ -1,6 +1,6 @@
 """Chaos experiments, which inject faults and check that jobs still run."""
 
-from app.feature import Command, Feature, Heading, Routes, Service
+from app.feature import Command, Feature, Routes, Service
 
 FEATURE = Feature(
     routes=(
@@ -9,7 +9,7 @@ FEATURE = Feature(
     ),
     # Peer nodes present their own token.
     public_paths=("/internal/faults",),
-    commands=(Command("experiment", "cli:app", Heading.BUILD),),
+    commands=(Command("cluster experiment", "cli:app", aliases=("experiment",)),),
     pages=("experiments",),
     services=(Service("experiments", "wiring:experiment_runner"),),
     alarms="wiring:alarms",

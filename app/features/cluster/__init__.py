@@ -16,6 +16,6 @@ FEATURE = Feature(
         "/internal/tasks",
         "/internal/transfer",
     ),
-    commands=(Command("cluster", "cli:app", Heading.OPERATE),),
+    commands=(Command("cluster", "cli:app", Heading.GOVERN),),
     pages=("cluster",),
 )

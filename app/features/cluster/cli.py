@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 app = typer.Typer(
-    help="Inspect and manage the cluster's nodes, leader and Raft log.", no_args_is_help=True
+    help="Manage the cluster's nodes, workers, backups and regions.", no_args_is_help=True
 )
 
 COLUMNS: Final = (

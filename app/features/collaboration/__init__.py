@@ -2,7 +2,7 @@
 
 import re
 
-from app.feature import Command, Feature, Heading, Routes
+from app.feature import Command, Feature, Routes
 
 FEATURE = Feature(
     requires=("audit", "executions"),
@@ -12,6 +12,6 @@ FEATURE = Feature(
     ),
     # Peer nodes present their own token.
     public_paths=(re.compile(r"/internal/rooms/.*", re.DOTALL),),
-    commands=(Command("comment", "cli:app", Heading.OPERATE),),
+    commands=(Command("job comment", "cli:app", aliases=("comment",)),),
     lifespan="erasure:lifespan",
 )

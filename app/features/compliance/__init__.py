@@ -1,10 +1,10 @@
 """Compliance reports, which check the cluster against frameworks of controls."""
 
-from app.feature import Command, Feature, Heading, Routes
+from app.feature import Command, Feature, Routes
 
 FEATURE = Feature(
     requires=("assistant", "audit", "backups", "notifications", "reports", "tracing"),
     routes=(Routes("api:router", under=("/api/v1/compliance",)),),
-    commands=(Command("compliance", "cli:compliance", Heading.GOVERN),),
+    commands=(Command("access compliance", "cli:compliance", aliases=("compliance",)),),
     pages=("compliance",),
 )

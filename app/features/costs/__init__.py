@@ -1,11 +1,11 @@
 """Costs of runs, prices and budgets."""
 
-from app.feature import Command, Feature, Heading, Routes, Service
+from app.feature import Command, Feature, Routes, Service
 
 FEATURE = Feature(
     requires=("notifications",),
     routes=(Routes("api:router", under=("/api/v1/cost",)),),
-    commands=(Command("cost", "cli:app", Heading.UNDERSTAND),),
+    commands=(Command("insight cost", "cli:app", aliases=("cost",)),),
     pages=("costs",),
     services=(Service("budgets", "wiring:budget_monitor"),),
 )

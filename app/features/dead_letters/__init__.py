@@ -1,10 +1,10 @@
 """Dead letters (runs that failed permanently), and redrives that send them again."""
 
-from app.feature import Command, Feature, Heading, Routes
+from app.feature import Command, Feature, Routes
 
 FEATURE = Feature(
     requires=("executions",),
     routes=(Routes("api:router", under=("/api/v1/dead-letters", "/api/v1/redrives")),),
-    commands=(Command("dead-letter", "cli:app", Heading.OPERATE),),
+    commands=(Command("run dead-letter", "cli:app", aliases=("dead-letter",)),),
     pages=("dead_letters",),
 )

@@ -11,6 +11,9 @@ FEATURE = Feature(
             under=("/api/v1/jobs/*/executions/*/replay", "/api/v1/executions/*/replay"),
         ),
     ),
-    commands=(Command("execution", "cli:app", Heading.OPERATE),),
+    commands=(
+        Command("run", "cli:app", Heading.OPERATE),
+        Command("execution", "cli:execution_app", hidden=True),
+    ),
     pages=("again", "execution", "executions"),
 )

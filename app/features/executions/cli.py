@@ -1,4 +1,4 @@
-"""The `chronosctl execution` commands, which inspect, cancel and replay runs."""
+"""The `chronosctl run` commands, which inspect, cancel and repeat runs."""
 
 from __future__ import annotations
 
@@ -19,27 +19,39 @@ from app.cli.changes import (
     difference_lines,
 )
 from app.cli.output import Output, OutputOption, duration_words, fields, rows, show, write
-from app.cli.session import REFUSED, connected, print_notice
+from app.cli.session import REFUSED, connected, print_notice, refuse
 from app.cli.times import TIME
 from app.client.run_summary import answer_words, is_call, progress_words, runs_a_command
 from app.features.executions.replay_requests import replay_request
 
 if TYPE_CHECKING:
+    from app.client.api import ApiClient
     from app.sdk.chronos_client import types
 
-app = typer.Typer(help="List, inspect, cancel and replay runs of jobs.", no_args_is_help=True)
+app = typer.Typer(
+    help="List runs, read their logs, and cancel or rerun them.", no_args_is_help=True
+)
+execution_app = typer.Typer(
+    help="List, inspect, cancel and replay runs of jobs.", no_args_is_help=True
+)
+"""The former `chronosctl execution` group, in which `replay` is what `run` calls `rerun`."""
 
 COLUMNS: Final = (
     *("id", "namespace", "job_name", "status", "trigger"),
     *("scheduled_time", "took", "attempts", "node_id"),
 )
 OPEN: Final = ("pending", "running")
+_NOT_SKIPPED: Final = (*OPEN, "success", "failed", "cancelled", "unknown")
 _SHOWN_SEPARATELY: Final = frozenset({"attempts_detail", "response"})
 
 Id = Annotated[str, typer.Argument(help="ID of the run.")]
+Follow = Annotated[
+    bool, typer.Option("--follow", "-f", help="Keep printing output until the run ends.")
+]
 
 
 @app.command("list")
+@execution_app.command("list")
 def list_executions(
     context: typer.Context,
     job: Annotated[
@@ -80,6 +92,7 @@ def list_executions(
 
 
 @app.command()
+@execution_app.command()
 def get(context: typer.Context, identity: Id, output: OutputOption = Output.TABLE) -> None:
     """Show a run with its attempts and their recorded steps."""
     with connected(context) as client:
@@ -110,13 +123,68 @@ def _lines(execution: types.ExecutionDetail) -> Iterator[str]:
 
 
 @app.command()
-def output(
+def logs(
     context: typer.Context,
-    identity: Id,
-    follow: Annotated[
-        bool, typer.Option("--follow", "-f", help="Keep printing output until the run ends.")
-    ] = False,
+    run: Annotated[
+        str,
+        typer.Argument(
+            help=(
+                "ID of the run, or a job as name or namespace/name, for its latest run that was "
+                "not skipped."
+            )
+        ),
+    ],
+    follow: Follow = False,
 ) -> None:
+    """Print the output of a run's command, or the response of its target.
+
+    With --follow, exits with code 1 if the run does not succeed.
+    """
+    with connected(context) as client:
+        identity = run if run.startswith("exe_") else _latest_run(client, run)
+        chunk = client.executions.read_output(identity)
+        attempt = 0  # the last one with live output
+        while True:
+            if chunk["text"]:
+                if attempt not in (0, chunk["attempt"]):
+                    print_notice(f"attempt {chunk['attempt']}:")
+                if chunk["missed"]:
+                    print_notice("some earlier output is no longer available")
+                typer.echo(chunk["text"], nl=False)
+                attempt = chunk["attempt"]
+            if not follow or chunk["status"] not in OPEN:
+                break
+            chunk = client.executions.read_output(identity, after=chunk["next"], wait="20s")
+        if chunk["status"] in OPEN:
+            if not attempt:
+                print_notice("no output yet; to wait for it, add --follow")
+            return
+        ended = client.executions.read(identity)
+    # Only the node that runs a command has its live output, but every node has the stored part.
+    if ended["response"] and (not attempt or attempt < ended["attempts"]):
+        if attempt:
+            print_notice(f"attempt {ended['attempts']}:")
+        write(ended["response"].removesuffix("\n"))
+    if ended["status"] != "success":
+        cause = ended["error"] or ended["reason"]
+        print_notice(f"{identity} {ended['status']}" + (f": {cause}" if cause else ""))
+        if follow:
+            raise typer.Exit(REFUSED)
+
+
+def _latest_run(client: ApiClient, ref: str) -> str:
+    """Return the ID of a job's latest run that was not skipped, or exit if there is none."""
+    if "/" not in ref and not ref.startswith("job_"):
+        ref = f"default/{ref}"
+    job = client.jobs.read(ref)
+    page = client.executions.list(job_id=job["id"], status=list(_NOT_SKIPPED), limit=1).first()
+    if not page["executions"]:
+        refuse(f"{ref} has not run yet; to run it now: chronosctl job run {ref}")
+    return page["executions"][0]["id"]
+
+
+@execution_app.command()
+def output(context: typer.Context, identity: Id, follow: Follow = False) -> None:
     """Print the output of a command, even while it is still running.
 
     With --follow, exits with code 1 if the run does not succeed.
@@ -140,6 +208,7 @@ def output(
 
 
 @app.command()
+@execution_app.command()
 def cancel(context: typer.Context, identity: Id) -> None:
     """Cancel a run that has not finished."""
     with connected(context) as client:
@@ -147,7 +216,8 @@ def cancel(context: typer.Context, identity: Id) -> None:
     write(f"{execution['id']} {execution['status']}")
 
 
-@app.command()
+@app.command("rerun")
+@execution_app.command()
 def replay(
     context: typer.Context,
     identity: Id,

@@ -1,6 +1,6 @@
 """Fleet management: monitoring other clusters and enforcing baselines on them."""
 
-from app.feature import Command, Feature, Heading, Routes, Service, any_resource
+from app.feature import Command, Feature, Routes, Service, any_resource
 
 FEATURE = Feature(
     routes=(
@@ -11,8 +11,8 @@ FEATURE = Feature(
     # Peer nodes present their own token.
     public_paths=("/internal/fleet",),
     commands=(
-        Command("fleet", "cli:app", Heading.OPERATE),
-        Command("baseline", "baselines_cli:app", Heading.OPERATE),
+        Command("cluster fleet", "cli:app", aliases=("fleet",)),
+        Command("cluster baseline", "baselines_cli:app", aliases=("baseline",)),
     ),
     pages=("fleet",),
     services=(Service("fleet", "wiring:fleet_monitor", when=any_resource("cluster", "baseline")),),

@@ -1,6 +1,6 @@
 """Forecasts of load, durations and failures, and the training of their models."""
 
-from app.feature import Command, Feature, Heading, Routes, Service
+from app.feature import Command, Feature, Routes, Service
 from engine.core.extras import missing_extra
 
 FEATURE = Feature(
@@ -12,10 +12,10 @@ FEATURE = Feature(
         Routes("models_api:router", under=("/api/v1/models",)),
     ),
     commands=(
-        Command("forecast", "cli:forecast", Heading.UNDERSTAND),
-        Command("risk", "cli:risk", Heading.UNDERSTAND),
-        Command("batch", "cli:batch", Heading.UNDERSTAND),
-        Command("model", "cli:models", Heading.UNDERSTAND),
+        Command("insight forecast", "cli:forecast", aliases=("forecast",)),
+        Command("insight risk", "cli:risk", aliases=("risk",)),
+        Command("insight batch", "cli:batch", aliases=("batch",)),
+        Command("insight model", "cli:models", aliases=("model",)),
     ),
     pages=("forecasts",),
     services=(

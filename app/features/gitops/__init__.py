@@ -2,7 +2,7 @@
 
 import re
 
-from app.feature import Command, Feature, Heading, Routes, Service, any_resource
+from app.feature import Command, Feature, Routes, Service, any_resource
 
 FEATURE = Feature(
     requires=("costs", "notifications"),
@@ -12,7 +12,7 @@ FEATURE = Feature(
     ),
     # Push webhooks are signed.
     public_paths=(re.compile(r"/hooks/-/repositories/[^/]+"),),
-    commands=(Command("repository", "cli:app", Heading.BUILD),),
+    commands=(Command("config repository", "cli:app", aliases=("repository",)),),
     pages=("repositories",),
     services=(
         Service("git-sync", "wiring:controller", when=any_resource("repository")),

@@ -2,7 +2,7 @@
 
 import re
 
-from app.feature import Command, Feature, Heading, Routes
+from app.feature import Command, Feature, Routes
 
 FEATURE = Feature(
     routes=(
@@ -16,8 +16,7 @@ FEATURE = Feature(
     # A ping URL contains its own secret. `{key}` stands for it in the OpenAPI document.
     public_paths=("/api/v3/status", re.compile(r"/(?:ping/)?(?:[0-9A-Fa-f-]{36}|\{key\})(?:/.*)?")),
     commands=(
-        Command("heartbeat", "cli:watch", Heading.OPERATE),
-        Command("watch", "cli:watch", Heading.OPERATE, hidden=True),
-        Command("exec", "cli:execute", Heading.OPERATE),
+        Command("job heartbeat", "cli:watch", aliases=("heartbeat", "watch")),
+        Command("job exec", "cli:execute", aliases=("exec",)),
     ),
 )

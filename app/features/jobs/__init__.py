@@ -15,8 +15,8 @@ FEATURE = Feature(
         Routes("bulk_api:router", under=("/api/v1/bulk",)),
     ),
     commands=(
-        Command("job", "cli:app", Heading.START),
-        Command("bulk", "bulk_cli:app", Heading.OPERATE),
+        Command("job", "cli:app", Heading.OPERATE),
+        Command("job bulk", "bulk_cli:app", aliases=("bulk",)),
     ),
     pages=("editor", "job", "job_text", "jobs"),
     services=(Service("finished-jobs", "wiring:finished_job_cleaner"),),

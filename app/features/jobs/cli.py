@@ -28,7 +28,7 @@ from app.cli.times import TIME
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-app = typer.Typer(help="Create, inspect, change and run jobs.", no_args_is_help=True)
+app = typer.Typer(help="Create, change, run, pause and troubleshoot jobs.", no_args_is_help=True)
 
 COLUMNS: Final = (
     *("namespace", "name", "enabled", "schedule", "timezone"),
@@ -235,7 +235,8 @@ def disable(context: typer.Context, ref: Ref) -> None:
     write(f"{reference(job)} disabled")
 
 
-@app.command()
+@app.command("run")
+@app.command(hidden=True)
 def trigger(
     context: typer.Context,
     ref: Ref,
@@ -423,7 +424,7 @@ def _rounded(run: Mapping[str, Any]) -> dict[str, Any]:
 
 @app.command()
 def history(context: typer.Context, ref: Ref, output: OutputOption = Output.TABLE) -> None:
-    """List the versions of a job. To list its runs, use `execution list --job`."""
+    """List the versions of a job. To list its runs, use `run list --job`."""
     with connected(context) as client:
         versions = client.jobs.list_versions(ref)["versions"]
     columns = ("version", "created_at", "created_by", "comment")

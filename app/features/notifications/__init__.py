@@ -21,10 +21,11 @@ FEATURE = Feature(
         "/phone/worker.js",
     ),
     commands=(
-        Command("channel", "cli:channels", Heading.OPERATE),
-        Command("rule", "cli:rules", Heading.OPERATE),
-        Command("rota", "cli:rotas", Heading.OPERATE),
-        Command("incident", "cli:app", Heading.OPERATE),
+        Command("alert", "cli:alerts", Heading.OPERATE),
+        Command("alert channel", "cli:channels", aliases=("channel",)),
+        Command("alert rule", "cli:rules", aliases=("rule",)),
+        Command("alert on-call", "cli:rotas", aliases=("rota",)),
+        Command("alert incident", "cli:app", aliases=("incident",)),
     ),
     pages=("notifications",),
     services=(

@@ -34,6 +34,10 @@ rotas = commands_of(
     ("channels", "turn", "since", "timezone"),
     "Manage on-call schedules, which decide who is on call.",
 )
+alerts = typer.Typer(
+    help="Manage incidents, notification channels, alert rules and on-call schedules.",
+    no_args_is_help=True,
+)
 app = typer.Typer(help="List, acknowledge and resolve incidents.", no_args_is_help=True)
 
 COLUMNS: Final = ("id", "state", "opened_at", "title", "jobs_total", "cause", "by")

@@ -1,6 +1,6 @@
 """The overview, timeline, heat map and live event stream of the whole cluster."""
 
-from app.feature import Command, Feature, Heading, Routes
+from app.feature import Command, Feature, Routes
 
 FEATURE = Feature(
     requires=("executions",),
@@ -11,10 +11,9 @@ FEATURE = Feature(
         Routes("events_api:router", under=("/api/v1/events",)),
     ),
     commands=(
-        Command("events", "events_cli:events", Heading.OPERATE, hidden=True),
-        Command("timeline", "cli:timeline", Heading.OPERATE),
-        Command("heatmap", "cli:calendar", Heading.OPERATE),
-        Command("calendar", "cli:calendar", Heading.OPERATE, hidden=True),
+        Command("events", "events_cli:events", hidden=True),
+        Command("run timeline", "cli:timeline", aliases=("timeline",)),
+        Command("run heatmap", "cli:calendar", aliases=("heatmap", "calendar")),
     ),
     pages=("calendar", "live", "overview", "timeline"),
 )

@@ -1,14 +1,14 @@
 """Pauses of jobs, and explanations of why a job did or did not run."""
 
-from app.feature import Command, Feature, Heading, Routes
+from app.feature import Command, Feature, Routes
 
 FEATURE = Feature(
     routes=(Routes("api:router", under=("/api/v1/pauses",)),),
     commands=(
-        Command("why", "cli:why", Heading.OPERATE),
-        Command("pause", "cli:pause", Heading.OPERATE),
-        Command("resume", "cli:resume", Heading.OPERATE),
-        Command("pauses", "cli:pauses", Heading.OPERATE),
+        Command("job why", "cli:why", aliases=("why",)),
+        Command("job pause", "cli:pause", aliases=("pause",)),
+        Command("job resume", "cli:resume", aliases=("resume",)),
+        Command("job pauses", "cli:pauses", aliases=("pauses",)),
     ),
     pages=("pauses",),
 )

@@ -1,6 +1,6 @@
 """WebAssembly plugins that validate jobs and transform requests and responses."""
 
-from app.feature import Command, Feature, Heading, Routes, Service
+from app.feature import Command, Feature, Routes, Service
 
 FEATURE = Feature(
     routes=(
@@ -9,7 +9,7 @@ FEATURE = Feature(
     ),
     # Peer nodes present their own token.
     public_paths=("/internal/plugins", "/internal/plugins/modules"),
-    commands=(Command("plugin", "cli:app", Heading.BUILD),),
+    commands=(Command("config plugin", "cli:app", aliases=("plugin",)),),
     pages=("plugins",),
     services=(Service("plugin-modules", "wiring:module_distributor", on="every node"),),
     metrics=("wiring:collector",),

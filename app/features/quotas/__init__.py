@@ -1,12 +1,12 @@
 """Usage of namespace quotas and semaphores."""
 
-from app.feature import Command, Feature, Heading, Routes
+from app.feature import Command, Feature, Routes
 
 FEATURE = Feature(
     routes=(Routes("api:router", under=("/api/v1/namespaces/-", "/api/v1/semaphores/-")),),
     commands=(
-        Command("quota", "cli:quotas", Heading.GOVERN),
-        Command("semaphore", "cli:semaphores", Heading.GOVERN),
+        Command("access quota", "cli:quotas", aliases=("quota",)),
+        Command("config semaphore", "cli:semaphores", aliases=("semaphore",)),
     ),
     pages=("namespaces",),
 )

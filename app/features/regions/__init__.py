@@ -1,6 +1,6 @@
 """Regions: several clusters that share jobs and take over from each other."""
 
-from app.feature import Command, Feature, Heading, Routes, Service
+from app.feature import Command, Feature, Routes, Service
 
 FEATURE = Feature(
     requires=("calendars",),
@@ -13,8 +13,8 @@ FEATURE = Feature(
     # Peer nodes present their own token.
     public_paths=("/internal/regions",),
     commands=(
-        Command("region", "cli:app", Heading.OPERATE),
-        Command("placement", "cli:placements", Heading.OPERATE),
+        Command("cluster region", "cli:app", aliases=("region",)),
+        Command("cluster placement", "cli:placements", aliases=("placement",)),
     ),
     pages=("conflicts", "regions"),
     services=(

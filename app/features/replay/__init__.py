@@ -1,6 +1,6 @@
 """Step-by-step replay and debugging of recorded runs."""
 
-from app.feature import Command, Feature, Heading, Routes
+from app.feature import Command, Feature, Routes
 
 FEATURE = Feature(
     requires=("executions",),
@@ -17,8 +17,8 @@ FEATURE = Feature(
         ),
     ),
     commands=(
-        Command("replay", "cli:app", Heading.OPERATE),
-        Command("debug", "debug_cli:debug", Heading.OPERATE),
+        Command("run replay", "cli:app", aliases=("replay",)),
+        Command("run debug", "debug_cli:debug", aliases=("debug",)),
     ),
     pages=("replay",),
 )

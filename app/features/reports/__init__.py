@@ -6,7 +6,7 @@ FEATURE = Feature(
     routes=(Routes("api:router", under=("/api/v1/reports", "/api/v1/executions/*/report")),),
     commands=(
         Command("report", "cli:app", Heading.UNDERSTAND),
-        Command("export", "cli:export", Heading.UNDERSTAND),
+        Command("report generate", "cli:export", aliases=("export",)),
     ),
     pages=("reports",),
     setup="wiring:setup",

@@ -15,7 +15,7 @@ from app.cli.times import TIME
 from app.features.reports.downloads import generate_report, written_report
 
 app = typer.Typer(
-    help="List report types, and download the reports that jobs generated.", no_args_is_help=True
+    help="Generate reports, and download those that jobs generated.", no_args_is_help=True
 )
 
 

@@ -45,7 +45,7 @@ DOCUMENT_MODELS: Final[dict[str, type]] = {
 }
 """Models of the documents that users write, other than the resource kinds."""
 OWN_COMMANDS: Final = {
-    "calendars": ("calendar", "calendars"),
+    "config calendar": ("calendar", "calendars"),
     "query": ("query", "queries"),
     "template": ("template", "templates"),
 }

@@ -1,6 +1,6 @@
 """Secrets, and the external vaults that can hold them."""
 
-from app.feature import Command, Feature, Heading, Routes
+from app.feature import Command, Feature, Routes
 
 FEATURE = Feature(
     routes=(
@@ -8,8 +8,8 @@ FEATURE = Feature(
         Routes("vaults_api:router", under=("/api/v1/vaults/-",)),
     ),
     commands=(
-        Command("secret", "cli:app", Heading.BUILD),
-        Command("vault", "vaults_cli:app", Heading.BUILD),
+        Command("config secret", "cli:app", aliases=("secret",)),
+        Command("config vault", "vaults_cli:app", aliases=("vault",)),
     ),
     pages=("secrets",),
 )

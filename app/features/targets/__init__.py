@@ -1,6 +1,6 @@
 """Targets of jobs: protocols, connections and circuit breakers."""
 
-from app.feature import Command, Feature, Heading, Routes
+from app.feature import Command, Feature, Routes
 
 FEATURE = Feature(
     routes=(
@@ -9,8 +9,8 @@ FEATURE = Feature(
         Routes("protocols_api:router", under=("/api/v1/protocols",)),
     ),
     commands=(
-        Command("target", "cli:app", Heading.OPERATE),
-        Command("connection", "connections_cli:app", Heading.BUILD),
+        Command("config target", "cli:app", aliases=("target",)),
+        Command("config connection", "connections_cli:app", aliases=("connection",)),
     ),
     pages=("targets",),
     metrics=("metrics:collector",),

@@ -14,7 +14,7 @@ from app.cli.session import connected
 from app.features.overview.events_cli import events as cluster_events
 
 app = typer.Typer(
-    help="Send events, see how triggers handled them, and follow cluster events.",
+    help="Send and follow events, and manage triggers and subscriptions.",
     no_args_is_help=True,
 )
 app.command("tail")(cluster_events)

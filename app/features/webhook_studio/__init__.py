@@ -2,7 +2,7 @@
 
 import re
 
-from app.feature import Command, Feature, Heading, Routes
+from app.feature import Command, Feature, Routes
 
 FEATURE = Feature(
     routes=(
@@ -13,7 +13,7 @@ FEATURE = Feature(
     ),
     # A request bin's URL contains its own secret, and peer nodes present their own token.
     public_paths=(re.compile(r"/in/.+"), "/internal/captures"),
-    commands=(Command("studio", "cli:app", Heading.BUILD),),
+    commands=(Command("event studio", "cli:app", aliases=("studio",)),),
     pages=("webhooks",),
     lifespan="wiring:lifespan",
 )

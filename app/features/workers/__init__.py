@@ -2,7 +2,7 @@
 
 import re
 
-from app.feature import Command, Feature, Heading, Routes
+from app.feature import Command, Feature, Routes
 
 FEATURE = Feature(
     requires=("executions",),
@@ -19,7 +19,7 @@ FEATURE = Feature(
     ),
     # Reports on an attempt present the token that was issued with it.
     public_paths=(re.compile(r"/api/v1/executions/[^/]+/(?:complete|heartbeat|log)"),),
-    commands=(Command("worker", "cli:app", Heading.OPERATE),),
+    commands=(Command("cluster worker", "cli:app", aliases=("worker",)),),
     setup="wiring:setup",
     server_commands=("agent_cli:worker",),
 )

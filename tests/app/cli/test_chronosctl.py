@@ -317,10 +317,13 @@ dispatch: {type: command, command: {run: pg_dumpall}}
 retry_policy: {max_attempts: 1}
 """
     assert run("job", "create", "-f", write_jobs_file(tmp_path, job)).exit_code == 0
-    execution = json_output(run("job", "trigger", "default/dump", "-o", "json"))["id"]
+    assert "default/dump has not run yet" in run("run", "logs", "dump").stderr
+    execution = json_output(run("job", "run", "default/dump", "-o", "json"))["id"]
     served_door.begin(execution)
+    assert "no output yet" in run("run", "logs", "default/dump").stderr
     served_door.services.outputs.put(execution, 1, "dumping\n")
     assert run("execution", "output", execution).stdout == "dumping\n"
+    assert run("run", "logs", "dump").stdout == "dumping\n"
     ended = AttemptResult(
         execution_id=execution,
         attempt=1,
@@ -338,6 +341,12 @@ retry_policy: {max_attempts: 1}
     output = run("execution", "get", execution).stdout
     assert "failed (exit status 3)" in output
     assert "output:\nno space left\n" in output
+    logs = run("run", "logs", execution, "-f")
+    assert (logs.stdout, logs.exit_code) == ("dumping\n", 1)
+    served_door.services.outputs._runs.clear()  # as on a node that did not run the command
+    logs = run("run", "logs", "dump")
+    assert (logs.stdout, logs.exit_code) == ("no space left\n", 0)
+    assert f"{execution} failed" in logs.stderr
 
 
 def test_a_dry_run_of_a_crontab_needs_no_key(tmp_path: Path) -> None:

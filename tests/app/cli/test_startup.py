@@ -40,8 +40,8 @@ def test_everyday_commands_import_no_slow_library(served, run, tmp_path):
     assert run("job", "create", "-f", "-", stdin=JOB).exit_code == 0
     for command in (
         "job get default/a",
-        "job trigger default/a -o json",
-        "execution list --limit 5",
+        "job run default/a -o json",
+        "run list --limit 5",
         "cluster status",
     ):
         modules = imported_modules(tmp_path, "--url", served.url, *command.split())

@@ -45,7 +45,7 @@ def test_errors_name_documents_and_fields_as_they_were_written(run: Run) -> None
     output = run("apply", "-f", "-", stdin=documents).output
     assert "documents[0].nodes.x.type" in output
     assert "documents[1].permits" in output
-    assert "chronosctl calendars --help" in run("get", "calendar", "office").output
+    assert "chronosctl config calendar --help" in run("get", "calendar", "office").output
 
 
 def test_get_lists_the_jobs_of_all_pages(run: Run, served: ServedNode) -> None:
