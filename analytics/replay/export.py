@@ -28,7 +28,7 @@ VERSION: Final = 1
 STEPS_MAX: Final = 100_000
 NESTING_MAX: Final = 20
 PROBLEMS_MAX: Final = 20
-_HINT: Final = "use an unmodified file from chronosctl replay export"
+_HINT: Final = "use an unmodified file from chronosctl run replay export"
 
 
 def session_document(session: Session) -> dict[str, Any]:

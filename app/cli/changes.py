@@ -1,4 +1,4 @@
-"""Options of `chronosctl execution replay` that modify the request for a single run."""
+"""Options of `chronosctl run rerun` that modify the request for a single run."""
 
 from __future__ import annotations
 

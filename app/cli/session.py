@@ -121,7 +121,7 @@ def _print_manual_hint(error: ApiError | Unreachable) -> None:
 
 def manual_hint(topic: str) -> str:
     """Return a hint with the command that prints a section of the manual."""
-    return f"for help, run: chronosctl manual '{topic}'"  # some shells expand an unquoted `#`
+    return f"for help, run: chronosctl docs '{topic}'"  # some shells expand an unquoted `#`
 
 
 def _detail_lines(error: ApiError) -> Iterator[str]:

@@ -30,7 +30,7 @@ from engine.state.view import View
 _TEMPLATED_HOST: Final = re.compile(r"[^/?#]*//[^/?#]*\$\{")
 """Matches a URL whose host is not known until the request is sent."""
 _SECRET_HOST_HINT: Final = (
-    "call a host that the secret allows, or allow this one with chronosctl secret set --host"
+    "call a host that the secret allows, or allow this one with chronosctl config secret set --host"
 )
 
 

@@ -45,7 +45,7 @@ class FireTimes:
             hint = (
                 one_of(spec.calendar, names)
                 if names
-                else "create it with chronosctl calendars apply -f FILE"
+                else "create it with chronosctl config calendar apply -f FILE"
             )
             reason = f"there is no calendar {spec.calendar}"
             raise InvalidDocument([Problem("calendar", reason, hint)])

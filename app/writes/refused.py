@@ -57,7 +57,7 @@ def forbidden(
 
 def suspended(name: str, reason: str) -> Refused:
     """Build the error for using a job or resource that is suspended for `reason`."""
-    hint = "restore the permission, or have an administrator run chronosctl owner transfer"
+    hint = "restore the permission, or have an administrator run chronosctl access owner transfer"
     return Refused("CONFLICT", f"{name} is {reason}", (Problem("owner", reason, hint),))
 
 

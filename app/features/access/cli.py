@@ -1,4 +1,4 @@
-"""The `chronosctl auth` commands, which show identities and permissions."""
+"""The `chronosctl access` commands, which show identities and permissions."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The `chronosctl key` commands, which manage API keys."""
+"""The `chronosctl access key` commands, which manage API keys."""
 
 from __future__ import annotations
 

@@ -26,7 +26,7 @@ router = ApiRouter(
     tags=["owners"],
     dependencies=[Depends(confirm_read)],
 )
-_LIST_HINT: Final = "use a resource listed by chronosctl owner list"
+_LIST_HINT: Final = "use a resource listed by chronosctl access owner list"
 
 
 @router.get("")
@@ -110,7 +110,9 @@ def _selected_keys(entries: dict[str, OwnedResource], document: Document) -> lis
     if previous:
         if keys := [key for key, entry in entries.items() if entry["owner"] == previous]:
             return keys
-        raise not_found("owner", str(previous), "use an owner listed by chronosctl owner list")
+        raise not_found(
+            "owner", str(previous), "use an owner listed by chronosctl access owner list"
+        )
     by_name = {entry["resource"]: key for key, entry in entries.items()}
     if unknown := [name for name in names if name not in by_name]:
         raise not_found("owned resource", unknown[0], _LIST_HINT)

@@ -1,4 +1,4 @@
-"""The `chronosctl owner` commands, for the owners whose permissions jobs and resources use."""
+"""The `chronosctl access owner` commands, which list and transfer the owners of resources."""
 
 from __future__ import annotations
 

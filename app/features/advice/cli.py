@@ -1,4 +1,4 @@
-"""The `chronosctl advice` and `chronosctl balance` commands."""
+"""The `chronosctl insight recommend job` and `chronosctl insight recommend balance` commands."""
 
 from __future__ import annotations
 
@@ -134,7 +134,9 @@ def balance(
             )
             _show_result(done, output)
             if done["changed"]:
-                print_notice(f"undo it with: chronosctl balance --undo {done['batch']}")
+                print_notice(
+                    f"undo it with: chronosctl insight recommend balance --undo {done['batch']}"
+                )
         else:
             plan = client.balance.read(switched_off=switched_off, namespace=namespace)
             moves = [

@@ -1,4 +1,4 @@
-"""The `chronosctl finding` commands, which list and triage anomalies."""
+"""The `chronosctl insight anomaly` commands, which list and triage anomalies."""
 
 from __future__ import annotations
 

@@ -150,7 +150,7 @@ def _fix_lines(diagnosis: types.Repairs) -> Iterator[str]:
     for number, suggestion in enumerate(diagnosis["suggestions"], 1):
         yield f"{number}. {suggestion['title']}: {suggestion['description']}"
         if suggestion["change"]:
-            yield f"   chronosctl troubleshoot {diagnosis['job']} --fix {number}"
+            yield f"   chronosctl job troubleshoot {diagnosis['job']} --fix {number}"
         if suggestion["rollback_to"]:
             yield f"   chronosctl job rollback {diagnosis['job']} {suggestion['rollback_to']}"
 

@@ -164,7 +164,7 @@ async def export_audit(
         Query(
             description=(
                 "Export format: jsonl, csv, ocsf or proof. A proof contains all records and is "
-                "the input for `chronosctl audit verify`."
+                "the input for `chronosctl access audit verify`."
             )
         ),
     ] = "jsonl",

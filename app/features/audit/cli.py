@@ -1,4 +1,4 @@
-"""The `chronosctl audit` commands, which search, export and verify the audit log."""
+"""The `chronosctl access audit` commands, which search, export and verify the audit log."""
 
 from __future__ import annotations
 

@@ -63,4 +63,4 @@ def set_hold(
     with connected(context) as client:
         saved = create_or_replace(client, "holds", document)
     write(f"{name} {describe_protection(saved)}")
-    write(f"to lift it: chronosctl hold delete {name}")
+    write(f"to lift it: chronosctl access hold delete {name}")

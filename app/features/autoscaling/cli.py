@@ -1,4 +1,4 @@
-"""The `chronosctl capacity` and `chronosctl scaler` commands, for planning worker counts."""
+"""The `chronosctl insight capacity` and `cluster autoscaler` commands, for worker counts."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The `chronosctl backup` commands, which manage online backups of the cluster."""
+"""The `chronosctl cluster backup` commands, which manage online backups of the cluster."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """Commands for business calendars, which define when jobs must not run.
 
-They are unrelated to `chronosctl heatmap`, which shows a year of past runs.
+They are unrelated to `chronosctl run heatmap`, which shows a year of past runs.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The `chronosctl canary` commands, which try a new job version on some of its runs."""
+"""The `chronosctl job canary` commands, which try a new job version on some of its runs."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The `chronosctl experiment` commands, which run chaos experiments."""
+"""The `chronosctl cluster experiment` commands, which run chaos experiments."""
 
 from __future__ import annotations
 
@@ -60,7 +60,11 @@ def run(
     if not wait:
         with connected(context) as client:
             response = client.experiments.run(name)
-        show(response, output, [f"{name} is starting; to end it, run: chronosctl experiment stop"])
+        show(
+            response,
+            output,
+            [f"{name} is starting; to end it, run: chronosctl cluster experiment stop"],
+        )
         return
     # Use linearizable reads, because a node that the experiment isolates or restarts may still have
     # an earlier result.

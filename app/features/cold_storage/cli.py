@@ -1,4 +1,4 @@
-"""The `chronosctl cold-storage` commands, which manage cold storage for attempts of old runs."""
+"""The `chronosctl cluster cold-storage` commands, for archived attempts of old runs."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The `chronosctl comment` commands, for comments on jobs, runs and anomalies."""
+"""The `chronosctl job comment` commands, for comments on jobs, runs and anomalies."""
 
 from __future__ import annotations
 

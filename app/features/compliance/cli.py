@@ -1,4 +1,4 @@
-"""The `chronosctl compliance` command, which evaluates compliance controls."""
+"""The `chronosctl access compliance` command, which evaluates compliance controls."""
 
 from __future__ import annotations
 

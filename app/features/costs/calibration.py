@@ -42,7 +42,13 @@ def calibrate_price(
     if computed <= 0:
         reason = f"no run in that period has a cost under the rate {name}"
         raise InvalidDocument(
-            [Problem("rate", reason, "run chronosctl cost by rate to see which rates were used")]
+            [
+                Problem(
+                    "rate",
+                    reason,
+                    "run chronosctl insight cost by rate to see which rates were used",
+                )
+            ]
         )
     spec = next(rate.spec for rate in source.rates if rate.name == name)
     ratio = exact_decimal(billed) * DOLLAR / computed

@@ -1,4 +1,4 @@
-"""The `chronosctl cost` commands, which show what runs cost and why that changed."""
+"""The `chronosctl insight cost` commands, which show what runs cost and why that changed."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The `chronosctl dead-letter` commands, which list and rerun permanently failed runs."""
+"""The `chronosctl run dead-letter` commands, which list and rerun permanently failed runs."""
 
 from __future__ import annotations
 

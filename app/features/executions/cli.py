@@ -34,7 +34,7 @@ app = typer.Typer(
 execution_app = typer.Typer(
     help="List, inspect, cancel and replay runs of jobs.", no_args_is_help=True
 )
-"""The former `chronosctl execution` group, in which `replay` is what `run` calls `rerun`."""
+"""The former `execution` group. It cannot be an alias, because `run replay` has another meaning."""
 
 COLUMNS: Final = (
     *("id", "namespace", "job_name", "status", "trigger"),

@@ -1,4 +1,4 @@
-"""The `chronosctl baseline` commands, which manage configuration shared across a fleet."""
+"""The `chronosctl cluster baseline` commands, which manage configuration shared across a fleet."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def push(
         client.baselines.push(
             name, {"version": planned["version"], "plan_id": planned.get("plan_id")}
         )
-    write(f"{name} pushed; check its progress with: chronosctl baseline status {name}")
+    write(f"{name} pushed; check its progress with: chronosctl cluster baseline status {name}")
 
 
 @app.command()

@@ -1,4 +1,4 @@
-"""The `chronosctl fleet` commands, for the other clusters that this one manages."""
+"""The `chronosctl cluster fleet` commands, for the other clusters that this one manages."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The `chronosctl forecast`, `risk`, `batch` and `model` commands."""
+"""The `chronosctl insight forecast`, `risk`, `batch` and `model` commands."""
 
 from __future__ import annotations
 
@@ -241,4 +241,4 @@ def train(context: typer.Context, job: Job = None) -> None:
     """Ask the leader to train the forecast models of a JOB, or all models, now."""
     with connected(context) as client:
         request = client.models.train({"job": job})
-    write(f"training requested at {request['requested_at']}; see chronosctl model list")
+    write(f"training requested at {request['requested_at']}; see chronosctl insight model list")

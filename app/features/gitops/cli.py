@@ -1,4 +1,4 @@
-"""The `chronosctl repository` commands, which sync the cluster from Git (GitOps)."""
+"""The `chronosctl config repository` commands, which sync the cluster from Git (GitOps)."""
 
 from __future__ import annotations
 

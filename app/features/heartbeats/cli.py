@@ -1,4 +1,4 @@
-"""The `chronosctl heartbeat` and `chronosctl exec` commands, for heartbeat monitoring.
+"""The `chronosctl job heartbeat` and `chronosctl job exec` commands, for heartbeat monitoring.
 
 Heartbeats monitor jobs that run outside Chronos and report to it with pings.
 """
@@ -71,7 +71,7 @@ def watch(
         f"{expected} To send pings, use this crontab line:",
         f"  {schedule} COMMAND && curl -fsS -m 10 --retry 5 {address}",
         "or, with its duration, exit status and output:",
-        f"  {schedule} chronosctl exec {address} -- COMMAND",
+        f"  {schedule} chronosctl job exec {address} -- COMMAND",
     )
     show(job, output, lines)
 

@@ -65,7 +65,9 @@ _FILE_BODY_SCHEMA: Final[dict[str, Any]] = {
     }
 }
 _RUN_LOCATION_HINTS: Final = {
-    "connection": "name the connection to that system: chronosctl connection set NAME --url ...",
+    "connection": (
+        "name the connection to that system: chronosctl config connection set NAME --url ..."
+    ),
     "command": "specify where its commands run: here, host or connection",
 }
 
@@ -296,7 +298,7 @@ def _check_connections(services: Services, connections: Mapping[str, str], names
     for name, flags in connections.items():
         full = name if "/" in name else f"{namespace}/{name}"
         if services.view.resource(f"{CONNECTION}/{full}") is None:
-            hint = f"chronosctl connection set {full} {flags}"
+            hint = f"chronosctl config connection set {full} {flags}"
             problems.append(Problem("connection", f"there is no connection {full}", hint))
     if problems:
         raise InvalidDocument(problems)

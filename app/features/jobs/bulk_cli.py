@@ -1,4 +1,4 @@
-"""The `chronosctl bulk` commands, which apply one action to many jobs."""
+"""The `chronosctl job bulk` commands, which apply one action to many jobs."""
 
 from __future__ import annotations
 
@@ -141,5 +141,5 @@ def _result_lines(done: types.BulkDone, action: str) -> list[str]:
     lines += [f"{job['job']} skipped: {job['reason']}" for job in done["skipped"]]
     lines.append(f"{action}: {len(done['changed'])} jobs, {len(done['skipped'])} skipped")
     if batch := (done["undo"] or {}).get("batch"):
-        lines.append(f"undo it with: chronosctl bulk undo {batch}")
+        lines.append(f"undo it with: chronosctl job bulk undo {batch}")
     return lines

@@ -351,7 +351,8 @@ class JobDocument(ResponseModel):
                 default="drawn",
                 description=(
                     "When in its window the job starts: at a random moment for each fire time "
-                    "(drawn), or at the fire time unless `chronosctl balance` moves it (fixed)."
+                    "(drawn), or at the fire time unless `chronosctl insight recommend balance` "
+                    "moves it (fixed)."
                 ),
             ),
         ]

@@ -1,4 +1,4 @@
-"""The `chronosctl timeline` and `heatmap` commands: the console's charts as tables."""
+"""The `chronosctl run timeline` and `heatmap` commands: the console's charts as tables."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The `chronosctl plugin` commands, which manage WebAssembly plugins."""
+"""The `chronosctl config plugin` commands, which manage WebAssembly plugins."""
 
 from __future__ import annotations
 
@@ -202,4 +202,4 @@ def new(
         refuse(f"{folder} already exists; choose another directory", WRONG_USAGE)
     shutil.copytree(EXAMPLES / language, folder)
     write(f"created a plugin in {language} at {folder}; its source explains how to compile it")
-    write("then: chronosctl plugin check FILE.wasm")
+    write("then: chronosctl config plugin check FILE.wasm")

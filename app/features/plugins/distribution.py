@@ -139,7 +139,7 @@ class ModuleDistributor:
             if document.kind != PLUGIN or (digest := document.body["module"]) in self._shared:
                 continue
             if not self._files.has(digest) and not await self._fetch(digest):
-                hint = "upload it with chronosctl plugin add FILE"
+                hint = "upload it with chronosctl config plugin add FILE"
                 raise InvalidDocument(
                     [Problem("module", "was not found on any reachable node", hint)]
                 )

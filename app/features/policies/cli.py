@@ -1,4 +1,4 @@
-"""The `chronosctl policy` and `exception` commands, for policies and their exceptions."""
+"""The `chronosctl access policy` and `exception` commands, for policies and their exceptions."""
 
 from __future__ import annotations
 
@@ -114,7 +114,7 @@ def install(
 ) -> None:
     """Install policies from the built-in library.
 
-    Run `chronosctl policy preview ID` first to see what they would do.
+    Run `chronosctl access policy preview ID` first to see what they would do.
     """
     by_id = {policy["id"]: policy for policy in load_builtin_policies()}
     if unknown := [name for name in names if name not in by_id]:

@@ -1,4 +1,4 @@
-"""The `chronosctl quota` and `chronosctl semaphore` commands, which limit and show usage."""
+"""The `chronosctl access quota` and `config semaphore` commands, which limit and show usage."""
 
 from __future__ import annotations
 

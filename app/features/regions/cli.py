@@ -1,4 +1,4 @@
-"""The `chronosctl region` and `placement` commands, for sharing jobs between clusters."""
+"""The `chronosctl cluster region` and `placement` commands, for sharing jobs between clusters."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def status(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     ]
     if count := states["unplaced_jobs"]:
         run = "1 job runs" if count == 1 else f"{count:,} jobs run"
-        notes.append(f"{run} nowhere: see chronosctl region jobs --in -")
+        notes.append(f"{run} nowhere: see chronosctl cluster region jobs --in -")
     show(states, output, [*notes, *rows(states["regions"], COLUMNS, whole=["why"])])
 
 
@@ -142,7 +142,7 @@ def set_region(
     """Add a region to this cluster, or update the given fields of an existing one."""
     with connected(context) as client:
         saved = set_resource(client, "regions", name, fields_from_options("region", given))
-    write(f"{saved['name']} saved; check it with: chronosctl region status")
+    write(f"{saved['name']} saved; check it with: chronosctl cluster region status")
 
 
 @placements.command("set")
@@ -155,4 +155,4 @@ def set_placement(
     """Create a placement, which shares jobs between regions, or update the given fields."""
     with connected(context) as client:
         saved = set_resource(client, "placements", name, fields_from_options("placement", given))
-    write(f"{saved['name']} saved; where jobs run: chronosctl region jobs")
+    write(f"{saved['name']} saved; where jobs run: chronosctl cluster region jobs")

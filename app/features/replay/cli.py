@@ -1,4 +1,4 @@
-"""The `chronosctl replay` commands, which step through, compare and export recorded runs."""
+"""The `chronosctl run replay` commands, which step through, compare and export recorded runs."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The `chronosctl debug` command, which steps through recorded runs in an editor."""
+"""The `chronosctl run debug` command, which steps through recorded runs in an editor."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The `chronosctl export` and `chronosctl report` commands, which write reports to files."""
+"""The `chronosctl report` commands, which write reports to files."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The `chronosctl search` and `chronosctl manual` commands."""
+"""The `chronosctl search` and `chronosctl docs` commands."""
 
 from __future__ import annotations
 

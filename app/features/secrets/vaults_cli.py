@@ -30,7 +30,7 @@ def set_vault(
     """Create a vault, or update the given fields and leave the others unchanged."""
     with connected(context) as client:
         saved = set_resource(client, "vaults", ref, fields_from_options("vault", given))
-    write(f"{saved['name']} saved; try it: chronosctl vault test {saved['name']}")
+    write(f"{saved['name']} saved; try it: chronosctl config vault test {saved['name']}")
 
 
 @app.command("test")

@@ -1,4 +1,4 @@
-"""The `chronosctl subscription` commands, which manage event delivery to other programs."""
+"""The `chronosctl event subscription` commands, which manage event delivery to other programs."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The `chronosctl target` commands, for the health and circuit breakers of targets."""
+"""The `chronosctl config target` commands, for the health and circuit breakers of targets."""
 
 from __future__ import annotations
 

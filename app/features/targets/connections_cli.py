@@ -32,7 +32,7 @@ def set_connection(context: typer.Context, ref: Ref, **given: Any) -> None:
     with connected(context) as client:
         saved = set_resource(client, "connections", ref, fields_from_options("connection", given))
     name = f"{saved['namespace']}/{saved['name']}"
-    write(f"{name} saved; try it: chronosctl connection test {name}")
+    write(f"{name} saved; try it: chronosctl config connection test {name}")
 
 
 @app.command("test")

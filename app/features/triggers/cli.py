@@ -1,4 +1,4 @@
-"""The `chronosctl event` and `chronosctl trigger` commands, for events that start jobs."""
+"""The `chronosctl event` commands, for events and the triggers that start jobs."""
 
 from __future__ import annotations
 

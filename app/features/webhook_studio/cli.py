@@ -1,4 +1,4 @@
-"""The `chronosctl studio` commands, for request bins and the webhooks that they capture."""
+"""The `chronosctl event studio` commands, for request bins and the webhooks that they capture."""
 
 from __future__ import annotations
 

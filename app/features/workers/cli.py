@@ -1,4 +1,4 @@
-"""The `chronosctl worker` commands, which list the cluster's workers."""
+"""The `chronosctl cluster worker` commands, which list the cluster's workers."""
 
 from __future__ import annotations
 

@@ -13,7 +13,7 @@ ABOUT: Final = ("job", "run", "finding")
 
 @kind("discussion", plural="discussions")
 class DiscussionSpec(Spec):
-    """A comment thread on a job, a run or an anomaly, written with `chronosctl comment`."""
+    """A comment thread on a job, a run or an anomaly, written with `chronosctl job comment`."""
 
     about: Annotated[
         str,

@@ -34,7 +34,9 @@ class PluginSpec(Spec):
         str,
         Field(
             pattern="^[0-9a-f]{64}$",
-            description="The SHA-256 digest of the module that `chronosctl plugin add` uploads.",
+            description=(
+                "The SHA-256 digest of the module that `chronosctl config plugin add` uploads."
+            ),
         ),
     ]
     namespaces: Annotated[

@@ -37,7 +37,7 @@ class RateSpec(Spec):
             pattern=r"^([a-z]+/[a-z0-9-]+)?$",
             description=(
                 "The service whose published prices apply, such as aws/lambda; see "
-                "`chronosctl cost prices`. Prices set in the other fields override them."
+                "`chronosctl insight cost prices`. Prices set in the other fields override them."
             ),
         ),
     ] = ""

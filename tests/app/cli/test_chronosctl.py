@@ -219,7 +219,7 @@ def test_cluster_status_shows_alarms(
     assert "+90.000 s  0.1.0" in output
     assert f"failing: {', '.join(tasks)}" in output
     assert "10 of 10 slots in use, 3 queued, longest wait 4.5 s" in output
-    assert "chronosctl manual 'operations/troubleshooting#jobs-and-workers'" in output
+    assert "chronosctl docs 'operations/troubleshooting#jobs-and-workers'" in output
     topics = json_output(run("cluster", "status", "-o", "json"))["alarm_manual"]
     assert list(topics) == alarms["alarms"]
 

@@ -164,7 +164,7 @@ async def test_suspended_job_runs_neither_on_schedule_nor_manually(teams):
     for caller in ("ann", "root"):
         refused = await teams.call("POST", "workflows/beta/x/trigger", {}, by=caller)
         assert refused.status_code == 409
-        assert "chronosctl owner transfer" in refused.text
+        assert "chronosctl access owner transfer" in refused.text
     job = await teams.ok("GET", "jobs/beta/x")
     assert job["next_run"] is None
     suspension = teams.view.held_at(teams.view.job("beta/x"), teams.view.next_us(job["id"]))

@@ -223,7 +223,9 @@ async def test_commands_respect_the_users_permissions(pair: Pair) -> None:
         assert expected in reply_text(response), (user, text)
     assert not door.store.view.open_executions()
     pause = await create_resource(client, "pauses", scope="namespace:default")
-    assert f"chronosctl resume {pause['id']}" in await slack_reply(client, "resume nightly-load")
+    assert f"chronosctl job resume {pause['id']}" in await slack_reply(
+        client, "resume nightly-load"
+    )
     await door.attempts.flush(whole=True)
     audit = (await client.get("/api/v1/audit", params={"success": False}, headers=ROOT)).text
     assert "slack:T1/U4" in audit

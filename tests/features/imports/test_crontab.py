@@ -461,7 +461,7 @@ def test_ssh_commands_must_run_as_the_connections_user() -> None:
 def test_secret_environment_variable_becomes_a_secret_reference() -> None:
     text = "PGPASSWORD=hunter2\n0 3 * * * pg_dump\n5 3 * * * mysqldump --password=hunter2\n"
     setting, dump, named = read(text, **AS_COMMANDS)
-    assert "chronosctl secret set pgpassword" in setting.hint
+    assert "chronosctl config secret set pgpassword" in setting.hint
     assert dump.document is not None
     assert "hunter2" not in str(dump.document)
     assert dump.document["dispatch"]["command"]["env"] == {"PGPASSWORD": "${secret:pgpassword}"}

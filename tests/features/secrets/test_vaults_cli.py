@@ -1,4 +1,4 @@
-"""Tests for `chronosctl vault`."""
+"""Tests for `chronosctl config vault`."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ def test_a_vault_is_created_updated_and_tested(run: Run, served_door: Door) -> N
     try:
         options = ("--provider", "kubernetes", "--url", clouds.url, "--namespace", "etl")
         created = run("vault", "set", "k8s", *options, "--password", stdin=f"{clouds.token()}\n")
-        assert created.output == "k8s saved; try it: chronosctl vault test k8s\n"
+        assert created.output == "k8s saved; try it: chronosctl config vault test k8s\n"
         assert run("vault", "set", "k8s", "--namespace", "", "--keep", "0s").exit_code == 0
         vault = open_vault(served_door.store.view, served_door.keyring, "k8s")
         assert (vault.namespaces, vault.keep_us) == ((), 0)

@@ -25,7 +25,7 @@ async def resume(asked: ChatContext, ref: str) -> ChatReply:
         )
     wider = services.view.pause_at(job, now) if not job_pauses else None
     notes = (
-        [f"This pause covers other jobs too. To end it, run: chronosctl resume {wider.id}"]
+        [f"This pause covers other jobs too. To end it, run: chronosctl job resume {wider.id}"]
         if wider
         else []
     )

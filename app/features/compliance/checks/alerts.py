@@ -13,8 +13,8 @@ from engine.state.view import View
 
 
 @check(
-    "Add a channel (chronosctl channel set), make sure that an enabled alert rule reports these "
-    "jobs to it, and repair channels whose deliveries fail."
+    "Add a channel (chronosctl alert channel set), make sure that an enabled alert rule "
+    "reports these jobs to it, and repair channels whose deliveries fail."
 )
 def failures_reported(services: Services, findings: Findings) -> None:
     """Check that the first failure of every job and step is routed to a working channel."""

@@ -22,8 +22,8 @@ from engine.model.workflows.workflow_document import secret_fields
 
 
 @check(
-    "Run chronosctl secret move. In workflows and in the options of other protocols, replace the "
-    "value with ${secret:NAME}."
+    "Run chronosctl config secret move. In workflows and in the options of other protocols, "
+    "replace the value with ${secret:NAME}."
 )
 def secrets_apart(services: Services, findings: Findings) -> None:
     """Check that no job, workflow or step contains a credential."""
@@ -61,8 +61,8 @@ def _has_credential(spec: JobSpec) -> bool:
 
 
 @check(
-    "Install a policy that covers these jobs (chronosctl policy install), and correct the jobs "
-    "that violate one."
+    "Install a policy that covers these jobs (chronosctl access policy install), and correct "
+    "the jobs that violate one."
 )
 def policies_hold(services: Services, findings: Findings) -> None:
     """Check that a deny policy covers every job and step, and that no violator can run."""

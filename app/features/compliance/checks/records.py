@@ -25,7 +25,7 @@ _ACTIVITIES: Final = {
 }
 
 
-@check("Run chronosctl audit verify to see which records differ.")
+@check("Run chronosctl access audit verify to see which records differ.")
 def audit_proven(services: Services, findings: Findings) -> None:
     """Check that the audit log matches its signatures."""
     status = services.context.get(audit_verifier).status()
@@ -76,7 +76,7 @@ def history_ends(services: Services, findings: Findings) -> None:
     )
 
 
-@check("See chronosctl backup status. Without online backups, restore one and attest it.")
+@check("See chronosctl cluster backup status. Without online backups, restore one and attest it.")
 def restore_tested(services: Services, findings: Findings, days: int) -> None:
     """Check that backups work and have been restored within the last `days` days."""
     view, now = services.view, services.clock.now_us()

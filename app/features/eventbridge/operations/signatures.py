@@ -80,7 +80,7 @@ def _signing_time(headers: dict[str, str]) -> int:
 
 def _refuse(reason: str) -> NoReturn:
     hint = (
-        "create a key with chronosctl key create, and use it as both the access key id and "
+        "create a key with chronosctl access key create, and use it as both the access key id and "
         "the secret access key"
     )
     raise Refusal(

@@ -85,5 +85,8 @@ def describe_variable(variable: str, value: str) -> tuple[str, str]:
         return "is set from the user that a command runs as, as in cron", ""
     if holds_secret(variable, value):
         reason = f"contains a secret: the commands below it receive it as {reference(variable)}"
-        return reason, f"store the value with: chronosctl secret set {secret_name_of(variable)}"
+        return (
+            reason,
+            f"store the value with: chronosctl config secret set {secret_name_of(variable)}",
+        )
     return "is in the environment of the commands below it", ""

@@ -56,7 +56,7 @@ _SETTINGS: Final = {
     ),
     "MAILTO": (
         "is not carried over: failures are reported through notification channels",
-        "chronosctl channel set ops 'smtp://...'",
+        "chronosctl alert channel set ops 'smtp://...'",
     ),
     "RANDOM_DELAY": (
         "is not carried over: jobs start on time",

@@ -68,7 +68,7 @@ def _convert_timer(
         yield refused_job(
             name,
             reason,
-            "keep it in systemd, and use chronosctl heartbeat to be alerted if it fails",
+            "keep it in systemd, and use chronosctl job heartbeat to be alerted if it fails",
         )
         return
     document = _document(name, timer, unit, units, options)
