@@ -487,7 +487,7 @@ async def test_the_guide_works_as_written(
                 result = fleet.run(*arguments, stdin=key if "--password" in arguments else "y\n")
                 assert result.exit_code == 0, f"{line}\n{result.output}"
                 key = key or result.stdout
-                output[" ".join(arguments[:2])] = result.stdout
+                output[" ".join(arguments[1:3])] = result.stdout
                 await fleet.poll()
         assert re.search(rf"eu +healthy .* {VERSION}", output["fleet status"])
         assert output["fleet next"] == "eu\n"
