@@ -35,7 +35,7 @@ PAGE = Page(
 )
 RECORDS_SHOWN: Final = 200
 EXPORT_LINES_MAX: Final = 100_000
-"""Maximum number of lines in a browser export. `chronosctl audit export` has no limit."""
+"""Maximum number of lines in a browser export. `chronosctl access audit export` has no limit."""
 PERIODS: Final = {"1 day": 1, "7 days": 7, "90 days": 90, "all": None}
 OUTCOMES: Final = {"done": True, "refused": False}
 REFUSALS: Final = {"FORBIDDEN": "not permitted", "UNAUTHENTICATED": "not logged in"}
@@ -110,7 +110,8 @@ def _filters() -> dict[str, Any]:
 def _export(console: Console, filters: dict[str, Any]) -> None:
     with st.popover("Export", icon=":material/download:"):
         st.caption(
-            f"Exports the oldest {EXPORT_LINES_MAX:,} matching records. `chronosctl audit export` "
+            f"Exports the oldest {EXPORT_LINES_MAX:,} matching records. "
+            f"`chronosctl access audit export` "
             "has no limit, and its `--format proof` can be verified without the cluster."
         )
         for form, label, suffix in (
@@ -211,7 +212,8 @@ def _proof(console: Console) -> None:
                 f"`{head['fingerprint']}`"
             )
         st.caption(
-            "`chronosctl audit verify` lists any records that were changed, added or removed."
+            "`chronosctl access audit verify` lists any records that were "
+            "changed, added or removed."
         )
 
 

@@ -23,7 +23,7 @@ def heartbeat_instructions(console: Console, job: types.Job) -> None:
         )
         st.code(f"COMMAND && curl -fsS -m 10 --retry 5 {address}", language=None)
         st.caption("To also report the duration, the exit status and the end of the output:")
-        st.code(f"chronosctl exec {address} -- COMMAND", language=None)
+        st.code(f"chronosctl job exec {address} -- COMMAND", language=None)
         st.caption(
             "To ping by job name, with an API key. If the job does not exist, the first "
             "ping creates it:"

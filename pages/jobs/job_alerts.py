@@ -31,8 +31,7 @@ def alert_channels_card(console: Console, draft: Draft) -> list[str] | None:
     with card("Alerts", "for failed or missed runs", key="telling"):
         if not channels:
             st.caption(
-                "There are no notification channels yet. Add one on the Notifications page, "
-                "under Operate."
+                "There are no notification channels yet. Add one on the Alerts page, under Operate."
             )
             return None
         job_rule = _rule_of(rules, draft.base)

@@ -161,7 +161,7 @@ def _semaphore_fields(draft: Draft) -> dict[str, Any]:
             placeholder="db-load",
             help=(
                 "Each run holds one permit of each of these semaphores. They are listed on "
-                "the Limits page."
+                "the Quotas page."
             ),
         )
         show_field_error(draft, "semaphores")

@@ -124,7 +124,7 @@ def _calendar_fields(console: Console, draft: Draft) -> dict[str, Any]:
             format_func=lambda name: name or "none",
             help=(
                 "A business calendar that defines when the job must not run. See the "
-                "Business days page."
+                "Calendars page."
             ),
         )
         show_field_error(draft, "calendar")

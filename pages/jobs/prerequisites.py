@@ -5,15 +5,13 @@ from __future__ import annotations
 import shlex
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any, Final
+from typing import Any
 
 import streamlit as st
 
 from app.client.errors import ApiError, Unreachable
 from app.console.session import Console
 from app.console.widgets.format import manual_link, plain
-
-_RESTART: Final = "Restart every node with this environment variable:"
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,7 +50,8 @@ def missing_prerequisite(console: Console, job: Mapping[str, Any]) -> Prerequisi
     if kind == "command" and mode not in node["command_modes"]:
         return Prerequisite(
             f"This node does not allow commands in mode `{mode}`, so every run will fail.",
-            _RESTART,
+            f"Start the console with `make run COMMANDS={mode}` or "
+            f"`chronos console --commands {mode}`. In a cluster, restart every node with:",
             f"CHRONOS_DISPATCHER__COMMANDS__MODES={','.join([*node['command_modes'], mode])}",
             "targets/commands#enable-commands",
         )
@@ -61,7 +60,7 @@ def missing_prerequisite(console: Console, job: Mapping[str, Any]) -> Prerequisi
         return Prerequisite(
             "This node has no container engine and the job has no connection to one, so every "
             "run will fail.",
-            _RESTART,
+            "Restart every node with this environment variable:",
             "CHRONOS_DISPATCHER__CONTAINERS__SOCKET=/var/run/docker.sock",
             "targets/containers#use-the-nodes-engine",
         )

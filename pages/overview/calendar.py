@@ -144,7 +144,7 @@ def _day(console: Console, year: types.Calendar) -> None:
         since, until = _bounds(day, year["zone"])
         console.link("Timeline of that day", "timeline", timeline_from=since, timeline_to=until)
         console.link(
-            "Executions that ended", "executions", executions_since=since, executions_until=until
+            "Runs that ended", "executions", executions_since=since, executions_until=until
         )
 
 

@@ -55,7 +55,8 @@ def render(console: Console) -> None:
     else:
         empty_state(
             "No plugin yet",
-            "Run `chronosctl plugin new FOLDER` to create one in Rust, Go, C or AssemblyScript.",
+            "Run `chronosctl config plugin new FOLDER` to create one in Rust, "
+            "Go, C or AssemblyScript.",
             key="plugins",
         )
     if data["installed"]:

@@ -40,12 +40,12 @@ STATES: Final = {
 NOWHERE: Final = "-"
 JOIN: Final = """\
 # how to reach the others, with an API key of each as the password
-chronosctl connection set eu --url https://chronos.eu.example.com --auth bearer --password
-chronosctl region set eu --connection eu
+chronosctl config connection set eu --url https://chronos.eu.example.com --auth bearer --password
+chronosctl cluster region set eu --connection eu
 # this cluster itself
-chronosctl region set us --country US
+chronosctl cluster region set us --country US
 # once all know each other, say in one of them which jobs they share
-chronosctl placement set all --mode partition --runs preferred
+chronosctl cluster placement set all --mode partition --runs preferred
 """
 
 

@@ -8,18 +8,9 @@ from typing import Any, TypeVar
 import pandas as pd
 import streamlit as st
 
-from app.console.session import Console
 from app.console.widgets.row_selection import url_row_selection
 
 S = TypeVar("S", bound=Mapping[str, Any])
-
-
-def status_actions(console: Console, noun: str, label: str, *, may_create: bool = True) -> None:
-    """Show the buttons in a status page's header. `label` is the kind on the Resources page."""
-    if st.button("Refresh", icon=":material/refresh:"):
-        st.rerun()
-    if may_create:
-        console.link(f"New {noun}", "resources", kind=label)
 
 
 def select_status(

@@ -8,7 +8,7 @@ from urllib.parse import quote
 import typer
 
 from app.cli.output import Output, OutputOption, rows, show, write
-from app.cli.session import connected
+from app.cli.session import connected, refuse
 
 COLUMNS: Final = ("kind", "title", "detail", "id")
 
@@ -63,4 +63,6 @@ def manual(
     else:
         with connected(context) as client:
             text = client.read_manual(quote(name))["text"]
-    write(section_text(text, anchor) or text)
+    if anchor and not (text := section_text(text, anchor)):
+        refuse(f"the page {name} has no section {anchor}; leave out #{anchor} to read all of it")
+    write(text)

@@ -318,6 +318,11 @@ class Backfills(Asking):
 class Backups(Kind["types.BackupRequest", "types.BackupRequestPatch", "types.Backup"]):
     """Backups: see the methods."""
 
+    def list_folders(self) -> types.BackupFolders:
+        """List the directories in which this node may store backups and cold storage."""
+        found: types.BackupFolders = self._asks("GET", "/api/v1/backups/-/folders")
+        return found
+
     def list_states(self) -> types.BackupStates:
         """Show the status of all backups."""
         found: types.BackupStates = self._asks("GET", "/api/v1/backups/-/status")
@@ -1254,20 +1259,28 @@ class Findings(Asking):
     """Findings: see the methods."""
 
     def list(
-        self, *, state: str | None = None, job_id: str | None = None, limit: int | None = None
+        self,
+        *,
+        state: str | None = None,
+        job_id: str | None = None,
+        limit: int | None = None,
+        type: Literal["slowdown", "speedup", "failures", "irregular", "outlier"] | None = None,
+        sort: Literal["newest", "longest"] | None = None,
     ) -> Pages[types.Finding, types.Findings]:
-        """List the retained anomalies, newest first.
+        """List the retained anomalies, by default the newest first.
 
         Args:
             state: Only anomalies in these states, separated by commas: open, acknowledged, muted
                 or resolved.
             job_id: Only anomalies of this job, given by ID or namespace/name.
             limit: Maximum number of rows to return.
+            type: Only anomalies of this type.
+            sort: `longest` lists long-lasting anomalies first, and resolved ones last.
         """
         return Pages(
             self._asks,
             "/api/v1/findings",
-            {"state": state, "job_id": job_id, "limit": limit},
+            {"state": state, "job_id": job_id, "limit": limit, "type": type, "sort": sort},
             "findings",
         )
 
@@ -1842,6 +1855,7 @@ class Jobs(Asking):
         *,
         namespace: str | None = None,
         enabled: bool | None = None,
+        failing: bool | None = None,
         tag: Sequence[str] | None = None,
         q: str | None = None,
         sort: Literal[
@@ -1861,6 +1875,8 @@ class Jobs(Asking):
         """List jobs with optional filters. The default order is by namespace and name.
 
         Args:
+            failing: Only enabled jobs that have not succeeded since their latest failed run. If
+                false, only the other jobs.
             tag: Only jobs with this tag, as `key:value` or `key`. Repeat to require several tags.
             q: Only jobs with these words in their name, description, URL or tags.
             recent: Add this many `recent_runs`, and the schedule description `words`, to each job.
@@ -1872,6 +1888,7 @@ class Jobs(Asking):
             {
                 "namespace": namespace,
                 "enabled": enabled,
+                "failing": failing,
                 "tag": tag,
                 "q": q,
                 "sort": sort,
@@ -2943,15 +2960,25 @@ class Workflows(Asking):
         return found
 
     def list_runs(
-        self, ref: str, *, status: Sequence[str] | None = None, limit: int | None = None
+        self,
+        ref: str,
+        *,
+        status: Sequence[str] | None = None,
+        limit: int | None = None,
+        steps: bool | None = None,
     ) -> Pages[types.WorkflowRun, types.WorkflowRuns]:
         """List the runs of a workflow, newest first.
 
         Args:
             limit: Maximum number of rows to return.
+            steps: Include `node_states`, without outputs, attempts and workers. After 50,000 steps
+                and fan-out entries, the remaining runs are listed without it.
         """
         return Pages(
-            self._asks, f"/api/v1/workflows/{ref}/runs", {"status": status, "limit": limit}, "runs"
+            self._asks,
+            f"/api/v1/workflows/{ref}/runs",
+            {"status": status, "limit": limit, "steps": steps},
+            "runs",
         )
 
     def trigger(
@@ -3385,6 +3412,20 @@ class Calls(Asking):
     def list_protocols(self) -> types.Protocols:
         """List the protocols that jobs can use besides HTTP and reports, with option schemas."""
         found: types.Protocols = self._asks("GET", "/api/v1/protocols")
+        return found
+
+    def list_recommendations(self, *, namespace: str | None = None) -> types.RankedRecommendations:
+        """List schedule and retry recommendations across jobs, the largest gain first.
+
+        The runs of the last 90 days are screened, and the 25 most promising jobs are analyzed. The
+        analysis of a job version is reused for up to five minutes.
+
+        Args:
+            namespace: Only jobs in this namespace.
+        """
+        found: types.RankedRecommendations = self._asks(
+            "GET", "/api/v1/recommendations", {"namespace": namespace}
+        )
         return found
 
     def list_risks(

@@ -114,6 +114,18 @@ class AppliedJob(TypedDict):
     cost: NotRequired[PlannedCost | None]
 
 
+class AppliedRecommendation(TypedDict):
+    """An applied recommendation that is still the newest version of its job."""
+
+    job_id: str
+    job_name: str
+    namespace: str
+    version: int
+    at: str
+    by: str
+    reason: str
+
+
 class ApplyRequest(TypedDict):
     """The desired state of several jobs, each identified by namespace and name."""
 
@@ -426,6 +438,13 @@ class Backup(TypedDict):
     """A free-text description."""
 
 
+class BackupFolders(TypedDict):
+    """The directories in which a node may store backups and cold storage."""
+
+    folders: list[str]
+    """The setting `cluster.backup_folders`, with symbolic links resolved."""
+
+
 class BackupRequest(TypedDict):
     """See BackupRequest."""
 
@@ -698,6 +717,16 @@ class BatchJobEnd(TypedDict):
     p50: str
     p90: str
     fires: int
+    runs: NotRequired[list[BatchRun]]
+    """The job's last 50 runs, except those that are likely to be skipped."""
+
+
+class BatchRun(TypedDict):
+    """The median start of one run in a batch, and its median and 90th percentile finish."""
+
+    begins: str
+    p50: str
+    p90: str
 
 
 class Bin(TypedDict):
@@ -2755,7 +2784,7 @@ class EditedJob(TypedDict):
     """Start window (jitter): the job may start up to this long after its fire time."""
     window_start: NotRequired[Literal["drawn", "fixed"]]
     """When in its window the job starts: at a random moment for each fire time (drawn), or at
-    the fire time unless `chronosctl balance` moves it (fixed).
+    the fire time unless `chronosctl insight recommend balance` moves it (fixed).
     """
     enabled: NotRequired[bool]
     """Whether the job runs on its schedule."""
@@ -3238,6 +3267,25 @@ class ExplainedSchedule(TypedDict):
     preview: Preview
 
 
+class FailingJob(TypedDict):
+    """An enabled job that has not succeeded since its latest failed run."""
+
+    job_id: str
+    job_name: str
+    namespace: str
+    status: Literal["failing"]
+    count: int
+    """The number of consecutive failed runs."""
+    last_at: str
+    """When the latest failed run ended."""
+    execution_id: str
+    """The latest failed run. Empty if it is not in this node's history."""
+    reason: str
+    """The error of that run."""
+    error_line: str
+    """The line of that run's output that most likely explains the error."""
+
+
 class FieldChange(TypedDict):
     """A field whose value in the import file differs from its value in the existing job."""
 
@@ -3269,6 +3317,10 @@ class Finding(TypedDict):
     detector: str
     title: str
     explanation: str
+    type: NotRequired[Literal["slowdown", "speedup", "failures", "irregular", "outlier"]]
+    """What is unusual: a lasting slowdown or speedup, failures, irregular gaps between runs, or
+    single outliers.
+    """
     signal: Literal["duration", "failures", "cadence", "mixed"]
     state: Literal["open", "acknowledged", "muted", "resolved"]
     first_at: str
@@ -3286,7 +3338,7 @@ class Finding(TypedDict):
 
 
 class Findings(TypedDict):
-    """A page of anomalies, newest first."""
+    """A page of anomalies."""
 
     findings: list[Finding]
     total: int
@@ -3885,7 +3937,7 @@ class Job(TypedDict):
     """Start window (jitter): the job may start up to this long after its fire time."""
     window_start: NotRequired[Literal["drawn", "fixed"]]
     """When in its window the job starts: at a random moment for each fire time (drawn), or at
-    the fire time unless `chronosctl balance` moves it (fixed).
+    the fire time unless `chronosctl insight recommend balance` moves it (fixed).
     """
     enabled: NotRequired[bool]
     """Whether the job runs on its schedule."""
@@ -3994,7 +4046,7 @@ class JobDocument(TypedDict):
     """Start window (jitter): the job may start up to this long after its fire time."""
     window_start: NotRequired[Literal["drawn", "fixed"]]
     """When in its window the job starts: at a random moment for each fire time (drawn), or at
-    the fire time unless `chronosctl balance` moves it (fixed).
+    the fire time unless `chronosctl insight recommend balance` moves it (fixed).
     """
     enabled: NotRequired[bool]
     """Whether the job runs on its schedule."""
@@ -4109,7 +4161,7 @@ class JobOptions(TypedDict):
     """Start window (jitter): the job may start up to this long after its fire time."""
     window_start: NotRequired[Literal["drawn", "fixed"]]
     """When in its window the job starts: at a random moment for each fire time (drawn), or at
-    the fire time unless `chronosctl balance` moves it (fixed).
+    the fire time unless `chronosctl insight recommend balance` moves it (fixed).
     """
 
 
@@ -4587,7 +4639,7 @@ class ListedJob(TypedDict):
     """Start window (jitter): the job may start up to this long after its fire time."""
     window_start: NotRequired[Literal["drawn", "fixed"]]
     """When in its window the job starts: at a random moment for each fire time (drawn), or at
-    the fire time unless `chronosctl balance` moves it (fixed).
+    the fire time unless `chronosctl insight recommend balance` moves it (fixed).
     """
     enabled: NotRequired[bool]
     """Whether the job runs on its schedule."""
@@ -5108,6 +5160,10 @@ class Overview(TypedDict):
     lateness_ms: dict[str, float | None]
     series: list[dict[str, Any]]
     attention: list[dict[str, Any]]
+    failing: NotRequired[list[FailingJob]]
+    """Up to 8 jobs that are failing now, regardless of the window, latest first."""
+    failing_total: NotRequired[int]
+    """The number of jobs that are failing now."""
     up_next: list[dict[str, Any]]
     timeline: list[dict[str, Any]]
     jobs_total: int
@@ -5435,7 +5491,7 @@ class Plugin(TypedDict):
     """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     module: str
-    """The SHA-256 digest of the module that `chronosctl plugin add` uploads."""
+    """The SHA-256 digest of the module that `chronosctl config plugin add` uploads."""
     namespaces: NotRequired[list[str]]
     """The namespaces to whose jobs the plugin applies. If empty, all namespaces."""
     jobs: NotRequired[list[str]]
@@ -5490,7 +5546,7 @@ class PluginRequest(TypedDict):
 
     name: str
     module: str
-    """The SHA-256 digest of the module that `chronosctl plugin add` uploads."""
+    """The SHA-256 digest of the module that `chronosctl config plugin add` uploads."""
     namespaces: NotRequired[list[str]]
     """The namespaces to whose jobs the plugin applies. If empty, all namespaces."""
     jobs: NotRequired[list[str]]
@@ -5834,6 +5890,10 @@ class Protocols(TypedDict):
     """The protocols that this node supports in addition to HTTP and reports."""
 
     protocols: list[ProtocolOfJobs]
+    command_modes: list[str]
+    """The modes in which this node may run commands itself."""
+    has_container_engine: bool
+    """Whether this node may run containers on its own machine."""
 
 
 class PublishedPrice(TypedDict):
@@ -6013,6 +6073,37 @@ class RabbitMqPatch(TypedDict):
     expiration: NotRequired[str | None]
 
 
+class RankedRecommendation(TypedDict):
+    """One recommended change to a version of a job.
+
+    `part` names the field that is set, and is the `part` with which the change is applied.
+    """
+
+    job_id: str
+    job_name: str
+    namespace: str
+    version: int
+    enabled: bool
+    runs: int
+    part: Literal["schedule", "retry"]
+    reason: str
+    gain: RecommendationGain
+    schedule: RecommendedSchedule | None
+    retry: RecommendedRetries | None
+
+
+class RankedRecommendations(TypedDict):
+    """Recommendations across jobs, ranked by the failed runs, then the time and retries saved."""
+
+    recommendations: list[RankedRecommendation]
+    analyzed: int
+    """Number of jobs that were analyzed in full."""
+    truncated: bool
+    """Whether more jobs may have a recommendation than were analyzed."""
+    applied: list[AppliedRecommendation]
+    """The latest 25 applied recommendations that can still be undone."""
+
+
 class Rate(TypedDict):
     """See Rate."""
 
@@ -6035,8 +6126,8 @@ class Rate(TypedDict):
     protocols: NotRequired[list[str]]
     """Apply the prices only to jobs with these protocols, such as container."""
     service: NotRequired[str]
-    """The service whose published prices apply, such as aws/lambda; see `chronosctl cost
-    prices`. Prices set in the other fields override them.
+    """The service whose published prices apply, such as aws/lambda; see `chronosctl insight
+    cost prices`. Prices set in the other fields override them.
     """
     cpus: NotRequired[float]
     """The number of CPUs assumed for a run if its job specifies none."""
@@ -6086,8 +6177,8 @@ class RateRequest(TypedDict):
     protocols: NotRequired[list[str]]
     """Apply the prices only to jobs with these protocols, such as container."""
     service: NotRequired[str]
-    """The service whose published prices apply, such as aws/lambda; see `chronosctl cost
-    prices`. Prices set in the other fields override them.
+    """The service whose published prices apply, such as aws/lambda; see `chronosctl insight
+    cost prices`. Prices set in the other fields override them.
     """
     cpus: NotRequired[float]
     """The number of CPUs assumed for a run if its job specifies none."""
@@ -6158,6 +6249,18 @@ class RecentRun(TypedDict):
     failed: bool
 
 
+class RecommendationGain(TypedDict):
+    """The estimated failed runs, milliseconds and retries that a change saves in 30 days.
+
+    `time_ms` is the time from the scheduled time to the end of a run, summed over all runs. A
+    negative value is a cost of the change.
+    """
+
+    failures: int
+    time_ms: int
+    retries: int
+
+
 class Recommendations(TypedDict):
     """All recommendations derived from a job's run history.
 
@@ -6179,6 +6282,32 @@ class Recommendations(TypedDict):
     backtest: AdviceBackTest | None
     next_today: list[dict[str, str]]
     next_suggested: list[dict[str, str]]
+
+
+class RecommendedRetries(TypedDict):
+    """A recommended retry policy, with the results of each attempt as evidence.
+
+    `attempts` counts how often each retry was `tried`, and how often it succeeded (`cured`).
+    """
+
+    current: RetryPolicy
+    suggested: RetryPolicy
+    attempts: list[dict[str, int]]
+
+
+class RecommendedSchedule(TypedDict):
+    """A recommended schedule, with the job's results in each hour of the day as evidence.
+
+    Hours are in `timezone`. `tested_runs` is the number of later runs on which it was verified.
+    """
+
+    current: str
+    suggested: str
+    timezone: str
+    removed_hours: list[int]
+    added_hours: list[int]
+    hours: list[TimeSlot]
+    tested_runs: int
 
 
 class Redis(TypedDict):
@@ -9721,7 +9850,7 @@ class Workflow(TypedDict):
     """Start window (jitter): the job may start up to this long after its fire time."""
     window_start: NotRequired[Literal["drawn", "fixed"]]
     """When in its window the job starts: at a random moment for each fire time (drawn), or at
-    the fire time unless `chronosctl balance` moves it (fixed).
+    the fire time unless `chronosctl insight recommend balance` moves it (fixed).
     """
     enabled: NotRequired[bool]
     """Whether the job runs on its schedule."""
@@ -9823,7 +9952,7 @@ class WorkflowDocument(TypedDict):
     """Start window (jitter): the job may start up to this long after its fire time."""
     window_start: NotRequired[Literal["drawn", "fixed"]]
     """When in its window the job starts: at a random moment for each fire time (drawn), or at
-    the fire time unless `chronosctl balance` moves it (fixed).
+    the fire time unless `chronosctl insight recommend balance` moves it (fixed).
     """
     enabled: NotRequired[bool]
     """Whether the job runs on its schedule."""

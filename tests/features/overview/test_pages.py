@@ -190,7 +190,7 @@ def test_a_selected_day_links_to_its_timeline_and_runs(module_pages: Pages) -> N
     named(at.date_input, "Day").set_value(date.fromisoformat(DAY)).run(timeout=30)
     assert "5 runs, 3 failed" in texts(at)
     press(at, "Timeline of that day")
-    press(open_calendar(module_pages, calendar_day=DAY), "Executions that ended")
+    press(open_calendar(module_pages, calendar_day=DAY), "Runs that ended")
     since, until = moment("00:00"), f"{YEAR}-11-26T00:00:00+00:00"
     assert module_pages.went == [
         ("timeline", {"timeline_from": since, "timeline_to": until}),
