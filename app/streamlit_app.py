@@ -20,7 +20,7 @@ from app.config.environment import has_node_url  # noqa: E402  # as above
 from app.console import cookie, rooms, sso  # noqa: E402  # as above
 from app.console.address import console_url  # noqa: E402  # as above
 from app.console.changes import PATH, changes  # noqa: E402  # as above
-from app.console.embedded import EmbeddedNode  # noqa: E402  # as above
+from app.console.embedded import EmbeddedNode, print_notice  # noqa: E402  # as above
 from app.console.guard_policy import ConsolePolicy, logged_response  # noqa: E402  # as above
 from app.console.page_switch import drop_stale_fragment_reruns  # noqa: E402  # as above
 from app.request_guard.middleware import RequestGuard  # noqa: E402  # as above
@@ -30,6 +30,7 @@ from app.request_guard.middleware import RequestGuard  # noqa: E402  # as above
 async def lifespan(_: object) -> AsyncIterator[None]:
     """Run an embedded node alongside the console, unless CHRONOS_URL is set."""
     if has_node_url():
+        print_notice("CHRONOS_URL is set, so the console uses that node and starts none of its own")
         yield
         return
     node = EmbeddedNode(ROOT, console_url())

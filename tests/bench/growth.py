@@ -1,7 +1,7 @@
 """Benchmark of how lateness, memory and CPU time grow with the number of jobs.
 
-At each size, 100 jobs fire every second and the others are not due. The benchmark also writes the
-plot used in the documentation.
+At each size, 100 jobs fire every second and the others are not due. The benchmark also writes a
+plot to `data/var/growth.svg`.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from tests.kit.cluster import ROOT, cluster
 
 FIRING: Final = 100
 SPAN_S: Final = 15
-PLOT: Final = ROOT / "docs" / "images" / "growth.svg"
+PLOT: Final = ROOT / "data" / "var" / "growth.svg"
 
 
 def growth(sizes: Sequence[int]) -> Iterator[Row]:
@@ -59,4 +59,5 @@ def growth(sizes: Sequence[int]) -> Iterator[Row]:
                     Panel("Resident memory", "MiB", [memory]),
                     Panel("Processor time per 1,000 fires", "s", [cpu]),
                 ]
+                PLOT.parent.mkdir(parents=True, exist_ok=True)
                 PLOT.write_text(render_svg("jobs held", sizes[: len(cpu)], panels))

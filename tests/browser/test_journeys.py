@@ -291,12 +291,13 @@ def test_imported_log_shows_its_anomalies(
     idle(page)
     page.locator("input[type=file]").set_input_files(str(file))
     page.get_by_role("button", name="Import", exact=True).click()
-    expect(page.get_by_role("link", name="Runs").last).to_be_visible()
+    expect(page.get_by_role("main").get_by_role("link", name="Runs")).to_be_visible()
     wait_for(
         lambda: node.request("GET", "/api/v1/findings?state=open")["total"], 240, "it is judged"
     )
 
-    page.get_by_role("link", name="Anomalies").first.click()
+    page.get_by_role("link", name="Insights").click()
+    page.get_by_role("link", name="Anomalies").click()
     page.wait_for_url("**/anomalies*")
     idle(page)
     expect(page.get_by_text("latest run unusual")).to_be_visible()

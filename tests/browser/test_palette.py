@@ -49,8 +49,7 @@ def test_palette_finds_a_failed_run_and_a_modified_replay_succeeds(
     assert not accessibility_violations(page)
     run.click()
     expect(page.get_by_role("link", name="Open original run")).to_be_visible()
-    facts = page.get_by_test_id("stTableStyledTable").first
-    expect(facts.get_by_text("success", exact=True)).to_be_visible()
+    expect(page.locator(".st-key-run_outcome")).to_contain_text("success")
     page.get_by_role("link", name="Open original run").click()
     expect(page.get_by_text("Reruns")).to_be_visible()
 

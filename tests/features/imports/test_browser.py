@@ -43,7 +43,7 @@ def test_history_file_is_dry_run_and_then_imported_only_once(
     dry.click()
     expect(page.get_by_text("Dry run: nothing was written")).to_be_visible()
     page.get_by_role("button", name="Import", exact=True).click()
-    expect(page.get_by_role("link", name="Runs").last).to_be_visible()
+    expect(page.get_by_role("main").get_by_role("link", name="Runs")).to_be_visible()
     idle(page)
     assert not accessibility_violations(page)
 
