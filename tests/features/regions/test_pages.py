@@ -80,7 +80,7 @@ def test_jobs_are_filtered_and_paginated(
 
 def test_without_regions_the_page_shows_setup_instructions(pages: Pages) -> None:
     at = pages.open("regions.regions")
-    assert "chronosctl region set" in texts(at)
+    assert "chronosctl cluster region set" in texts(at)
     assert not at.selectbox, "there is no job list to filter"
 
 
