@@ -302,9 +302,9 @@ class Exporter:
         if now - self._jobs_at < max(wait_us, JOBS_PAUSE_FACTOR * self._jobs_took_us):
             return
         patience_us = min(JOBS_PAUSE_FACTOR * self._jobs_took_us, JOBS_PATIENCE_US_MAX)
-        deferrals_max = patience_us // (self._interval_s * SECOND_US) + (
-            changes == self._job_changes
-        )
+        deferrals_max = patience_us // (self._interval_s * SECOND_US)
+        if changes == self._job_changes:  # only runs changed the jobs, which is less urgent
+            deferrals_max += 1
         if is_busy and self._jobs_deferrals < deferrals_max:
             self._jobs_deferrals += 1
             return
