@@ -91,7 +91,7 @@ BENCHES: dict[str, Callable[[bool], Iterator[Row]]] = {
     "growth": lambda _quick: growth((100, 1_000, 10_000, 100_000, 1_000_000)),
     "scale": lambda _quick: scale(),
     "search": lambda quick: search(10_000 if quick else 100_000),
-    "told": lambda quick: (
+    "notifications": lambda quick: (
         notification_latency(1_000, 100) if quick else notification_latency(100_000, 1_000)
     ),
     "webhooks": lambda quick: webhooks(1_000 if quick else 10_000),
@@ -126,7 +126,7 @@ SLOW = {
     "search",
     "shares",
     "sources",
-    "told",
+    "notifications",
     "traces",
     "workers",
 }

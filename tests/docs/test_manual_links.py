@@ -7,8 +7,11 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 
+from typer.testing import CliRunner
+
 from app import manual_links
 from app.api.problems import STATUS
+from app.cli.main import app
 from app.features.search.manual import pages, section_text
 from app.manual_links import ALARMS, ERRORS, OTHER_ALARMS, alarm_topic, error_topic
 from app.node.control import HELD
@@ -80,3 +83,11 @@ def test_errors_are_recognized_by_code_and_message() -> None:
     message = explain(ModuleNotFoundError(name="redis")) or ""
     assert error_topic("STORE_ERROR", message) == manual_links.MISSING_EXTRA
     assert error_topic("VALIDATION_ERROR", "", [{"field": "name"}]) == ""
+
+
+def test_chronosctl_prints_a_section_and_refuses_an_unknown_one() -> None:
+    found = CliRunner().invoke(app, ["docs", OTHER_ALARMS])
+    assert (found.exit_code, found.stdout.splitlines()[0]) == (0, "## Alarms")
+    missing = CliRunner().invoke(app, ["docs", "operations/troubleshooting#nope"])
+    assert (missing.exit_code, missing.stdout) == (1, "")
+    assert "has no section nope" in missing.stderr
