@@ -23,6 +23,8 @@ CLOCKS = ("mine", "job", "UTC")
 """The choices of time zone for displayed times: the user's, the job's or UTC."""
 DEFAULT = "default"
 """The namespace that is used when none is specified."""
+NAMESPACE_KEY = "ns"
+"""The URL parameter and session state key of the namespace switcher."""
 CLIENTS_MAX = 500
 TOKEN = "_token"  # a session state key
 WHO = "_who"
@@ -56,6 +58,11 @@ class Console:
         name = str(st.session_state.get(WHO, {}).get("name", ANONYMOUS))
         return "" if name == ANONYMOUS else name
 
+    @property
+    def namespace(self) -> str:
+        """The namespace that the user chose in the sidebar, or "" for all namespaces."""
+        return str(st.session_state.get(NAMESPACE_KEY, st.query_params.get(NAMESPACE_KEY)) or "")
+
     def may(self, permission: str, namespace: str = "") -> bool:
         """Return whether the user has a permission in a namespace, or in any if none is given.
 
@@ -72,8 +79,9 @@ class Console:
 
     def default_namespace_for(self, permission: str) -> str:
         """Suggest a namespace for a new resource: one in which the user has the permission."""
-        if self.may(permission, DEFAULT):
-            return DEFAULT
+        for namespace in filter(None, (self.namespace, DEFAULT)):
+            if self.may(permission, namespace):
+                return namespace
         scope = st.session_state[WHO]["permissions"].get(permission) or {}
         return next(iter(scope.get("namespaces") or ()), DEFAULT)
 
