@@ -67,9 +67,10 @@ def rows_to_skip(
 Offset = Annotated[int, Depends(rows_to_skip)]
 
 
-def services_of(request: Request) -> Services:
-    """Return the node's services, limited to what the request's caller may see and do."""
-    services: Services = request.app.state.visible.scoped_to(access_of(actor_of(request)))
+def services_of(request: Request, namespace: str | None = None) -> Services:
+    """Return the node's services, limited to what the caller may see and do, and to `namespace`."""
+    access = access_of(actor_of(request))
+    services: Services = request.app.state.visible.scoped_to(access, namespace or "")
     return services
 
 

@@ -100,6 +100,10 @@ class Access:
             else namespaces.within(self._within.where_unconditional(permission))
         )
 
+    def limited_to(self, namespace: str) -> Access:
+        """Return the part of this access that applies in one namespace."""
+        return Access([Grant(("*",), NamespaceSet(frozenset({namespace})))], within=self)
+
     def has_same_grants(self, other: Access) -> bool:
         """Return whether another access has the same grants and the same upper bound."""
         return self is other or self._definition() == other._definition()

@@ -28,26 +28,32 @@ class ServiceScopes:
     def __init__(self, services: Services):
         self.unscoped = services
         self._jobs = VisibleJobCache(services.view)
-        self._cache: OrderedDict[int, tuple[Access, Services]] = OrderedDict()
+        self._cache: OrderedDict[tuple[int, str], tuple[Access, Services]] = OrderedDict()
 
-    def scoped_to(self, access: Access) -> Services:
-        """Return the services as a caller with these permissions may see them."""
-        visibility = visibility_of(access)
-        if visibility == FULL_VISIBILITY and access.is_full:
+    def scoped_to(self, access: Access, namespace: str = "") -> Services:
+        """Return the services as a caller with these permissions may see them.
+
+        With `namespace`, they show only what the caller may see in that namespace.
+        """
+        if not namespace and visibility_of(access) == FULL_VISIBILITY and access.is_full:
             return self.unscoped
-        _, scoped = self._cache.pop(id(access), (None, None))
+        key = id(access), namespace
+        _, scoped = self._cache.pop(key, (None, None))
         if scoped is None:
-            whole = self.unscoped
-            history = VisibleHistory(whole.history, visibility)
-            scoped = replace(
-                whole,
-                access=access,
-                view=VisibleView(whole.view, access, self._jobs),
-                history=history,
-                queries=Queries(history),
-                sandbox=VisibleSandbox(whole.sandbox, visibility),
-            )
-        self._cache[id(access)] = access, scoped
+            scoped = self._scope(access.limited_to(namespace) if namespace else access)
+        self._cache[key] = access, scoped
         if len(self._cache) > CACHED_SCOPES_MAX:
             self._cache.popitem(last=False)
         return scoped
+
+    def _scope(self, access: Access) -> Services:
+        whole, visibility = self.unscoped, visibility_of(access)
+        history = VisibleHistory(whole.history, visibility)
+        return replace(
+            whole,
+            access=access,
+            view=VisibleView(whole.view, access, self._jobs),
+            history=history,
+            queries=Queries(history),
+            sandbox=VisibleSandbox(whole.sandbox, visibility),
+        )

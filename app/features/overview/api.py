@@ -38,9 +38,12 @@ async def overview(
             )
         ),
     ] = True,
+    namespace: Annotated[
+        str | None, Query(description="Only the jobs and runs of this namespace.")
+    ] = None,
 ) -> Reply[Overview]:
     """Summarize the cluster's runs in a window that ends now, from 1m to 31d long."""
-    services = services_of(request)
+    services = services_of(request, namespace)
     view = services.view
     span = window_us(window)
     now = services.clock.now_us()

@@ -3453,15 +3453,22 @@ class AsyncCalls(AsyncAsking):
         return found
 
     async def overview(
-        self, *, window: str | None = None, timeline: bool | None = None
+        self,
+        *,
+        window: str | None = None,
+        timeline: bool | None = None,
+        namespace: str | None = None,
     ) -> types.Overview:
         """Summarize the cluster's runs in a window that ends now, from 1m to 31d long.
 
         Args:
             timeline: Include the latest runs of the busiest jobs. If false, that list is empty.
+            namespace: Only the jobs and runs of this namespace.
         """
         found: types.Overview = await self._asks(
-            "GET", "/api/v1/overview", {"window": window, "timeline": timeline}
+            "GET",
+            "/api/v1/overview",
+            {"window": window, "timeline": timeline, "namespace": namespace},
         )
         return found
 

@@ -10,6 +10,7 @@ import pytest
 
 from app.features.overview import timeline_api as route
 from engine.core.clock import rfc3339, to_datetime
+from engine.model.runs.execution import AttemptOutcome
 from tests.kit.door import Door
 
 JOB = {
@@ -174,3 +175,20 @@ async def test_invalid_calendar_parameters_are_rejected(
     response = await client.get("/api/v1/calendar", params=params)
     assert response.status_code == 400
     assert response.json()["error"]["details"][0]["field"] == field
+
+
+async def test_the_overview_of_a_namespace_has_only_its_jobs_and_runs(
+    door: Door, client: httpx.AsyncClient
+) -> None:
+    for namespace in ("billing", "shop"):
+        await create(client, namespace=namespace, retry_policy={"max_attempts": 1})
+        run = await trigger(client, f"{namespace}/nightly")
+        door.begin(run)
+        door.finish(run, AttemptOutcome.FAILED)
+    await trigger(client, "shop/nightly")
+    assert door.history.wait_for(door.store.index, 120)
+    for namespace, count, pending in (("", 2, 1), ("billing", 1, 0), ("it's unused", 0, 0)):
+        response = await client.get("/api/v1/overview", params={"namespace": namespace})
+        data = response.json()["data"]
+        totals = data["jobs_total"], data["failing_total"], data["counts"]["failed"]
+        assert (*totals, len(data["up_next"]), data["pending"]) == (*[count] * 4, pending)
