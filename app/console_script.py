@@ -10,7 +10,7 @@ import streamlit as st
 
 from app.client.errors import ApiError, Unreachable
 from app.console.login import (
-    account_menu,
+    account_controls,
     has_session_expired,
     is_authenticated,
     login_page,
@@ -18,6 +18,7 @@ from app.console.login import (
     sync_session_cookie,
 )
 from app.console.menu import Menu
+from app.console.namespace_switcher import namespace_switcher, show_chosen_namespace
 from app.console.navigation import ConsolePage, find_pages
 from app.console.session import Console, connect, show_error, sync_browser_url
 from app.console.together.presence import show_presence
@@ -56,28 +57,38 @@ def main() -> None:
     menu = Menu(console, discovered, targets, current)
     with st.sidebar:
         palette(console)
+        namespace_switcher(console)
         menu.show_entries()
-        console.choose_zone()
-        account_menu(console)
-        if "manual" in targets:
-            st.page_link(targets["manual"], width="stretch")
+        user_menu(console, targets.get("manual"))
         sidebar_footer(console)
         install_back_button_handler()
     st.html(STYLE)
     console.show_flash()
     sync_browser_url(chosen.url_path)
     show_presence(chosen.url_path, st.query_params)
+    show_chosen_namespace(console)
     menu.show_tabs()
     chosen.run()
 
 
-def draw(one: ConsolePage, console: Console) -> None:
+def user_menu(console: Console, manual: Any) -> None:
+    """Show the menu that has the time zone, the manual and the account."""
+    label = plain(console.person) or "Manual and options"
+    icon = ":material/person:" if console.person else ":material/tune:"
+    with st.popover(label, icon=icon, width="stretch", key="person"):
+        if manual:
+            st.page_link(manual, width="stretch")
+        console.choose_zone()
+        account_controls(console)
+
+
+def draw(entry: ConsolePage, console: Console) -> None:
     """Render a console page, or the reason why it cannot be shown."""
     try:
-        if console.may(one.page.needs):
-            one.render(console)
+        if console.may(entry.page.needs):
+            entry.render(console)
         else:
-            show_missing_permission(one.page, console)
+            show_missing_permission(entry.page, console)
     except Unreachable as error:
         unreachable(error)
     except ApiError as error:

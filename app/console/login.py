@@ -1,4 +1,4 @@
-"""The console's login page, and the account menu in the sidebar."""
+"""The console's login page, and the account controls in the sidebar."""
 
 from __future__ import annotations
 
@@ -11,7 +11,6 @@ from app.client.errors import ApiError, Unreachable
 from app.config.environment import client_environment
 from app.console.page import Page
 from app.console.session import TOKEN, WHO, Console, show_failure
-from app.console.widgets.format import plain
 from app.console.widgets.layout import not_permitted
 from app.console.widgets.provider import provider_login_button
 
@@ -77,33 +76,31 @@ def login_page(console: Console) -> None:
         provider_login_button(console)
 
 
-def account_menu(console: Console) -> None:
-    """Show the logged-in user's name, with controls to log out or change the password."""
-    name = console.person
-    if not name:
+def account_controls(console: Console) -> None:
+    """Show the logged-in user's controls for logging out and changing the password."""
+    if not console.person:
         return
     if client_environment()[1] is not None:
-        st.caption(f":material/key: {plain(name)}")
+        st.caption(":material/key: The console uses an API key, so you cannot log out.")
         return
-    with st.popover(plain(name), icon=":material/person:", width="stretch", key="person"):
-        if st.button("Log out", icon=":material/logout:", width="stretch"):
-            _log_out(console, everywhere=False)
-        about = "Also ends your sessions in other browsers and in chronosctl"
-        if st.button("Log out everywhere", width="stretch", help=about):
-            _log_out(console, everywhere=True)
-        with st.form("own_password", border=False, clear_on_submit=True):
-            old = st.text_input("Password", type="password", autocomplete="current-password")
-            new = st.text_input("New password", type="password", autocomplete="new-password")
-            submitted = st.form_submit_button("Change password", width="stretch")
-        if submitted:
-            change: types.NewPassword = {"password": new}
-            if old:
-                change["old_password"] = old
-            changed = console.attempt(lambda: console.client.users.set_password(name, change))
-            if changed is not None:
-                _set_session_token(changed["token"])
-                console.flash("Your password has been changed")
-                st.rerun()
+    if st.button("Log out", icon=":material/logout:", width="stretch"):
+        _log_out(console, everywhere=False)
+    about = "Also ends your sessions in other browsers and in chronosctl"
+    if st.button("Log out everywhere", width="stretch", help=about):
+        _log_out(console, everywhere=True)
+    with st.form("own_password", border=False, clear_on_submit=True):
+        old = st.text_input("Password", type="password", autocomplete="current-password")
+        new = st.text_input("New password", type="password", autocomplete="new-password")
+        submitted = st.form_submit_button("Change password", width="stretch")
+    if submitted:
+        change: types.NewPassword = {"password": new}
+        if old:
+            change["old_password"] = old
+        changed = console.attempt(lambda: console.client.users.set_password(console.person, change))
+        if changed is not None:
+            _set_session_token(changed["token"])
+            console.flash("Your password has been changed")
+            st.rerun()
 
 
 def show_missing_permission(page: Page, console: Console) -> None:

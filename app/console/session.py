@@ -25,6 +25,8 @@ DEFAULT = "default"
 """The namespace that is used when none is specified."""
 NAMESPACE_KEY = "ns"
 """The URL parameter and session state key of the namespace switcher."""
+NAMESPACE_LIST = "_namespaces"
+"""Session state key for the switcher's choices, which any write may change."""
 CLIENTS_MAX = 500
 TOKEN = "_token"  # a session state key
 WHO = "_who"
@@ -88,7 +90,7 @@ class Console:
     def choose_zone(self) -> None:
         """Show the time zone selector. The choice is stored in the URL and the session."""
         choice = st.segmented_control(
-            "Times",
+            "Time zone",
             CLOCKS,
             default="mine",
             key="zone",
@@ -189,6 +191,7 @@ class Console:
             except (ApiError, Unreachable) as error:
                 show_failure(error)
                 return None
+        st.session_state.pop(NAMESPACE_LIST, None)
         if success or warnings:
             self.flash_with_warnings(success, warnings)
         return result

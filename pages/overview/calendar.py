@@ -76,14 +76,11 @@ def _filters(console: Console, today: date) -> dict[str, Any]:
         job = job_choice(
             console, key="calendar_job", bind="query-params", placeholder="any", width=240
         )
-        namespace = st.text_input(
-            "Namespace", key="calendar_namespace", bind="query-params", width=160
-        )
     return {
         "year": year,
         "zone": zone or console.zone,
         "job_id": job or None,
-        "namespace": namespace or None,
+        "namespace": console.namespace or None,
     }
 
 

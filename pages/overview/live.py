@@ -67,7 +67,7 @@ def render(console: Console) -> None:
     with header("Live", f"events as they happen, newest first · times in {console.zone}"):
         clear = st.button("Clear", icon=":material/mop:")
         paused = st.toggle("Pause", key="live_pause", bind="query-params")
-    filters = _filters()
+    filters = _filters(console)
     feed: Feed | None = st.session_state.get(FEED)
     if feed is None or feed.filters != filters:
         feed = st.session_state[FEED] = Feed(filters)
@@ -77,7 +77,7 @@ def render(console: Console) -> None:
     st.fragment(run_every=None if paused else HEARTBEAT, key="live")(_feed)(console, feed, paused)
 
 
-def _filters() -> dict[str, Any]:
+def _filters(console: Console) -> dict[str, Any]:
     with st.container(horizontal=True, vertical_alignment="bottom", key="filters_live"):
         search = st.text_input(
             "Search",
@@ -86,13 +86,12 @@ def _filters() -> dict[str, Any]:
             placeholder="job, error or node",
             width=200,
         )
-        namespace = st.text_input("Namespace", key="live_namespace", bind="query-params", width=150)
         kinds = st.pills(
             "Kind", list(KINDS), selection_mode="multi", key="live_kind", bind="query-params"
         )
     return {
         "kind": ",".join(KINDS[kind] for kind in kinds) or None,
-        "namespace": namespace or None,
+        "namespace": console.namespace or None,
         "q": search or None,
     }
 

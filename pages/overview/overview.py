@@ -51,7 +51,7 @@ FEATURES: Final = {
 def render(console: Console) -> None:
     status = console.client.cluster.status()
     if not status["jobs_total"]:
-        with header("Welcome", "no jobs yet: three ways to get started"):
+        with header("Welcome", "There are no jobs yet. Choose a way to get started."):
             pass
         first_job(console)
         return
@@ -78,11 +78,15 @@ def _live(console: Console, window: str) -> None:
     redraw_on_changes("overview_changes", pace_s=pace_s)
     # the viewer's clock, only used for display, as in "2 min ago"
     now = datetime.now(UTC)  # noqa: TID251
+    namespace = console.namespace or None
     try:
-        data = console.client.overview(window=window, timeline=False)
+        data = console.client.overview(window=window, timeline=False, namespace=namespace)
         needs_attention(console, data, console.client.cluster.status().get("alarms", []), now)
         board = console.client.timeline(
-            since=(now - SPANS[window]).isoformat(), until=now.isoformat(), lanes=LANES_MAX
+            since=(now - SPANS[window]).isoformat(),
+            until=now.isoformat(),
+            lanes=LANES_MAX,
+            namespace=namespace,
         )
     except Unreachable as error:
         unreachable(error)

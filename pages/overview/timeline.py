@@ -54,7 +54,7 @@ def render(console: Console) -> None:
             required=True,
             on_change=_follow_now,
         )
-    filters = _filters()
+    filters = _filters(console)
     follow = chosen is None
     draw = st.fragment(run_every="10s" if follow else None, key="timeline_live")(_board)
     draw(console, chosen, WINDOWS[name or "1h"], filters)
@@ -85,13 +85,10 @@ def _show_window(since: datetime, until: datetime) -> None:
     st.rerun()
 
 
-def _filters() -> dict[str, Any]:
+def _filters(console: Console) -> dict[str, Any]:
     with st.container(horizontal=True, vertical_alignment="bottom", key="filters_timeline"):
         search = st.text_input(
             "Job", key="timeline_q", bind="query-params", placeholder="namespace/name", width=200
-        )
-        namespace = st.text_input(
-            "Namespace", key="timeline_namespace", bind="query-params", width=150
         )
         tag = st.text_input(
             "Tag", key="timeline_tag", bind="query-params", placeholder="team:data", width=150
@@ -113,7 +110,7 @@ def _filters() -> dict[str, Any]:
         )
     return {
         "q": search or None,
-        "namespace": namespace or None,
+        "namespace": console.namespace or None,
         "tag": [part.strip() for part in tag.split(",") if part.strip()] or None,
         "by": group_by or None,
         "status": ",".join(status) or None,

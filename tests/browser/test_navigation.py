@@ -8,7 +8,7 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from tests.browser.test_console import idle
-from tests.kit.cluster import Node
+from tests.kit.cluster import Node, job
 
 pytestmark = pytest.mark.browser
 
@@ -67,3 +67,23 @@ def test_the_menu_fits_on_one_screen_and_a_feature_gets_its_tab_once_used(
     tabs.get_by_role("button", name="More").click()
     page.get_by_role("link", name="Subscriptions").click()
     expect(tabs.get_by_role("link")).to_have_text(["Triggers", "Subscriptions", "Request bins"])
+
+
+def test_the_chosen_namespace_follows_the_user_from_page_to_page(
+    node: Node, console: str, page: Page
+) -> None:
+    for namespace in ("billing", "shop"):
+        document = job(f"{namespace}-report", f"{node.url}/echo", schedule="@yearly")
+        node.request("POST", "/api/v1/jobs", json=document | {"namespace": namespace})
+    page.goto(f"{console}/jobs?jobs_namespace=shop")  # a link from an earlier release
+    page.wait_for_url("**/jobs?ns=shop")
+    idle(page)
+    page.get_by_role("combobox", name="Namespace").click()
+    page.get_by_role("option", name="billing").click()
+    page.wait_for_url("**/jobs?ns=billing")
+    idle(page)
+    page.locator(".st-key-menu").get_by_role("link", name="Overview").click()
+    expect(page.locator(".st-key-card_up_next").get_by_role("row")).to_have_text(
+        [re.compile("billing-report")]
+    )
+    assert page.url.endswith("?ns=billing")

@@ -51,7 +51,8 @@ def job_choice(console: Console, *, key: str, **options: Any) -> str:
         key: the Streamlit key of the field.
         options: more arguments for `st.selectbox`.
     """
-    jobs = console.client.jobs.list(limit=JOBS_OFFERED).first()["jobs"]
+    namespace = console.namespace or None
+    jobs = console.client.jobs.list(limit=JOBS_OFFERED, namespace=namespace).first()["jobs"]
     chosen: str | None = st.selectbox(
         "Job",
         [f"{job['namespace']}/{job['name']}" for job in jobs],

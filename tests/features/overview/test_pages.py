@@ -135,7 +135,7 @@ def test_an_invalid_window_falls_back_to_the_current_time(
 
 
 def test_buttons_pan_zoom_and_return_to_the_current_time(module_pages: Pages) -> None:
-    at = module_pages.open("overview.timeline", **WINDOW, timeline_namespace="default")
+    at = module_pages.open("overview.timeline", **WINDOW, ns="default")
     for label, since, until in (
         ("Earlier", "13:30", "14:30"),
         ("Later", "14:00", "15:00"),
@@ -218,19 +218,17 @@ def test_a_year_without_runs_shows_a_notice(module_pages: Pages) -> None:
 
 def test_polling_adds_new_matching_events_until_a_filter_changes(module_pages: Pages) -> None:
     module_pages.client.jobs.trigger(create(module_pages, "polled/first"))
-    at = module_pages.open(
-        "overview.live", live_kind="jobs", live_namespace="polled", live_q="first"
-    )
+    at = module_pages.open("overview.live", live_kind="jobs", ns="polled", live_q="first")
     for ref in ("polled/unrelated", "polled/first-copy", "elsewhere/first"):
         create(module_pages, ref)
     assert column(at.run(timeout=30), "job") == ["first-copy", "first"]
-    named(at.text_input, "Namespace").set_value("elsewhere").run(timeout=30)
-    assert column(at, "namespace") == ["elsewhere"]
+    at.session_state["ns"] = "elsewhere"
+    assert column(at.run(timeout=30), "namespace") == ["elsewhere"]
 
 
 def test_pausing_stops_polling_and_keeps_the_table(module_pages: Pages) -> None:
     create(module_pages, "paused/first")
-    at = module_pages.open("overview.live", live_pause="true", live_namespace="paused")
+    at = module_pages.open("overview.live", live_pause="true", ns="paused")
     create(module_pages, "paused/second")
     assert column(at.run(timeout=30), "job") == ["first"]
 
@@ -238,7 +236,7 @@ def test_pausing_stops_polling_and_keeps_the_table(module_pages: Pages) -> None:
 def test_the_selected_row_is_opened_even_if_new_events_arrived(module_pages: Pages) -> None:
     job_id = create(module_pages, "selected/job")
     run = module_pages.client.jobs.trigger(job_id)
-    at = module_pages.open("overview.live", live_namespace="selected")
+    at = module_pages.open("overview.live", ns="selected")
     create(module_pages, "selected/newer")
     at.session_state["live_table"] = {"selection": {"rows": [0], "columns": [], "cells": []}}
     at.run(timeout=30)
@@ -249,7 +247,7 @@ def test_missed_events_are_reported_until_the_feed_is_cleared(
     module_pages: Pages, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("pages.overview.live.SHOWN", 1)
-    at = module_pages.open("overview.live", live_namespace="missed")
+    at = module_pages.open("overview.live", ns="missed")
     create(module_pages, "missed/first")
     create(module_pages, "missed/second")
     assert "arrived too quickly" in at.run(timeout=30).warning[0].value
