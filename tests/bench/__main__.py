@@ -21,6 +21,7 @@ from tests.bench.canaries import canaries
 from tests.bench.capacity import capacity
 from tests.bench.claims import claims
 from tests.bench.cold_storage import cold_storage_queries
+from tests.bench.console import console
 from tests.bench.cron import next_fires
 from tests.bench.demo import demo
 from tests.bench.dispatch import dispatch
@@ -90,6 +91,7 @@ BENCHES: dict[str, Callable[[bool], Iterator[Row]]] = {
     "million": lambda _quick: memory(1_000_000),
     "growth": lambda _quick: growth((100, 1_000, 10_000, 100_000, 1_000_000)),
     "scale": lambda _quick: scale(),
+    "console": lambda _quick: console(),
     "search": lambda quick: search(10_000 if quick else 100_000),
     "notifications": lambda quick: (
         notification_latency(1_000, 100) if quick else notification_latency(100_000, 1_000)
@@ -123,6 +125,7 @@ SLOW = {
     "policies",
     "replay",
     "scale",
+    "console",
     "search",
     "shares",
     "sources",

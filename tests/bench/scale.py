@@ -1,9 +1,6 @@
-"""Benchmark of the API and console on a year of history, under 200 runs per second.
+"""Benchmark of the API on a year of history, under 200 runs per second.
 
-One node has ten million runs of 2,000 jobs; set `CHRONOS_ROWS` for fewer. A page is timed from
-navigation until its heading appears ("first content") and until its script finishes ("whole"). An
-interaction is timed from the click until the script finishes. Each page is opened once beforehand
-to warm it up.
+One node has ten million runs of 2,000 jobs; set `CHRONOS_ROWS` for fewer.
 """
 
 from __future__ import annotations
@@ -18,13 +15,11 @@ from statistics import median
 from typing import Any, Final
 
 import psutil
-from playwright.sync_api import Page, sync_playwright
 
 from tests.bench.sink import Sink
 from tests.bench.synthetic_history import write_history
 from tests.bench.table import Row
 from tests.kit.cluster import Node, cluster, job, wait_for
-from tests.kit.console import RAN, Console, console_of, launch_chromium
 
 JOBS: Final = 2_000
 EVERY_S: Final = 10
@@ -33,19 +28,6 @@ WARM_UP_S: Final = 15
 """Seconds after a start during which runs are not measured."""
 WINDOW_S: Final = 60
 DAY_US: Final = 86_400_000_000
-_LISTEN: Final = """() => {
-    const app = document.querySelector('[data-testid=stApp]')
-    window.scriptRan = new Promise(done => {
-        let began = false
-        const watch = new MutationObserver(() => {
-            if (app.dataset.testScriptState !== 'notRunning') began = true
-            else if (began) { watch.disconnect(); requestAnimationFrame(() => done()) }
-        })
-        watch.observe(app, {attributes: true})
-    })
-}"""
-"""Waits for the next script run. The idle state before a click must not count as finished."""
-
 API_PATHS: Final = {
     "overview of an hour": "/api/v1/overview?window=1h",
     "overview of a day": "/api/v1/overview?window=24h",
@@ -75,40 +57,10 @@ QUERIES: Final = {
     "SQL, failures of a week by job": "SELECT job_name, count(*) FROM executions "
     "WHERE d >= current_date - 7 AND status = 'failed' GROUP BY job_name ORDER BY 2 DESC LIMIT 20",
 }
-PAGES: Final = {
-    "Overview": "/",
-    "Jobs": "/jobs",
-    "Job": "/job?id={job}",
-    "Executions": "/executions",
-    "Execution": "/execution?id={old}",
-    "Timeline": "/timeline",
-    "Calendar": "/calendar",
-    "Live": "/live",
-    "Anomalies": "/anomalies",
-    "Forecasts": "/forecasts",
-    "Recommendations": "/schedules",
-    "Reports": "/reports",
-    "Editor": "/editor?id={job}",
-    "Replay": "/replay?id={old}",
-    "SQL": "/sql",
-    "Marketplace": "/marketplace",
-    "Import history": "/import_history",
-    "Cluster": "/cluster",
-}
-INTERACTIONS: Final = {
-    "Overview: another window": ("/", "6h"),
-    "Jobs: those enabled": ("/jobs", "enabled"),
-    "Job: its statistics": ("/job?id={job}", "Statistics"),
-    "Executions: older ones": ("/executions", "Older"),
-    "Timeline: earlier": ("/timeline", "Earlier"),
-    "Calendar: another measure": ("/calendar", "Failures"),
-    "Replay: a step": ("/replay?id={old}", "Forward"),
-    "SQL: run a query": ("/sql?query=lateness-by-hour", "Run"),
-}
 
 
 def scale() -> Iterator[Row]:
-    """Measure lateness without and with the history, then the API and pages under load."""
+    """Measure lateness without and with the history, then the API under load."""
     with (
         tempfile.TemporaryDirectory() as folder,
         Sink() as sink,
@@ -117,12 +69,7 @@ def scale() -> Iterator[Row]:
         (node,) = nodes.nodes
         jobs = _create_jobs(node, sink.url)
         empty = _lateness(node)
-        node.stop()
-        write_history(node.data_dir, jobs, ROWS, time.time_ns() // 1000)
-        node.start()
-        wait_for(node.healthy, 600)
-        names = _names(node, str(jobs[0]["id"]))
-        _wait_until_derived(node, names)
+        names = load_history(node, jobs)
         full = _lateness(node)
         label = f"{ROWS / 1e6:.0f} million runs, {JOBS // EVERY_S} fires a second"
         yield Row(
@@ -133,25 +80,24 @@ def scale() -> Iterator[Row]:
             f"{label}: lateness p50 / p99, full history; p99 against empty",
             f"{full['p50']:.1f} / {full['p99']:.1f} ms; {full['p99'] / empty['p99']:.2f}",
         )
-        yield Row(f"{label}: resident memory of the node, at first", f"{_rss_mib(node):,} MiB")
+        yield Row(f"{label}: resident memory of the node", f"{_rss_mib(node):,} MiB")
         for name, path in API_PATHS.items():
             took = _median(partial(node.request, "GET", path.format(**names)))
             yield Row(f"{label}: {name}", f"{took * 1000:,.0f} ms")
         for name, query in QUERIES.items():
             took = _median(partial(node.request, "POST", "/api/v1/sql", json={"sql": query}))
             yield Row(f"{label}: {name}", f"{took * 1000:,.0f} ms")
-        with console_of(node, Path(folder)) as console:
-            yield from _pages(console, names, label)
-            lateness = node.request("GET", f"/api/v1/overview?window={WINDOW_S}s")["lateness_ms"]
-            yield Row(
-                f"{label}: lateness p50 / p99 while pages were opened",
-                f"{lateness['p50']:.1f} / {lateness['p99']:.1f} ms",
-            )
-            rss = [_rss_mib(node), _rss_mib(console)]
-        yield Row(
-            f"{label}: resident memory of node / console, at the end",
-            f"{rss[0]:,} / {rss[1]:,} MiB",
-        )
+
+
+def load_history(node: Node, jobs: list[dict[str, Any]]) -> dict[str, str]:
+    """Restart a node with `ROWS` runs of these jobs, and return values for the paths' fields."""
+    node.stop()
+    write_history(node.data_dir, jobs, ROWS, time.time_ns() // 1000)
+    node.start()
+    wait_for(node.healthy, 600)
+    names = _names(node, str(jobs[0]["id"]))
+    _wait_until_derived(node, names)
+    return names
 
 
 def _create_jobs(node: Node, url: str) -> list[dict[str, Any]]:
@@ -206,50 +152,7 @@ def _median(request: Callable[[], Any], times: int = 7) -> float:
     return median(took)
 
 
-def _pages(console: Console, names: dict[str, str], what: str) -> Iterator[Row]:
-    with sync_playwright() as playwright:
-        browser = launch_chromium(playwright)
-        page = browser.new_page(viewport={"width": 1440, "height": 1000})
-        for name, path in PAGES.items():
-            url = console.url + path.format(**names)
-            _open(page, url)
-            shots = [_open(page, url) for _ in range(3)]
-            first, complete = (median(shot[index] for shot in shots) for index in (0, 1))
-            yield Row(
-                f"{what}: page {name}, first content / whole",
-                f"{first * 1000:,.0f} / {complete * 1000:,.0f} ms",
-            )
-        for name, (path, label) in INTERACTIONS.items():
-            took = []
-            for _ in range(3):
-                _open(page, console.url + path.format(**names))
-                took.append(_click(page, label))
-            yield Row(f"{what}: {name}", f"{median(took) * 1000:,.0f} ms")
-        browser.close()
-
-
-def _open(page: Page, url: str) -> tuple[float, float]:
-    """Return the seconds until the heading appears, and until the script finishes."""
-    begun = time.perf_counter()
-    page.goto(url, wait_until="commit")
-    page.wait_for_selector("[data-testid=stMain] h3", timeout=120_000)
-    first = time.perf_counter() - begun
-    page.wait_for_selector(RAN, timeout=120_000)
-    return first, time.perf_counter() - begun
-
-
-def _click(page: Page, label: str) -> float:
-    page.wait_for_timeout(1_000)
-    target = page.get_by_test_id("stMain").get_by_text(label, exact=True).first
-    target.wait_for(timeout=120_000)
-    page.evaluate(_LISTEN)
-    begun = time.perf_counter()
-    target.click()
-    page.evaluate("() => window.scriptRan")
-    return time.perf_counter() - begun
-
-
-def _rss_mib(server: Node | Console) -> int:
+def _rss_mib(server: Node) -> int:
     """Return the resident memory of a process and its children, in MiB."""
     assert server.pid is not None
     root = psutil.Process(server.pid)
