@@ -21,7 +21,7 @@ from app.feature import features
 from tests.bench.scale import ROWS, load_history
 from tests.bench.sink import Sink
 from tests.bench.table import Row
-from tests.kit.cluster import Node, cluster, job
+from tests.kit.cluster import Node, cluster, job, wait_for
 from tests.kit.console import GO_TO, console_of, idle, launch_chromium
 
 JOBS: Final = 10_000
@@ -31,6 +31,7 @@ PARAMETERS: Final = {
     "job_text": "id={job}",
     "editor": "id={job}",
     "execution": "id={old}",
+    "again": "id={old}",
     "template": "ref=notification%2Fslack-message",
 }
 _TIME_VISIT: Final = """url => new Promise(done => {
@@ -113,8 +114,11 @@ def time_pages(url: str, paths: list[str]) -> Iterator[Row]:
 
 
 def _visit(page: Page, url: str, path: str) -> tuple[float, float]:
-    page.evaluate(GO_TO, f"{url}/conflicts")
-    page.wait_for_selector(".st-key-head_Conflicts")
-    idle(page)
+    def has_left() -> bool:  # a page that refreshes at the same moment cancels the navigation
+        page.evaluate(GO_TO, f"{url}/conflicts")
+        idle(page)
+        return page.locator(".st-key-head_Conflicts").is_visible()
+
+    wait_for(has_left, what="the console shows the Conflicts page")
     first, whole = page.evaluate(_TIME_VISIT, f"{url}/{'' if path == 'overview' else path}")
     return first, whole
