@@ -11,7 +11,6 @@ from typing import Final
 from app.formats.text import decode, encoding_of, refuse_binary
 from app.formats.text import lines as text_lines
 from engine.model.credentials.redaction import HIDDEN, is_sensitive, redacted_url
-from engine.model.jobs.programs import program_of
 from engine.timing.fields import DAY, HOUR, MINUTE, MONTH, WEEKDAY, Unit
 
 FIELD: Final = re.compile(
@@ -133,19 +132,6 @@ def without_secrets(line: str) -> str:
             lambda match: f"{match[1]}{HIDDEN}" if is_sensitive(match["name"]) else match[0], line
         )
     return line
-
-
-def job_name(command: str, number: int) -> str:
-    """Build a job name from a command's program or URL host, and its line number.
-
-    Argument values are left out, because they may be secrets.
-
-    >>> job_name("[ -x /usr/sbin/backup ] && /usr/sbin/backup --all", 7), job_name("cd /srv", 8)
-    ('backup-7', 'cd-8')
-    >>> job_name("wget -q https://example.org/cron/S3CRET", 9)
-    'example.org-9'
-    """
-    return f"{program_of(command)}-{number}"
 
 
 def split_percent(command: str) -> tuple[str, str | None]:

@@ -16,13 +16,13 @@ from urllib.parse import quote
 
 from app.features.imports.importers.crontab.commands import CommandRunner, describe_variable
 from app.features.imports.importers.crontab.http_commands import parse_http_command
+from app.features.imports.importers.crontab.job_names import job_name
 from app.features.imports.importers.crontab.lines import (
     FIELD,
     MAYBE_USER,
     PROGRAMS,
     has_users,
     invalid_character_name,
-    job_name,
     lines_of,
     lookalike,
     split_percent,
@@ -398,10 +398,10 @@ def _convert_line(
     if earlier:
         job = f"{options.namespace}/{earlier}"
         notes.append(
-            f"{job} was imported from {before!r}; if this line replaces that one, use the "
-            "Import jobs page"
+            f"{job} was imported from {before!r}; if this line replaces that one, turn on "
+            "Update existing jobs on the console's Import page"
         )
-    name = names.free(job_name(command, number))
+    name = names.free(job_name(command))
     target: dict[str, Any] | None = None
     if options.commands is not None:
         target = options.commands.target(command, stdin or "", user, environment)
