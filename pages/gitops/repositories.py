@@ -6,7 +6,6 @@ from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-import pandas as pd
 import streamlit as st
 
 from app.console.page import Page
@@ -15,6 +14,8 @@ from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.resource_form import edit_link, status_actions
 from app.console.widgets.states import select_status
+from pages.gitops.plan_view import SHORT, show_ignored, show_lines, show_plan
+from pages.gitops.repository_form import repository_form
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -37,16 +38,13 @@ STATES: Final = {
     "failing": "red",
     "off": "gray",
 }
-RESULTS: Final = {"created": "green", "updated": "blue", "removed": "red"}
 PLANNED: Final = "repository_plan"
 """Session key of the displayed plan, stored with its repository and branch."""
-SHORT: Final = 12
-LISTED: Final = 100
 
 
 def render(console: Console) -> None:
-    with header("Git sync", f"Git repositories that the cluster is synced with · {console.times}"):
-        status_actions(console, "repository", "repository")
+    with header("Git sync", console.times):
+        status_actions(console, "repository", "repository", repository_form)
     repositories = console.client.repositories.list_states()["repositories"]
     if not repositories:
         empty_state(
@@ -58,8 +56,8 @@ def render(console: Console) -> None:
         return
     columns: dict[str, Sequence[object]] = {
         "commit": [repository["commit"][:SHORT] for repository in repositories],
-        "since": [clock(repository["synced_at"], console.zone) for repository in repositories],
-        "things": [repository["things"] for repository in repositories],
+        "last sync": [clock(repository["synced_at"], console.zone) for repository in repositories],
+        "resources": [repository["things"] for repository in repositories],
         "drifted": [len(repository["drifted"]) for repository in repositories],
     }
     about = "repositories with their commits"
@@ -89,14 +87,18 @@ def _repository_details(console: Console, status: types.RepositoryStatus) -> Non
                 f"Commit `{status['tried'][:SHORT]}` removes "
                 f"{counted(len(removing), 'resource')}. This needs approval:"
             )
-            _list(removing)
+            show_lines(removing)
             effect = f"This deletes {counted(len(removing), 'resource')} and syncs everything else."
             confirm_button("Approve deletion", "agree", effect, lambda: sync(status["tried"]))
         if changed := status["drifted"]:
             st.markdown("Changed in the cluster, and now different from Git:")
-            _list([line for drifted in changed for line in _edits(drifted)])
-        _ignored(status)
-        if not (removing or changed or status["fault"]):
+            show_lines([line for drifted in changed for line in _edits(drifted)])
+        show_ignored(status)
+        if status["state"] == "new":
+            st.caption("The first sync has not finished yet.")
+        elif status["state"] == "off":
+            st.caption("Syncing is disabled for this repository.")
+        elif not (removing or changed or status["fault"]):
             st.caption("The cluster is in sync with the repository.")
         if st.button("Sync now", icon=":material/sync:", key="sync_now"):
             sync()
@@ -109,7 +111,7 @@ def _plan(console: Console, name: str) -> None:
     """Show on request what a branch would change, and offer to merge it."""
     with st.form("plan", border=False):
         branch = st.text_input("Branch", placeholder="the latest commit")
-        if st.form_submit_button("Show the plan", icon=":material/difference:"):
+        if st.form_submit_button("Show plan", icon=":material/difference:"):
             plan = console.attempt(
                 lambda: console.client.repositories.plan(name, branch=branch or None)
             )
@@ -117,15 +119,8 @@ def _plan(console: Console, name: str) -> None:
     planned, branch, plan = st.session_state.get(PLANNED, ("", "", None))
     if plan is None or planned != name:
         return
-    st.markdown(f"`{plan['commit'][:SHORT]}`: {plain(plan['summary'])}")
-    for error in plan["faults"]:
-        st.markdown(f":red[{plain(error)}]")
-    for warning in plan["warnings"]:
-        st.markdown(f":orange[{plain(warning)}]")
-    _ignored(plan)
-    if changes := plan["changes"]:
-        _changes(changes)
-    if branch and changes and not plan["faults"]:
+    show_plan(plan)
+    if branch and plan["changes"] and not plan["faults"]:
         with st.container(horizontal=True):
             for label, merge in (("Open a pull request", False), ("Merge", True)):
                 effect = f"{plain(branch)} will be merged, and the cluster will apply this plan."
@@ -150,27 +145,6 @@ def _promote(console: Console, name: str, branch: str, *, merge: bool) -> None:
         st.rerun()
 
 
-def _changes(changes: Sequence[types.PlannedChange]) -> None:
-    st.dataframe(
-        pd.DataFrame(
-            {
-                "result": [[change["result"]] for change in changes],
-                "thing": [change["thing"] for change in changes],
-                "fields": [", ".join(change["fields"]) for change in changes],
-                "effect": [change["effect"] for change in changes],
-                "cost": [change.get("cost", "") for change in changes],
-            }
-        ),
-        hide_index=True,
-        alt=f"{len(changes)} resources that would change",
-        column_config={
-            "result": st.column_config.MultiselectColumn(
-                options=list(RESULTS), color=list(RESULTS.values())
-            )
-        },
-    )
-
-
 def _edits(drifted: types.Drifted) -> Iterator[str]:
     """Yield lines that describe a drifted resource: each changed field and who set it."""
     yield (
@@ -180,13 +154,3 @@ def _edits(drifted: types.Drifted) -> Iterator[str]:
     )
     for edit in drifted.get("fields", ()):
         yield f"  {edit['field']}: {edit['here']!r} by {edit['by']}, {edit['git']!r} in Git"
-
-
-def _ignored(result: types.RepositoryStatus | types.RepositoryPlan) -> None:
-    if ignored := result.get("ignored"):
-        st.markdown("Ignored files:")
-        _list(ignored)
-
-
-def _list(lines: list[str]) -> None:
-    st.code("\n".join(lines[:LISTED]), language=None)

@@ -116,11 +116,13 @@ class ResourceForm:
         remaining = {name: fields[name] for name in fields if name not in {*self._shown, *without}}
         more_options(self.draft, self._add(remaining), self._choices())
 
-    def new_connection_button(self) -> None:
+    def new_connection_button(self, **prefilled: str) -> None:
         """Show a button that opens the form for a connection, which then returns to this form."""
         if self.console.may("connection:create") and st.button(
             "New connection", type="tertiary", icon=":material/add:"
         ):
+            for name, value in prefilled.items():
+                ResourceForm(self.console, CONNECTION).draft.put(name, value)
             st.session_state[_NEW_CONNECTION] = True
             st.rerun()
 

@@ -12,7 +12,7 @@ from starlette.requests import Request
 from app.api.body import body_of, read_object
 from app.api.deps import Key, actor_of, node_of, node_services, services_of
 from app.api.envelope import documents, errors, json_body
-from app.api.problems import Refusal, Reply, answer, fetched, not_found
+from app.api.problems import Refusal, Reply, answer, fetched, invalid, not_found
 from app.api.resources import find_resource
 from app.api.routing import ApiRouter
 from app.api.status import StatusRouter, each
@@ -28,6 +28,7 @@ from app.features.gitops.schemas import (
     RepositoryStates,
     RepositoryStatus,
     Sync,
+    UnsavedRepository,
 )
 from app.features.gitops.wiring import planner, promoter
 from app.features.gitops.writes import RepositoryWrites
@@ -119,6 +120,22 @@ async def plan_repository(
     repository = find_resource(services_of(request), KINDS[REPOSITORY], ref)
     plan = await node_of(request).get(planner).plan(repository, branch)
     return fetched(request, _plan_document(repository, plan))
+
+
+@router.post("/-/preview", responses=errors(400, 409), openapi_extra=json_body(UnsavedRepository))
+async def preview_repository(request: Request) -> Reply[RepositoryPlan]:
+    """Connect to a repository and show what syncing it would change, without saving it."""
+    kind, document = KINDS[REPOSITORY], (await read_object(request)).get("repository")
+    if not isinstance(document, dict):
+        raise invalid("repository", "must be an object", "send the repository's document")
+    written = kind.read(document)
+    # The caller must be allowed to save the repository, which includes using its connection.
+    await node_services(request).gate.resources.apply(
+        [(kind, document)], actor=actor_of(request), request_id=new_request_id(), dry_run=True
+    )
+    repository = Resource(kind=REPOSITORY, namespace="", name=written.name, body=written.body)
+    plan = await node_of(request).get(planner).plan(repository)
+    return answer(_plan_document(repository, plan))
 
 
 def _plan_document(repository: Resource, plan: Preview) -> RepositoryPlan:

@@ -157,6 +157,12 @@ class RepositoryPlan(ResponseModel):
     changes: Annotated[list[PlannedChange], Field(description="The first 1,000 planned changes.")]
 
 
+class UnsavedRepository(ApiModel):
+    """A request to preview the first sync of a repository that has not been saved."""
+
+    repository: dict[str, Any] = Field(description="The document that would create the repository.")
+
+
 class Promote(ApiModel):
     """A request to promote another branch into a repository's synced branch."""
 

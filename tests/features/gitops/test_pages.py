@@ -37,7 +37,7 @@ def test_a_branch_is_planned_and_promoted(pages: Pages, monkeypatch: pytest.Monk
     at = pages.open("gitops.repositories")
     assert requests == []
     at.text_input[0].set_value("staging")
-    press(at, "Show the plan")
+    press(at, "Show plan")
     assert "1 changed" in unescaped_texts(at)
     assert "Night: is at noon" in unescaped_texts(at)
     press(at, "Open a pull request now")
