@@ -287,7 +287,7 @@ def test_imported_log_shows_its_anomalies(
     wait_for(node.start().healthy, what="the node has restarted")
     file = tmp_path / "crond.csv"
     file.write_text(old_log())
-    page.goto(f"{console}/import_history")
+    page.goto(f"{console}/import_wizard")
     idle(page)
     page.locator("input[type=file]").set_input_files(str(file))
     page.get_by_role("button", name="Import", exact=True).click()

@@ -76,7 +76,7 @@ def first_job(console: Console) -> None:
     caption = "Paste or upload a crontab, and preview the job for each line before you import it."
     with bring, _getting_started_card("Import your crontab", caption, key="bring"):
         if st.button("Import a crontab", icon=":material/terminal:"):
-            console.go("import_crontab")
+            console.go("import_wizard")
     caption = "Real jobs that call this node's echo endpoint, with 90 days of synthetic history."
     with explore, _getting_started_card("Explore the demo", caption, key="look"):
         if st.button("Load the demo workspace", icon=":material/science:"):

@@ -9,5 +9,5 @@ FEATURE = Feature(
         Routes("exports_api:router", under=("/api/v1/exports",)),
     ),
     commands=(Command("import", "cli:app", Heading.START),),
-    pages=("import_crontab", "import_history", "import_jobs"),
+    pages=("import_wizard", "import_crontab", "import_history", "import_jobs"),
 )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 from typing import Annotated, Any, Final
@@ -39,6 +40,7 @@ from app.features.imports.schemas import (
     ImportReport,
     ImportSystem,
     ImportSystems,
+    MissingConnection,
 )
 from app.node.services import Services
 from app.writes.refused import Refused
@@ -46,7 +48,7 @@ from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import sub_request_id
 from engine.core.registry import UnknownName
-from engine.model.jobs.job import Document
+from engine.model.jobs.job import COMMAND, Document
 from engine.model.kinds import KINDS
 from engine.model.resource import CONNECTION, SECRET
 
@@ -64,6 +66,8 @@ _FILE_BODY_SCHEMA: Final[dict[str, Any]] = {
         "content": {"application/octet-stream": {"schema": {"type": "string", "format": "binary"}}},
     }
 }
+_KNOWN_FLAG: Final = re.compile(r"--(url|auth|audience) (\S+)")
+"""Matches the flags of `SourceJob.connect` whose values are not placeholders."""
 _RUN_LOCATION_HINTS: Final = {
     "connection": (
         "name the connection to that system: chronosctl config connection set NAME --url ..."
@@ -174,8 +178,8 @@ async def import_jobs(
                 _RUN_LOCATION_HINTS[importer.runs_by],
             )
         remarks.insert(0, f"before you import, {_RUN_LOCATION_HINTS[importer.runs_by]}")
-    if place.connection:
-        _check_connections(services, {place.connection: "--url ..."}, namespace)
+    if missing := _missing_connections(services, {place.connection: "--url ..."}, namespace):
+        raise InvalidDocument(_connection_problems(missing))
     options = ImportOptions(
         timezone=timezone, place=_with_placeholder_location(place, importer), encoding=encoding
     )
@@ -216,12 +220,12 @@ async def import_jobs(
     servers = {
         item.source_job.connection: item.source_job.connect for item in items if item.document
     }
-    try:
-        _check_connections(services, {name: servers[name] for name in servers if name}, namespace)
-    except InvalidDocument as error:
-        if not dry_run:
-            raise
-        remarks = [f"before you import, {problem.hint}" for problem in error.problems] + remarks
+    missing = _missing_connections(services, servers, namespace)
+    if missing and not dry_run:
+        raise InvalidDocument(_connection_problems(missing))
+    remarks = [
+        f"before you import, {error.hint}" for error in _connection_problems(missing)
+    ] + remarks
     secret_documents = dict(secrets.values())
     if not dry_run:
         named = {*secret_names_in([*new_documents, *(item.reimport.document for item in items)])}
@@ -240,6 +244,8 @@ async def import_jobs(
             "counts": counts_of(items),
             "remarks": remarks,
             "items": [_item_document(item, namespace, secret_documents) for item in items],
+            "missing_connections": [_connection_document(*entry) for entry in missing.items()],
+            "command_jobs": sum(map(_runs_commands, new_documents)),
         }
     )
 
@@ -288,20 +294,38 @@ def _with_placeholder_location(location: JobPlacement, importer: Importer) -> Jo
     return location
 
 
-def _check_connections(services: Services, connections: Mapping[str, str], namespace: str) -> None:
-    """Check that the connections that imported jobs refer to exist.
+def _missing_connections(
+    services: Services, connections: Mapping[str, str], namespace: str
+) -> dict[str, str]:
+    """Return the flags that create each connection that does not exist, by `namespace/name`."""
+    refs = {
+        name if "/" in name else f"{namespace}/{name}": flags
+        for name, flags in connections.items()
+        if name
+    }
+    return {ref: refs[ref] for ref in refs if services.view.resource(f"{CONNECTION}/{ref}") is None}
 
-    Raises:
-        InvalidDocument: lists each missing connection, with the command that creates it.
-    """
-    problems = []
-    for name, flags in connections.items():
-        full = name if "/" in name else f"{namespace}/{name}"
-        if services.view.resource(f"{CONNECTION}/{full}") is None:
-            hint = f"chronosctl config connection set {full} {flags}"
-            problems.append(Problem("connection", f"there is no connection {full}", hint))
-    if problems:
-        raise InvalidDocument(problems)
+
+def _connection_problems(missing: Mapping[str, str]) -> list[Problem]:
+    return [
+        Problem(
+            "connection",
+            f"there is no connection {ref}",
+            f"chronosctl config connection set {ref} {flags}",
+        )
+        for ref, flags in missing.items()
+    ]
+
+
+def _connection_document(ref: str, flags: str) -> MissingConnection:
+    return {"connection": ref, "fields": dict(_KNOWN_FLAG.findall(flags))}
+
+
+def _runs_commands(job: Document) -> bool:
+    """Return whether a job, or one of its workflow steps, runs a command on a node or worker."""
+    dispatch = job.get("dispatch") or {}
+    steps = (dispatch.get("workflow") or {}).get("nodes", {}).values()
+    return any(target.get("type") == COMMAND for target in (dispatch, *steps))
 
 
 def _existing_jobs(services: Services, namespace: str, key: str) -> list[Any]:

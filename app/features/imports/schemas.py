@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Literal
+from typing import Annotated, Any, Literal, NotRequired
 
 from pydantic import Field
 
@@ -97,6 +97,16 @@ class ImportedThing(ResponseModel):
     ]
 
 
+class MissingConnection(ResponseModel):
+    """A connection that imported jobs need, and that does not exist yet."""
+
+    connection: Annotated[str, Field(description="The connection, as `namespace/name`.")]
+    fields: Annotated[
+        dict[str, str],
+        Field(description="The connection's fields that the export determines, such as `url`."),
+    ]
+
+
 class ImportReport(ResponseModel):
     """The result of an import, for each item in the file."""
 
@@ -113,3 +123,17 @@ class ImportReport(ResponseModel):
     counts: dict[str, int]
     remarks: Annotated[list[str], Field(description="Notes that apply to all imported items.")]
     items: list[ImportedThing]
+    missing_connections: NotRequired[
+        Annotated[
+            list[MissingConnection],
+            Field(default=[], description="The connections to create before the import."),
+        ]
+    ]
+    command_jobs: NotRequired[
+        Annotated[
+            int,
+            Field(
+                default=0, description="Number of new jobs that run commands on a node or worker."
+            ),
+        ]
+    ]

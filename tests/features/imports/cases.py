@@ -19,7 +19,7 @@ CASES = {
 WITHOUT_INPUT = ("list_import_systems",)
 
 PAGES = [
-    ("imports.import_crontab", {}),
-    ("imports.import_jobs", {}),
-    ("imports.import_jobs", {"import_system": "systemd"}),
+    ("imports.import_wizard", {}),
+    ("imports.import_wizard", {"source": "kubernetes"}),
+    ("imports.import_wizard", {"source": "history"}),
 ]

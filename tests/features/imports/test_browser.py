@@ -13,6 +13,7 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from tests.browser.test_console import accessibility_violations, fill, idle
+from tests.contract.importers import kubernetes
 from tests.kit.cluster import ROOT, Node, Target, target, wait_for
 
 pytestmark = pytest.mark.browser
@@ -34,6 +35,7 @@ def test_history_file_is_dry_run_and_then_imported_only_once(
     file = tmp_path / "old-runs.csv"
     file.write_text(CSV)
     page.goto(f"{console}/import_history")
+    page.wait_for_url("**/import_wizard?source=history")
     idle(page)
     page.locator("input[type=file]").set_input_files(str(file))
     dry = page.get_by_role("button", name="Dry run")
@@ -71,22 +73,23 @@ def test_crontab_is_reimported_after_both_sides_changed(
     def paste(text: str) -> None:
         page.goto(f"{console}/import_jobs?import_system=cron")
         idle(page)
-        page.get_by_text("the node", exact=True).click()
+        page.wait_for_url("**/import_wizard?*")
         idle(page)
         fill(page, "Namespace", "moved")
         page.get_by_label("Or paste it").fill(text)
         page.keyboard.press("Control+Enter")
 
     paste(CRONTAB)
-    create = page.get_by_role("button", name="Create 2 jobs")
+    create = page.get_by_role("button", name="Import 2 jobs")
     expect(create).to_be_visible()
     assert node.request("GET", "/api/v1/jobs?namespace=moved")["total"] == 0
-    create.click()  # the jobs are shown once they are written
-    page.wait_for_url("**/jobs?*")
-    assert job("backup.sh-1") == "0 2 * * *"
+    create.click()
+    page.get_by_role("link", name="moved/backup.sh").click()
+    page.wait_for_url("**/job?*")
+    assert job("backup.sh") == "0 2 * * *"
 
-    edited = node.request("GET", "/api/v1/jobs/moved/poll.sh-2") | {"schedule": "*/10 * * * *"}
-    node.request("PUT", "/api/v1/jobs/moved/poll.sh-2", json=edited)
+    edited = node.request("GET", "/api/v1/jobs/moved/poll.sh") | {"schedule": "*/10 * * * *"}
+    node.request("PUT", "/api/v1/jobs/moved/poll.sh", json=edited)
     paste(CHANGED)
     expect(page.get_by_text("1 conflict: the values changed in Chronos are kept")).to_be_visible()
     cells = page.locator("[data-testid=stDataFrame] td")
@@ -95,8 +98,26 @@ def test_crontab_is_reimported_after_both_sides_changed(
     idle(page)
     assert not accessibility_violations(page)
     page.get_by_role("button", name="Update 2 jobs").click()
-    page.wait_for_url("**/jobs?*")
-    assert [job("backup.sh-1"), job("poll.sh-2")] == ["0 3 * * *", "*/10 * * * *"]
+    expect(page.get_by_text("2 jobs updated.")).to_be_visible()
+    assert [job("backup.sh"), job("poll.sh")] == ["0 3 * * *", "*/10 * * * *"]
+
+
+def test_a_cronjob_is_recognized_and_its_connection_is_added_in_place(
+    node: Node, console: str, page: Page, tmp_path: Path
+) -> None:
+    file = tmp_path / "cronjobs.yaml"
+    file.write_text(kubernetes.many(1))
+    page.goto(f"{console}/import_wizard")
+    idle(page)
+    page.locator("input[type=file]").set_input_files(str(file))
+    expect(page.get_by_role("button", name="Import 1 job")).to_be_disabled()
+    page.get_by_role("button", name="Add connection").click()
+    page.get_by_role("dialog").get_by_role("textbox", name="URL ∗").fill("https://cluster.test")
+    page.get_by_role("dialog").get_by_label("Token", exact=True).fill("token")
+    page.get_by_role("button", name="Save and import").click()
+    expect(page.get_by_role("link", name="default/job-0")).to_be_visible()
+    job = node.request("GET", "/api/v1/jobs/default/job-0")
+    assert job["dispatch"]["kubernetes"]["connection"] == "default/kubernetes"
 
 
 def chronosctl(node: Node, *arguments: str) -> tuple[int, list[dict[str, Any]], str]:

@@ -1,4 +1,4 @@
-"""Tests of the page that imports a crontab."""
+"""Tests of importing a crontab with the wizard."""
 
 from __future__ import annotations
 
@@ -8,9 +8,12 @@ from typing import Any
 import pytest
 from streamlit.testing.v1 import AppTest
 
+from app.features.imports.importers.crontab.commands import CommandRunner
+from app.features.imports.importers.crontab.rows import Options, read_crontab
 from tests.kit.page_node import (
     URL,
     PageNode,
+    field,
     press,
     texts,
 )
@@ -25,55 +28,110 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[PageNode]:
 
 
 def paste(node: PageNode, crontab: str) -> AppTest:
-    app = node.pages.open("imports.import_crontab")
-    return app.text_area(key="crontab_text").set_value(crontab).run()
+    app = node.pages.open("imports.import_wizard")
+    return app.text_area(key="import_text").set_value(crontab).run()
 
 
 def newest_job(node: PageNode) -> Any:
     return node.client.jobs.list(sort="-created_at").first()["jobs"][0]
 
 
+def results(app: AppTest) -> list[str]:
+    return [result for (result,) in app.dataframe[0].value["result"]]
+
+
+def run_on(app: AppTest, runner: str) -> AppTest:
+    return app.segmented_control(key="import_runner").set_value(runner).run()
+
+
+def is_disabled(app: AppTest, label: str) -> bool:
+    return next(button.disabled for button in app.button if button.label == label)
+
+
 def test_pasted_crontab_is_previewed_and_imported(node: PageNode) -> None:
     listings = len(node.requests("GET", "jobs"))
-    app = paste(node, f"30 2 * * * curl -fsS {URL}\n0 3 * * * /srv/refused.sh\n")
-    app.text_input(key="crontab_zone").set_value("Asia/Tokyo").run()
+    app = run_on(paste(node, f"30 2 * * * curl -fsS {URL}\n0 3 * * * /srv/refused.sh\n"), "URL")
+    field(app, "Time zone").set_value("Asia/Tokyo").run()
     assert len(node.requests("GET", "jobs")) == listings + 1
-    assert app.dataframe[0].value["becomes"].tolist() == [["new job"], ["refused"]]
-    assert "1 job created. Run one now" in press(app, "Create 1 job").success[0].value
-    assert len(node.requests("GET", "jobs")) == listings + 2
+    assert results(app) == ["new job", "cannot be imported"]
+    assert "1 job imported. New jobs are disabled" in press(app, "Import 1 job").success[0].value
     job = newest_job(node)
     assert (job["webhook"]["url"], job["timezone"]) == (URL, "Asia/Tokyo")
 
 
+def test_the_preview_warns_that_the_node_runs_no_commands(node: PageNode) -> None:
+    app = paste(node, "0 3 * * * /srv/here.sh\n")
+    assert "does not allow commands" in app.warning[0].value
+    assert "COMMANDS__MODES=host" in texts(app)
+    assert not is_disabled(app, "Import 1 job")
+
+
 def test_commands_run_on_the_chosen_host(node: PageNode) -> None:
-    app = paste(node, "0 3 * * * /srv/dump.sh\n")
-    app.segmented_control(key="crontab_runner").set_value("host").run()
-    assert app.dataframe[0].value["becomes"].tolist() == [["refused"]]
-    app.text_input(key="crontab_host").set_value("db1").run()
+    app = run_on(paste(node, "0 3 * * * /srv/dump.sh\n"), "Worker")
+    assert is_disabled(app, "Import 1 job")
+    app.text_input(key="import_host").set_value("db1").run()
     assert "chronos worker --labels host=db1" in texts(app)
-    press(app, "Create 1 job")
+    press(app, "Import 1 job")
     command = newest_job(node)["dispatch"]["command"]
     assert (command["run"], command["labels"]) == ("/srv/dump.sh", {"host": "db1"})
 
 
-def test_commands_run_over_ssh(node: PageNode) -> None:
-    app = paste(node, "0 4 * * * /srv/rotate.sh\n")
-    app.segmented_control(key="crontab_runner").set_value("ssh").run()
-    assert "no connection to an ssh:// server yet" in texts(app)
-    for name, url in {"db1": "ssh://127.0.0.1:9", "mq": "nats://127.0.0.1:9"}.items():
-        connection = {"name": name, "url": url, "username": "ann", "password": "hunter2-hunter2"}
-        node.client.connections.create(connection)
-    assert app.run().selectbox(key="crontab_connection").options == ["default/db1"]
-    press(app, "Create 1 job")
+def test_a_missing_ssh_connection_is_added_in_place(node: PageNode) -> None:
+    app = run_on(paste(node, "0 4 * * * /srv/rotate.sh\n"), "SSH")
+    assert is_disabled(app, "Import 1 job")
+    press(app, "Add connection")
+    for label, text in {"URL ∗": "ssh://db1.test", "Username": "ann", "Password": "pw"}.items():
+        field(app, label).set_value(text).run()
+    press(press(app, "Save"), "Import 1 job")
     options = newest_job(node)["dispatch"]["ssh"]
-    assert (options["connection"], options["run"]) == ("default/db1", "/srv/rotate.sh")
+    assert (options["connection"], options["run"]) == ("default/ssh", "/srv/rotate.sh")
+
+
+def test_a_missing_secret_is_prefilled_from_the_crontab(node: PageNode) -> None:
+    app = paste(node, "PGPASSWORD=hunter2\n0 4 * * * /srv/vacuum.sh\n")
+    assert is_disabled(app, "Import 1 job")
+    assert field(press(app, "Add secret"), "Value ∗").value == "hunter2"
+    press(app, "Save and import")
+    assert node.client.secrets.read("default/pgpassword")
+    assert newest_job(node)["dispatch"]["command"]["env"] == {"PGPASSWORD": "${secret:pgpassword}"}
+
+
+def test_jobs_that_an_earlier_release_named_are_not_duplicated_or_renamed(node: PageNode) -> None:
+    line = "0 6 * * 1-5 cd /srv/app && ./digest.sh >> /var/log/digest.log 2>&1"
+    (row,) = read_crontab(f"{line}\n".encode(), Options(commands=CommandRunner(), timeout="24h"))
+    old = {"name": "app-4", "description": f"small.crontab:4: {line}"}
+    job = node.client.jobs.create({**row.document, **old})
+    app = paste(node, line)
+    assert results(app) == ["already imported"]
+    assert results(app.toggle(key="import_update").set_value(True).run())[0] == "already imported"
+    app.text_area(key="import_text").set_value(line.replace("0 6", "0 7")).run()
+    press(app, "Update 1 job")
+    updated = newest_job(node)
+    assert (updated["id"], updated["name"]) == (job["id"], "app-4")
+    assert updated["schedule"] == "0 7 * * 1-5"
+
+
+@pytest.mark.parametrize(
+    ("page", "params", "expected"),
+    [
+        ("import_crontab", {}, {"source": "crontab"}),
+        ("import_history", {"import_job": "etl"}, {"source": "history", "import_job": "etl"}),
+        ("import_jobs", {}, {"source": "kubernetes"}),
+        ("import_jobs", {"import_system": "cron"}, {"source": "crontab", "import_update": "true"}),
+    ],
+)
+def test_old_urls_redirect(
+    node: PageNode, page: str, params: dict[str, str], expected: dict[str, str]
+) -> None:
+    node.pages.open(f"imports.{page}", **params)
+    assert node.pages.went[-1] == ("import_wizard", expected)
 
 
 def test_encoding_can_be_selected(node: PageNode) -> None:
-    app = node.pages.open("imports.import_crontab")
+    app = node.pages.open("imports.import_wizard")
     data = "# für Köln\n0 1 * * * curl https://e.org/a -d Köln\n".encode("cp1252")
     app.file_uploader[0].set_value(("tab", data, "text/plain")).run()
-    assert app.dataframe[0].value["becomes"].tolist() == [["refused"]]
+    assert results(app) == ["cannot be imported"]
     (encoding,) = [box for box in app.selectbox if box.label == "Encoding"]
     encoding.set_value("cp1252").run()
-    assert app.dataframe[0].value["becomes"].tolist() == [["new job"]]
+    assert results(app) == ["new job"]

@@ -2,18 +2,18 @@
 
 from __future__ import annotations
 
-import socket
 from typing import Any
 
 import pytest
 from streamlit.testing.v1 import AppTest
 
 from app.client.columns import GUESSES
-from pages.imports.import_history import FIELDS
+from app.client.errors import Unreachable
+from pages.imports.history import FIELDS
 from tests.kit.cluster import wait_for
-from tests.kit.fixtures.pages import Pages, pages_of
+from tests.kit.fixtures.pages import Pages
 
-PAGE = "imports.import_history"
+PAGE = "imports.import_wizard"
 CSV = (
     "task,start,end,state\n"
     "orders,2026-01-31T09:00:00Z,2026-01-31T09:00:05Z,success\n"
@@ -23,7 +23,7 @@ CSV = (
 
 @pytest.fixture
 def page(module_pages: Pages) -> AppTest:
-    return module_pages.open(PAGE)
+    return module_pages.open(PAGE, source="history")
 
 
 def runs_of(pages: Pages, job: str) -> list[Any]:
@@ -74,7 +74,7 @@ def test_an_upload_is_previewed_tried_and_imported(page: AppTest, module_pages: 
     }
     table = at.dataframe[0].value
     assert table["job"].tolist() == ["orders", ""]
-    assert "tomorrow" in table["fault"][1]
+    assert "tomorrow" in table["problem"][1]
     assert at.text_input[0].value == "old"
 
     press(at, "Dry run")
@@ -138,11 +138,14 @@ def test_a_refusal_is_shown(page: AppTest) -> None:
     assert not at.metric
 
 
-def test_a_connection_error_is_shown() -> None:
-    with socket.socket() as closed:
-        closed.bind(("127.0.0.1", 0))  # reserves a port on which nothing listens
-        with pages_of(f"http://127.0.0.1:{closed.getsockname()[1]}") as pages:
-            at = press(upload(pages.open(PAGE)), "Import")
+def test_a_connection_error_is_shown(
+    page: AppTest, module_pages: Pages, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def send(*_: object, **__: object) -> None:
+        raise Unreachable(module_pages.client.url, "connection refused")
+
+    monkeypatch.setattr("pages.imports.history.import_lines", send)
+    at = press(upload(page), "Import")
     assert "import the file again" in page_text(at)
     assert not at.metric
 
@@ -152,7 +155,7 @@ def test_the_file_encoding_is_detected_or_can_be_selected(page: AppTest) -> None
     at = upload(page, text.encode("utf-16"))
     assert at.dataframe[0].value["job"][0] == "Köln"
     at = upload(page, text.encode("cp1252"), "other.csv")
-    assert "is not UTF-8" in at.dataframe[0].value["fault"][0]
+    assert "is not UTF-8" in at.dataframe[0].value["problem"][0]
     (encoding,) = [box for box in at.selectbox if box.label == "Encoding"]
     at = encoding.set_value("cp1252").run(timeout=30)
     assert at.dataframe[0].value["job"][0] == "Köln"

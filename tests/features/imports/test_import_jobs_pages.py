@@ -5,10 +5,12 @@ from __future__ import annotations
 from streamlit.testing.v1 import AppTest
 
 from app.features.imports.calls import import_jobs
+from tests.contract.importers import eventbridge
 from tests.features.imports.test_import_history_pages import page_text, press, upload
 from tests.kit.fixtures.pages import Pages
+from tests.kit.page_node import field
 
-PAGE = "imports.import_jobs"
+PAGE = "imports.import_wizard"
 UNITS = """
 # /etc/systemd/system/backup.timer
 [Timer]
@@ -26,12 +28,12 @@ AT_BOOT = "\n# /etc/systemd/system/boot.timer\n[Timer]\nOnBootSec=10min\n"
 
 
 def choose_host(at: AppTest) -> AppTest:
-    at.segmented_control(key="import_runner").set_value("host").run()
+    at.segmented_control(key="import_runner").set_value("Worker").run()
     return at.text_input(key="import_host").set_value("db1").run()
 
 
 def test_the_export_command_is_shown_and_an_unreadable_file_is_refused(module_pages: Pages) -> None:
-    at = module_pages.open(PAGE, import_system="Kubernetes")
+    at = module_pages.open(PAGE, source="kubernetes")
     assert "kubectl get cronjobs" in at.code[0].value
     assert not at.error
     upload(at, "a: [", "a.yaml")
@@ -41,13 +43,14 @@ def test_the_export_command_is_shown_and_an_unreadable_file_is_refused(module_pa
 
 def test_items_are_previewed_before_jobs_are_created(module_pages: Pages) -> None:
     client = module_pages.client
-    at = upload(module_pages.open(PAGE, import_system="systemd"), BACKUP + AT_BOOT, "units.txt")
-    assert "before you import" in page_text(at)
+    at = upload(module_pages.open(PAGE, source="systemd"), BACKUP + AT_BOOT, "units.txt")
+    assert "does not allow commands" in at.warning[0].value
     choose_host(at)
-    assert at.dataframe[0].value["is"].tolist() == [["the same"], ["not carried over"]]
+    assert at.dataframe[0].value["result"].tolist() == [["new job"], ["cannot be imported"]]
     assert not [*client.jobs.list(namespace="default")]
-    press(at, "Create 1 job")
+    press(at, "Import 1 job")
     assert "db1" in str(client.jobs.read("default/backup")["dispatch"])
+    press(at, "All imported jobs")
     assert module_pages.went == [("jobs", {"jobs_tag": "source:systemd"})]
 
 
@@ -55,12 +58,12 @@ def test_a_conflict_shows_both_values(module_pages: Pages) -> None:
     client = module_pages.client
     import_jobs(client, "systemd", BACKUP.encode(), {"namespace": "edited", "host": "db1"})
     client.jobs.patch("edited/backup", {"schedule": "0 3 * * *"})
-    at = module_pages.open(PAGE, import_system="systemd")
-    at.text_input(key="import_jobs_namespace").set_value("edited")
+    at = module_pages.open(PAGE, source="systemd")
+    field(at, "Namespace").set_value("edited")
     upload(choose_host(at), UNITS.format(time="04:00", description="Full backup"), "units.txt")
     rows = at.dataframe[1].value
-    assert rows["taken from"].tolist() == ["there", "here"]
-    assert rows.loc[1, ["field", "here", "there"]].tolist() == [
+    assert rows["taken from"].tolist() == ["the file", "Chronos"]
+    assert rows.loc[1, ["field", "in Chronos", "in the file"]].tolist() == [
         "schedule",
         "0 3 * * *",
         "0 4 * * *",
@@ -68,3 +71,15 @@ def test_a_conflict_shows_both_values(module_pages: Pages) -> None:
     assert "1 conflict: the values changed in Chronos are kept" in page_text(at)
     press(at.toggle(key="import_overwrite").set_value(True).run(), "Update 1 job")
     assert client.jobs.read("edited/backup")["schedule"] == "0 4 * * *"
+
+
+def test_a_connection_that_the_file_names_is_prefilled(module_pages: Pages) -> None:
+    at = upload(module_pages.open(PAGE), eventbridge.many(1), "schedules.json")
+    assert at.pills(key="import_source").value == "eventbridge"
+    assert [button.disabled for button in at.button if button.label == "Import 1 job"] == [True]
+    press(at, "Add connection")
+    assert field(at, "URL ∗").value == "https://lambda.eu-west-1.amazonaws.com"
+    assert "needs username" in page_text(press(at, "Save and import"))
+    field(at, "Username").set_value("AKIAIOSFODNN7EXAMPLE").run()
+    field(at, "Password").set_value("secret").run()
+    assert "1 job imported" in press(at, "Save and import").success[0].value

@@ -47,7 +47,7 @@ def test_empty_overview_offers_a_first_job_and_the_demo(
     monkeypatch.setattr("app.console.widgets.layout.DEMO_HISTORY", "1d")
     press(node.pages.open("overview.overview"), "Create your first job")
     press(node.pages.open("overview.overview"), "Import a crontab")
-    assert node.pages.went == [("editor", {}), ("import_crontab", {})]
+    assert node.pages.went == [("editor", {}), ("import_wizard", {})]
     press(node.pages.open("overview.overview"), "Load the demo workspace")
     assert node.client.jobs.list(namespace="demo").first()["total"] > 0
 

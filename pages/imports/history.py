@@ -1,0 +1,344 @@
+"""The import wizard's steps for a file of finished runs: columns, preview and result."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from itertools import islice
+from typing import TYPE_CHECKING, Any, Final
+
+import pandas as pd
+import streamlit as st
+
+from app.client.columns import IGNORED, Plan, make_plan
+from app.client.errors import ApiError, Unreachable
+from app.client.history_import import Account, import_lines, label_of
+from app.client.past_runs import Reading, own_words, settled, to_document, zone_note, zone_of
+from app.client.sheets import Sheet, form_of
+from app.console.session import Console, show_error
+from app.console.widgets.format import clock, counted, plain
+from app.console.widgets.layout import card
+from app.console.widgets.upload import encoding_choice, show_file_problems
+from app.formats.spelled import Order, Sign
+from engine.core.errors import InvalidDocument
+
+if TYPE_CHECKING:
+    from streamlit.runtime.uploaded_file_manager import UploadedFile
+
+PREVIEW_ROWS: Final = 8
+REFUSALS_SHOWN: Final = 200
+WORDS_SHOWN: Final = 20
+FIELDS: Final = {
+    "job_name": "Job",
+    "scheduled_time": "Scheduled time",
+    "started_at": "Started",
+    "completed_at": "Ended",
+    "duration": "Duration, text or s",
+    "duration_s": "Duration, s",
+    "duration_ms": "Duration, ms",
+    "duration_us": "Duration, µs",
+    "status": "Status",
+    "exit_code": "Exit code",
+    "status_code": "HTTP status",
+    "error": "Error",
+    "attempts": "Attempts",
+    "trigger": "Trigger",
+    "namespace": "Namespace",
+    "job_id": "Job ID",
+    "run_id": "Run ID",
+}
+"""The labels of the fields that a column can map to, in the order users expect them."""
+NOT_READ: Final = "not read"
+DATES: Final[dict[Order, str]] = {
+    "": "detect from the file",
+    "dmy": "3 April, the day first",
+    "mdy": "4 March, the month first",
+}
+SIGNS: Final[dict[Sign, str]] = {
+    "": "detect from the file",
+    ".": "1.5, with a point",
+    ",": "1,5, with a comma",
+}
+
+
+WIDTHS: Final = {
+    "line": st.column_config.NumberColumn(width=70, format="%d"),
+    "problem": st.column_config.TextColumn(width="large"),
+    "reason": st.column_config.TextColumn(width="large"),
+}
+RESULT: Final = "import_result"
+
+
+@dataclass(frozen=True, slots=True)
+class ImportSelection:
+    """An uploaded history file and the user's settings for reading it."""
+
+    identity: str
+    label: str
+    sheet: Sheet
+    plan: Plan
+    reading: Reading
+
+
+def import_history(console: Console, file: UploadedFile, options_place: Any) -> None:
+    """Show the options in `options_place`, followed by the preview and the import buttons."""
+    identity = str(file.file_id)
+    try:
+        with options_place, card("Options", key="import_options"):
+            reading, label, encoding = _options(console, file.name, identity)
+        sheet = Sheet(file, form_of(file.name, file), encoding)
+        reading = replace(reading, commas=sheet.has_commas)
+        mapping = _mapping(sheet, identity)
+        plan = make_plan(sheet.columns, mapping, job=reading.job, sample=sheet.sample())
+        reading = settled((line.values for line in sheet.lines()), plan, reading)
+    except InvalidDocument as error:
+        show_file_problems(error)
+        return
+    for note in filter(None, [*plan.notes, zone_note(sheet.sample(), plan, reading)]):
+        st.caption(f":material/info: {plain(note)}")
+    chosen = ImportSelection(identity, label.strip(), sheet, plan, reading)
+    _preview(console, chosen)
+    _import_buttons(console, chosen)
+    _result(console, chosen)
+
+
+def _options(console: Console, file_name: str, identity: str) -> tuple[Reading, str, str]:
+    """Ask for the import settings that the file itself does not specify."""
+    default_namespace = console.default_namespace_for("execution:create")
+    with st.container(horizontal=True, vertical_alignment="bottom"):
+        label = st.text_input(
+            "Label",
+            label_of(file_name),
+            key=f"import_label_{identity}",
+            help=(
+                "The name of this import. Rows that were already imported under the same "
+                "label are skipped."
+            ),
+            width=170,
+        )
+        job = st.text_input(
+            "Job for all rows",
+            key="import_job",
+            bind="query-params",
+            placeholder="if there is no job column",
+            width=170,
+        )
+        namespace = st.text_input(
+            "Namespace",
+            key="import_namespace",
+            bind="query-params",
+            placeholder=default_namespace,
+            width=170,
+        )
+        zone = st.text_input(
+            "Time zone",
+            "UTC",
+            key="import_timezone",
+            bind="query-params",
+            help="The time zone of times in the file that have none.",
+            width=170,
+        )
+    with st.expander("Value formats", icon=":material/spellcheck:"):
+        row = [*st.columns(2), *st.columns(2)]
+        with row[3]:
+            encoding = encoding_choice(f"import_encoding_{identity}")
+        dates = row[0].selectbox(
+            "Meaning of 03/04/2026",
+            list(DATES),
+            format_func=DATES.__getitem__,
+            key=f"import_dates_{identity}",
+        )
+        decimal = row[1].selectbox(
+            "Decimal separator",
+            list(SIGNS),
+            format_func=SIGNS.__getitem__,
+            key=f"import_decimal_{identity}",
+        )
+        status_words = row[2].text_input(
+            "Status mapping",
+            key=f"import_words_{identity}",
+            placeholder="YELLOW=success, RED=failed",
+            help=(
+                "Map unrecognized status words to run statuses, as comma-separated "
+                "WORD=status pairs."
+            ),
+        )
+    reading = Reading(
+        zone=zone_of(zone.strip() or "UTC"),
+        job=job,
+        namespace=namespace or default_namespace,
+        dates=dates,
+        decimal=decimal,
+        words=own_words(filter(str.strip, status_words.split(","))),
+    )
+    return reading, label, encoding
+
+
+def _mapping(sheet: Sheet, identity: str) -> dict[str, str]:
+    """Show the guessed field for each column, and return the mapping as the user set it."""
+    try:
+        guessed = make_plan(sheet.columns, {}, job="any", sample=sheet.sample()).columns
+    except InvalidDocument:
+        guessed = {}  # the column names are not enough; the user must map them
+    fields = [NOT_READ, *FIELDS]
+    by_column = {column: target for target, column in guessed.items()}
+    first = next(sheet.lines(), None)
+    mapping = {}
+    with card("Columns", "the field that each column is imported as", key="import_columns"):
+        layout_columns = st.columns(4)
+        for number, column in enumerate(sheet.columns):
+            chosen = layout_columns[number % len(layout_columns)].selectbox(
+                plain(column) or "(no name)",
+                fields,
+                index=fields.index(by_column.get(column, NOT_READ)),
+                format_func=lambda target: FIELDS.get(target, "Not imported"),
+                key=f"import_map_{identity}_{column}",
+                help=_example(first.values.get(column) if first else None),
+            )
+            mapping[column] = IGNORED if chosen == NOT_READ else chosen
+    return mapping
+
+
+def _example(value: Any) -> str:
+    return f"First row: {plain(str(value)[:80]) or 'empty'}"
+
+
+def _preview(console: Console, chosen: ImportSelection) -> None:
+    rows = []
+    for line in islice(chosen.sheet.lines(), PREVIEW_ROWS):
+        error_detail, document = line.fault, dict[str, Any]()
+        if error_detail is None:
+            try:
+                document = to_document(line.values, chosen.plan, chosen.reading)
+            except InvalidDocument as error:
+                error_detail = error.problems[0]
+        rows.append(
+            {
+                "line": line.number,
+                "problem": str(replace(error_detail, hint=_console_hint(error_detail.hint)))
+                if error_detail
+                else "",
+                "job": document.get("job_name") or document.get("job_id") or "",
+                "scheduled": _format_time(document.get("scheduled_time"), console.zone),
+                "started": _format_time(document.get("started_at"), console.zone),
+                "ended": _format_time(document.get("completed_at"), console.zone),
+                "status": document.get("status", ""),
+                "error": document.get("error", ""),
+            }
+        )
+    table = pd.DataFrame(rows)
+    if not table.empty and not table["problem"].any():
+        del table["problem"]
+    caption = f"the first rows as they will be imported · times in {console.zone}"
+    with card("Preview", caption, key="import_preview"):
+        st.dataframe(
+            table,
+            hide_index=True,
+            key="import_rows",
+            column_config=WIDTHS,
+            alt=f"The first {counted(len(table), 'row')} of the file as they will be imported",
+        )
+
+
+def _format_time(text: str | None, zone: str) -> str:
+    return clock(text, zone) if text else ""
+
+
+def _import_buttons(console: Console, chosen: ImportSelection) -> None:
+    with st.container(horizontal=True, vertical_alignment="center"):
+        imports = st.button("Import", type="primary", icon=":material/upload:")
+        tries = st.button("Dry run", icon=":material/rule:")
+        st.caption(
+            "An interrupted import can be restarted: rows that were already imported are skipped."
+        )
+    if imports or tries:
+        st.session_state.pop(RESULT, None)
+        account = _run(console, chosen, dry_run=tries)
+        if account is not None:
+            st.session_state[RESULT] = (chosen.identity, chosen.label, tries, account)
+
+
+def _run(console: Console, chosen: ImportSelection, *, dry_run: bool) -> Account | None:
+    """Import all rows with a progress bar. Return None if the node refused or was unreachable."""
+    total = max(1, sum(1 for _ in chosen.sheet.lines()))
+    bar = st.progress(0.0, f"0 of {total} rows")
+    account = None
+    try:
+        for account in import_lines(
+            console.client,
+            chosen.label,
+            chosen.sheet.lines(),
+            chosen.plan,
+            chosen.reading,
+            dry_run=dry_run,
+        ):
+            bar.progress(min(1.0, account.lines / total), f"{account.lines} of {total} rows")
+    except ApiError as error:
+        show_error(error)
+        return None
+    except Unreachable as error:
+        st.error(
+            f"**The node is not responding.** {plain(error.reason)} The rows imported so "
+            "far are saved; import the file again for the rest.",
+            icon=":material/cloud_off:",
+        )
+        return None
+    finally:
+        bar.empty()
+    return account
+
+
+def _result(console: Console, chosen: ImportSelection) -> None:
+    """Show the result of the last import or dry run of this file under this label."""
+    identity, label, was_dry, account = st.session_state.get(RESULT, ("", "", False, None))
+    if account is None or (identity, label) != (chosen.identity, chosen.label):
+        return
+    title = "Dry run: nothing was written" if was_dry else "Imported"
+    with card(title, f"label {plain(label)} · {account.lines} rows", key="import_result"):
+        counts = st.columns(3)
+        counts[0].metric("Would be imported" if was_dry else "Imported", account.imported)
+        counts[1].metric("Already imported", account.duplicates)
+        counts[2].metric("Rejected", account.refused)
+        if status_words := account.told_words():
+            descriptions = [
+                f"{plain(entry['word'])} as {entry['status']} ({entry['rows']})"
+                for entry in status_words
+            ]
+            st.caption(f"Read {', '.join(descriptions[:WORDS_SHOWN])}")
+        if account.refusals:
+            _refusals(account)
+        if not was_dry and account.imported:
+            console.link("Runs", "executions")
+
+
+def _console_hint(hint: str) -> str:
+    """Rewrite a hint to point to this page's setting instead of a `chronosctl` option.
+
+    >>> _console_hint("specify the decimal separator with --decimal . or ,")
+    'specify the decimal separator under Value formats'
+    >>> _console_hint("specify the time zone, for example with --timezone Europe/Paris")
+    'specify the time zone'
+    """
+    advice, _, option = hint.partition(" with --")
+    if option.startswith("timezone"):
+        return advice.removesuffix(", for example")
+    return f"{advice} under Value formats" if option else hint
+
+
+def _refusals(account: Account) -> None:
+    refusals = account.refusals[:REFUSALS_SHOWN]
+    if len(account.refusals) > len(refusals):
+        st.caption(f"Showing the first {len(refusals)} errors.")
+    st.dataframe(
+        pd.DataFrame(
+            {
+                "line": [refusal.line for refusal in refusals],
+                "column": [refusal.field for refusal in refusals],
+                "reason": [refusal.reason for refusal in refusals],
+                "hint": [_console_hint(refusal.hint) for refusal in refusals],
+            }
+        ),
+        hide_index=True,
+        key="import_refusals",
+        alt=f"{counted(len(refusals), 'reason')} why rows were rejected",
+        column_config=WIDTHS,
+    )
