@@ -52,40 +52,40 @@ async def test_source_changes_are_applied_and_local_edits_are_preserved(
 ) -> None:
     _, client = pair
     await run_import(client, CRONTAB)
-    await edit(client, "backup.sh", timeout="2h", tags={"team": "db"})
-    await edit(client, "poll.sh", schedule="*/10 * * * *")
-    await client.post("/api/v1/jobs/default/backup.sh/enable")
+    await edit(client, "backup.sh-1", timeout="2h", tags={"team": "db"})
+    await edit(client, "poll.sh-2", schedule="*/10 * * * *")
+    await client.post("/api/v1/jobs/default/backup.sh-1/enable")
     text = (
         "# moved down\n0 3 * * * /srv/backup.sh\n*/7 * * * * /srv/poll.sh\n0 9 * * * /srv/new.sh\n"
     )
     dry = await run_import(client, text, dry_run="true")
-    assert (await job(client, "backup.sh"))["schedule"] == "0 2 * * *"
+    assert (await job(client, "backup.sh-1"))["schedule"] == "0 2 * * *"
     done = await run_import(client, text)
     assert dry["items"] == done["items"]
     assert outcomes(done) == {
-        "backup.sh": "changed",
-        "poll.sh": "conflict",
-        "new.sh": "equal",
-        "report.sh": "gone",
+        "backup.sh-1": "changed",
+        "poll.sh-2": "conflict",
+        "new.sh-4": "equal",
+        "report.sh-3": "gone",
     }
     # the conflicting job's source line is updated too
     assert (done["created"], done["updated"]) == (1, 2)
-    moved = await job(client, "backup.sh")
+    moved = await job(client, "backup.sh-1")
     assert (moved["schedule"], moved["timeout"], moved["enabled"]) == ("0 3 * * *", "2h", True)
     assert moved["tags"]["team"] == "db"
     (conflict,) = done["items"][1]["conflicts"]
     assert conflict == {"field": "schedule", "here": "*/10 * * * *", "there": "*/7 * * * *"}
-    assert (await job(client, "poll.sh"))["schedule"] == "*/10 * * * *"
-    assert (await job(client, "report.sh"))["schedule"] == "30 6 * * 1"
+    assert (await job(client, "poll.sh-2"))["schedule"] == "*/10 * * * *"
+    assert (await job(client, "report.sh-3"))["schedule"] == "30 6 * * 1"
 
     repeated = await run_import(client, text)
-    assert outcomes(repeated) == outcomes(done) | {"backup.sh": "known", "new.sh": "known"}
+    assert outcomes(repeated) == outcomes(done) | {"backup.sh-1": "known", "new.sh-4": "known"}
     assert (repeated["created"], repeated["updated"]) == (0, 0)
     forced = await run_import(client, text, overwrite="true")
-    assert outcomes(forced)["poll.sh"] == "changed"
-    assert (await job(client, "poll.sh"))["schedule"] == "*/7 * * * *"
+    assert outcomes(forced)["poll.sh-2"] == "changed"
+    assert (await job(client, "poll.sh-2"))["schedule"] == "*/7 * * * *"
     last = await run_import(client, text.replace("*/7", "*/8"))
-    assert outcomes(last)["poll.sh"] == "changed"
+    assert outcomes(last)["poll.sh-2"] == "changed"
 
 
 async def test_an_identical_line_from_another_host_is_a_separate_job(
@@ -96,10 +96,10 @@ async def test_an_identical_line_from_another_host_is_a_separate_job(
         report = await run_import(client, text, host=host)
         assert [item["outcome"] for item in report["items"]] == ["equal"] * 3
     repeated = await run_import(client, CRONTAB.replace("0 2", "0 3"), host="db2")
-    assert outcomes(repeated) == {"backup.sh-2": "changed", "poll.sh-2": "known"} | {
-        "report.sh-2": "known"
+    assert outcomes(repeated) == {"backup.sh-1-2": "changed", "poll.sh-2-2": "known"} | {
+        "report.sh-3-2": "known"
     }
-    jobs = [await job(client, f"backup.sh{end}") for end in ("", "-2", "-3")]
+    jobs = [await job(client, f"backup.sh-1{end}") for end in ("", "-2", "-3")]
     assert [document["schedule"] for document in jobs] == ["0 2 * * *", "0 3 * * *", "0 4 * * *"]
     hosts = [document["dispatch"]["command"]["labels"]["host"] for document in jobs]
     assert hosts == ["db1", "db2", "db3"]
@@ -134,7 +134,7 @@ async def test_a_secret_rotated_in_chronos_is_not_reverted(
     report = await run_import(client, text.replace("0 2", "0 3"))
     (item,) = report["items"]
     assert [conflict["field"] for conflict in item["conflicts"]] == [f"secret.{name}"]
-    document = await job(client, "backup.sh")
+    document = await job(client, "backup.sh-2")
     assert document["schedule"] == "0 3 * * *"
     assert document["dispatch"]["command"]["env"] == {"PGPASSWORD": f"${{secret:{name}}}"}
     assert len((await client.get("/api/v1/secrets")).json()["data"]["secrets"]) == 1
@@ -147,13 +147,13 @@ async def test_edits_on_both_sides_lose_nothing(pair: tuple[Door, httpx.AsyncCli
     line = "0 {hour} * * * /srv/backup.sh --level {level}\n"
     for _ in range(40):
         report = await run_import(client, line.format(**source))
-        document = await job(client, "backup.sh")
+        document = await job(client, "backup.sh-1")
         assert len(report["items"]) == 1
         assert document["schedule"] == f"0 {source['hour']} * * *"
         assert document["dispatch"]["command"]["run"] == f"/srv/backup.sh --level {source['level']}"
         assert document["timeout"] == timeout
         if drawn.random() < 0.5:
             timeout = f"{drawn.randint(1, 23)}h"
-            await edit(client, "backup.sh", timeout=timeout)
+            await edit(client, "backup.sh-1", timeout=timeout)
         if drawn.random() < 0.7:
             source[drawn.choice(["hour", "level"])] = drawn.randint(0, 23)

@@ -273,7 +273,7 @@ def test_crontab_directory_is_imported_as_command_jobs(run: Run, tmp_path: Path)
     report = json_output(run(*args, "-o", "json"))
     assert [Path(line["file"]).name for line in report] == ["one", "two", "two"]
     jobs = json_output(run("job", "list", "-o", "json"))
-    assert [job["name"] for job in jobs] == ["a.sh", "a.sh-2", "b.sh"]
+    assert [job["name"] for job in jobs] == ["a.sh-1", "a.sh-1-2", "b.sh-2"]
     command = jobs[0]["dispatch"]["command"]
     assert (command["run"], command["labels"], command["user"]) == (
         "/srv/a.sh",

@@ -84,12 +84,12 @@ def test_crontab_is_reimported_after_both_sides_changed(
     expect(create).to_be_visible()
     assert node.request("GET", "/api/v1/jobs?namespace=moved")["total"] == 0
     create.click()
-    page.get_by_role("link", name="moved/backup.sh").click()
+    page.get_by_role("link", name="moved/backup.sh-1").click()
     page.wait_for_url("**/job?*")
-    assert job("backup.sh") == "0 2 * * *"
+    assert job("backup.sh-1") == "0 2 * * *"
 
-    edited = node.request("GET", "/api/v1/jobs/moved/poll.sh") | {"schedule": "*/10 * * * *"}
-    node.request("PUT", "/api/v1/jobs/moved/poll.sh", json=edited)
+    edited = node.request("GET", "/api/v1/jobs/moved/poll.sh-2") | {"schedule": "*/10 * * * *"}
+    node.request("PUT", "/api/v1/jobs/moved/poll.sh-2", json=edited)
     paste(CHANGED)
     expect(page.get_by_text("1 conflict: the values changed in Chronos are kept")).to_be_visible()
     cells = page.locator("[data-testid=stDataFrame] td")
@@ -99,7 +99,7 @@ def test_crontab_is_reimported_after_both_sides_changed(
     assert not accessibility_violations(page)
     page.get_by_role("button", name="Update 2 jobs").click()
     expect(page.get_by_text("2 jobs updated.")).to_be_visible()
-    assert [job("backup.sh"), job("poll.sh")] == ["0 3 * * *", "*/10 * * * *"]
+    assert [job("backup.sh-1"), job("poll.sh-2")] == ["0 3 * * *", "*/10 * * * *"]
 
 
 def test_a_cronjob_is_recognized_and_its_connection_is_added_in_place(

@@ -192,10 +192,10 @@ def test_double_backslash_becomes_one_as_in_debian() -> None:
 @pytest.mark.parametrize(
     ("command", "name"),
     [
-        ("wget -q -O - https://example.org/cron/S3CRETKEY", "example.org"),
-        ("curl -u bob:S3CRET/x https://bob:S3CRET@example.org/", "example.org"),
-        ("TOKEN=S3CRET/abc /srv/run.sh", "run.sh"),
-        ("mysqldump -pS3CRET/abc shop", "mysqldump"),
+        ("wget -q -O - https://example.org/cron/S3CRETKEY", "example.org-1"),
+        ("curl -u bob:S3CRET/x https://bob:S3CRET@example.org/", "example.org-1"),
+        ("TOKEN=S3CRET/abc /srv/run.sh", "run.sh-1"),
+        ("mysqldump -pS3CRET/abc shop", "mysqldump-1"),
     ],
 )
 def test_no_secret_becomes_a_name(command: str, name: str) -> None:
@@ -307,7 +307,7 @@ def test_a_job_behaves_as_cron_did() -> None:
     assert row.document["missed_run_policy"] == "ignore"
     assert row.document["retry_policy"] == {"max_attempts": 1}
     assert row.document["enabled"] is False
-    assert row.document["name"] == "x"
+    assert row.document["name"] == "x-1"
 
 
 def test_moved_lines_are_recognized_on_reimport() -> None:
@@ -316,7 +316,7 @@ def test_moved_lines_are_recognized_on_reimport() -> None:
     present = {name: line_of(document["description"]) for name, document in documents.items()}
     rows = read("# what runs here\n0  1 * * * /bin/x\n7 1 * * * /bin/x\n" + first, present=present)
     assert [row.outcome for row in rows] == [KNOWN, IMPORTED, KNOWN, IMPORTED, KNOWN]
-    assert [row.job.partition("/")[2] for row in rows] == ["x", "x-4", "x-2", "x-5", "x-3"]
+    assert [row.job.partition("/")[2] for row in rows] == ["x-1", "x-3-2", "x-2", "x-5", "x-3"]
 
 
 def test_long_line_is_recognized_by_its_prefix() -> None:

@@ -49,7 +49,7 @@ def test_a_crontab_is_imported_to_run_over_an_ssh_connection(run: Run, tmp_path:
     assert "needs username" in run(*command).stderr
     assert run(*command, "--username", "ann").exit_code == 0
     assert run(*over, stdin="0 1 * * * date\n").exit_code == 0
-    assert "connection: default/db1" in run("job", "get", "default/date").output
+    assert "connection: default/db1" in run("job", "get", "default/date-1").output
 
 
 def test_each_field_of_a_connection_is_an_option(

@@ -401,7 +401,7 @@ def _convert_line(
             f"{job} was imported from {before!r}; if this line replaces that one, turn on "
             "Update existing jobs on the console's Import page"
         )
-    name = names.free(job_name(command))
+    name = names.free(f"{job_name(command)}-{number}")
     target: dict[str, Any] | None = None
     if options.commands is not None:
         target = options.commands.target(command, stdin or "", user, environment)
