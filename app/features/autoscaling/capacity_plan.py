@@ -1,7 +1,8 @@
 """Plans a day's worker capacity for a set of jobs, from their schedules and durations.
 
 The plan is based on the jobs in the Raft log and on runs that finished before the day began. It is
-therefore the same on every node, and stays the same all day unless a job is changed.
+therefore the same on every node, and stays the same all day unless a job is changed. The exception
+is a job without such runs, which is planned from the runs that it has had since.
 """
 
 from __future__ import annotations
@@ -132,6 +133,8 @@ class CapacityForecast:
         slots: the number of slots that a run of each job needs.
         hours: the runs that start in each hour, by hours since 1970.
         jobs_without_history: the jobs that have upcoming runs but no past runs to learn from.
+        new_jobs: the jobs without a run before the current hour. Their next run changes the plan.
+        computed_us: the time up to which the runs of `new_jobs` were read.
     """
 
     begin_us: Instant
@@ -140,6 +143,8 @@ class CapacityForecast:
     slots: Floats
     hours: dict[int, HourLoad]
     jobs_without_history: tuple[JobId, ...]
+    new_jobs: tuple[JobId, ...]
+    computed_us: Instant
 
     def minute(self, at_us: Instant) -> int:
         """Return the index in the plan of the minute that contains an instant."""
@@ -162,7 +167,10 @@ def forecast_capacity(
     )  # so that the first decision can look back too
     begin_us = hour_us - behind * MINUTE_US
     minutes = behind + HORIZON_MINUTES + scope.bounds.startup_min + scope.bounds.cooldown_min
-    habits, learned_jobs = _learn_durations(history, [*numbers], hour_us, scope.wait_s)
+    past, new_jobs = _past_runs(history, [*numbers], now_us)
+    end_s = float(past.due_s[-1] + past.took_s.max()) + 1 if len(past.due_s) else 0.0
+    day_s = now_us // DAY_US * DAY_US / SECOND_US
+    habits = learn_habits_before(past, max(end_s, day_s), scope.wait_s)
     everybody = np.arange(len(jobs))
     lasts_s = habits.took_s.mean(axis=1)[habits.rows_for(everybody)]
     # Runs that were due earlier may still be running when the plan begins.
@@ -178,7 +186,7 @@ def forecast_capacity(
     )
     needs = known_demand(habits, ahead, begin_us / SECOND_US, minutes, scope.wait_s)
     is_upcoming = due_us >= hour_us
-    unlearned = np.setdiff1d(np.unique(number[is_upcoming]), learned_jobs)
+    unlearned = np.setdiff1d(np.unique(number[is_upcoming]), past.job)
     return CapacityForecast(
         begin_us=begin_us,
         plan=plan_workers(needs, scope.bounds),
@@ -186,28 +194,29 @@ def forecast_capacity(
         slots=habits.expected_slots(scope.wait_s)[habits.rows_for(everybody)],
         hours=_by_hour(jobs, habits, number[is_upcoming], due_s[is_upcoming]),
         jobs_without_history=tuple(jobs[index].id for index in unlearned),
+        new_jobs=new_jobs,
+        computed_us=now_us,
     )
 
 
-def _learn_durations(
-    history: Readable, jobs: Sequence[JobId], hour_us: Instant, wait_s: float
-) -> tuple[DurationProfiles, IntArray]:
-    """Learn run durations from runs that ended before today, and return which jobs had any.
+def _past_runs(
+    history: Readable, jobs: Sequence[JobId], now_us: Instant
+) -> tuple[PastRuns, tuple[JobId, ...]]:
+    """Return the runs to learn durations from, and the jobs that had none before this hour.
 
-    Jobs that had none by then are learned from the runs that ended before the current hour.
+    Each job's runs are read up to the first of these times by which it had any: the start of the
+    day, the start of the hour, and now. The plan thus changes as rarely as possible.
     """
-    day_us = hour_us // DAY_US * DAY_US
-    since = day_us - TRAINING_DAYS * DAY_US
+    day_us = now_us // DAY_US * DAY_US
+    since_us = day_us - TRAINING_DAYS * DAY_US
     most = min(RUNS_MAX, max(RUNS_MIN, ROWS_MAX // max(1, len(jobs))))
-    past = past_of(latest_runs(history, jobs, since, day_us, most), jobs)
-    young = np.setdiff1d(np.arange(len(jobs)), past.job)
-    if len(young) and hour_us > day_us:
-        names = [jobs[number] for number in young]
-        past = PastRuns.merge(
-            past, past_of(latest_runs(history, names, day_us, hour_us, most), jobs)
-        )
-    end_s = float(past.due_s[-1] + past.took_s.max()) + 1 if len(past.due_s) else 0.0
-    return learn_habits_before(past, max(end_s, day_us / SECOND_US), wait_s), np.unique(past.job)
+    past = past_of(latest_runs(history, jobs, since_us, day_us, most), jobs)
+    for until_us in (now_us // HOUR_US * HOUR_US, now_us):
+        new_jobs = tuple(jobs[number] for number in np.setdiff1d(np.arange(len(jobs)), past.job))
+        if new_jobs:
+            runs = latest_runs(history, new_jobs, since_us, until_us, most)
+            past = PastRuns.merge(past, past_of(runs, jobs))
+    return past, new_jobs
 
 
 def job_indexes(table: pa.Table, jobs: Sequence[JobId]) -> IntArray:

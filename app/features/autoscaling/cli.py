@@ -73,10 +73,20 @@ def plan(
         f"{count_with_noun(capacity['runs'], 'run')} "
         f"of {count_with_noun(capacity['jobs'], 'job')}: "
         f"{capacity['worker_hours']:.1f} worker-hours{cost}, {capacity['most']} workers at most",
+        *_missing_history(capacity["unlearned"]),
         "",
         *columns_of([["FROM", "WORKERS", "RUNS", "MOST WORK"], *map(_hour, capacity["hours"])]),
     ]
     show(capacity, output, lines)
+
+
+def _missing_history(jobs: int) -> list[str]:
+    if not jobs:
+        return []
+    return [
+        f"No run history for {count_with_noun(jobs, 'job')}. The plan assumes that such a job "
+        "takes as long as the other jobs, or a minute if no job has run."
+    ]
 
 
 def _hour(hour: types.CapacityHour) -> list[str]:

@@ -22,7 +22,7 @@ from app.features.autoscaling.capacity_plan import (
     forecast_capacity,
     job_indexes,
 )
-from engine.core.clock import SECOND_US
+from engine.core.clock import MINUTE_US, SECOND_US
 from engine.core.ids import Instant
 from engine.history.queries.workload import finished_run_intervals
 from engine.history.readable import Readable
@@ -79,19 +79,35 @@ class ScaleDecider:
         self._lock = threading.Lock()
 
     def forecast(self, scaler: Resource, now_us: Instant) -> CapacityForecast:
-        """Return an autoscaler's plan, recomputed each hour and when jobs or pauses change."""
+        """Return an autoscaler's plan.
+
+        It is recomputed each hour, when jobs or pauses change, and after a new job has run.
+        """
         view = self._view
+        minute_us = now_us // MINUTE_US * MINUTE_US  # so that all nodes read the same runs
         made_of = (scaler.created_us, scaler.version, now_us // HOUR_US, tuple(view.pauses()))
         jobs = view.jobs()
         with self._lock:  # concurrent callers get the same plan
             cached = self._cached_plans.get(scaler.key)
-            if cached is None or cached.inputs != made_of or cached.jobs is not jobs:
-                forecast = forecast_capacity(view, self._history, scope_of(scaler), now_us)
+            if (
+                cached is None
+                or cached.inputs != made_of
+                or cached.jobs is not jobs
+                or self._has_new_runs(cached.forecast, minute_us)
+            ):
+                forecast = forecast_capacity(view, self._history, scope_of(scaler), minute_us)
                 cached = self._cached_plans[scaler.key] = _CachedPlan(made_of, jobs, forecast)
                 existing = {resource.key for resource in view.resources(SCALER)}
                 for key in self._cached_plans.keys() - existing:
                     del self._cached_plans[key]
             return cached.forecast
+
+    def _has_new_runs(self, forecast: CapacityForecast, minute_us: Instant) -> bool:
+        """Return whether a plan from an earlier minute lacks a run of one of its new jobs."""
+        if not forecast.new_jobs or minute_us <= forecast.computed_us:
+            return False
+        runs = finished_run_intervals(self._history, forecast.new_jobs, forecast.computed_us)
+        return len(runs) > 0
 
     def decide(self, scaler: Resource, now_us: Instant) -> Decision:
         """Return the number of workers that an autoscaler should request now."""

@@ -65,8 +65,8 @@ class CapacityPlan(ResponseModel):
         int,
         Field(
             description=(
-                "Number of jobs that have never run. They are assumed to behave like the other "
-                "jobs overall."
+                "Number of jobs with upcoming runs but no finished run in the last 14 days. They "
+                "are assumed to take as long as the other jobs, or a minute if no job has run."
             )
         ),
     ]

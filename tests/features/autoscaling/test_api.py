@@ -5,6 +5,7 @@ from __future__ import annotations
 import httpx
 import pytest
 
+from app.features.autoscaling.decisions import ScaleDecider
 from tests.kit.door import Door
 
 HOUR_US = 3_600_000_000
@@ -57,6 +58,46 @@ async def test_capacity_plan_uses_due_runs_and_their_past_durations(
     assert {point["workers"] for point in plan["points"]} == {0, 2}
     empty_plan = (await client.get("/api/v1/capacity/plan?namespace=web")).json()["data"]
     assert (empty_plan["jobs"], empty_plan["most"]) == (0, 0)
+
+
+async def add_first_run(door: Door, client: httpx.AsyncClient, job: str, ended_us: int) -> None:
+    """Record a run of 20 ms for a job in the namespace `etl`."""
+    job_id = (await client.get(f"/api/v1/jobs/etl%2F{job}")).json()["data"]["id"]
+    with door.history.cursor() as db:
+        db.execute(
+            "INSERT INTO executions BY NAME SELECT 'exe_first' AS id, $job AS job_id, "
+            "'success' AS status, 'schedule' AS trigger, 20 AS duration_ms, "
+            "make_timestamp($end - 20000) AS scheduled_time, scheduled_time AS started_at, "
+            "make_timestamp($end) AS completed_at",
+            {"job": job_id, "end": ended_us},
+        )
+
+
+async def test_a_new_job_is_planned_from_its_runs_of_the_current_hour(
+    door: Door, client: httpx.AsyncClient
+) -> None:
+    await make_jobs(door, client, "load")
+    await client.post("/api/v1/jobs", json=JOB | {"name": "ping", "enabled": True})
+    assert (await client.get("/api/v1/capacity/plan")).json()["data"]["unlearned"] == 1
+    await add_first_run(door, client, "ping", door.clock.now_us() - 1)
+    plan = (await client.get("/api/v1/capacity/plan")).json()["data"]
+    minutes = {job["job_name"]: job["busy_minutes"] for job in plan["hours"][3]["jobs"]}
+    assert (plan["unlearned"], minutes) == (0, {"load": 10, "ping": 0})
+
+
+async def test_an_autoscaler_plans_again_only_after_a_new_job_has_run(
+    door: Door, client: httpx.AsyncClient
+) -> None:
+    await client.post("/api/v1/jobs", json=JOB | {"name": "ping", "enabled": True})
+    await client.post("/api/v1/scalers", json=SCALER)
+    (scaler,) = door.store.view.resources("scaler")
+    decider = ScaleDecider(door.store.view, door.history)
+    hour_us, minute_us = door.clock.now_us() // HOUR_US * HOUR_US, HOUR_US // 60
+    first = decider.forecast(scaler, hour_us)
+    assert first.jobs_without_history
+    assert decider.forecast(scaler, hour_us + minute_us) is first
+    await add_first_run(door, client, "ping", hour_us + minute_us + 1)
+    assert not decider.forecast(scaler, hour_us + 2 * minute_us).jobs_without_history
 
 
 async def test_job_that_forbids_overlap_needs_one_worker(

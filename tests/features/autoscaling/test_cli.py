@@ -15,6 +15,7 @@ def test_commands_report_the_workers_needed_and_their_jobs(run: Run, served: Ser
     plan = run("capacity", "plan", "--runs-per-worker", "2").output
     assert "24 runs of 1 job:" in plan
     assert "default/orders" in plan
+    assert "No run history for 1 job" in plan
     assert "a whole day is needed" in run("capacity", "backtest").output
     scaler = {"name": "workers", "min_workers": 2, "price": 0.5}
     assert run("scaler", "apply", "-f", "-", stdin=json.dumps(scaler)).exit_code == 0
