@@ -12,9 +12,9 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, empty_state, header
-from app.console.widgets.resource_form import edit_link, status_actions
-from app.console.widgets.states import select_status
+from app.console.widgets.resource_form import edit_link, is_form_open, status_actions
 from pages.backups.backup_form import backup_form, restore_command
+from pages.backups.location_fields import same_disk_warning
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -22,64 +22,84 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Backups",
     ":material/backup:",
-    1,
+    2,
     "Cluster",
     needs="admin:cluster",
-    keywords="restore recovery disaster snapshot copy s3 bucket point in time",
+    keywords="restore recovery disaster snapshot nightly copy s3 bucket point in time",
     kinds=("backup",),
 )
-STATES: Final = {"kept": "green", "new": "blue", "failing": "red", "off": "gray"}
+BADGES: Final = {
+    "kept": ":green-badge[up to date]",
+    "new": ":blue-badge[first backup in progress]",
+    "failing": ":red-badge[failing]",
+    "off": ":gray-badge[disabled]",
+}
 
 
 def render(console: Console) -> None:
-    with header("Backups", f"online backups of the cluster · {console.times}"):
+    with header("Backups", console.times):
         status_actions(console, "backup", "backup", backup_form)
     backups = console.client.backups.list_states()["backups"]
     if not backups:
         empty_state(
             "No backup yet",
-            "The cluster can back itself up to a bucket or a directory, and be restored "
+            "The cluster can back itself up to a bucket or a folder, and be restored "
             "to any point in time.",
             key="backups",
         )
         return
-    columns = {
-        "from": [clock(backup["since"], console.zone) for backup in backups],
-        "to": [clock(backup["through"], console.zone) for backup in backups],
-        "compared": [clock(backup["checked_at"], console.zone) for backup in backups],
-        "size": [f"{backup['size_bytes'] / 1e6:,.1f} MB" for backup in backups],
-    }
-    about = "backups with the period that each covers"
-    _backup_details(console, select_status("backup", backups, columns, STATES, about))
+    specs = {spec["name"]: spec for spec in console.client.backups.list()}
+    on_data_disk = console.client.backups.list_folders()["on_data_disk"]
+    for status in backups:
+        if spec := specs.get(status["backup"]):  # unless it was deleted a moment ago
+            _backup_card(console, status, spec, on_data_disk)
+    if new := [status["backup"] for status in backups if status["state"] == "new"]:
+        _await_first_backups(console, new)
 
 
-def _backup_details(console: Console, backup: types.BackupStatus) -> None:
-    name = backup["backup"]
-    with card(plain(name), "", key="backup"):
-        if backup["fault"]:
-            st.markdown(f":red[{plain(backup['fault'])}]")
-        if backup["since"]:
-            st.caption(
-                "To restore the cluster to any point in this period, run this on a new machine:"
+def _backup_card(
+    console: Console, status: types.BackupStatus, spec: types.Backup, on_data_disk: list[str]
+) -> None:
+    name = status["backup"]
+    title = f"{plain(name)} &nbsp; {BADGES[status['state']]}"
+    with card(title, plain(_describe_schedule(spec)), key=f"backup_{name}"):
+        if status["fault"]:
+            st.markdown(f":red[{plain(status['fault'])}]")
+        if status["since"]:
+            st.markdown(
+                f"You can restore any time from **{clock(status['since'], console.zone)}** to "
+                f"**{clock(status['through'], console.zone)}**. The backup takes "
+                f"{status['size_bytes'] / 1e6:,.1f} MB, and was last verified at "
+                f"{clock(status['checked_at'], console.zone)}."
             )
-            restore_command(console.client.backups.read(name), backup["through"])
-        elif backup["state"] == "new":
-            _await_first_backup(console, name)
-        if st.button("Back up now", icon=":material/backup:", key="backup_now"):
-            done = console.carry_out(
-                f"backup_{name}",
-                lambda key: console.client.backups.run(name, idempotency_key=key),
-                "The state is being backed up and verified",
-            )
-            if done is not None:
-                st.rerun()
-        edit_link(console, "backup", name)
+        same_disk_warning(spec["place"], on_data_disk)
+        restore_command(spec)
+        with st.container(horizontal=True, vertical_alignment="center"):
+            if st.button("Back up now", icon=":material/backup:", key=f"backup_now_{name}"):
+                _back_up(console, name)
+            edit_link(console, "backup", name)
+
+
+def _describe_schedule(spec: types.Backup) -> str:
+    daily_at = spec.get("daily_at")  # older nodes do not have the field
+    when = f"daily at {daily_at} ({spec['timezone']})" if daily_at else f"every {spec['every']}"
+    return f"full snapshot {when} · retained for {spec['keep']}"
+
+
+def _back_up(console: Console, name: str) -> None:
+    done = console.carry_out(
+        f"backup_{name}",
+        lambda key: console.client.backups.run(name, idempotency_key=key),
+        "A full snapshot is being taken and verified",
+    )
+    if done is not None:
+        st.rerun()
 
 
 @st.fragment(run_every="2s", key="first_backup")
-def _await_first_backup(console: Console, name: str) -> None:
+def _await_first_backups(console: Console, names: list[str]) -> None:
     """Redraw the page once a new backup has succeeded or failed."""
-    st.caption("The first backup is in progress.")
     with suppress(ApiError, Unreachable):
-        if console.client.backups.status(name)["state"] != "new":
+        states = [console.client.backups.status(name)["state"] for name in names]
+        if set(states) != {"new"} and not is_form_open():
             st.rerun()

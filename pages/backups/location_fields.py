@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from pathlib import PurePosixPath
 from typing import Final
 
@@ -32,7 +33,8 @@ def location_fields(form: ResourceForm, *, default_name: str) -> bool:
         )
         form.new_connection_button()
         return True
-    folders: list[str] = form.console.client.request("GET", "/api/v1/backups/-/folders")["folders"]
+    response = form.console.client.backups.list_folders()
+    folders = response["folders"]
     if not folders:
         _missing_setting()
         return False
@@ -40,13 +42,28 @@ def location_fields(form: ResourceForm, *, default_name: str) -> bool:
     form.show({"name": name, "place": {"x-label": "Folder", "default": suggestion}})
     allowed = ", ".join(folders)
     st.caption(f"Allowed folders: {plain(allowed)}. In a cluster, all nodes must share the folder.")
-    if not any(map(PurePosixPath(form.values()["place"]).is_relative_to, folders)):
+    same_disk_warning(form.values()["place"], response["on_data_disk"])
+    if not _is_within(form.values()["place"], folders):
         reason = (
             f"must be in {allowed}. To use another folder, add it to the setting "
             "cluster.backup_folders on every node, and restart the nodes"
         )
         form.problems.append(("place", reason))
     return True
+
+
+def same_disk_warning(folder: str, on_data_disk: Iterable[str]) -> None:
+    """Warn if a folder is in one of the allowed folders that share a disk with the node's data."""
+    if _is_within(folder, on_data_disk):
+        st.warning(
+            "This folder is on the same disk as the node's data. If that disk fails, you lose "
+            "both. To be safe from that, use an S3 bucket or a folder on another disk.",
+            icon=":material/warning:",
+        )
+
+
+def _is_within(folder: str, parents: Iterable[str]) -> bool:
+    return any(map(PurePosixPath(folder).is_relative_to, parents))
 
 
 def _missing_setting() -> None:

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import os
+from contextlib import suppress
+from pathlib import Path
 
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
@@ -12,6 +14,7 @@ from app.api.envelope import errors
 from app.api.problems import Reply, answer, fetched
 from app.api.resources import find_resource
 from app.api.status import StatusRouter, each
+from app.config.sections import ClusterSettings
 from app.features.backups.schemas import BackupFolders, BackupStates, BackupStatus
 from app.features.backups.writes import BackupWrites
 from app.node.services import Services
@@ -25,9 +28,24 @@ router = StatusRouter(BACKUP, needs="admin:cluster")
 @router.get("/-/folders")
 async def list_backup_folders(request: Request) -> Reply[BackupFolders]:
     """List the directories in which this node may store backups and cold storage."""
-    allowed = services_of(request).config.cluster.backup_folders
-    folders = await run_in_threadpool(lambda: [os.path.realpath(folder) for folder in allowed])
-    return fetched(request, {"folders": folders})
+    return fetched(request, await run_in_threadpool(_folders, services_of(request).config.cluster))
+
+
+def _folders(settings: ClusterSettings) -> BackupFolders:
+    folders = [os.path.realpath(folder) for folder in settings.backup_folders]
+    data_disk = _device_of(os.path.realpath(settings.data_dir))
+    return {
+        "folders": folders,
+        "on_data_disk": [folder for folder in folders if _device_of(folder) == data_disk],
+    }
+
+
+def _device_of(folder: str) -> int | None:
+    """Return the device on which a directory is or would be created, or None if unknown."""
+    for path in (Path(folder), *Path(folder).parents):
+        with suppress(OSError):
+            return path.stat().st_dev
+    return None
 
 
 @router.post(

@@ -13,7 +13,7 @@ from app.cli.session import connected
 app = commands_of(
     "backup",
     "backups",
-    ("place", "every", "keep", "enabled"),
+    ("place", "every", "daily_at", "keep", "enabled"),
     "Manage online backups of the cluster. Use `chronos restore` to restore one.",
 )
 COLUMNS: Final = ("backup", "state", "since", "through", "checked_at", "fault")

@@ -40,6 +40,10 @@ class BackupFolders(ResponseModel):
         list[str],
         Field(description="The setting `cluster.backup_folders`, with symbolic links resolved."),
     ]
+    on_data_disk: Annotated[
+        list[str],
+        Field(description="The folders that are on the same file system as the node's data."),
+    ]
 
 
 @renamed()

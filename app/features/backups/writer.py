@@ -68,6 +68,14 @@ CopyState = Callable[[Path], Awaitable[int]]
 """A function that writes the current state to a file and returns its last log index."""
 
 
+def is_snapshot_due(spec: BackupSpec, progress: BackupProgress, now_us: Instant) -> bool:
+    """Return whether a backup's schedule calls for a full snapshot."""
+    if spec.daily_at:
+        # Not `point_us`: a snapshot has the time of its last log entry, which may be earlier.
+        return progress.checked_us < spec.latest_daily_time(now_us)
+    return now_us - progress.point_us >= parse_duration(spec.every)
+
+
 class BackupUploader:
     """Uploads backup pieces to a storage location through a subprocess.
 
@@ -177,7 +185,7 @@ class BackupWriter:
             wants_state = (
                 self._backup_versions.get(backup.name) != backup.version
                 or archived.asked_us > archived.point_us
-                or now - archived.point_us >= parse_duration(spec.every)
+                or is_snapshot_due(spec, archived, now)
             )
             if not wants_state and now - archived.through_us < INCREMENT_INTERVAL_US:
                 return

@@ -24,6 +24,7 @@ from engine.state.event_documents import EventContext
 from engine.state.messages import Command, Event
 
 LEVEL_4_FIELDS: Final = {
+    "backup": ("daily_at",),
     "rule": ("remind_every",),
     "trigger": ("settle",),
     "user": ("sso_subject", "sso_binding_version"),

@@ -18,11 +18,20 @@ def test_the_form_offers_an_allowed_folder_or_names_the_setting(
     assert "backup_folders: [/mnt/backups]" in unescaped_texts(at)
     assert "Create" not in buttons(at)
 
-    monkeypatch.setitem(vars(served.door.context.config.cluster), "backup_folders", (tmp_path,))
+    settings = vars(served.door.context.config.cluster)
+    monkeypatch.setitem(settings, "backup_folders", (tmp_path,))
+    monkeypatch.setitem(settings, "data_dir", tmp_path / "node")
     assert field(at.run(), "Folder ∗").value == f"{tmp_path}/backup"
     field(at, "Folder ∗").set_value(f"{tmp_path}-other")
     assert f"must be in {tmp_path}" in unescaped_texts(press(at, "Create"))
     field(at, "Folder ∗").set_value(f"{tmp_path}/night").run()
-    assert f"chronos restore {tmp_path}/night --data-dir" in unescaped_texts(at)
+    assert "on the same disk" in at.warning[0].value
     press(at, "Create")
-    assert pages.client.backups.read("backup")["place"] == f"{tmp_path}/night"
+    backup = pages.client.backups.read("backup")
+    assert (backup["place"], backup["daily_at"]) == (f"{tmp_path}/night", "02:00")
+
+    pages.client.backups.create({"name": "hourly", "place": "/mnt/hourly"})
+    shown = unescaped_texts(pages.open("backups.backups"))
+    assert "daily at 02:00 (UTC)" in shown
+    for folder in (f"{tmp_path}/night", "/mnt/hourly"):
+        assert f"chronos restore {folder} --data-dir" in shown
