@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import json
 import os
 import shlex
 import sys
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
 
@@ -56,9 +58,13 @@ def has_browser() -> bool:
     return sys.platform != "linux" or any(map(os.environ.get, ("DISPLAY", "WAYLAND_DISPLAY")))
 
 
-def node_environment(console_url: str) -> dict[str, str]:
-    """Return the environment for a node whose notifications link to the given console URL."""
-    return {**os.environ, "CHRONOS_NOTIFICATIONS__CONSOLE_URL": console_url}
+def node_environment(console_url: str, backup_folders: Sequence[Path]) -> dict[str, str]:
+    """Return the environment for a node with this console URL and these backup folders."""
+    return {
+        **os.environ,
+        "CHRONOS_NOTIFICATIONS__CONSOLE_URL": console_url,
+        "CHRONOS_CLUSTER__BACKUP_FOLDERS": json.dumps([str(folder) for folder in backup_folders]),
+    }
 
 
 def use_node(url: str) -> None:

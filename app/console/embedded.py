@@ -21,6 +21,7 @@ import httpx
 from app.client.connection import connection_options
 from app.config.environment import DEFAULT_NODE_URL, node_environment, use_node
 from app.config.load import HttpServerSettings, load_config
+from app.config.sections import ClusterSettings
 from app.node.datadir import running_node_address
 from app.node.ports import free_ports
 from engine.core.errors import InvalidDocument
@@ -50,6 +51,7 @@ class EmbeddedNode:
     def __init__(self, root: Path, console_url: str = ""):
         self._root = root
         self._console_url = console_url
+        self._backup_folders: tuple[Path, ...] = ()
         self._address = ""
         self._http = HttpServerSettings()
         self._settled = threading.Event()
@@ -93,6 +95,7 @@ class EmbeddedNode:
                 f"cannot start a node: {refused}; choose another directory with --data-dir"
             )
             return
+        self._backup_folders = backup_folders_for(config.cluster, data_dir)
         pause_s = POLL_INTERVAL_S
         while not self._stopping.is_set():
             running_address = running_node_address(data_dir)
@@ -114,7 +117,7 @@ class EmbeddedNode:
         with log_file.open("ab") as log:
             process = subprocess.Popen(
                 [*command, "--http", http, "--raft", raft],
-                env=node_environment(self._console_url),
+                env=node_environment(self._console_url, self._backup_folders),
                 stdout=log,
                 stderr=log,
                 preexec_fn=lambda: _exit_with_parent(parent),  # noqa: PLW1509  # one prctl call, no locks
@@ -149,6 +152,17 @@ class EmbeddedNode:
         print_notice(f"the node is at {url}, {detail}")
         if url != DEFAULT_NODE_URL:
             print_notice(f"to use chronosctl with this node, set CHRONOS_URL={url}")
+
+
+def backup_folders_for(settings: ClusterSettings, data_dir: Path) -> tuple[Path, ...]:
+    """Return the configured backup folders, or else a folder beside the data directory.
+
+    It is not inside the data directory, so that deleting or restoring that leaves the backups.
+    """
+    data_dir = data_dir.resolve()
+    if "backup_folders" in settings.model_fields_set or not os.access(data_dir.parent, os.W_OK):
+        return settings.backup_folders
+    return (data_dir.parent / f"{data_dir.name}-backups",)
 
 
 def print_notice(text: str) -> None:

@@ -11,7 +11,8 @@ from pathlib import Path
 import httpx
 import pytest
 
-from app.console.embedded import EmbeddedNode, is_healthy_node
+from app.config.load import load_config
+from app.console.embedded import EmbeddedNode, backup_folders_for, is_healthy_node
 from tests.kit.cluster import free_ports, wait_for
 from tests.kit.mailbox import mailbox
 
@@ -68,6 +69,15 @@ def test_unusable_data_directory_is_reported(
     assert f"cannot start a node: {tmp_path / 'data'}" in capsys.readouterr().err
 
 
+def test_backups_go_beside_the_data_unless_the_setting_says_otherwise(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    assert backup_folders_for(load_config().cluster, tmp_path / "a") == (tmp_path / "a-backups",)
+    for setting, folders in (("/mnt/backups", (Path("/mnt/backups"),)), ("[]", ())):
+        monkeypatch.setenv("CHRONOS_CLUSTER__BACKUP_FOLDERS", setting)
+        assert backup_folders_for(load_config().cluster, tmp_path / "a") == folders
+
+
 def test_second_console_uses_the_first_node_and_takes_over_when_it_stops(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -80,6 +90,8 @@ def test_second_console_uses_the_first_node_and_takes_over_when_it_stops(
     try:
         wait_for(lambda: "with data and log in" in capsys.readouterr().err)
         url = os.environ["CHRONOS_URL"]
+        folders = httpx.get(f"{url}/api/v1/backups/-/folders", timeout=60).json()["data"]
+        assert folders["on_data_disk"] == [str(tmp_path / "data/var/chronos-1-backups")]
         second.start()
         assert "which is already running" in capsys.readouterr().err
         assert os.environ["CHRONOS_URL"] == url
