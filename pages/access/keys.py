@@ -1,4 +1,4 @@
-"""People page section for creating, rotating and deleting API keys."""
+"""Access page section for creating, rotating and deleting API keys."""
 
 from __future__ import annotations
 
@@ -24,12 +24,15 @@ if TYPE_CHECKING:
 CHOSEN: Final = "key"
 LIFETIMES: Final = ("90d", "30d", "365d", "forever")
 OVERLAPS: Final = ("24h", "7d", "0s")
+NAMESPACE_HELP: Final = "The key works only in this namespace. Leave this empty for all."
 _SECRET: Final = "_key_secret"  # a session state key
 
 
 def keys(console: Console, *, is_admin: bool) -> None:
     """Show the API keys that the user may see, and the form that creates a new one."""
-    keys_by_name = {key["name"]: key for key in console.client.keys.list()}
+    keys_by_name = {
+        key["name"]: key for key in console.client.keys.list() if _applies(key, console.namespace)
+    }
     left, right = st.columns([3, 2])
     with right:
         _form(console, is_admin=is_admin)
@@ -47,15 +50,19 @@ def keys(console: Console, *, is_admin: bool) -> None:
             _key_details(console, chosen)
 
 
+def _applies(key: types.Key, namespace: str) -> bool:
+    return not namespace or not key["namespaces"] or namespace in key["namespaces"]
+
+
 def _table(console: Console, keys_by_name: dict[str, types.Key]) -> None:
-    with card("Keys", counted(len(keys_by_name), "key"), key="keys_kept"):
+    with card("API keys", counted(len(keys_by_name), "key"), key="keys_kept"):
         rows = keys_by_name.values()
         table = pd.DataFrame(
             {
                 "name": list(keys_by_name),
-                "may": [_describe_access(key) for key in rows],
+                "access": [_describe_access(key) for key in rows],
                 "last used": [clock(key["last_used_at"], console.zone) for key in rows],
-                "ends": [clock(key["expires_at"], console.zone) for key in rows],
+                "expires": [clock(key["expires_at"], console.zone) for key in rows],
             }
         )
         alt_text = f"{counted(len(keys_by_name), 'key')} and when each was last used"
@@ -66,7 +73,7 @@ def _table(console: Console, keys_by_name: dict[str, types.Key]) -> None:
 def _describe_access(key: types.Key) -> str:
     if not key["enabled"]:
         return "no access: the key is locked"
-    roles = ", ".join(key["roles"]) or ("all" if key["owner"] else "nothing")
+    roles = ", ".join(key["roles"]) or ("all roles" if key["owner"] else "no roles")
     scope = f" in {', '.join(key['namespaces'])}" if key["namespaces"] else ""
     return f"{roles}{scope}" + (
         f", limited to the permissions of {key['owner']}" if key["owner"] else ""
@@ -76,7 +83,9 @@ def _describe_access(key: types.Key) -> str:
 def _form(console: Console, *, is_admin: bool) -> None:
     with card("New API key", key="key_form"):
         name = st.text_input("Name", key="key_name", placeholder="ci").strip()
-        namespace = group_choice(console, "Namespace", key="key_place")
+        if console.namespace:
+            st.session_state.setdefault("key_place", console.namespace)
+        namespace = group_choice(console, "Namespace", key="key_place", help=NAMESPACE_HELP)
         role = role_choice(console, "Role", "viewer", key="key_role") if is_admin else ""
         lasts = st.selectbox("Lifetime", LIFETIMES, key="key_lasts")
         if not is_admin:

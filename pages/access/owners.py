@@ -1,4 +1,4 @@
-"""People page section for jobs and resources that act with their owner's permissions."""
+"""Access page section for jobs and resources that act with their owner's permissions."""
 
 from __future__ import annotations
 
@@ -19,9 +19,16 @@ if TYPE_CHECKING:
 def owners(console: Console) -> None:
     """Show the owned resources, suspended ones first, and the form that transfers them."""
     entries = console.client.owners.list_owned_resources()["resources"]
+    # Resources are named kind/namespace/name.
+    entries = [
+        entry for entry in entries if console.namespace in ("", *entry["resource"].split("/")[1:2])
+    ]
     if not entries:
-        text = "Workflows, triggers and subscriptions that cross namespaces are listed here."
-        empty_state("Nothing needs an owner", text, key="owners")
+        text = (
+            "Workflows, triggers and subscriptions that reach into another namespace act with the "
+            "permissions of their owner. They are listed here."
+        )
+        empty_state("No resource has an owner", text, key="owners")
         return
     entries.sort(key=lambda entry: not entry["suspended_reason"])
     with card("Owners", counted(len(entries), "resource"), key="owners_list"):

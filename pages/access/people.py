@@ -10,6 +10,8 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.format import manual_link
 from app.console.widgets.layout import header
+from app.console.widgets.resource_form import new_resource_button
+from pages.access.access_form import access_form
 from pages.access.keys import keys
 from pages.access.members import members
 from pages.access.owners import owners
@@ -21,7 +23,7 @@ PAGE = Page(
     0,
     "Settings",
     keywords="users teams roles permissions access accounts passwords api keys who can owners "
-    "people invite",
+    "people invite give grant",
 )
 PEOPLE: Final = "People"
 ROLES: Final = "Roles"
@@ -38,12 +40,7 @@ LOGINS_OFF: Final = (
 
 def render(console: Console) -> None:
     is_admin = console.client.auth.can_i(permission="admin:users")["allowed"]
-    about = (
-        "users, roles and their permissions in each namespace"
-        if is_admin
-        else "the API keys of your programs"
-    )
-    with header("Access", about):
+    with header("Access", "" if is_admin else "API keys for your programs"):
         view = KEYS
         if is_admin:
             view = st.segmented_control(
@@ -55,6 +52,7 @@ def render(console: Console) -> None:
                 key="people_view",
                 bind="query-params",
             )
+            new_resource_button(console, "user", "Give access", access_form, is_primary=True)
     if not console.person:
         st.warning(LOGINS_OFF, icon=":material/lock_open:")
     if view == PEOPLE:

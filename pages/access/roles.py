@@ -1,4 +1,4 @@
-"""People page section that shows what each role permits and who has a permission."""
+"""Access page section that shows what each role permits and who has a permission."""
 
 from __future__ import annotations
 
@@ -10,7 +10,6 @@ import streamlit as st
 
 from app.console.session import Console
 from app.console.widgets.format import plain
-from app.console.widgets.groups import group_choice
 from app.console.widgets.layout import card
 from engine.guard.roles import BUILT_IN
 from engine.model.kinds.role import permissions
@@ -21,7 +20,7 @@ DEFAULT_PERMISSION: Final = "job:update"
 
 def role_choice(console: Console, label: str, default: str, *, key: str) -> str:
     """Show a select box of all roles, and return the selected role's name."""
-    names = list(_roles(console))
+    names = list(all_roles(console))
     chosen: str = st.selectbox(label, names, names.index(default), key=key)
     return chosen
 
@@ -30,9 +29,9 @@ def roles(console: Console) -> None:
     """Show the permissions of a role, and the users and API keys that have a permission."""
     left, right = st.columns(2)
     with left, card("Role permissions", key="role_permits"):
-        all_roles = _roles(console)
-        name = st.selectbox("Role", list(all_roles), key="role_shown", bind="query-params")
-        role = all_roles[name]
+        by_name = all_roles(console)
+        name = st.selectbox("Role", list(by_name), key="role_shown", bind="query-params")
+        role = by_name[name]
         st.caption(plain(role["description"]))
         for subject, verbs in _permitted_verbs(role).items():
             st.markdown(f"**{subject}** &nbsp; {', '.join(verbs)}")
@@ -48,25 +47,31 @@ def roles(console: Console) -> None:
         permission = st.selectbox(
             "Permission", every, every.index(DEFAULT_PERMISSION), key="who_permission"
         )
-        namespace = group_choice(console, "Namespace", key="who_place")
+        namespace = console.namespace or None
         holders = console.client.auth.who_can(permission=permission, namespace=namespace)
-        names = [*holders["users"], *(f"{key} (key)" for key in holders["keys"])]
+        names = [*holders["users"], *(f"{key} (API key)" for key in holders["keys"])]
         scope = f"in {plain(namespace)}" if namespace else "in the whole cluster"
-        st.caption(f"{plain(permission)} {scope}, not counting identity provider groups")
-        st.markdown(" · ".join(map(plain, names)) or "Nobody.")
+        st.caption(f"These have {plain(permission)} {scope}. Single sign-on groups are not listed.")
+        st.markdown(" · ".join(map(plain, names)) or "No user or API key has this permission.")
 
 
-def _roles(console: Console) -> dict[str, Mapping[str, Any]]:
+def all_roles(console: Console) -> dict[str, Mapping[str, Any]]:
+    """Return the built-in and custom roles by name."""
     custom_roles = {role["name"]: role for role in console.client.roles.list()}
     return {**{name: role.model_dump() for name, role in BUILT_IN.items()}, **custom_roles}
+
+
+def permits(role: Mapping[str, Any], permission: str) -> bool:
+    """Return whether a role grants a permission and does not deny it."""
+    is_denied = any(covers(pattern, permission) for pattern in role["denied"])
+    return not is_denied and any(covers(pattern, permission) for pattern in role["permissions"])
 
 
 def _permitted_verbs(role: Mapping[str, Any]) -> dict[str, list[str]]:
     """Return the verbs that a role permits for each kind of object, excluding denied ones."""
     verbs: dict[str, list[str]] = defaultdict(list)
     for permission in sorted(permissions()):
-        is_denied = any(covers(pattern, permission) for pattern in role["denied"])
-        if not is_denied and any(covers(pattern, permission) for pattern in role["permissions"]):
+        if permits(role, permission):
             subject, _, verb = permission.partition(":")
             verbs[subject].append(verb)
     return verbs

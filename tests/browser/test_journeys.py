@@ -92,14 +92,18 @@ def test_user_finds_why_a_run_failed(console: str, page: Page, broken: str) -> N
 
 def test_a_new_colleague_gets_access_to_one_namespace(node: Node, console: str, page: Page) -> None:
     page.goto(f"{console}/people")
-    page.get_by_label("Name", exact=True).fill("bob")
-    namespace_box = page.get_by_role("combobox", name="Namespace")
-    namespace_box.fill("web")
-    namespace_box.press("Enter")
-    page.get_by_role("button", name="Grant access").click()
+    page.get_by_role("button", name="Give access").click()
+    form = page.get_by_role("dialog", name="Give access")
+    form.get_by_role("textbox", name="User name").fill("bob")
+    form.get_by_role("combobox", name="Namespaces").click()
+    expect(form.get_by_text("What bob will be able to do")).to_be_visible()
+    page.keyboard.type("web")
+    page.keyboard.press("Enter")
+    expect(form.get_by_text("will be able to do in web")).to_be_visible()
+    form.get_by_role("button", name="Save access").click()
     expect(page.get_by_text("logs in with this password")).to_be_visible()
     for namespace, expected in (("web", ["bob"]), ("default", [])):
-        params = {"permission": "job:update", "namespace": namespace}
+        params = {"permission": "job:read", "namespace": namespace}
         assert node.request("GET", "/api/v1/auth/who-can", params=params)["users"] == expected
 
 

@@ -1,4 +1,4 @@
-"""Tests for the People page: granting access, and showing secrets only once."""
+"""Tests for the Access page: granting access, and showing secrets only once."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from streamlit.testing.v1 import AppTest
 from tests.kit.access import ADMIN, config_with_auth
 from tests.kit.fixtures.cli import server
 from tests.kit.fixtures.pages import Pages, pages_of
-from tests.kit.page_node import press, texts
+from tests.kit.page_node import field, press, texts, unescaped_texts
 from tests.kit.served import ServedNode
 
 PASSWORD = "four plain words here"
@@ -24,6 +24,7 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ServedNode]:
             for namespace in ("web", "etl"):
                 job = {"name": "load", "namespace": namespace, "schedule": "@daily"}
                 pages.client.jobs.create(job | {"webhook": {"url": served.url}})
+            pages.client.users.create({"name": "root", "roles": ["admin"]})
             pages.client.teams.create({"name": "site", "namespaces": ["web"]})
         yield served
 
@@ -34,11 +35,15 @@ def admin(node: ServedNode) -> Iterator[Pages]:
         yield pages
 
 
-def give_access(pages: Pages, name: str, namespace: str) -> AppTest:
-    at = pages.open("access.people")
-    at.text_input(key="new_name").set_value(name)
-    at.selectbox(key="new_place").select(namespace)
-    return press(at, "Grant access")
+def filled_form(pages: Pages, name: str, *namespaces: str, role: str = "viewer") -> AppTest:
+    at = press(pages.open("access.people"), "Give access")
+    field(at, "User name ∗").set_value(name).run()
+    at.multiselect[0].set_value([*namespaces]).run()
+    return at.radio[0].set_value(role).run()
+
+
+def give_access(pages: Pages, name: str, *namespaces: str, role: str = "developer") -> AppTest:
+    return press(filled_form(pages, name, *namespaces, role=role), "Save access")
 
 
 def session_of_new_user(pages: Pages, name: str, role: str) -> str:
@@ -61,6 +66,38 @@ def test_a_namespace_without_a_team_gets_one(admin: Pages) -> None:
     team = admin.client.teams.read("etl")
     assert (team["namespaces"], team["members"]) == (["etl"], {"ann": "developer"})
     assert not admin.client.users.read("ann")["has_password"]
+
+
+def test_a_team_that_is_named_like_the_namespace_is_left_unchanged(admin: Pages) -> None:
+    job = {"name": "load", "namespace": "data", "schedule": "@daily"}
+    admin.client.jobs.create(job | {"webhook": {"url": admin.client.url}})
+    team = {"name": "data", "namespaces": ["data", "web"], "members": {"gus": "operator"}}
+    before = admin.client.teams.create(team)
+    give_access(admin, "hana", "data", "web")
+    assert admin.client.teams.read("data") == before
+    created = admin.client.teams.read("data-2")
+    assert (created["namespaces"], created["members"]) == (["data"], {"hana": "developer"})
+    assert admin.client.teams.read("site")["members"]["hana"] == "developer"
+
+
+def test_the_form_previews_the_role_and_keeps_its_input_after_an_error(admin: Pages) -> None:
+    at = filled_form(admin, "not a name", "web")
+    assert "See jobs, see runs and their logs." in texts(at)
+    assert "does not let them create jobs" in texts(at)
+    assert "is not a name" in unescaped_texts(press(at, "Save access"))
+    field(at, "User name ∗").set_value("ida").run()
+    press(at, "Save access")
+    assert admin.client.teams.read("site")["members"]["ida"] == "viewer"
+
+
+def test_a_role_in_all_namespaces_does_not_widen_other_roles(admin: Pages) -> None:
+    admin.client.users.create({"name": "jo", "roles": ["admin"], "namespaces": ["web"]})
+    assert "First revoke" in texts(give_access(admin, "jo", "All namespaces", role="viewer"))
+    assert "jo" not in admin.open("access.people", ns="etl").dataframe[0].value["name"].tolist()
+    press(admin.open("access.people", id="jo"), "Revoke access")
+    give_access(admin, "jo", "All namespaces", role="viewer")
+    user = admin.client.users.read("jo")
+    assert (user["roles"], user["namespaces"]) == (["viewer"], [])
 
 
 def test_user_can_be_locked_and_leaves_all_teams_when_deleted(admin: Pages) -> None:
