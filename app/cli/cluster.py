@@ -43,7 +43,7 @@ def node_environment(config: Config) -> dict[str, str]:
 def cluster() -> None:
     """Run a three-node cluster and the web console on this machine, to try out Chronos.
 
-    To see a failover, stop a node with `kill -9` and watch the Cluster page.
+    To see a failover, stop a node with `kill -9` and watch the Nodes page.
     """
     http, raft = free_ports("127.0.0.1:8080", NODES), free_ports("127.0.0.1:7000", NODES)
     config = load_config()

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Final
 
 import pandas as pd
 import streamlit as st
@@ -11,11 +11,11 @@ from analytics.charts import figures
 from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets import descriptions
+from app.console.widgets.autoscalers import list_autoscalers, select_autoscaler
 from app.console.widgets.explore import explore
 from app.console.widgets.format import clock, counted, percent, plain
 from app.console.widgets.layout import card, header
 from app.console.widgets.resource_form import edit_link, status_actions
-from app.console.widgets.states import select_status
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -29,7 +29,6 @@ PAGE = Page(
     kinds=("scaler",),
     tab_once_used=("scaler",),
 )
-STATES: Final = {"told": "green", "asked": "blue", "failing": "red", "off": "gray"}
 NAMES_SHOWN: Final = 3
 BACKTEST_RESULT: Final = "capacity_played"
 
@@ -41,31 +40,24 @@ def render(console: Console) -> None:
     ):
         status_actions(console, "scaler", "autoscaler")
     scaler = _scaler(console)
-    plan = console.client.capacity.plan(scaler=scaler)
+    namespaces = [console.namespace] if console.namespace else None
+    plan = console.client.capacity.plan(scaler=scaler, namespace=namespaces)
     _plan(console, plan)
     _hours(console, plan["hours"])
-    _backtest(console, scaler)
+    _backtest(console, scaler, namespaces)
 
 
 def _scaler(console: Console) -> str | None:
     """Return the selected autoscaler, or None to plan all jobs with one worker per run."""
-    autoscalers = (
-        console.client.scalers.list_states()["scalers"] if console.may("scaler:read") else []
-    )
+    autoscalers = list_autoscalers(console)
     if not autoscalers:
+        jobs = f"the jobs in {plain(console.namespace)}" if console.namespace else "all jobs"
         st.caption(
-            "This plan covers all jobs and assumes one worker per run. Create an autoscaler "
+            f"This plan covers {jobs} and assumes one worker per run. Create an autoscaler "
             "to describe your own workers."
         )
         return None
-    columns: dict[str, list[Any]] = {
-        "strategy": [status["strategy"].replace("_", " ") for status in autoscalers],
-        "workers": [status["workers"] for status in autoscalers],
-        "planned": [status["planned"] for status in autoscalers],
-        "needed by open runs": [status["needed"] for status in autoscalers],
-    }
-    about = "autoscalers with the worker counts that they request"
-    name = select_status("scaler", autoscalers, columns, STATES, about)["scaler"]
+    name = select_autoscaler(autoscalers)
     edit_link(console, "scaler", name)
     return name
 
@@ -84,10 +76,9 @@ def _plan(console: Console, plan: types.CapacityPlan) -> None:
             alt=descriptions.workers(plan["points"], console.zone),
         )
         if plan["unlearned"]:
-            young = counted(plan["unlearned"], "job")
             st.caption(
-                f"For {young} without past runs, the plan assumes the same duration as for "
-                "other jobs."
+                f"No run history for {counted(plan['unlearned'], 'job')}. The plan assumes that "
+                "such a job takes as long as the other jobs, or a minute if no job has run."
             )
 
 
@@ -111,11 +102,15 @@ def _hours(console: Console, hours: list[types.CapacityHour]) -> None:
 
 def _names(jobs: list[types.CapacityJob]) -> str:
     return ", ".join(
-        f"{job['job_name']} ({job['busy_minutes']:,.0f} min)" for job in jobs[:NAMES_SHOWN]
+        f"{job['job_name']} ({_minutes(job['busy_minutes'])})" for job in jobs[:NAMES_SHOWN]
     )
 
 
-def _backtest(console: Console, scaler: str | None) -> None:
+def _minutes(minutes: float) -> str:
+    return f"{minutes:,.0f} min" if minutes >= 1 else "under 1 min"
+
+
+def _backtest(console: Console, scaler: str | None, namespaces: list[str] | None) -> None:
     with card(
         "Comparison with reactive scaling",
         "a simulation of the last seven days",
@@ -123,10 +118,10 @@ def _backtest(console: Console, scaler: str | None) -> None:
     ):
         if st.button("Run simulation", icon=":material/replay:", key="capacity_play"):
             with st.spinner("Simulating the runs of the last seven days"):
-                played = console.client.capacity.backtest(scaler=scaler)
-            st.session_state[BACKTEST_RESULT] = scaler, played
-        tested_scaler, backtest = st.session_state.get(BACKTEST_RESULT, (scaler, None))
-        if backtest is None or tested_scaler != scaler:
+                played = console.client.capacity.backtest(scaler=scaler, namespace=namespaces)
+            st.session_state[BACKTEST_RESULT] = (scaler, namespaces), played
+        tested, backtest = st.session_state.get(BACKTEST_RESULT, (None, None))
+        if backtest is None or tested != (scaler, namespaces):
             st.caption(
                 "Compare this plan with reactive scaling, which follows the number of "
                 "running and waiting runs."
@@ -148,5 +143,5 @@ def _result(outcome: types.CapacityResult) -> dict[str, str]:
         "worker-hours": f"{outcome['worker_hours']:,.1f}",
         "mean wait": f"{outcome['wait_mean_s']:,.1f} s",
         "late runs": percent(outcome["late"]),
-        "changes": f"{outcome['changes']:,}",
+        "scaling changes": f"{outcome['changes']:,}",
     }

@@ -1,4 +1,4 @@
-"""Console page for the cluster: its leader, replication lag, history status and workers."""
+"""Console page for the cluster's nodes: the leader, replication lag and history status."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 import pandas as pd
 import streamlit as st
 
-from app.client.errors import ApiError, Unreachable
+from app.client.errors import Unreachable
 from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.format import clock, counted, manual_link, plain
@@ -19,7 +19,7 @@ from app.console.widgets.layout import card, header, unreachable
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page("Cluster", ":material/hub:", 0, "Cluster")
+PAGE = Page("Nodes", ":material/hub:", 0, "Cluster", keywords="cluster leader raft health alarms")
 CATCH_UP_OPTION = "Catch up according to each job's policy"
 MOST_CURRENT = "the most current node"
 HANDOVER_POLLS = 12
@@ -28,7 +28,7 @@ HANDOVER_POLL_S = 0.25
 
 def render(console: Console) -> None:
     status = console.client.cluster.status()
-    with header("Cluster", "the cluster's nodes, Raft log and history"):
+    with header("Nodes"):
         if status.get("held") and st.button("Release", icon=":material/play_arrow:"):
             st.dialog("Release this node?")(release)(console)
         if len(status["nodes"]) > 1:
@@ -77,7 +77,7 @@ def hand_over(console: Console, leader: str, successors: list[str]) -> None:
     to = st.selectbox("To", [MOST_CURRENT, *successors], key="handover_to")
     st.caption(
         f"The new leader takes over scheduling from {plain(leader)} without skipping any "
-        "fire time. Requests that are in progress are sent a second time, with the same "
+        "run. Requests that are in progress are sent a second time, with the same "
         "Idempotency-Key."
     )
     if not st.button("Hand over", type="primary", icon=":material/swap_horiz:"):
@@ -139,7 +139,7 @@ def _live(console: Console) -> None:
     for step in status.get("clock_steps", [])[-1:]:
         st.warning(
             f"The clock was adjusted by {step['seconds']:+g} s while this node was the "
-            f"leader, at {clock(step['at'], console.zone)}. Fire times that it jumped "
+            f"leader, at {clock(step['at'], console.zone)}. Scheduled times that it jumped "
             "over are treated as missed, and those that it repeats are not run again. "
             + _help_link("the clock jumped by"),
             icon=":material/schedule:",
@@ -147,28 +147,35 @@ def _live(console: Console) -> None:
     dispatch = status.get("dispatch")
     if dispatch and dispatch["queued"]:
         st.warning(
-            f"{counted(dispatch['queued'], 'attempt')} on this node waiting for a "
-            f"dispatch slot, the longest for {dispatch['longest_wait_s']:g} s; "
-            f"{dispatch['in_flight']} of at most {dispatch['in_flight_max']} are in "
-            "flight. Nothing is lost: the earliest fire time goes first.",
+            f"This node is running {dispatch['in_flight']} of at most {dispatch['in_flight_max']} "
+            f"attempts, with {counted(dispatch['queued'], 'attempt')} waiting to start. The "
+            f"longest wait is {dispatch['longest_wait_s']:g} s. Nothing is lost: attempts start "
+            "in the order of their scheduled times.",
             icon=":material/hourglass_top:",
         )
     row = st.columns(4)
     row[0].metric("Leader", status["leader"] or "none", border=True, height="stretch")
-    row[1].metric("Term", status["term"], border=True, height="stretch")
+    row[1].metric(
+        "Election term",
+        status["term"],
+        help="Increases with each leader election.",
+        border=True,
+        height="stretch",
+    )
     row[2].metric(
         "Log index",
         f"{status['applied_index']:,}",
-        f"{status['log_entries']:,} entries kept",
+        f"{status['log_entries']:,} entries retained",
+        help="The number of changes that this node has applied from the replicated Raft log.",
         delta_color="gray",
         delta_arrow="off",
         border=True,
         height="stretch",
     )
     row[3].metric(
-        "History",
+        "Run history",
         f"{history['rows']:,} rows",
-        f"{history['lag_entries']:,} entries behind",
+        f"{history['lag_entries']:,} log entries behind",
         delta_color="orange" if history["lag_entries"] > 1000 else "gray",
         delta_arrow="off",
         border=True,
@@ -176,8 +183,8 @@ def _live(console: Console) -> None:
     )
     if history.get("oldest"):
         st.caption(
-            f"Runs since {clock(history['oldest'], console.zone)}, "
-            f"{history['bytes'] / 1e6:,.0f} MB. Retention: "
+            f"The history has the runs since {clock(history['oldest'], console.zone)} "
+            f"and takes {history['bytes'] / 1e6:,.0f} MB. Retention: "
             f"{plain(', '.join(history['retention']))}."
         )
     if history["fault"]:
@@ -187,7 +194,7 @@ def _live(console: Console) -> None:
             "disk accepts writes again.",
             icon=":material/database_off:",
         )
-    with card("Nodes", "as this node sees them", key="nodes"):
+    with card("Members", f"as reported by {plain(status['node_id'])}", key="nodes"):
         nodes = status["nodes"]
         table = pd.DataFrame(
             {
@@ -212,60 +219,16 @@ def _live(console: Console) -> None:
                 "role": st.column_config.MultiselectColumn(
                     options=["leader", "follower", "unreachable"],
                     color=["violet", "gray", "red"],
-                )
+                ),
+                "lag": st.column_config.Column(help="Log entries that the node has yet to copy."),
+                "clock": "clock offset",
             },
         )
-    _workers(console)
     if len(status["nodes"]) == 1:
         st.markdown(
             "This cluster has one node, so there is no failover and no other node to "
             "hand leadership over to. `chronos cluster` starts three nodes on this "
             "machine."
-        )
-
-
-def _workers(console: Console) -> None:
-    """Show the workers, and warn about runs for which no matching worker is available."""
-    if not console.may("job:read"):
-        return
-    try:
-        response = console.client.list_workers()
-    except (ApiError, Unreachable):  # the node is from an earlier release, or has just gone down
-        return
-    for unserved in response["missing"]:
-        st.warning(
-            f"{counted(unserved['runs'], 'run')} waiting since "
-            f"{clock(unserved['since'], console.zone)} for a worker with "
-            f"{plain(unserved['labels'])}, but no such worker is available.",
-            icon=":material/dns:",
-        )
-    workers = response["workers"]
-    if not workers:
-        return
-    with card("Workers", "machines that run commands", key="workers"):
-        table = pd.DataFrame(
-            {
-                "worker": [worker["name"] for worker in workers],
-                "state": [[worker["state"]] for worker in workers],
-                "labels": [[f"{k}={v}" for k, v in worker["labels"].items()] for worker in workers],
-                "running": [f"{worker['running']} of {worker['places']}" for worker in workers],
-                "last seen": [clock(worker["last_heard"], console.zone) for worker in workers],
-                "version": [worker["version"] for worker in workers],
-            }
-        )
-        st.dataframe(
-            table,
-            key="cluster_workers",
-            alt=f"{counted(len(workers), 'worker')} of the cluster",
-            hide_index=True,
-            row_height=36,
-            placeholder="–",
-            column_config={
-                "state": st.column_config.MultiselectColumn(
-                    options=["ready", "silent"], color=["green", "red"]
-                ),
-                "labels": st.column_config.ListColumn(),
-            },
         )
 
 

@@ -40,11 +40,13 @@ COMMON_FIELDS: Final = {
     "budget": ("period", "namespaces", "teams"),
     "connection": ("auth", "username", "password"),
     "experiment": ("jobs", "duration", "schedule"),
+    "region": ("connection", "country"),
     "repository": ("connection", "branch", "path", "namespaces"),
     "rule": ("on", "channels", "jobs", "tags", "done_by", "longer_than"),
     "scaler": ("strategy", "min_workers", "max_workers", "connection", "workload"),
     "subscription": ("url", "connection", "topic"),
     "trigger": ("event_types", "webhook", "secret", "files", "connection", "topic"),
+    "vault": ("url", "auth", "username", "password"),
 }
 """The optional fields that a kind's generated form shows. For other kinds, its first fields."""
 FIRST_FIELDS: Final = 4
@@ -285,6 +287,12 @@ def edit_link(console: Console, kind: str, ref: str) -> None:
     namespace, _, name = ref.rpartition("/")
     if console.may(KINDS[kind].route_permission("update"), namespace):
         console.link(f"Edit {plain(name)}", "resources", id=f"{kind}/{namespace}/{name}")
+
+
+def in_chosen_namespace(console: Console, ref: str) -> bool:
+    """Return whether `namespace/name` is in the chosen namespace. A global resource always is."""
+    namespace = ref.rpartition("/")[0]
+    return not namespace or console.namespace in ("", namespace)
 
 
 def ref_of(resource: Mapping[str, Any]) -> str:

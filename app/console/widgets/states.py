@@ -19,17 +19,25 @@ def select_status(
     columns: Mapping[str, Sequence[Any]],
     colors: Mapping[str, str],
     about: str,
+    *,
+    labels: Mapping[str, str] | None = None,
 ) -> S:
     """Show a table of resources' state, name, `columns` and error; return the selected one."""
     names = [status[kind] for status in statuses]
     table = {"state": [status["state"] for status in statuses], kind: names, **columns}
     if "fault" in statuses[0]:
         table["why"] = [status["fault"] for status in statuses]
-    return statuses[names.index(select_from_state_table(kind, table, colors, about))]
+    chosen = select_from_state_table(kind, table, colors, about, labels=labels)
+    return statuses[names.index(chosen)]
 
 
 def select_from_state_table(
-    kind: str, columns: Mapping[str, Sequence[Any]], colors: Mapping[str, str], about: str
+    kind: str,
+    columns: Mapping[str, Sequence[Any]],
+    colors: Mapping[str, str],
+    about: str,
+    *,
+    labels: Mapping[str, str] | None = None,
 ) -> str:
     """Show a table of resource states; return the name in the selected row, or else the first.
 
@@ -38,9 +46,11 @@ def select_from_state_table(
         columns: the columns by title. Each row of `state` is a key of `colors`, or "".
         colors: the colour for each state.
         about: a description of the table for screen readers.
+        labels: the text to show for states whose names in the API are not self-explanatory.
     """
     names: list[str] = list(columns[kind])
-    states = [[state] if state else [] for state in columns["state"]]
+    labels = labels or {}
+    states = [[labels.get(state, state)] if state else [] for state in columns["state"]]
     st.dataframe(
         pd.DataFrame({**columns, "state": states}),
         **url_row_selection(kind, names, f"{kind}_table"),
@@ -49,8 +59,10 @@ def select_from_state_table(
         alt=f"{len(names)} {about}",
         column_config={
             "state": st.column_config.MultiselectColumn(
-                options=list(colors), color=list(colors.values())
-            )
+                options=[labels.get(state, state) for state in colors], color=list(colors.values())
+            ),
+            kind: "name",
+            "why": "reason",
         },
     )
     chosen = st.query_params.get(kind, names[0])

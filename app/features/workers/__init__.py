@@ -20,6 +20,7 @@ FEATURE = Feature(
     # Reports on an attempt present the token that was issued with it.
     public_paths=(re.compile(r"/api/v1/executions/[^/]+/(?:complete|heartbeat|log)"),),
     commands=(Command("cluster worker", "cli:app", aliases=("worker",)),),
+    pages=("workers",),
     setup="wiring:setup",
     server_commands=("agent_cli:worker",),
 )

@@ -1,4 +1,4 @@
-"""Tests of the Cluster page."""
+"""Tests of the Nodes page."""
 
 from __future__ import annotations
 
@@ -6,7 +6,6 @@ from collections.abc import Iterator
 
 import pytest
 
-from app.api.problems import answer, failure
 from app.console.widgets.format import plain
 from engine.raft.pysync.node import PeerStatus
 from tests.kit.page_node import (
@@ -49,21 +48,6 @@ def test_alarms_clock_offsets_and_clock_steps_are_shown(node: PageNode) -> None:
     assert "(manual?topic=operations/recovery&section=disk-failures)" in app.error[0].value
     assert "The clock was adjusted by -90 s while this node was the leader" in app.warning[0].value
     assert list(app.dataframe[0].value["clock"]) == ["+0.000 s", "-1.500 s", "–"]
-
-
-def test_workers_and_runs_without_a_worker_are_shown(node: PageNode) -> None:
-    node.set_status()
-    worker = {"session": "s", "labels": {"host": "db1"}, "places": 16}
-    node.client.request("PUT", "/api/v1/workers/db1", document=worker)
-    # A run only counts as unserved after it has waited for a while.
-    missing = [{"labels": "host=web", "runs": 3, "since": "2026-12-01T00:00:00Z"}]
-    workers = node.client.list_workers() | {"missing": missing}
-    with node.overriding("GET", "workers", answer(workers)):
-        app = node.pages.open("cluster.cluster")
-    assert "host=web" in app.warning[0].value
-    assert app.dataframe[1].value["running"].tolist() == ["0 of 16"]
-    with node.overriding("GET", "workers", failure("NOT_FOUND", "an older node")):
-        assert_rendered(node.pages.open("cluster.cluster"))
 
 
 def test_standby_node_is_released_with_the_chosen_option(node: PageNode) -> None:

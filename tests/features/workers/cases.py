@@ -10,3 +10,7 @@ CASES = {
 }
 
 WITHOUT_INPUT = ("list_workers",)
+
+PAGES = [
+    ("workers.workers", {}),
+]

@@ -43,7 +43,7 @@ def clocks_agree(services: Services, findings: Findings) -> None:
             findings.failed("Nodes whose clocks differ from the cluster's time", node["node_id"])
 
 
-@check("Resolve the alarms that the Cluster page lists.")
+@check("Resolve the alarms that the Nodes page lists.")
 def no_alarm(services: Services, findings: Findings) -> None:
     """Check that this node reports no active alarm."""
     if alarms := services.node.status()["alarms"]:

@@ -1,0 +1,112 @@
+"""Console page for workers, the machines that run commands, and for their autoscalers."""
+
+from __future__ import annotations
+
+import shlex
+from typing import TYPE_CHECKING
+
+import pandas as pd
+import streamlit as st
+
+from app.client.errors import ApiError, Unreachable
+from app.console.page import Page
+from app.console.session import Console, show_error
+from app.console.widgets.autoscalers import list_autoscalers, select_autoscaler
+from app.console.widgets.format import clock, counted, manual_link, plain
+from app.console.widgets.layout import card, header, unreachable
+from app.console.widgets.resource_form import edit_link, new_resource_button
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
+PAGE = Page(
+    "Workers",
+    ":material/dns:",
+    1,
+    "Cluster",
+    needs="job:read",
+    keywords="agents machines hosts labels commands autoscalers",
+)
+
+
+def render(console: Console) -> None:
+    with header("Workers", f"other machines that run command jobs · {console.times}"):
+        new_resource_button(console, "scaler", "New autoscaler")
+    _live(console)
+    if autoscalers := list_autoscalers(console):
+        with card("Autoscalers", "adjust the number of workers to the load", key="autoscalers"):
+            name = select_autoscaler(autoscalers)
+            with st.container(horizontal=True):
+                console.link("Show capacity plan", "capacity", scaler=name)
+                edit_link(console, "scaler", name)
+
+
+@st.fragment(run_every="5s", key="workers_live")
+def _live(console: Console) -> None:
+    """Show the workers, and warn about runs for which no matching worker is available."""
+    try:
+        response = console.client.list_workers()
+    except Unreachable as error:
+        unreachable(error)
+        return
+    except ApiError as error:  # the page's handler does not cover a fragment's reruns
+        show_error(error)
+        return
+    for unserved in response["missing"]:
+        st.warning(
+            f"No worker with the labels {plain(unserved['labels'])} is available, which has kept "
+            f"{counted(unserved['runs'], 'run')} waiting since "
+            f"{clock(unserved['since'], console.zone)}.",
+            icon=":material/dns:",
+        )
+    if response["workers"]:
+        _table(console, response["workers"])
+        with st.expander("Add a worker"):
+            _instructions(console)
+    else:
+        with card("No workers yet", key="no_workers"):
+            _instructions(console)
+
+
+def _instructions(console: Console) -> None:
+    """Show the commands that start a worker for this cluster."""
+    command = f"chronos worker --node {shlex.quote(console.client.url)} --commands host"
+    if console.person:
+        st.markdown("Create an API key for the worker, and save it in a file on its machine:")
+        st.code("chronosctl access key create db1 --role worker", language=None, wrap_lines=True)
+        command = f"CHRONOS_API_KEY_FILE=/etc/chronos/worker.key {command}"
+    st.markdown("Install Chronos on the machine that should run the commands, and start a worker:")
+    st.code(f"{command} --labels host=db1", language=None, wrap_lines=True)
+    st.caption(
+        "`--node` must be an address at which that machine can reach this cluster. A command job "
+        "with the label `host: db1` then runs on the worker. " + manual_link("targets/workers")
+    )
+
+
+def _table(console: Console, workers: list[types.Worker]) -> None:
+    table = pd.DataFrame(
+        {
+            "worker": [worker["name"] for worker in workers],
+            "state": [
+                ["ready" if worker["state"] == "ready" else "not responding"] for worker in workers
+            ],
+            "labels": [[f"{k}={v}" for k, v in worker["labels"].items()] for worker in workers],
+            "running": [f"{worker['running']} of {worker['places']}" for worker in workers],
+            "last seen": [clock(worker["last_heard"], console.zone) for worker in workers],
+            "version": [worker["version"] for worker in workers],
+        }
+    )
+    st.dataframe(
+        table,
+        key="workers_table",
+        alt=f"{counted(len(workers), 'worker')} of the cluster",
+        hide_index=True,
+        row_height=36,
+        placeholder="–",
+        column_config={
+            "state": st.column_config.MultiselectColumn(
+                options=["ready", "not responding"], color=["green", "red"]
+            ),
+            "labels": st.column_config.ListColumn(),
+        },
+    )

@@ -1,0 +1,28 @@
+"""Tests of the Workers page."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from app.api.problems import answer
+from tests.kit.page_node import PageNode, assert_rendered, buttons, texts
+
+
+def test_the_page_explains_how_to_start_a_worker_and_then_lists_it(tmp_path: Path) -> None:
+    with PageNode().serve(tmp_path) as node:
+        app = node.pages.open("workers.workers")
+        assert f"chronos worker --node {node.client.url}" in texts(app)
+        assert "No workers yet" in texts(app)
+
+        worker = {"session": "s", "labels": {"host": "db1"}, "places": 16}
+        node.client.request("PUT", "/api/v1/workers/db1", document=worker)
+        node.client.scalers.create({"name": "pool", "namespace": "etl"})
+        # A run only counts as unserved after it has waited for a while.
+        missing = [{"labels": "host=web", "runs": 3, "since": "2026-12-01T00:00:00Z"}]
+        workers = node.client.list_workers() | {"missing": missing}
+        with node.overriding("GET", "workers", answer(workers)):
+            assert_rendered(app.run())
+        assert "host=web" in app.warning[0].value
+        assert app.dataframe[0].value["running"].tolist() == ["0 of 16"]
+        assert app.dataframe[1].value["scaler"].tolist() == ["etl/pool"]
+        assert "Show capacity plan" not in buttons(node.pages.open("workers.workers", ns="web"))
