@@ -11,6 +11,7 @@ from app.client.documents import as_written, name_of
 from app.console.saving import save_form
 from app.console.session import Console
 from app.console.together.text import text_editor
+from app.console.widgets.connection_check import show_connection_test
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, confirm_button, header
 from app.console.widgets.references import reference_choices
@@ -41,6 +42,26 @@ PAGE: Final = "resources"
 IDENTITY_FIELDS: Final = ("kind", "name", "namespace")
 PREFILLED_FIELDS: Final = ("namespace", "job")
 """The fields of a new resource that a link can prefill."""
+NOUNS: Final = {
+    "bin": "request bin",
+    "channel": "alert channel",
+    "chat": "chat workspace",
+    "cluster": "fleet cluster",
+    "depot": "cold storage location",
+    "exception": "policy exception",
+    "experiment": "chaos experiment",
+    "hold": "legal hold",
+    "key": "API key",
+    "query": "saved query",
+    "rate": "price",
+    "repository": "Git repository",
+    "rota": "on-call schedule",
+    "rule": "alert rule",
+    "scaler": "autoscaler",
+    "schema": "event schema",
+    "target": "endpoint limit",
+}
+"""The console's terms for the kinds whose names in documents are not self-explanatory."""
 TESTABLE_KINDS: Final = (CONNECTION, VAULT)
 """The resource kinds whose login the node can test."""
 
@@ -55,13 +76,18 @@ def title_of(kind: types.KindOfThing) -> str:
     return kind["plural"].capitalize()
 
 
+def noun_of(kind: types.KindOfThing) -> str:
+    """Return what the console calls a resource of a kind."""
+    return NOUNS.get(kind["name"], kind["name"])
+
+
 def describe_kind(kind: types.KindOfThing) -> str:
     """Return a resource kind's description without its Markdown backticks."""
     return kind["about"].replace("`", "")
 
 
 def id_of(resource: Json) -> str:
-    """Return the key that identifies a resource on the Resources page."""
+    """Return the key that identifies a resource on the All resources page."""
     return f"{resource['kind']}/{resource.get('namespace', '')}/{name_of(resource)}"
 
 
@@ -78,16 +104,16 @@ def resource_editor(console: Console, kind: types.KindOfThing, key: str) -> None
     if stored:
         writing = yaml_draft_for(key, write_yaml(as_written(stored)), stored["version"])
         changed = f"{clock(stored['updated_at'], console.zone)} by {stored['updated_by']}"
-        title, caption = ref_of(stored), f"{kind['name']} · version {stored['version']}, {changed}"
+        title, caption = ref_of(stored), f"{noun_of(kind)} · version {stored['version']}, {changed}"
     else:
         prefilled = {
             name: st.query_params[name] for name in PREFILLED_FIELDS if name in st.query_params
         }
         name = " ".join(["new", kind["name"], *prefilled.values()])
-        writing = new_yaml_draft(name, _initial_yaml(kind, console.zone, prefilled))
-        title, caption = f"New {kind['name']}", describe_kind(kind)
+        writing = new_yaml_draft(name, _initial_yaml(console, kind, prefilled))
+        title, caption = f"New {noun_of(kind)}", describe_kind(kind)
     with header(title, caption):
-        if st.button(f"All {kind['plural']}", icon=":material/arrow_back:"):
+        if st.button("Back to list", icon=":material/arrow_back:"):
             console.go(PAGE, kind=title_of(kind))
         if stored and not stored["used_by"]:
             _deletion(console, kind, stored)
@@ -120,13 +146,14 @@ def resource_editor(console: Console, kind: types.KindOfThing, key: str) -> None
             _versions(console, kind, stored)
 
 
-def _initial_yaml(kind: types.KindOfThing, zone: str, prefilled: dict[str, str]) -> str:
+def _initial_yaml(console: Console, kind: types.KindOfThing, prefilled: dict[str, str]) -> str:
     """Return the initial YAML of a new resource: its required fields and the user's zone.
 
     `prefilled` holds the values that the link to this page prefilled.
     """
-    fields = kind["schema"]["properties"]
-    namespace = {} if kind["is_global"] else {"namespace": "default"}
+    fields, zone = kind["schema"]["properties"], console.zone
+    suggested = console.default_namespace_for(f"{kind['name']}:create")
+    namespace = {} if kind["is_global"] else {"namespace": suggested}
     needed = {
         name: EMPTY_VALUES.get(fields[name].get("type"), "")
         for name in kind["schema"].get("required", ())
@@ -195,7 +222,7 @@ def _room(kind: types.KindOfThing, writing: YamlDraft, stored: Json | None) -> s
 
 
 def _text(writing: YamlDraft, room: str) -> None:
-    with card("As text", "kept in sync with the fields", key="resource_text"):
+    with card("YAML", "kept in sync with the fields", key="resource_text"):
         if room:
             text_editor(writing, room=room, label="YAML")
         else:
@@ -251,16 +278,7 @@ def _test(console: Console, kind: str, ref: str) -> None:
             return console.client.vaults.ask(name=ref)["vaults"][0]
         return console.client.connections.test(ref)
 
-    with st.spinner("Connecting"):
-        tried = console.attempt(log_in)
-    if tried is not None and tried.get("fault"):
-        st.error(f"**The test failed.** {plain(tried['fault'])}", icon=":material/error:")
-    elif tried is not None and tried.get("warning"):
-        text = f"**The server is reachable,** but {plain(tried['warning'])}."
-        st.warning(text, icon=":material/warning:")
-    elif tried is not None:
-        message = f"The login works from {plain(tried['node'])} and took {tried['took_ms']:.0f} ms"
-        st.toast(message, icon=":material/check:")
+    show_connection_test(console, log_in)
 
 
 def _references(console: Console, users: list[str]) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any
 
 import pandas as pd
@@ -13,13 +14,14 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import empty_state, header
-from app.console.widgets.resource_form import ref_of
+from app.console.widgets.resource_form import in_chosen_namespace, ref_of
 from app.console.widgets.rows import linked_table
 from engine.model.kinds import KINDS
 from pages.resources.resource_editor import (
     IDENTITY_FIELDS,
     describe_kind,
     id_of,
+    noun_of,
     path_of,
     resource_editor,
     title_of,
@@ -29,12 +31,11 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 PAGE = Page(
-    "Resources",
+    "All resources",
     ":material/category:",
-    8,
+    99,
     "Settings",
-    keywords="yaml versions history undo connections brokers servers channels rules rotas teams "
-    "roles users keys",
+    keywords="yaml versions history undo channels rules rotas teams roles users keys",
 )
 Json = dict[str, Any]
 
@@ -59,25 +60,10 @@ def render(console: Console) -> None:
 def _list(
     console: Console, kinds: dict[str, types.KindOfThing], unknown: list[types.UnknownKind]
 ) -> None:
-    with header("Resources", "everything that you can define besides jobs"):
+    with header("All resources", "every kind of configuration except jobs, as a form and as YAML"):
         add = st.button("New", type="primary", icon=":material/add:")
-    titles = {
-        title_of(kind): name
-        for name, kind in kinds.items()
-        if name not in KINDS or console.may(KINDS[name].route_permission("read"))
-    }
-    title = st.pills(
-        "Kind",
-        list(titles),
-        default=next((title for title, name in titles.items() if kinds[name]["total"]), None)
-        or next(iter(titles)),
-        key="kind",
-        bind="query-params",
-        required=True,
-        label_visibility="collapsed",
-    )
-    name = titles[title]
-    kind = kinds[name]
+    kind = _select_kind(console, kinds.values())
+    name = kind["name"]
     if add:
         console.go("resources", new=name)
     dedicated_page = next(
@@ -86,7 +72,7 @@ def _list(
     with st.container(horizontal=True, vertical_alignment="center"):
         st.caption(plain(describe_kind(kind)), width="stretch")
         if dedicated_page:
-            console.link(f"Also in {dedicated_page.page.title}", dedicated_page.path)
+            console.link(f"Open the {dedicated_page.page.title} page", dedicated_page.path)
     _table(console, kind)
     if unknown:
         summary = ", ".join(
@@ -95,11 +81,38 @@ def _list(
         st.caption(f"Resources of kinds that only newer nodes can show: {summary}.")
 
 
+def _select_kind(console: Console, kinds: Iterable[types.KindOfThing]) -> types.KindOfThing:
+    """Show the kinds that the user may read, those in use first, and return the selected one."""
+    by_title = {
+        title_of(kind): kind
+        for kind in sorted(kinds, key=lambda kind: (not kind["total"], noun_of(kind).lower()))
+        if kind["name"] not in KINDS or console.may(KINDS[kind["name"]].route_permission("read"))
+    }
+
+    def label(title: str) -> str:
+        name, noun = by_title[title]["name"], noun_of(by_title[title])
+        return noun[0].upper() + noun[1:] + ("" if noun == name else f" (kind: {name})")
+
+    # Not bound to the URL by Streamlit, which would put the label there instead of the title.
+    requested = st.query_params.get("kind", "")
+    st.session_state["resource_kind"] = requested if requested in by_title else next(iter(by_title))
+    title = st.selectbox(
+        "Kind",
+        list(by_title),
+        format_func=label,
+        key="resource_kind",
+        on_change=lambda: st.query_params.update(kind=st.session_state["resource_kind"]),
+        width=360,
+    )
+    return by_title[title]
+
+
 def _table(console: Console, kind: types.KindOfThing) -> None:
     resources = console.client.request("GET", path_of(kind))[kind["plural"]]
+    resources = [item for item in resources if in_chosen_namespace(console, ref_of(item))]
     if not resources:
         text = "Create one here, or with `chronosctl apply -f FILE`."
-        empty_state(f"No {plain(kind['name'])} yet", text, key="resources")
+        empty_state(f"No {plain(noun_of(kind))} yet", text, key="resources")
         return
     query = st.text_input(
         "Filter",
@@ -117,7 +130,7 @@ def _table(console: Console, kind: types.KindOfThing) -> None:
     table = pd.DataFrame(
         {
             "name": [ref_of(resource) for resource, _ in rows],
-            "says": [text for _, text in rows],
+            "settings": [text for _, text in rows],
             "used by": [len(resource["used_by"]) for resource, _ in rows],
             "version": [resource["version"] for resource, _ in rows],
             "changed": [clock(resource["updated_at"], console.zone) for resource, _ in rows],

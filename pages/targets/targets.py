@@ -1,4 +1,4 @@
-"""Console page for job targets: their health, waiting runs and circuit breakers."""
+"""Console page for the endpoints that jobs call: their health and circuit breakers."""
 
 from __future__ import annotations
 
@@ -11,33 +11,38 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card, empty_state, header
+from app.console.widgets.resource_form import new_resource_button
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 PAGE = Page(
-    "Targets",
+    "Endpoints",
     ":material/target:",
     5,
     "Insights",
     needs="execution:read",
-    keywords="circuit breaker open close down slow host limits rate latency errors outage retry",
+    keywords="targets circuit breaker block allow open close down slow host limits rate latency "
+    "errors outage retry",
     kinds=("target",),
     tab_once_used=("target",),
 )
 LENGTHS: Final = ("15m", "1h", "4h", "1d")
 COLORS: Final = {"open": "orange", "half-open": "yellow", "closed": "green"}
+LABELS: Final = {"open": "blocked", "half-open": "testing", "closed": "allowed"}
+"""What each state of a circuit breaker means for calls to the endpoint."""
 
 
 def render(console: Console) -> None:
-    with header("Targets", f"what jobs called in the last 15 minutes · {console.times}"):
-        if console.may("target:create"):
-            console.link("Limits", "resources", kind="Targets")
-    targets = console.client.targets.use_of()["targets"]
+    with header("Endpoints", f"servers that jobs called in the last 15 minutes · {console.times}"):
+        if console.may("target:read"):
+            console.link("Show limits", "resources", kind="Targets")
+        new_resource_button(console, "target", "New limit")
+    targets = console.client.targets.use_of(namespace=console.namespace or None)["targets"]
     if not targets:
         empty_state(
-            "No target was called recently",
-            "Once a job runs, its target appears here with its error rate and latency.",
+            "No endpoint was called recently",
+            "Once a job runs, its server appears here with its error rate and latency.",
             key="targets",
         )
         return
@@ -48,7 +53,7 @@ def render(console: Console) -> None:
     left, right = st.columns([3, 2])
     with left:
         names = [target["target"] for target in targets]
-        chosen = st.selectbox("Target", names, key="target", bind="query-params")
+        chosen = st.selectbox("Endpoint", names, key="target", bind="query-params")
         _jobs(console, next(target for target in targets if target["target"] == chosen))
         console.link("Show dead letters", "dead_letters", dead_target=chosen)
     if console.may("target:update"):
@@ -62,7 +67,7 @@ def _notice(console: Console, target: types.TargetUse) -> None:
     until = f" until {clock(target['until'], console.zone)}" if target["until"] else ""
     since = f"since {clock(target['since'], console.zone)}"
     reason = f": {plain(target['reason'])}" if target["reason"] else ""
-    badge = f":{COLORS[target['state']]}-badge[{target['state']}{by}]"
+    badge = f":{COLORS[target['state']]}-badge[{LABELS[target['state']]}{by}]"
     waiting = f" · {counted(target['waiting'], 'run')} waiting" if target["waiting"] else ""
     st.markdown(f"{badge} **{plain(target['target'])}** {since}{until}{reason}{waiting}")
 
@@ -70,12 +75,12 @@ def _notice(console: Console, target: types.TargetUse) -> None:
 def _table(targets: list[types.TargetUse]) -> None:
     table = pd.DataFrame(
         {
-            "state": [[target["state"]] for target in targets],
-            "target": [target["target"] for target in targets],
+            "state": [[LABELS[target["state"]]] for target in targets],
+            "endpoint": [target["target"] for target in targets],
             "calls": [target["calls"] for target in targets],
             "failed": [target["error_rate"] for target in targets],
-            "p50, ms": [target["p50_ms"] for target in targets],
-            "p99, ms": [target["p99_ms"] for target in targets],
+            "median (ms)": [target["p50_ms"] for target in targets],
+            "99th percentile (ms)": [target["p99_ms"] for target in targets],
             "running": [target["running"] for target in targets],
             "waiting": [target["waiting"] for target in targets],
             "jobs": [target["jobs_total"] for target in targets],
@@ -86,14 +91,14 @@ def _table(targets: list[types.TargetUse]) -> None:
         hide_index=True,
         key="targets_table",
         row_height=36,
-        alt=f"{counted(len(targets), 'target')} with their calls, errors and latencies",
+        alt=f"{counted(len(targets), 'endpoint')} with their calls, errors and latencies",
         column_config={
             "state": st.column_config.MultiselectColumn(
-                options=list(COLORS), color=list(COLORS.values())
+                options=list(LABELS.values()), color=list(COLORS.values())
             ),
             "failed": st.column_config.NumberColumn(format="percent"),
             "waiting": st.column_config.NumberColumn(
-                help="The number of runs that are waiting for the target to accept requests."
+                help="The number of runs that are waiting for the endpoint to accept requests."
             ),
         },
     )
@@ -104,7 +109,7 @@ def _jobs(console: Console, target: types.TargetUse) -> None:
         if not target["jobs"]:
             st.caption("None of its jobs ran recently.")
         for name in target["jobs"]:
-            console.link(name, "job", id=name)
+            console.link(plain(name), "job", id=name)
         if more := target["jobs_total"] - len(target["jobs"]):
             st.caption(f"And {counted(more, 'other')}.")
 
@@ -112,17 +117,17 @@ def _jobs(console: Console, target: types.TargetUse) -> None:
 def _switch(console: Console, target: str) -> None:
     with card("Circuit breaker", key="target_switch"):
         st.caption(
-            "While a target's circuit breaker is open, runs wait, and they start once it "
-            "closes. If you close it manually, the target is called even if it fails. "
-            "After the chosen time, Chronos controls the breaker again."
+            "Chronos blocks an endpoint that keeps failing, and allows calls again once it "
+            "recovers. **Block** makes runs wait instead of calling it. **Allow** lets them call "
+            "it even if it fails. After the chosen duration, Chronos decides again."
         )
-        length = st.pills("For", LENGTHS, default="1h", key="target_for")
+        length = st.pills("Duration", LENGTHS, default="1h", key="target_for")
         reason = st.text_input("Reason", max_chars=200, key="target_reason")
         document: types.SwitchRequest = {"target": target, "for": length or "1h", "reason": reason}
-        left, right = st.columns(2)
-        if left.button("Open now", icon=":material/block:", key="target_open"):
+        row = st.container(horizontal=True)
+        if row.button("Block", icon=":material/block:", key="target_open"):
             _carry_out(console, "open", document)
-        if right.button("Close now", icon=":material/check:", key="target_close"):
+        if row.button("Allow", icon=":material/check:", key="target_close"):
             _carry_out(console, "close", document)
 
 
@@ -132,7 +137,7 @@ def _carry_out(
     done = console.carry_out(
         f"{action}_{sorted(document.items())}",
         lambda key: console.client.targets.switch(action, document, idempotency_key=key),
-        "Opened" if action == "open" else "Closed",
+        "Calls are blocked" if action == "open" else "Calls are allowed",
     )
     if done is not None:
         st.rerun()

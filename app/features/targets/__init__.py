@@ -12,6 +12,6 @@ FEATURE = Feature(
         Command("config target", "cli:app", aliases=("target",)),
         Command("config connection", "connections_cli:app", aliases=("connection",)),
     ),
-    pages=("targets",),
+    pages=("targets", "connections"),
     metrics=("metrics:collector",),
 )

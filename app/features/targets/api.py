@@ -38,9 +38,16 @@ async def use_of_targets(
     target: Annotated[
         str, Query(description="Show only this target, with all of the jobs that call it.")
     ] = "",
+    namespace: Annotated[
+        str, Query(description="Show only the targets that a job in this namespace calls.")
+    ] = "",
 ) -> Reply[TargetsUse]:
     """Show the health and number of waiting runs of each recently called target."""
-    targets = await run_in_threadpool(_target_usage, services_of(request), target)
+    services = services_of(request)
+    targets = await run_in_threadpool(_target_usage, services, target)
+    if namespace:
+        called = await run_in_threadpool(_targets_of_namespace, services, namespace)
+        targets = [usage for usage in targets if usage["target"] in called]
     return fetched(request, {"targets": targets, "total": len(targets)})
 
 
@@ -91,6 +98,14 @@ def _target_usage(services: Services, target: str) -> list[TargetUse]:
     if not target:
         return targets_in_use(services.view, calls)
     return [target_in_use(services.view, calls, target, _require_jobs_of_target(services, target))]
+
+
+def _targets_of_namespace(services: Services, namespace: str) -> set[str]:
+    return {
+        target
+        for target, jobs in jobs_by_target(services.view).items()
+        if any(job.startswith(f"{namespace}/") for job in jobs)
+    }
 
 
 def _require_jobs_of_target(services: Services, target: str) -> list[str]:

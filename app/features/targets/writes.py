@@ -62,7 +62,7 @@ def read_switch(document: Mapping[str, Any], *, is_open: bool, now_us: int) -> S
     reader = Reader(document, "", problems)
     target = normalize_target_name(reader.text("target"))
     if not target:
-        reader.add_problem("target", "is missing", "use a name from the Targets page")
+        reader.add_problem("target", "is missing", "use a name from the Endpoints page")
     reason = reader.text("reason", most=REASON_BYTES_MAX)
     until = reader.moment("until")
     length_us = reader.duration("for", 0, low=SECOND_US, high=DURATION_MAX_US)

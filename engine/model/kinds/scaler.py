@@ -49,7 +49,7 @@ class ScalerSpec(ConnectionMixin, Spec):
         Field(
             max_length=500,
             description=(
-                "Count only jobs that call this target, as named on the Targets page, such "
+                "Count only jobs that call this target, as named on the Endpoints page, such "
                 "as etl.example.com:443."
             ),
         ),

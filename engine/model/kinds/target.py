@@ -21,7 +21,7 @@ class TargetSpec(Spec):
             min_length=1,
             max_length=500,
             description=(
-                "The target as named on the Targets page, such as api.example.com:443, or a "
+                "The target as named on the Endpoints page, such as api.example.com:443, or a "
                 "connection as namespace/name. Without a port, it matches all ports of the "
                 "host; * matches any text. The longest match applies, to each target "
                 "separately."

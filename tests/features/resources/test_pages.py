@@ -132,7 +132,7 @@ def test_the_list_is_filtered_and_links_to_dedicated_pages(
     assert "robot (1)" in unescaped_texts(at)
     at.text_input(key="resources_filter").set_value("nothing").run(timeout=30)
     assert len(at.dataframe[0].value) == 0
-    press(at, "Also in Alerts")
+    press(at, "Open the Alerts page")
     assert module_pages.went == [("notifications", {})]
 
 

@@ -11,4 +11,6 @@ WITHOUT_INPUT = ("list_protocols", "use_of_targets")
 
 PAGES = [
     ("targets.targets", {}),
+    ("targets.connections", {}),
+    ("targets.connections", {"id": "default/$resource:connection"}),
 ]

@@ -1,4 +1,4 @@
-"""Tests for the targets page."""
+"""Tests for the Endpoints page."""
 
 from __future__ import annotations
 
@@ -11,15 +11,17 @@ from tests.kit.served import ServedNode
 
 def test_a_circuit_is_shown_and_opened_for_a_duration(served: ServedNode, pages: Pages) -> None:
     at = pages.open("targets.targets")
-    assert "No target was called recently" in texts(at)
+    assert "No endpoint was called recently" in texts(at)
     client, store, target = pages.client, served.door.store, served.url.removeprefix("http://")
     client.jobs.create({"name": "a", "schedule": "@daily", "webhook": {"url": served.url}})
     circuit = Circuit(target=target, is_open=True, reason="9 of 10 calls failed", is_tried=True)
     store.apply(RecordTargets(epoch=store.view.epoch, opened=(circuit,)))
-    assert "half-open]" in texts(at.run())
+    assert "testing]" in texts(at.run())
     assert "9 of 10 calls failed" in texts(at)
+    for namespace, tables in (("default", 1), ("web", 0)):
+        assert len(pages.open("targets.targets", ns=namespace).dataframe) == tables
     at.text_input(key="target_reason").input("a new disk")
-    press(at, "Open now")
+    press(at, "Block")
     (opened,) = store.view.circuits()
     assert (opened.target, opened.state, opened.reason) == (target, "open", "a new disk")
     assert round((opened.until_us - opened.since_us) / 3_600e6) == 1
