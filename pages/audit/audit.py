@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Audit log",
     ":material/policy:",
-    4,
+    5,
     "Settings",
     needs="admin:audit",
     keywords="who changed history log proof evidence legal hold",
@@ -50,7 +50,7 @@ _KIND: Final = re.compile(r"^([a-z_]+)//?")
 def render(console: Console) -> None:
     with header("Audit log", f"who did what · {console.times}"):
         exporting = st.container(width="content")
-    filters = _filters()
+    filters = _filters(console)
     with exporting:
         _export(console, filters)
     response = console.client.audit.list(**filters, limit=RECORDS_SHOWN).first()
@@ -60,7 +60,7 @@ def render(console: Console) -> None:
             _records(console, response)
         else:
             empty_state(
-                "Nothing found",
+                "No matching records",
                 "No audit record matches these filters in this period.",
                 key="audit",
             )
@@ -73,7 +73,7 @@ def render(console: Console) -> None:
         _holds(console)
 
 
-def _filters() -> dict[str, Any]:
+def _filters(console: Console) -> dict[str, Any]:
     """Show the audit log filters, which are stored in the URL, and return their values."""
     with st.container(horizontal=True, vertical_alignment="bottom"):
         filters: dict[str, Any] = {
@@ -89,9 +89,8 @@ def _filters() -> dict[str, Any]:
                     "a secret."
                 ),
             ),
-            "namespace": st.text_input(
-                "Namespace", key="audit_namespace", bind="query-params", width=140
-            ),
+            # `audit_namespace` is the parameter of links from earlier releases.
+            "namespace": console.namespace or st.query_params.get("audit_namespace", ""),
         }
         outcome = st.segmented_control(
             "Outcome", list(OUTCOMES), key="audit_outcome", bind="query-params"
@@ -137,12 +136,12 @@ def _records(console: Console, response: types.AuditRecords) -> None:
     records = response["records"]
     table = pd.DataFrame(
         {
-            "at": [clock(record["timestamp"], console.zone) for record in records],
-            "who": [record["user_id"] or "unknown" for record in records],
-            "did": [record["action"].replace("_", " ") for record in records],
-            "on": [_subject(record) for record in records],
+            "time": [clock(record["timestamp"], console.zone) for record in records],
+            "user": [record["user_id"] or "unknown" for record in records],
+            "action": [record["action"].replace("_", " ") for record in records],
+            "resource": [_subject(record) for record in records],
             "result": [_outcome_text(record) for record in records],
-            "from": [record["ip_address"] for record in records],
+            "IP address": [record["ip_address"] for record in records],
         }
     )
     ids = [record["id"] for record in records]
@@ -203,7 +202,7 @@ def _record(console: Console, record: types.AuditRecord) -> None:
 def _proof(console: Console) -> None:
     state, status = console.client.audit.show_head(), console.client.audit.show_status()
     head = state["head"]
-    with card("Proof", counted(state["size"], "record"), key="proof"):
+    with card("Integrity", counted(state["size"], "record"), key="proof"):
         st.markdown(f"{VERDICTS[status['verified']]} {plain(status['reason'])}")
         if head is not None:
             st.markdown(
@@ -232,13 +231,13 @@ def _holds(console: Console) -> None:
                 )
                 _lift_button(console, hold["name"])
             st.markdown(_protection(hold))
-        with st.popover("Hold", icon=":material/gavel:"), st.form("hold", border=False):
+        with st.popover("New legal hold", icon=":material/gavel:"), st.form("hold", border=False):
             document = {
                 "name": st.text_input("Name", placeholder="case-2027-04"),
                 "reason": st.text_input("Reason"),
                 "namespaces": _split_commas(st.text_input("Namespaces", placeholder="billing")),
                 "jobs": _split_commas(st.text_input("Jobs", placeholder="shop/export")),
-                "people": _split_commas(st.text_input("People", placeholder="ann")),
+                "people": _split_commas(st.text_input("Users", placeholder="ann")),
             }
             if st.form_submit_button("Save", type="primary", icon=":material/check:"):
                 save_resource(console, "holds", document, "Legal hold saved")

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Calendars",
     ":material/event_busy:",
-    2,
+    3,
     "Settings",
     keywords="calendars holidays weekend ics business days",
 )
@@ -46,7 +46,7 @@ def render(console: Console) -> None:
     names = [calendar["name"] for calendar in calendars]
     if saved := st.session_state.pop(_SAVED, None):
         st.session_state["calendar_name"] = saved  # must be set before the select box is drawn
-    with header("Calendars", "calendars of the days and times on which jobs must not run"):
+    with header("Calendars", "days and times on which jobs must not run"):
         chosen = st.selectbox(
             "Calendar",
             [*names, NEW],
@@ -73,13 +73,13 @@ def render(console: Console) -> None:
 
 
 def _closures(console: Console, calendar: types.BusinessCalendar) -> None:
-    description = f"in addition to {', '.join(calendar['weekend']) or 'no weekend'}, known through "
-    with card("Closed", f"{description}{calendar['through']}", key="closed"):
+    description = "not listing the weekly closed days · holidays are known through "
+    with card("Closed days", f"{description}{calendar['through']}", key="closed"):
         starts = [day["from"] for day in calendar["closed"]]
         starts += [span["from"] for span in calendar["spans"]]
         years = sorted({text[:4] for text in starts + calendar["dates"]})
         if not years:
-            st.caption("No other closures.")
+            st.caption("This calendar has no holidays or other closed dates.")
             return
         now = _today()[:4]
         year = st.selectbox(
@@ -90,13 +90,13 @@ def _closures(console: Console, calendar: types.BusinessCalendar) -> None:
             for closure in calendar["closed"]
             if closure["from"].startswith(year)
         ]
-        rows += [(text, text, "a date") for text in calendar["dates"] if text.startswith(year)]
+        rows += [(text, text, "closed date") for text in calendar["dates"] if text.startswith(year)]
         rows += [
             (clock(span["from"], console.zone), clock(span["until"], console.zone), span["label"])
             for span in calendar["spans"]
             if span["from"].startswith(year)
         ]
-        table = pd.DataFrame(sorted(rows), columns=["from", "to", "what"])
+        table = pd.DataFrame(sorted(rows), columns=["from", "to", "reason"])
         description = f"{counted(len(table), 'closure')} of {calendar['name']} in {year}"
         st.dataframe(table, hide_index=True, key="closures_table", alt=description)
 
@@ -131,13 +131,15 @@ def _using_jobs(console: Console, calendar: types.BusinessCalendar) -> None:
                 "Delete", f"calendar_{calendar['name']}", effect, delete, ":material/delete:"
             )
             return
-        st.markdown(" · ".join(plain(name) for name in calendar["jobs"][:50]))
+        with st.container(horizontal=True):
+            for name in calendar["jobs"][:50]:
+                console.link(plain(name), "job", id=name)
 
 
 def _form(console: Console, stored: types.BusinessCalendar | None) -> None:
     base: types.CalendarRequest = stored or BLANK
     version = f"{base['name']}_{stored['version'] if stored else 0}"
-    with card("Closures", key="calendar_form"):
+    with card("Edit calendar" if stored else "New calendar", key="calendar_form"):
         document = _fields(console, base, version)
         save, check = st.columns(2)
         unread = document is None
@@ -204,7 +206,7 @@ def _fields(
     if (
         base["ics"]
         and not file
-        and st.checkbox("Remove existing events", key=f"cal_no_ics_{version}")
+        and st.checkbox("Remove the events of the iCalendar file", key=f"cal_no_ics_{version}")
     ):
         ics = ""
     if ics is None:

@@ -13,7 +13,7 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header, unreachable
-from app.console.widgets.resource_form import edit_link, status_actions
+from app.console.widgets.resource_form import edit_link, in_chosen_namespace, status_actions
 from app.console.widgets.states import select_status
 from engine.model.faults import FAULTS
 from pages.chaos.experiment_chart import describe_experiment_chart, experiment_chart
@@ -21,7 +21,7 @@ from pages.chaos.experiment_chart import describe_experiment_chart, experiment_c
 PAGE = Page(
     "Chaos experiments",
     ":material/science:",
-    6,
+    7,
     "Cluster",
     needs="experiment:read",
     keywords="chaos fault injection game day resilience outage",
@@ -39,6 +39,14 @@ STATES: Final = {
     "broken": "red",
     "off": "gray",
 }
+LABELS: Final = {
+    "held": "passed",
+    "new": "not run yet",
+    "begins": "starting",
+    "unknown": "inconclusive",
+    "broken": "failed",
+    "off": "disabled",
+}
 NODES: Final = {"follower": "one follower node", "leader": "the leader"}
 SHOWN: Final = 5
 PACE: Final = "2s"
@@ -48,7 +56,7 @@ MEASURES: Final[dict[str, Any]] = {
     "retried": "retried",
     "missed": "missed",
     "unrecorded": "no record",
-    "late_ms": st.column_config.NumberColumn("lateness p99", format="%.0f ms"),
+    "late_ms": st.column_config.NumberColumn("start delay (p99)", format="%.0f ms"),
 }
 
 
@@ -56,7 +64,7 @@ def render(console: Console) -> None:
     experiments = console.client.experiments.list_states()["experiments"]
     with header(
         "Chaos experiments",
-        f"chaos experiments: injected faults and their results · {console.times}",
+        f"test how jobs cope with injected faults · {console.times}",
     ):
         if any(status["state"] in ACTIVE_STATES for status in experiments) and console.may(
             "experiment:run"
@@ -68,6 +76,9 @@ def render(console: Console) -> None:
                 lambda key: console.client.experiments.stop_all(idempotency_key=key),
             )
         status_actions(console, "experiment", "experiment")
+    experiments = [
+        status for status in experiments if in_chosen_namespace(console, status["experiment"])
+    ]
     if not experiments:
         empty_state(
             "No chaos experiment yet",
@@ -77,14 +88,16 @@ def render(console: Console) -> None:
         )
         return
     columns: dict[str, list[Any]] = {
-        "begun": [clock(status["begun_at"], console.zone) for status in experiments],
+        "started": [clock(status["begun_at"], console.zone) for status in experiments],
         "runs": [status["during"]["runs"] for status in experiments],
         "failed": [status["during"]["failed"] for status in experiments],
         "skipped": [status["during"].get("skipped") for status in experiments],
-        "last": [status["notes"][-1]["text"] if status["notes"] else "" for status in experiments],
+        "latest event": [
+            status["notes"][-1]["text"] if status["notes"] else "" for status in experiments
+        ],
     }
     about = "chaos experiments with their results"
-    selected = select_status("experiment", experiments, columns, STATES, about)
+    selected = select_status("experiment", experiments, columns, STATES, about, labels=LABELS)
     chosen, runs = selected["experiment"], selected["state"] in ACTIVE_STATES
     with card(plain(chosen), "", key="experiment"):
         st.fragment(run_every=PACE if runs else None, key="experiment_live")(_report)(
@@ -108,8 +121,8 @@ def _report(console: Console, name: str, runs: bool) -> None:
     if not status["notes"]:
         st.caption("The experiment is starting." if runs else "The experiment has not run yet.")
         return
-    last = plain(status["notes"][-1]["text"])
-    st.markdown(f":{STATES[status['state']]}-badge[{status['state']}] {last}")
+    last, label = plain(status["notes"][-1]["text"]), LABELS.get(status["state"], status["state"])
+    st.markdown(f":{STATES[status['state']]}-badge[{label}] {last}")
     if over_time["since"]:
         st.echarts_chart(
             experiment_chart(over_time, console.zone),

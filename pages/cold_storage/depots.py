@@ -17,7 +17,7 @@ from pages.backups.location_fields import location_fields
 PAGE = Page(
     "Cold storage",
     ":material/warehouse:",
-    5,
+    6,
     "Cluster",
     needs="admin:cluster",
     keywords="depots old history archive parquet s3 bucket storage disk retention lake",
@@ -25,17 +25,18 @@ PAGE = Page(
     tab_once_used=("depot",),
 )
 STATES: Final = {"kept": "green", "empty": "blue", "failing": "red", "off": "gray"}
+LABELS: Final = {"kept": "working", "off": "disabled"}
 
 
 def render(console: Console) -> None:
-    with header("Cold storage", "archives of the attempts of old runs · days are in UTC"):
+    with header("Cold storage", "old run history, moved off the nodes' disks · days are in UTC"):
         status_actions(console, "depot", "storage location", _new_location)
     depots = console.client.depots.list_states()["depots"]
     if not depots:
         empty_state(
-            "All attempts are on the nodes' own disks",
-            "Old attempts can be moved to cold storage in a bucket or a directory, where "
-            "they can still be queried.",
+            "No cold storage yet",
+            "The attempts of old runs can be moved from the nodes' disks to a bucket or a folder, "
+            "where you can still query them.",
             key="depots",
         )
         return
@@ -46,7 +47,7 @@ def render(console: Console) -> None:
         "size": [f"{depot['size_bytes'] / 1e6:,.1f} MB" for depot in depots],
     }
     about = "cold storage locations with the days that each holds"
-    depot = select_status("depot", depots, columns, STATES, about)
+    depot = select_status("depot", depots, columns, STATES, about, labels=LABELS)
     with card(plain(depot["depot"]), "", key="depot"):
         if depot["fault"]:
             st.markdown(f":red[{plain(depot['fault'])}]")

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Compliance",
     ":material/verified_user:",
-    6,
+    7,
     "Settings",
     needs="admin:audit",
     with_logins=True,
@@ -84,20 +84,20 @@ def _controls(report: types.FrameworkReport) -> None:
 def _attest(console: Console) -> None:
     """Show the form for attesting to an activity that Chronos cannot observe."""
     with (
-        card("Attest", "record manual evidence", key="attest"),
+        card("Manual evidence", "for activities that Chronos cannot observe", key="attest"),
         st.form("attestation", border=False),
     ):
         deed = st.selectbox("Activity", list(ACTIVITIES), format_func=ACTIVITIES.__getitem__)
         done_on = st.date_input("Date", max_value="today")
         evidence = st.text_area("Evidence", placeholder="The result, or a link to it")
-        if st.form_submit_button("Attest", type="primary"):
+        if st.form_submit_button("Record evidence", type="primary"):
             document = {
                 "name": f"{deed}-{done_on}".replace("_", "-"),
                 "deed": deed,
                 "done_on": str(done_on),
                 "evidence": evidence,
             }
-            save_resource(console, "attestations", document, "Attested")
+            save_resource(console, "attestations", document, "Evidence recorded")
 
 
 def _files(console: Console, framework: str) -> None:

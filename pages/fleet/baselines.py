@@ -1,6 +1,6 @@
-"""Fleet page section for baselines, the sets of documents enforced on several clusters..
+"""Fleet page section for baselines, the sets of documents enforced on several clusters.
 
-It shows their push plan and each cluster's sync status
+It shows each cluster's sync status, and what a push would change.
 """
 
 from __future__ import annotations
@@ -47,7 +47,7 @@ def baselines(console: Console) -> None:
     st.caption(_summary(status))
     _clusters(console, status)
     with st.container(horizontal=True):
-        if st.button("Plan", icon=":material/difference:"):
+        if st.button("Preview push", icon=":material/difference:"):
             with st.spinner("Querying each cluster"):
                 st.session_state[PLAN] = console.client.baselines.plan(name)
         console.link("Edit baseline", "resources", id=f"baseline/{name}")
@@ -75,7 +75,7 @@ def _clusters(console: Console, status: types.BaselineStatus) -> None:
             "state": [[cluster["state"]] for cluster in clusters],
             "cluster": [cluster["cluster"] for cluster in clusters],
             "checked": [clock(cluster.get("checked_at"), console.zone) for cluster in clusters],
-            "drift": [cluster["drifted"] for cluster in clusters],
+            "differences": [cluster["drifted"] for cluster in clusters],
         }
     )
     st.dataframe(
@@ -88,7 +88,7 @@ def _clusters(console: Console, status: types.BaselineStatus) -> None:
             "state": st.column_config.MultiselectColumn(
                 options=list(COLORS), color=list(COLORS.values())
             ),
-            "drift": st.column_config.ListColumn(),
+            "differences": st.column_config.ListColumn(),
         },
     )
     for cluster in clusters:
@@ -114,12 +114,12 @@ def _plan(console: Console, name: str) -> None:
             del st.session_state[PLAN]
             st.rerun()
 
-    with card("Plan", f"what pushing {plain(name)} would change", key="baseline_plan"):
+    with card("Preview", f"what pushing {plain(name)} would change", key="baseline_plan"):
         for cluster_plan in plan["clusters"]:
             changes = [
                 f"{change['result']} {change['thing']}" for change in cluster_plan["changes"]
             ]
-            summary = cluster_plan["fault"] or ", ".join(changes) or "nothing"
+            summary = cluster_plan["fault"] or ", ".join(changes) or "no changes"
             badge = (
                 ":red-badge[refused] " if cluster_plan.get("refused") else ":gray-badge[unknown] "
             )

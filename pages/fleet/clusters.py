@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 CHOSEN: Final = "cluster"
 REFRESH_INTERVAL: Final = "5s"
 COLORS: Final = {"unreachable": "red", "ailing": "orange", "new": "blue", "healthy": "green"}
+LABELS: Final = {state: state for state in COLORS} | {"ailing": "unhealthy"}
 NOTICES_MAX: Final = 10
 
 
@@ -38,7 +39,7 @@ def clusters(console: Console) -> None:
     if not fleet:
         empty_state(
             "This cluster manages no other clusters",
-            "Add a cluster through a connection to it to see its health, jobs and failures here.",
+            "Choose **New cluster** to see another cluster's health, jobs and failures here.",
             key="fleet",
         )
         return
@@ -55,7 +56,7 @@ def clusters(console: Console) -> None:
 
 def _notice(console: Console, cluster: types.FleetCluster) -> None:
     """Show what is wrong with a cluster, and since when."""
-    badge = f":{COLORS[cluster['state']]}-badge[{cluster['state']}]"
+    badge = f":{COLORS[cluster['state']]}-badge[{LABELS[cluster['state']]}]"
     since = f"since {clock(cluster['since'], console.zone)}"
     st.markdown(
         f"{badge} **{plain(cluster['cluster'])}** {since}: {plain('; '.join(cluster['why']))}"
@@ -67,15 +68,15 @@ def _table(console: Console, fleet: Sequence[types.FleetCluster]) -> list[str]:
     names = [cluster["cluster"] for cluster in fleet]
     table = pd.DataFrame(
         {
-            "state": [[cluster["state"]] for cluster in fleet],
+            "state": [[LABELS[cluster["state"]]] for cluster in fleet],
             "cluster": names,
             "labels": [[f"{k}={v}" for k, v in cluster["labels"].items()] for cluster in fleet],
             "version": [cluster["version"] for cluster in fleet],
             "nodes": [_nodes(cluster) for cluster in fleet],
             "jobs": [cluster["jobs"] for cluster in fleet],
             "running": [cluster["running"] for cluster in fleet],
-            "failed, 24 h": [cluster["failed"] for cluster in fleet],
-            "succeeded": [cluster["success_rate"] for cluster in fleet],
+            "failed (24 h)": [cluster["failed"] for cluster in fleet],
+            "success rate": [cluster["success_rate"] for cluster in fleet],
             "last seen": [clock(cluster["seen_at"], console.zone) for cluster in fleet],
             "console": [cluster["console"] or None for cluster in fleet],
         }
@@ -89,10 +90,10 @@ def _table(console: Console, fleet: Sequence[types.FleetCluster]) -> list[str]:
         alt=f"{counted(len(fleet), 'cluster')} with their state, version, jobs and failures",
         column_config={
             "state": st.column_config.MultiselectColumn(
-                options=list(COLORS), color=list(COLORS.values())
+                options=list(LABELS.values()), color=list(COLORS.values())
             ),
             "labels": st.column_config.ListColumn(),
-            "succeeded": st.column_config.NumberColumn(format="percent"),
+            "success rate": st.column_config.NumberColumn(format="percent"),
             "console": st.column_config.LinkColumn(display_text="open"),
         },
     )
@@ -121,4 +122,4 @@ def _cluster_details(console: Console, cluster: types.FleetCluster) -> None:
         else:
             row.caption("Set this cluster's console URL to get links to it.")
         with row:
-            console.link("Settings", "resources", id=f"cluster/{name}")
+            console.link("Edit cluster", "resources", id=f"cluster/{name}")

@@ -9,6 +9,7 @@ import streamlit as st
 from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.layout import header
+from app.console.widgets.resource_form import new_resource_button
 from pages.fleet.baselines import baselines
 from pages.fleet.clusters import clusters
 from pages.fleet.upgrades import upgrades
@@ -16,7 +17,7 @@ from pages.fleet.upgrades import upgrades
 PAGE = Page(
     "Fleet",
     ":material/lan:",
-    4,
+    5,
     "Cluster",
     needs="cluster:read",
     keywords="clusters members regions control plane versions upgrade order baselines",
@@ -26,7 +27,7 @@ PAGE = Page(
 CLUSTERS: Final = "Clusters"
 UPGRADES: Final = "Upgrades"
 BASELINES: Final = "Baselines"
-NEW: Final = {CLUSTERS: ("cluster", "Add a cluster"), BASELINES: ("baseline", "New baseline")}
+NEW: Final = {CLUSTERS: ("cluster", "New cluster"), BASELINES: ("baseline", "New baseline")}
 
 
 def render(console: Console) -> None:
@@ -42,9 +43,8 @@ def render(console: Console) -> None:
             key="fleet_view",
             bind="query-params",
         )
-        kind, label = NEW.get(view, ("", ""))
-        if kind and console.may(f"{kind}:create"):
-            console.link(label, "resources", new=kind)
+        if view in NEW:
+            new_resource_button(console, *NEW[view], is_primary=True)
     if view == UPGRADES:
         upgrades(console)
     elif view == BASELINES:

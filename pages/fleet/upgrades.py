@@ -12,12 +12,21 @@ from app.console.session import Console, show_error
 from app.console.widgets.format import counted, plain
 
 COLORS: Final = {"next": "blue", "proving": "yellow", "waits": "gray", "done": "green"}
+LABELS: Final = {
+    "next": "upgrade now",
+    "proving": "under observation",
+    "waits": "waiting",
+    "done": "upgraded",
+}
 
 
 def upgrades(console: Console) -> None:
     """Show the order in which to upgrade the clusters to the version that the user enters."""
     target_version = st.text_input(
-        "Version", key="version", bind="query-params", placeholder="this cluster's version"
+        "Upgrade to version",
+        key="version",
+        bind="query-params",
+        placeholder="this cluster's version",
     )
     try:
         order = console.client.fleet.upgrade_order(version=target_version.strip() or None)
@@ -41,8 +50,8 @@ def upgrades(console: Console) -> None:
             "wave": [cluster["wave"] for cluster in clusters],
             "cluster": [cluster["cluster"] for cluster in clusters],
             "version": [cluster["version"] for cluster in clusters],
-            "state": [[cluster["state"]] for cluster in clusters],
-            "why": [cluster["why"] for cluster in clusters],
+            "state": [[LABELS[cluster["state"]]] for cluster in clusters],
+            "reason": [cluster["why"] for cluster in clusters],
         }
     )
     st.dataframe(
@@ -54,7 +63,7 @@ def upgrades(console: Console) -> None:
         alt=f"{counted(len(clusters), 'cluster')} in upgrade order",
         column_config={
             "state": st.column_config.MultiselectColumn(
-                options=list(COLORS), color=list(COLORS.values())
+                options=list(LABELS.values()), color=list(COLORS.values())
             )
         },
     )

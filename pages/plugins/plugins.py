@@ -30,12 +30,13 @@ PAGE = Page(
     tab_once_used=("plugin",),
 )
 STATES: Final = {"on": "green", "not ready": "blue", "resting": "red", "off": "gray"}
+LABELS: Final = {"on": "enabled", "resting": "suspended", "off": "disabled"}
 NUMBERS: Final = {
     "calls": st.column_config.NumberColumn("calls", format="localized"),
-    "faults": st.column_config.NumberColumn("faults", format="localized"),
-    "mean_us": st.column_config.NumberColumn("on average", format="%d us"),
-    "p99_us": st.column_config.NumberColumn("99 % within", format="%d us"),
-    "most_us": st.column_config.NumberColumn("at most", format="%d us"),
+    "faults": st.column_config.NumberColumn("errors", format="localized"),
+    "mean_us": st.column_config.NumberColumn("mean", format="%d us"),
+    "p99_us": st.column_config.NumberColumn("99th percentile", format="%d us"),
+    "most_us": st.column_config.NumberColumn("maximum", format="%d us"),
     "instructions": st.column_config.NumberColumn("instructions", format="localized"),
 }
 
@@ -60,9 +61,7 @@ def render(console: Console) -> None:
             key="plugins",
         )
     if data["installed"]:
-        with card(
-            "Installed with Python", "Python packages that extend this node", key="installed"
-        ):
+        with card("Python extensions", "installed packages that extend this node", key="installed"):
             st.dataframe(
                 pd.DataFrame(data["installed"]),
                 hide_index=True,
@@ -79,14 +78,14 @@ def _plugins(console: Console, plugins: list[types.PluginState]) -> None:
             ", ".join(HOOKS.get(hook, hook) for hook in plugin["hooks"]) for plugin in plugins
         ],
         "calls": [f"{sum(stats['calls'] for stats in hook_stats):,}" for hook_stats in calls],
-        "99 % within": [
+        "99th percentile": [
             _format_micros(max((stats["p99_us"] for stats in hook_stats), default=0))
             for hook_stats in calls
         ],
-        "faults": [sum(stats["faults"] for stats in hook_stats) for hook_stats in calls],
+        "errors": [sum(stats["faults"] for stats in hook_stats) for hook_stats in calls],
     }
     chosen = select_from_state_table(
-        "plugin", columns, STATES, "plugins with their calls and latency"
+        "plugin", columns, STATES, "plugins with their calls and latency", labels=LABELS
     )
     plugin = next(plugin for plugin in plugins if plugin["name"] == chosen)
     size = f"{plugin['size'] / 1024:,.0f} KiB"
@@ -134,16 +133,18 @@ def _switch(console: Console, plugin: types.PluginState) -> None:
         console.carry_out(
             f"switch_{key}",
             lambda key: console.client.plugins.patch(name, patch, idempotency_key=key),
-            f"{name} is {'off' if is_on else 'on'}",
+            f"{name} is {'disabled' if is_on else 'enabled'}",
         )
 
-    st.toggle("On", value=is_on, key=key, on_change=switch)
+    st.toggle("Enabled", value=is_on, key=key, on_change=switch)
 
 
 def _upload(console: Console, existing_name: str) -> None:
     """Upload a WebAssembly module, as a new plugin or as a new version of an existing one."""
     name = existing_name or st.text_input("Name", key="plugin_name")
-    file = st.file_uploader("Module", type="wasm", key=f"module_{existing_name}", max_upload_size=8)
+    file = st.file_uploader(
+        "WebAssembly module", type="wasm", key=f"module_{existing_name}", max_upload_size=8
+    )
     if not st.button(
         "Add", type="primary", key=f"add_{existing_name}", disabled=not (name and file)
     ):

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Policies",
     ":material/rule:",
-    5,
+    6,
     "Settings",
     needs="policy:read",
     kinds=("policy", "exception"),
@@ -83,16 +83,16 @@ def _policy_count(policies: list[types.Policy]) -> str:
 
 
 def _table(policies: list[types.Policy]) -> None:
-    with card("Active policies", _policy_count(policies), key="policies"):
+    with card("Policies", _policy_count(policies), key="policies"):
         table = pd.DataFrame(
             {
                 "policy": [policy["name"] or policy["id"] for policy in policies],
-                "about": [policy["type"] for policy in policies],
+                "applies to": [policy["type"] for policy in policies],
                 "action": [
                     [policy["action"] if policy["enabled"] else "off"] for policy in policies
                 ],
                 "rules": [len(policy["rules"]) for policy in policies],
-                "by": [policy["updated_by"] for policy in policies],
+                "changed by": [policy["updated_by"] for policy in policies],
             }
         )
         st.dataframe(
@@ -131,7 +131,7 @@ def _editor(
         chosen = st.selectbox(
             "Policy", list(choices), format_func=_label, key=CHOSEN, on_change=load
         )
-        text = st.text_area("Document", key=TEXT, height=320, persist_state="session")
+        text = st.text_area("Policy (YAML)", key=TEXT, height=320, persist_state="session")
         with st.container(horizontal=True):
             is_tried = st.button("Preview", icon=":material/visibility:", key="policy_preview")
             is_saved = st.button("Save", type="primary", icon=":material/check:", key="policy_save")
@@ -154,7 +154,7 @@ def _editor(
 
 def _label(choice: str) -> str:
     source, _, name = choice.partition(" ")
-    return f"{name} (comes with Chronos)" if source == "library" else name or "new policy"
+    return f"{name} (built in)" if source == "library" else name or "new policy"
 
 
 def _text(document: Mapping[str, Any]) -> str:
@@ -227,7 +227,7 @@ def _show_preview(preview: types.PolicyPreview) -> None:
                 "name": [resource["name"] for resource, _ in broken],
                 "rule": [rule["rule_name"] for _, rule in broken],
                 "field": [rule["field"] for _, rule in broken],
-                "says": [_short(rule["actual_value"]) for _, rule in broken],
+                "value": [_short(rule["actual_value"]) for _, rule in broken],
                 "exempt until": [resource["excepted_until"] or "" for resource, _ in broken],
             }
         )
@@ -245,6 +245,7 @@ def _exceptions(console: Console, policies: list[str]) -> None:
     except (ApiError, Unreachable) as error:
         show_failure(error)
         return
+    exceptions = [item for item in exceptions if console.namespace in ("", item["namespace"])]
     with card("Exceptions", "requested by one user, approved by another", key="exceptions"):
         if not exceptions:
             st.caption("No exceptions. Each policy applies to everything in its scope.")
@@ -281,7 +282,9 @@ def _request(console: Console, policies: list[str]) -> None:
             "namespace": row[0].text_input(
                 "Namespace", console.default_namespace_for("exception:create")
             ),
-            "about": row[1].text_input("Exempt names", placeholder="report-*, export").split(","),
+            "about": row[1]
+            .text_input("Jobs or resources to exempt", placeholder="report-*, export")
+            .split(","),
             "owner": row[0].text_input("Owner", placeholder="who is responsible for ending it"),
         }
         until = row[1].date_input("Until", value=None)

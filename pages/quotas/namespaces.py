@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Quotas",
     ":material/speed:",
-    3,
+    4,
     "Settings",
     kinds=("namespace", "semaphore"),
     needs="namespace:read",
@@ -31,22 +31,23 @@ PAGE = Page(
 UsageField = Literal["jobs", "running", "begun_this_minute", "history_bytes"]
 QUOTAS: Final[dict[str, tuple[UsageField, str]]] = {
     "max_jobs": ("jobs", "Jobs"),
-    "max_concurrent_jobs": ("running", "Runs at once"),
-    "max_executions_per_minute": ("begun_this_minute", "Runs a minute"),
-    "max_history_bytes": ("history_bytes", "History, MB"),
+    "max_concurrent_jobs": ("running", "Concurrent runs"),
+    "max_executions_per_minute": ("begun_this_minute", "Runs per minute"),
+    "max_history_bytes": ("history_bytes", "History (MB)"),
 }
 """For each quota, the usage field that is counted against it and its title."""
 MB: Final = 1_000_000
 
 
 def render(console: Console) -> None:
-    namespaces = console.client.namespaces.use_of()["namespaces"]
     with header("Quotas", "namespace quotas, and semaphores that limit concurrent runs"):
         pass
+    namespaces = console.client.namespaces.use_of()["namespaces"]
+    listed = [usage for usage in namespaces if console.namespace in ("", usage["name"])]
     left, right = st.columns([3, 2])
     with left:
-        if namespaces:
-            _table(namespaces)
+        if listed:
+            _table(listed)
         else:
             empty_state(
                 "No namespace yet",
@@ -54,7 +55,11 @@ def render(console: Console) -> None:
                 "to give it quotas.",
                 key="namespaces",
             )
-        _semaphores(console, console.client.semaphores.use_of()["semaphores"])
+        semaphores = console.client.semaphores.use_of()["semaphores"]
+        _semaphores(
+            console,
+            [usage for usage in semaphores if console.namespace in ("", usage["namespace"])],
+        )
     with right:
         if console.may("namespace:update"):
             _namespace_form(console, {namespace["name"]: namespace for namespace in namespaces})
@@ -63,7 +68,7 @@ def render(console: Console) -> None:
 
 
 def _table(namespaces: list[types.NamespaceUse]) -> None:
-    with card("In use", counted(len(namespaces), "namespace"), key="namespaces_used"):
+    with card("Usage", counted(len(namespaces), "namespace"), key="namespaces_used"):
         table = pd.DataFrame(
             {
                 "name": [namespace["name"] for namespace in namespaces],
@@ -123,14 +128,14 @@ def _used(namespace: types.NamespaceUse, quota: str) -> str:
 
 
 def _namespace_form(console: Console, namespaces: dict[str, types.NamespaceUse]) -> None:
-    with card("Quotas", key="namespace_form"):
+    with card("Set quotas", key="namespace_form"):
         chosen = st.selectbox(
             "Namespace",
             list(namespaces),
-            None,
+            [*namespaces].index(console.namespace) if console.namespace in namespaces else None,
             key="namespace_chosen",
             accept_new_options=True,
-            placeholder="Choose one, or write a new name",
+            placeholder="Choose one, or type a new name",
         )
         if not chosen:
             return
@@ -191,7 +196,9 @@ def _quota_fields(stored: dict[str, int]) -> dict[str, int]:
 
 
 def _semaphores(console: Console, semaphores: list[types.SemaphoreUse]) -> None:
-    with card("Semaphores", "limits on how many runs use something at once", key="semaphores"):
+    with card(
+        "Semaphores", "limits on how many runs use a shared resource at once", key="semaphores"
+    ):
         if not semaphores:
             st.caption(
                 "Create a semaphore for a shared resource such as a database or a "
@@ -220,15 +227,18 @@ def _semaphores(console: Console, semaphores: list[types.SemaphoreUse]) -> None:
 def _runs(console: Console, name: str, semaphore: types.SemaphoreUse) -> None:
     runs = [
         (state, run)
-        for state, group in (("holds a permit", semaphore["holders"]), ("waits", semaphore["line"]))
+        for state, group in (
+            ("holds a permit", semaphore["holders"]),
+            ("waiting", semaphore["line"]),
+        )
         for run in group
     ]
     if not runs:
         return
     table = pd.DataFrame(
         {
-            "": [state for state, _ in runs],
             "job": [run["job"] for _, run in runs],
+            "state": [state for state, _ in runs],
             "since": [
                 clock(run["started_at"] or run["scheduled_time"], console.zone) for _, run in runs
             ],
@@ -241,7 +251,7 @@ def _runs(console: Console, name: str, semaphore: types.SemaphoreUse) -> None:
 
 def _semaphore_form(console: Console) -> None:
     with card("Create or edit a semaphore", key="semaphore_form"):
-        with st.form("semaphore", clear_on_submit=True, border=False):
+        with st.form("semaphore", border=False):
             row = st.columns([2, 2, 1])
             name = row[0].text_input("Name", placeholder="db-load")
             namespace = row[1].text_input(

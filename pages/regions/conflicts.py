@@ -22,13 +22,14 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Conflicts",
     ":material/call_merge:",
-    3,
+    4,
     "Cluster",
     needs="admin:cluster",
     keywords="regions merge versions edited at once federation resolve",
     tab_once_used=("region",),
 )
 STATES: Final = {"open": "red", "settled": "gray", "decided": "green"}
+LABELS: Final = {"settled": "resolved automatically", "decided": "resolved by a user"}
 SHOWN: Final = 200
 
 
@@ -51,13 +52,13 @@ def render(console: Console) -> None:
         "state": [conflict["state"] for conflict in conflicts],
         "conflict": [conflict["conflict"] for conflict in conflicts],
         "edited": [clock(conflict["edited_at"], console.zone) for conflict in conflicts],
-        "in": [conflict["region"] for conflict in conflicts],
-        "differs in": [
+        "region": [conflict["region"] for conflict in conflicts],
+        "differing fields": [
             ", ".join(field["field"] for field in conflict["fields"]) for conflict in conflicts
         ],
     }
     chosen = select_from_state_table(
-        "conflict", columns, STATES, "edits that were overwritten by another region"
+        "conflict", columns, STATES, "edits that were overwritten by another region", labels=LABELS
     )
     _conflict_details(
         console, next(conflict for conflict in conflicts if conflict["conflict"] == chosen)
@@ -68,7 +69,7 @@ def _sync_errors(errors: Mapping[str, str]) -> None:
     if errors:
         with st.expander(f"{counted(len(errors), 'resource')} out of sync between regions"):
             st.dataframe(
-                pd.DataFrame({"thing": [*errors], "because": [*errors.values()]}),
+                pd.DataFrame({"resource": [*errors], "reason": [*errors.values()]}),
                 hide_index=True,
                 alt="The resources that are out of sync between regions, and why",
             )
@@ -81,7 +82,8 @@ def _conflict_details(console: Console, conflict: types.RegionConflict) -> None:
     with card(plain(f"{kind} {ref}"), "", key="conflict"):
         if conflict["edit"] is None or conflict["present"] is None:
             st.markdown(
-                f"The {plain(edit)} {_edit_verb(conflict['edit'])} it. Now it {_state(conflict)}."
+                f"The {plain(edit)} {_edit_verb(conflict['edit'])} this resource. "
+                f"It currently {_state(conflict)}."
             )
         elif not conflict["fields"]:
             st.markdown("Both versions are now identical.")
@@ -109,7 +111,7 @@ def _edit_verb(edit: Any) -> str:
 
 
 def _state(conflict: types.RegionConflict) -> str:
-    return "is deleted" if conflict["present"] is None else "exists"
+    return "does not exist" if conflict["present"] is None else "exists"
 
 
 def _button(

@@ -13,6 +13,7 @@ from app.console.page import Page
 from app.console.session import Console, show_error
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card, empty_state, header, unreachable
+from app.console.widgets.resource_form import new_resource_button
 from app.console.widgets.rows import linked_table
 from pages.regions.world import world
 
@@ -22,7 +23,7 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Regions",
     ":material/public:",
-    2,
+    3,
     "Cluster",
     keywords="map federation failover countries residency placement multi-region",
     kinds=("region", "placement"),
@@ -39,12 +40,12 @@ STATES: Final = {
 }
 NOWHERE: Final = "-"
 JOIN: Final = """\
-# how to reach the others, with an API key of each as the password
+# Add each of the other regions. The password is an API key of that region.
 chronosctl config connection set eu --url https://chronos.eu.example.com --auth bearer --password
 chronosctl cluster region set eu --connection eu
-# this cluster itself
+# Add this cluster's own region.
 chronosctl cluster region set us --country US
-# once all know each other, say in one of them which jobs they share
+# When every cluster lists all regions, choose the jobs to share, on one of them.
 chronosctl cluster placement set all --mode partition --runs preferred
 """
 
@@ -52,8 +53,9 @@ chronosctl cluster placement set all --mode partition --runs preferred
 def render(console: Console) -> None:
     with header("Regions", f"clusters that run the same jobs · {console.times}"):
         if console.may("admin:cluster"):
-            console.link("Placements", "resources", kind="Placements")
-            console.link("Add a region", "resources", new="region")
+            console.link("Show placements", "resources", kind="Placements")
+        new_resource_button(console, "placement", "New placement")
+        new_resource_button(console, "region", "New region", is_primary=True)
     _live(console)
 
 
@@ -99,8 +101,8 @@ def _state(region: types.RegionStatus) -> str:
 def _how_to_join() -> None:
     empty_state(
         "This cluster does not share jobs with other regions",
-        "Clusters in several regions can share the same jobs, with each fire time "
-        "running in one of them. If a region is lost, the others take over its jobs "
+        "Clusters in several regions can share the same jobs, with each run "
+        "taking place in one of them. If a region is lost, the others take over its jobs "
         "within seconds.",
         key="regions",
     )
@@ -200,7 +202,7 @@ def _table(console: Console, regions: Sequence[types.RegionStatus]) -> None:
 def _jobs(console: Console, regions: Sequence[str]) -> None:
     """Show the region in which each job that regions share runs, and why."""
     with card("Job placement", "where each job runs, and why", key="placed"):
-        filters = _filters(regions)
+        filters = _filters(regions) | {"namespace": console.namespace}
         key = f"regions_page_{hash(str(filters))}"
         page = st.session_state.get(key, 1)
         paging = {"limit": PAGE_SIZE, "offset": (page - 1) * PAGE_SIZE}
@@ -221,7 +223,7 @@ def _jobs(console: Console, regions: Sequence[str]) -> None:
         table = pd.DataFrame(
             {
                 "job": [job["job"] for job in jobs],
-                "on": [job["enabled"] for job in jobs],
+                "enabled": [job["enabled"] for job in jobs],
                 "runs in": [", ".join(job["regions"]) or "nowhere" for job in jobs],
                 "why": [job["why"] for job in jobs],
                 "belongs to": [job["owner"] for job in jobs],
@@ -240,7 +242,7 @@ def _jobs(console: Console, regions: Sequence[str]) -> None:
             key=f"regions_jobs_{hash(tuple(ids))}",
             height="content",
             alt=f"{counted(total, 'job')} with the regions that run them, and why",
-            column_config={"on": st.column_config.CheckboxColumn(width=40)},
+            column_config={"enabled": st.column_config.CheckboxColumn(width=70)},
         )
         st.pagination(-(-total // PAGE_SIZE), key=key)
 

@@ -12,6 +12,14 @@ from app.console.saving import save_resource
 from app.console.session import Console
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header
+from app.console.widgets.resource_form import (
+    ResourceForm,
+    in_chosen_namespace,
+    new_resource_button,
+    ref_of,
+)
+from app.console.widgets.rows import linked_table
+from engine.model.credentials.redaction import HIDDEN
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -25,31 +33,39 @@ PAGE = Page(
     keywords="passwords tokens credentials api keys vaults openbao",
     kinds=("secret", "vault"),
 )
-NEW: Final = "new secret"
+HOSTS_HELP: Final = (
+    "The secret is only sent to these hosts, whatever a job specifies. Leave this empty to allow "
+    "any host."
+)
 
 
 def render(console: Console) -> None:
-    secrets = console.client.secrets.list()
-    with header("Secrets", "values that jobs refer to by name, and that are never displayed"):
-        pass
+    with header("Secrets", "passwords and tokens that jobs refer to by name"):
+        new_resource_button(console, "vault", "New vault")
+        new_resource_button(console, "secret", "New secret", _new_form, is_primary=True)
+    secrets = {
+        ref_of(secret): secret
+        for secret in console.client.secrets.list()
+        if in_chosen_namespace(console, ref_of(secret))
+    }
+    if secrets:
+        _table(console, [*secrets.values()])
+    else:
+        empty_state(
+            "No secret yet",
+            "Store a token or password here, and refer to it as `${secret:NAME}` in "
+            "a job's URL, headers, body or credentials.",
+            key="secrets",
+        )
+    if chosen := secrets.get(st.query_params.get("id", "")):
+        with card(plain(ref_of(chosen)), key="secret_form"):
+            if console.may("secret:update", chosen["namespace"]):
+                _edit_form(console, chosen)
+            _usage(console, chosen)
     if console.may("secret:create"):
         _inline_secrets(console)
-    left, right = st.columns([3, 2])
-    if console.may("secret:create"):
-        with right:
-            _form(console, secrets)
-    with left:
-        if secrets:
-            _table(console, secrets)
-        else:
-            empty_state(
-                "No secret yet",
-                "Store a token or password here, and refer to it as `${secret:NAME}` in "
-                "a job's URL, headers, body or credentials.",
-                key="secrets",
-            )
-        if console.may("vault:read"):
-            _vaults(console)
+    if console.may("vault:read"):
+        _vaults(console)
 
 
 def _vaults(console: Console) -> None:
@@ -57,7 +73,7 @@ def _vaults(console: Console) -> None:
     with card("Vaults", "external secret stores that jobs can refer to", key="secrets_vaults"):
         vaults = console.client.vaults.list()
         if vaults:
-            with st.spinner("Checking the vaults ..."):
+            with st.spinner("Checking the vaults"):
                 checks = console.client.vaults.ask()["vaults"]
             error_by_vault = {check["vault"]: check["fault"] for check in checks}
             errors = [error_by_vault.get(vault["name"]) for vault in vaults]
@@ -72,15 +88,15 @@ def _vaults(console: Console) -> None:
                 }
             )
             alt_text = f"{counted(len(vaults), 'vault')}, and whether the node can access each"
-            st.dataframe(table, hide_index=True, key="vaults_table", alt=alt_text)
+            ids = [f"vault//{vault['name']}" for vault in vaults]
+            linked_table(console, table, "resources", ids, key="vaults_table", alt=alt_text)
+            st.caption("To use a value from a vault in a job, write:")
             st.code(f"${{secret:{vaults[0]['name']}/PATH#FIELD}}", language=None)
         else:
             st.caption(
                 "None yet: HashiCorp Vault, OpenBao, and the secret stores of AWS, "
                 "Google, Azure and Kubernetes are supported."
             )
-        if console.may("vault:create"):
-            console.link("Add a vault", "resources", new="vault")
 
 
 def _inline_secrets(console: Console) -> None:
@@ -116,80 +132,79 @@ def _table(console: Console, secrets: list[types.Secret]) -> None:
     with card("Stored secrets", counted(len(secrets), "secret"), key="secrets_kept"):
         table = pd.DataFrame(
             {
-                "name": [_full_name(secret) for secret in secrets],
+                "name": [ref_of(secret) for secret in secrets],
                 "description": [secret["description"] for secret in secrets],
                 "allowed hosts": [", ".join(secret.get("hosts", ())) for secret in secrets],
                 "jobs": [len(secret["used_by"]) for secret in secrets],
-                "last set": [clock(secret["updated_at"], console.zone) for secret in secrets],
-                "by": [secret["updated_by"] for secret in secrets],
+                "changed": [clock(secret["updated_at"], console.zone) for secret in secrets],
+                "changed by": [secret["updated_by"] for secret in secrets],
             }
         )
         alt_text = f"{counted(len(secrets), 'secret')} and how many jobs use each"
-        st.dataframe(table, hide_index=True, key="secrets_table", alt=alt_text)
+        refs = [ref_of(secret) for secret in secrets]
+        linked_table(console, table, "secrets", refs, key="secrets_table", alt=alt_text)
 
 
-def _form(console: Console, secrets: list[types.Secret]) -> None:
-    by_name = {_full_name(secret): secret for secret in secrets}
-    with card("Set a value", key="secret_form"):
-        chosen = st.selectbox("Secret", [NEW, *by_name], key="secret_chosen")
-        stored = by_name.get(chosen)
-        with st.form("secret", clear_on_submit=True, border=False):
-            row = st.columns(2)
-            name = stored["name"] if stored else row[0].text_input("Name", placeholder="slack")
-            namespace = stored["namespace"] if stored else row[1].text_input("Namespace", "default")
-            value = st.text_input("Value", type="password", autocomplete="new-password")
-            about = st.text_input(
-                "Description", stored["description"] if stored else "", key=f"about_{chosen}"
-            )
-            hosts = st.text_input(
-                "Only for these hosts",
-                ", ".join(stored.get("hosts", ())) if stored else "",
-                key=f"hosts_{chosen}",
-                placeholder="api.example.com, *.example.com",
-                help=(
-                    "The secret is only sent to these hosts, whatever a job specifies. Leave "
-                    "this empty to allow any host."
-                ),
-            )
-            submitted = st.form_submit_button("Save", type="primary", icon=":material/check:")
-        if submitted:
-            fields = _form_fields(value, about, hosts, stored)
-            save_resource(console, "secrets", {"name": name, "namespace": namespace} | fields)
-        if stored:
-            _usage(console, stored)
+def _new_form(form: ResourceForm) -> None:
+    hosts = {"x-label": "Allowed hosts", "description": HOSTS_HELP}
+    form.show({"name": {"x-placeholder": "slack"}, "namespace": {}, "value": {}, "hosts": hosts})
+    form.show_remaining()
+    st.caption("The value is stored encrypted, and is never shown again.")
+    if form.submit_button():
+        st.query_params["id"] = ref_of(form.save(form.values()))
+        form.close()
 
 
-def _form_fields(
-    value: str, about: str, hosts: str, stored: types.Secret | None
-) -> dict[str, str | list[str]]:
-    """Return a secret's fields from the form. An empty value leaves the stored one unchanged."""
-    return {
-        "value": value or ("***" if stored else ""),
-        "description": about,
-        "hosts": hosts.replace(",", " ").split(),
-    }
+def _edit_form(console: Console, secret: types.Secret) -> None:
+    # The version is part of the keys, so the typed value is cleared only once it has been saved.
+    key = f"secret_{ref_of(secret)}_{secret['version']}"
+    with st.form(key, border=False):
+        row = st.columns(3)
+        value = row[0].text_input(
+            "New value",
+            type="password",
+            autocomplete="new-password",
+            placeholder="unchanged",
+            key=f"{key}_value",
+        )
+        description = row[1].text_input("Description", secret["description"], key=f"{key}_about")
+        hosts = row[2].text_input(
+            "Allowed hosts",
+            ", ".join(secret.get("hosts", ())),
+            key=f"{key}_hosts",
+            placeholder="api.example.com, *.example.com",
+            help=HOSTS_HELP,
+        )
+        submitted = st.form_submit_button("Save", type="primary", icon=":material/check:")
+    if submitted:
+        document = {
+            "name": secret["name"],
+            "namespace": secret["namespace"],
+            "value": value or HIDDEN,
+            "description": description,
+            "hosts": hosts.replace(",", " ").split(),
+        }
+        save_resource(console, "secrets", document)
 
 
 def _usage(console: Console, secret: types.Secret) -> None:
     """Show how to refer to a secret and which jobs use it. Offer deletion if none does."""
+    st.caption("To use this secret in a job, write:")
     st.code(f"${{secret:{secret['name']}}}", language=None)
-    console.link("Show versions", "resources", id=f"secret/{_full_name(secret)}")
+    console.link("Show versions", "resources", id=f"secret/{ref_of(secret)}")
     if secret["used_by"]:
-        st.caption("In " + " · ".join(plain(name) for name in secret["used_by"][:50]))
+        st.caption("Used by " + " · ".join(plain(name) for name in secret["used_by"][:50]))
         return
 
     def delete() -> None:
         done = console.carry_out(
-            f"delete_secret_{_full_name(secret)}",
-            lambda key: console.client.secrets.delete(_full_name(secret), idempotency_key=key),
+            f"delete_secret_{ref_of(secret)}",
+            lambda key: console.client.secrets.delete(ref_of(secret), idempotency_key=key),
             "Deleted",
         )
         if done is not None:
             st.rerun()
 
-    effect = f"The secret **{plain(_full_name(secret))}** will be deleted. No job uses it."
-    confirm_button("Delete", f"secret_{_full_name(secret)}", effect, delete, ":material/delete:")
-
-
-def _full_name(secret: types.Secret) -> str:
-    return f"{secret['namespace']}/{secret['name']}"
+    effect = f"The secret **{plain(ref_of(secret))}** will be deleted. No job uses it."
+    if console.may("secret:delete", secret["namespace"]):
+        confirm_button("Delete", f"secret_{ref_of(secret)}", effect, delete, ":material/delete:")

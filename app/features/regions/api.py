@@ -53,13 +53,14 @@ async def placed_jobs(
     owner: Annotated[
         str, Query(description="Only jobs owned by this region, wherever they currently run.")
     ] = "",
+    namespace: Annotated[str, Query(description="Only jobs in this namespace.")] = "",
     limit: Annotated[int, Query(ge=1, le=LIMIT_MAX)] = 100,
     offset: Annotated[int, Query(ge=0)] = 0,
 ) -> Reply[PlacedJobs]:
     """List the region in which each job runs, and the reason for that placement."""
     view, atlas = services_of(request).view, node_of(request).get(coordinator).locator
     placements = await run_in_threadpool(
-        atlas.search, view, job, words=q, region=region, owner=owner
+        atlas.search, view, job, words=q, region=region, owner=owner, namespace=namespace
     )
     jobs = [placement.document() for placement in placements[offset : offset + limit]]
     return fetched(request, {"jobs": jobs, "total": len(placements)})

@@ -123,7 +123,14 @@ class JobLocator:
         return result
 
     def search(
-        self, view: View, ref: str = "", *, words: str = "", region: str = "", owner: str = ""
+        self,
+        view: View,
+        ref: str = "",
+        *,
+        words: str = "",
+        region: str = "",
+        owner: str = "",
+        namespace: str = "",
     ) -> list[JobLocation]:
         """Return the regions that run one job or each matching job, sorted by job name.
 
@@ -133,9 +140,12 @@ class JobLocator:
             words: search terms that must all occur in `namespace/name`.
             region: only jobs that run in this region, or NOWHERE.
             owner: only jobs that this region owns.
+            namespace: only jobs in this namespace.
         """
         named = [match for match in [view.job(ref)] if match] if ref else None
         jobs = view.jobs_by_name() if named is None else named
+        if namespace:
+            jobs = [job for job in jobs if job.namespace == namespace]
         for term in words.casefold().split():
             jobs = [job for job in jobs if term in f"{job.namespace}/{job.name}".casefold()]
         return [

@@ -16,10 +16,15 @@ def create_experiment(pages: Pages, name: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("state", "color"), [("held", "green"), ("broken", "red"), ("unknown", "orange")]
+    ("state", "badge"),
+    [
+        ("held", ":green-badge[passed]"),
+        ("broken", ":red-badge[failed]"),
+        ("unknown", ":orange-badge[inconclusive]"),
+    ],
 )
 def test_a_result_is_shown_with_its_reason(
-    module_pages: Pages, module_node: ServedNode, state: str, color: str
+    module_pages: Pages, module_node: ServedNode, state: str, badge: str
 ) -> None:
     create_experiment(module_pages, state)
     store, name = module_node.door.store, f"default/{state}"
@@ -29,7 +34,7 @@ def test_a_result_is_shown_with_its_reason(
     )
     store.apply(NoteTrial(epoch=store.view.epoch, experiment=name, trial=trial))
     at = module_pages.open("chaos.experiments", experiment=name)
-    assert f":{color}-badge[{state}] the reason" in [element.value for element in at.markdown]
+    assert f"{badge} the reason" in [element.value for element in at.markdown]
 
 
 def test_an_experiment_is_started_and_stopped(module_pages: Pages) -> None:

@@ -12,6 +12,6 @@ def test_a_failed_control_shows_its_remediation_and_can_be_attested(pages: Pages
     assert "close: failed" in texts(at)
     assert "**Remediation:** " in texts(at)
     at.text_area[0].set_value("10,000 rows were there")
-    assert "unknown, needs manual evidence" in texts(press(at, "Attest"))
+    assert "unknown, needs manual evidence" in texts(press(at, "Record evidence"))
     (attestation,) = pages.client.attestations.list()
     assert attestation["evidence"] == "10,000 rows were there"

@@ -49,11 +49,11 @@ def test_a_baseline_is_pushed_as_it_was_planned(module_pages: Pages) -> None:
     change = "created semaphore/default/disk"
     at = module_pages.open("fleet.fleet", fleet_view="Baselines")
     assert change not in unescaped_texts(at), "the clusters are only queried on request"
-    assert change in unescaped_texts(press(at, "Plan"))
+    assert change in unescaped_texts(press(at, "Preview push"))
     baselines.patch("house", {"documents": [disk | {"permits": 3}]})
     assert "plan again" in unescaped_texts(press(at, "Push now"))
     assert baselines.status("house")["pushed_version"] is None
-    press(press(at, "Plan"), "Push now")
+    press(press(at, "Preview push"), "Push now")
     assert baselines.status("house")["pushed_version"] == 2
 
 

@@ -105,7 +105,7 @@ def test_a_conflict_is_resolved_with_one_click(
 
 def test_an_overruled_deletion_is_explained(module_pages: Pages, module_node: ServedNode) -> None:
     at = module_pages.open("regions.conflicts", conflict=record_conflict(module_node.door, None))
-    assert "deleted it. Now it exists" in unescaped_texts(at)
+    assert "deleted this resource. It currently exists" in unescaped_texts(at)
 
 
 def test_the_editor_loads_and_saves_region_config(module_pages: Pages) -> None:

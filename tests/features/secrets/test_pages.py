@@ -8,7 +8,7 @@ import pytest
 
 from app.writes.resources import open_secret
 from tests.kit.fixtures.pages import Pages
-from tests.kit.page_node import press, texts, unescaped_texts
+from tests.kit.page_node import field, press, texts, unescaped_texts
 from tests.kit.served import ServedNode
 from tests.kit.servers.clouds import Clouds
 
@@ -27,17 +27,27 @@ def test_a_new_value_is_saved_and_an_empty_field_keeps_the_old_one(
     client.secrets.create(
         {"name": "slack", "value": "old", "description": "chat", "hosts": ["chat.test"]}
     )
-    at = module_pages.open("secrets.secrets")
-    at.selectbox(key="secret_chosen").select("default/slack").run()
+    at = module_pages.open("secrets.secrets", id="default/slack")
     assert "${secret:slack}" in texts(at)
     assert not press(at, "Save").error
     saved = client.secrets.read("slack")
     assert (saved["description"], saved["hosts"]) == ("chat", ["chat.test"])
     assert open_secret(door.store.view, door.keyring, "default/slack").value == "old"
-    (value,) = (widget for widget in at.text_input if widget.label == "Value")
-    value.set_value("new")
+    field(at, "New value").set_value("new")
     press(at, "Save")
     assert open_secret(door.store.view, door.keyring, "default/slack").value == "new"
+
+
+def test_a_new_secret_is_created_in_the_chosen_namespace(module_pages: Pages) -> None:
+    at = module_pages.open("secrets.secrets", ns="ops")
+    assert "No secret yet" in texts(at)
+    field(press(at, "New secret"), "Name ∗").set_value("not a name").run()
+    (value,) = (widget for widget in (*at.text_input, *at.text_area) if widget.label == "Value ∗")
+    value.set_value("hunter2").run()
+    assert "is not a name" in texts(press(at, "Create"))
+    field(at, "Name ∗").set_value("pager").run()
+    assert "${secret:pager}" in texts(press(at, "Create"))
+    assert module_pages.client.secrets.read("ops/pager")
 
 
 def test_the_page_offers_to_extract_inline_secrets(module_pages: Pages) -> None:
