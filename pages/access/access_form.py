@@ -23,6 +23,10 @@ if TYPE_CHECKING:
 EVERYWHERE: Final = "All namespaces"
 PASSWORD_BYTES: Final = 12
 _PASSWORD: Final = "_new_password"  # a session state key
+PASSWORDS_NEED_LOGINS: Final = (
+    "Logins are off, so users get no password yet. After you turn logins on, log in as `admin`, "
+    "select the user and choose **Reset password**."
+)
 ROLE_SUMMARIES: Final = {
     "viewer": "Read-only access",
     "developer": "Creates, edits and runs jobs",
@@ -54,13 +58,7 @@ def access_form(form: ResourceForm) -> None:
     roles = all_roles(console)
     role = _role_field(form, roles)
     user = users.get(name)
-    with_password = user is None and st.checkbox(
-        "Create a password for this new user",
-        value=True,
-        key=f"{form.draft.identity}_password",
-        persist_state="session",
-        help="Turn this off for users who log in with single sign-on.",
-    )
+    with_password = user is None and _password_field(form)
     _preview(name, roles[role], namespaces)
     for team in filter(None, (_team_of(namespace, teams) for namespace in namespaces)):
         if (former := team["members"].get(name, role)) != role:
@@ -117,6 +115,21 @@ def _role_field(form: ResourceForm, roles: Mapping[str, Mapping[str, Any]]) -> s
         persist_state="session",
     )
     return role
+
+
+def _password_field(form: ResourceForm) -> bool:
+    """Return whether to create a password for the new user."""
+    if not form.console.person:
+        # Once any user has a password, turning logins on no longer creates the `admin` account.
+        st.caption(PASSWORDS_NEED_LOGINS)
+        return False
+    return st.checkbox(
+        "Create a password for this new user",
+        value=True,
+        key=f"{form.draft.identity}_password",
+        persist_state="session",
+        help="Turn this off for users who log in with single sign-on.",
+    )
 
 
 def _preview(name: str, role: Mapping[str, Any], namespaces: Sequence[str]) -> None:

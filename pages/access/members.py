@@ -14,7 +14,7 @@ from app.console.session import Console
 from app.console.widgets.format import counted, plain
 from app.console.widgets.layout import card, confirm_button, empty_state
 from app.console.widgets.rows import linked_table
-from pages.access.access_form import set_new_password, show_new_password
+from pages.access.access_form import PASSWORDS_NEED_LOGINS, set_new_password
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -25,7 +25,6 @@ def members(console: Console) -> None:
     users = {user["name"]: user for user in console.client.users.list()}
     teams = console.client.teams.list()
     access = _roles_by_user(users, teams, console.namespace)
-    show_new_password()
     if access:
         _table(console, users, access)
     else:
@@ -125,9 +124,15 @@ def _user_details(
             ):
                 switch = partial(console.client.users.patch, name, {"enabled": not user["enabled"]})
                 _apply_change(console, f"lock_{name}_{user['version']}", switch, f"{label}ed")
-            is_reset = st.button("Reset password", icon=":material/password:")
-            if is_reset and console.attempt(partial(set_new_password, console.client, name)):
-                st.rerun()
+            if st.button(
+                "Reset password",
+                icon=":material/password:",
+                disabled=not console.person,
+                help=None if console.person else PASSWORDS_NEED_LOGINS,
+            ):
+                password = console.attempt(partial(set_new_password, console.client, name))
+                if password is not None:
+                    st.rerun()
             effect = f"The user **{plain(name)}** and their API keys will be deleted."
             remove = partial(_remove, console, name, teams)
             confirm_button("Delete", f"person_{name}", effect, remove, ":material/delete:")

@@ -11,7 +11,7 @@ from app.console.session import Console
 from app.console.widgets.format import manual_link
 from app.console.widgets.layout import header
 from app.console.widgets.resource_form import new_resource_button
-from pages.access.access_form import access_form
+from pages.access.access_form import access_form, show_new_password
 from pages.access.keys import keys
 from pages.access.members import members
 from pages.access.owners import owners
@@ -55,6 +55,7 @@ def render(console: Console) -> None:
             new_resource_button(console, "user", "Give access", access_form, is_primary=True)
     if not console.person:
         st.warning(LOGINS_OFF, icon=":material/lock_open:")
+    show_new_password()
     if view == PEOPLE:
         members(console)
     elif view == ROLES:

@@ -100,8 +100,9 @@ def test_a_new_colleague_gets_access_to_one_namespace(node: Node, console: str, 
     page.keyboard.type("web")
     page.keyboard.press("Enter")
     expect(form.get_by_text("will be able to do in web")).to_be_visible()
-    form.get_by_role("button", name="Save access").click()
-    expect(page.get_by_text("logs in with this password")).to_be_visible()
+    # The open list of namespaces hides the roles of the other elements.
+    form.get_by_text("Save access").click()
+    expect(page.get_by_text("bob now has the role viewer in web")).to_be_visible()
     for namespace, expected in (("web", ["bob"]), ("default", [])):
         params = {"permission": "job:read", "namespace": namespace}
         assert node.request("GET", "/api/v1/auth/who-can", params=params)["users"] == expected

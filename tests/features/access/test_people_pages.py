@@ -7,6 +7,7 @@ from collections.abc import Iterator
 import pytest
 from streamlit.testing.v1 import AppTest
 
+from app.console.session import Console
 from tests.kit.access import ADMIN, config_with_auth
 from tests.kit.fixtures.cli import server
 from tests.kit.fixtures.pages import Pages, pages_of
@@ -30,7 +31,8 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ServedNode]:
 
 
 @pytest.fixture
-def admin(node: ServedNode) -> Iterator[Pages]:
+def admin(node: ServedNode, monkeypatch: pytest.MonkeyPatch) -> Iterator[Pages]:
+    monkeypatch.setattr(Console, "person", "root")  # set by the login, which page tests skip
     with pages_of(node.url, ADMIN) as pages:
         yield pages
 
@@ -58,6 +60,14 @@ def test_a_new_colleague_gets_a_password_and_a_role_in_one_namespace(admin: Page
     password = at.code[0].value
     assert admin.client.auth.log_in({"user": "bob", "password": password})["token"]
     assert password not in texts(press(at, "Hide password"))
+
+
+def test_no_password_is_created_while_logins_are_off(pages: Pages) -> None:
+    """With one, the node would create no administrator when logins are turned on."""
+    job = {"name": "load", "namespace": "web", "schedule": "@daily"}
+    pages.client.jobs.create(job | {"webhook": {"url": pages.client.url}})
+    give_access(pages, "bob", "web")
+    assert not pages.client.users.read("bob")["has_password"]
 
 
 def test_a_namespace_without_a_team_gets_one(admin: Pages) -> None:
