@@ -98,6 +98,8 @@ def _filters(console: Console) -> dict[str, Any]:
         period = st.segmented_control(
             "Period", list(PERIODS), default="all", key="audit_period", bind="query-params"
         )
+    if filters["namespace"]:
+        st.caption(f"Only records of the namespace {plain(filters['namespace'])} are shown.")
     if outcome:
         filters["success"] = OUTCOMES[outcome]
     if days := PERIODS.get(period or "all"):

@@ -69,7 +69,7 @@ def _backup_card(
             st.markdown(
                 f"You can restore any time from **{clock(status['since'], console.zone)}** to "
                 f"**{clock(status['through'], console.zone)}**. The backup takes "
-                f"{status['size_bytes'] / 1e6:,.1f} MB, and was last verified at "
+                f"{max(0.1, status['size_bytes'] / 1e6):,.1f} MB, and was last verified at "
                 f"{clock(status['checked_at'], console.zone)}."
             )
         same_disk_warning(spec["place"], on_data_disk)

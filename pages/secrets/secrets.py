@@ -191,11 +191,15 @@ def _usage(console: Console, secret: types.Secret) -> None:
     """Show how to refer to a secret and which jobs use it. Offer deletion if none does."""
     st.caption("To use this secret in a job, write:")
     st.code(f"${{secret:{secret['name']}}}", language=None)
-    console.link("Show versions", "resources", id=f"secret/{ref_of(secret)}")
     if secret["used_by"]:
         st.caption("Used by " + " · ".join(plain(name) for name in secret["used_by"][:50]))
-        return
+    with st.container(horizontal=True, vertical_alignment="center"):
+        if not secret["used_by"] and console.may("secret:delete", secret["namespace"]):
+            _delete_button(console, secret)
+        console.link("Show versions", "resources", id=f"secret/{ref_of(secret)}")
 
+
+def _delete_button(console: Console, secret: types.Secret) -> None:
     def delete() -> None:
         done = console.carry_out(
             f"delete_secret_{ref_of(secret)}",
@@ -206,5 +210,4 @@ def _usage(console: Console, secret: types.Secret) -> None:
             st.rerun()
 
     effect = f"The secret **{plain(ref_of(secret))}** will be deleted. No job uses it."
-    if console.may("secret:delete", secret["namespace"]):
-        confirm_button("Delete", f"secret_{ref_of(secret)}", effect, delete, ":material/delete:")
+    confirm_button("Delete", f"secret_{ref_of(secret)}", effect, delete, ":material/delete:")

@@ -32,7 +32,7 @@ def test_audit_page_shows_who_changed_a_job_and_how(served: ServedNode, pages: P
     at = pages.open("audit.audit", audit_on=job, audit_outcome="done")
     assert not at.exception
     assert "- @daily\n+ @hourly" in [block.value for block in at.code]
-    assert at.dataframe[0].value["who"].tolist() == ["anonymous"] * 2
+    assert at.dataframe[0].value["user"].tolist() == ["anonymous"] * 2
     assert pages.client.audit.show_head()["head"]["fingerprint"] in texts(at)
     with served.door.history.cursor() as db:
         db.execute("UPDATE audit SET actor = 'eve' WHERE actor = 'anonymous'")
