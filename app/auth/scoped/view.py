@@ -46,6 +46,7 @@ from engine.state.slots import SemaphoreUsage
 from engine.state.state import LastRun
 from engine.state.subscriptions import DeliveryPosition
 from engine.state.view import View
+from engine.state.view.jobs import is_failing
 from engine.state.worker_registry import Worker
 from engine.state.workers import UnservedRuns
 
@@ -99,8 +100,7 @@ class VisibleView(View):
         return len(jobs), jobs[:most]
 
     def count_failing(self) -> int:
-        runs = [self.last_run(job.id) for job in self.jobs() if job.enabled]
-        return sum(run is not None and run.failures > 0 for run in runs)
+        return sum(is_failing(job, self.last_run(job.id)) for job in self.jobs())
 
     def count_due(self, before_us: Instant) -> int:
         due = [self.job(key) for key, fire_us in self.next_fires().items() if fire_us < before_us]

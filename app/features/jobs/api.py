@@ -52,7 +52,7 @@ from engine.core.errors import InvalidDocument, Problem
 from engine.model.credentials.redaction import redacted_url
 from engine.model.jobs.job import Job as StoredJob
 from engine.state.view import View
-from engine.state.view.jobs import name_key
+from engine.state.view.jobs import is_failing, name_key
 
 router = ApiRouter(
     prefix="/api/v1/jobs", needs="job:read", tags=["jobs"], dependencies=[Depends(confirm_read)]
@@ -209,10 +209,8 @@ def _filter(
             return False
         if enabled is not None and job.enabled is not enabled:
             return False
-        if failing is not None:
-            last = view.last_run(job.id)
-            if bool(job.enabled and last and last.failures) is not failing:
-                return False
+        if failing is not None and is_failing(job, view.last_run(job.id)) is not failing:
+            return False
         job_tags = job.spec.tags
         for key, value in pairs:
             if key not in job_tags or value not in (None, job_tags[key]):

@@ -11,6 +11,7 @@ from engine.core.clock import DAY_US, rfc3339
 from engine.core.ids import Instant, JobId
 from engine.history.readable import Readable
 from engine.model.runs.execution import Status
+from engine.state.view.jobs import is_failing
 
 if TYPE_CHECKING:
     from app.node.services import Services
@@ -44,7 +45,7 @@ def describe_failures(services: Services, attention: list[Row], since_us: Instan
     failing = [
         (last.scheduled_us, job, last)
         for job in view.jobs()
-        if job.enabled and (last := view.last_run(job.id)) and last.failures
+        if (last := view.last_run(job.id)) and is_failing(job, last)
     ]
     rows: list[Row] = []
     for scheduled_us, job, last in nlargest(FAILING_MAX, failing, key=itemgetter(0)):

@@ -26,6 +26,7 @@ from engine.guard.access import Access
 from engine.history.queries.history import Queries
 from engine.model.jobs.job import Document, Job
 from engine.state.view import View
+from engine.state.view.jobs import is_failing
 
 SCORE_MIN: Final = 0.15
 """The minimum score for a search result to be shown."""
@@ -192,14 +193,12 @@ class Search:
         state, since, view = self._state, self._since_us, self._scope.view
         if not state and not since:
             return True
-        if state in FAILING and not job.enabled:
-            return False
         last = view.last_run(job.id)
         if since and (last is None or last.scheduled_us < since):
             return False
         if state == "running":
             return view.is_busy(job.id)
-        if state in FAILING and (last is None or not last.failures):
+        if state in FAILING and not is_failing(job, last):
             return False
         is_paused = not job.enabled or view.pause_at(job, view.now_us) is not None
         return not state or is_paused is (state == "paused")
@@ -214,7 +213,7 @@ class Search:
 
     def _job_result(self, job: Job, value: float) -> SearchResult:
         spec, last = job.spec, self._scope.view.last_run(job.id)
-        state = "paused" if not job.enabled else "failing" if last and last.failures else ""
+        state = "paused" if not job.enabled else "failing" if is_failing(job, last) else ""
         detail = " · ".join(filter(None, (spec.namespace, spec.schedule, state)))
         kind: schemas.ResultKind = "workflow" if spec.is_workflow else "job"
         return SearchResult(kind, spec.name, detail, kind, {"id": job.id}, value)

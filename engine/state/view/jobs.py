@@ -12,6 +12,7 @@ from engine.model.jobs.job import AfterLastRun, Job
 from engine.model.workflows.workflow import step_job
 from engine.state.referrers import is_referenced
 from engine.state.spent import is_spent
+from engine.state.state import LastRun
 from engine.state.view.position import BaseView
 from engine.timing.parse import is_reboot
 
@@ -25,6 +26,11 @@ def name_key(job: Job) -> tuple[str, str, str]:
     """Return the key that sorts jobs by name, then namespace, then id."""
     spec = job.spec
     return spec.name, spec.namespace, job.id
+
+
+def is_failing(job: Job, last: LastRun | None) -> bool:
+    """Return whether a job is enabled and has not succeeded since its latest failed run."""
+    return job.enabled and last is not None and last.failures > 0
 
 
 class JobView(BaseView):
@@ -77,11 +83,11 @@ class JobView(BaseView):
             return list(islice(self._state.jobs.values(), most))
 
     def count_failing(self) -> int:
-        """Return the number of enabled jobs whose last run failed."""
-        state = self._state
-        failing = [key for key, last in list(state.last_runs.items()) if last.failures]
-        jobs = [state.jobs.get(key) for key in failing]
-        return sum(job is not None and job.enabled for job in jobs)
+        """Return the number of failing jobs; see `is_failing`."""
+        last_runs = self._state.last_runs
+        return sum(
+            is_failing(job, last_runs.get(job.id)) for job in list(self._state.jobs.values())
+        )
 
     def count_jobs(self) -> tuple[int, int]:
         """Return the total number of jobs and the number of enabled jobs."""
