@@ -93,6 +93,7 @@ async def draft_job_from_sentence(request: Request, query: DraftRequest) -> Pars
         "choices": [*draft.choices],
         "preview": preview,
         "plan": plan,
+        "partial": None if job.get("schedule") else draft.partial,
     }
 
 

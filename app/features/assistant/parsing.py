@@ -30,6 +30,11 @@ class UnclearPhrase(Exception):
 class UnknownWords(UnclearPhrase):
     """A phrase contains words that match no parsing rule. A language model may know them."""
 
+    def __init__(self, question: str, remainder: str = ""):
+        super().__init__(question)
+        self.remainder = remainder
+        """The phrase from its first unknown word on."""
+
 
 def apply_parsing_rules(
     text: str, marks: str, rules: Iterable[tuple[re.Pattern[str], Read[T]]], result: T
@@ -46,6 +51,7 @@ def apply_parsing_rules(
         UnknownWords: some words match no rule.
     """
     rest, unknown_words, rules = text, list[str](), tuple(rules)
+    remainder = ""
     while rest := rest.lstrip(marks):
         for pattern, read in rules:
             if match := pattern.match(rest):
@@ -53,10 +59,11 @@ def apply_parsing_rules(
                 rest = rest[match.end() :]
                 break
         else:
+            remainder = remainder or rest
             word, _, rest = rest.partition(" ")
             unknown_words.append(word)
     if unknown_words:
-        raise UnknownWords(f'what does "{" ".join(unknown_words)}" mean here?')
+        raise UnknownWords(f'what does "{" ".join(unknown_words)}" mean here?', remainder)
 
 
 class ParsedSchedule(NamedTuple):
@@ -103,6 +110,7 @@ class ScheduleParts:
     once: date | None = None
     moment: datetime | None = None
     by_hand: bool = False
+    business_hours: bool = False
     zone: str = ""
 
     def repeat(self, count: float, unit: str) -> None:

@@ -8,7 +8,8 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
-from datetime import date, datetime, timedelta
+from contextlib import suppress
+from datetime import UTC, date, datetime, timedelta
 from functools import cache
 from typing import Final
 from zoneinfo import ZoneInfo
@@ -24,6 +25,7 @@ from app.features.assistant.parsing import (
     ScheduleParts,
     Time,
     UnclearPhrase,
+    UnknownWords,
     apply_parsing_rules,
 )
 from app.features.assistant.schedule_builder import schedule_of
@@ -99,6 +101,25 @@ def parse_schedule_phrase(phrase: str, timezone: str, now: Instant) -> ParsedSch
     if not _is_schedule(schedule, parts.zone or timezone):
         raise UnclearPhrase(f"the text describes the schedule {schedule}, which never fires")
     return ParsedSchedule(schedule, parts.zone)
+
+
+def known_word_count(clause: str, now: Instant) -> int:
+    """Return how many words at the start of a clause describe a schedule.
+
+    Filler words count only if the clause has no unknown word, or if they are next to others.
+    """
+    start = datetime.fromtimestamp(now / 1e6, UTC)
+    text, words = normalize_phrase(clause), len(clause.split())
+    try:
+        _apply_rules(text, ScheduleParts(start))
+    except UnknownWords as unknown:
+        parts = ScheduleParts(start)
+        with suppress(UnclearPhrase):
+            _apply_rules(text.removesuffix(unknown.remainder), parts)
+        return 0 if parts == ScheduleParts(start) else words - len(unknown.remainder.split())
+    except UnclearPhrase:  # the words are known, though ambiguous
+        pass
+    return words
 
 
 def _is_schedule(text: str, timezone: str) -> bool:
@@ -353,6 +374,11 @@ def _indexes_of_names(text: str, name_pattern: str, names: tuple[str, ...]) -> s
 
 
 # ---- times of day ------------------------------------------------------------------------------
+
+
+@rule(r"(?:only )?(?:during|in|within) (?:the )?(?:business|office|working) hours\b")
+def _business_hours(said: ScheduleParts, _: re.Match[str]) -> None:
+    said.business_hours = True
 
 
 @rule(rf"(?:between|from) ({_CLOCK})(?:{_TO}| and )({_CLOCK})(?! of)")

@@ -6,9 +6,11 @@ from datetime import UTC, datetime, time
 from typing import Final
 from zoneinfo import ZoneInfo
 
-from app.features.assistant.parsing import DAYS, ScheduleParts, Time, UnclearPhrase
+from app.features.assistant.parsing import DAYS, WORKDAYS, ScheduleParts, Time, UnclearPhrase
 
 _SECONDS: Final = {"second": 1, "minute": 60, "hour": 3_600}
+OPENING_HOUR: Final = 9
+CLOSING_HOUR: Final = 17
 
 
 def schedule_of(parts: ScheduleParts) -> str:
@@ -16,6 +18,13 @@ def schedule_of(parts: ScheduleParts) -> str:
     count, unit = parts.every or (0, "")
     if parts.by_hand:
         return "@manually"
+    if parts.business_hours:
+        if unit not in _SECONDS or parts.window or parts.once or parts.moment:
+            raise UnclearPhrase(
+                "business hours (Monday to Friday, 9:00 to 17:00) need an interval, such as every "
+                "15 minutes, and no other times; how often should the job run?"
+            )
+        parts.days = parts.days or set(WORKDAYS)
     if parts.once or parts.moment:
         return _one_time_schedule(parts)
     if unit in _SECONDS:
@@ -84,6 +93,8 @@ def _interval_schedule(parts: ScheduleParts, count: float, unit: str) -> str:
         hours = seconds // 3_600
         if span == "*" or hours == 1:
             return f"{minute} {span if hours == 1 else _step(hours)} {days}"
+        if parts.business_hours:
+            return f"{minute} {span}/{hours} {days}"
     if days != "* * *" or span != "*" or parts.minute is not None:
         raise UnclearPhrase(
             f"every {count:g} {unit}s does not fit into a day evenly; which interval should it use?"
@@ -93,6 +104,9 @@ def _interval_schedule(parts: ScheduleParts, count: float, unit: str) -> str:
 
 def _hour_range(parts: ScheduleParts, seconds: int) -> tuple[int, int]:
     """Return the first and last hour of the phrase's daily time window."""
+    if parts.business_hours:  # no run starts after closing time
+        is_on_the_hour = seconds >= 3_600 and not parts.minute
+        return OPENING_HOUR, CLOSING_HOUR if is_on_the_hour else CLOSING_HOUR - 1
     if parts.window is None:
         return 0, 23
     first, last = ([_to_24_hour(bound, parts.part)] for bound in parts.window)

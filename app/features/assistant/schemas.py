@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Literal
+from typing import Annotated, Any, Literal, NotRequired
 
 from pydantic import BaseModel, Field
 
@@ -75,6 +75,19 @@ class ToPlan(BaseModel):
     job: str = Field("", description="The existing job to update, by ID or as namespace/name.")
 
 
+class PartialSchedule(ResponseModel):
+    """The schedule in a sentence that was understood only in part.
+
+    The unused words may change its meaning, so show them to the user together with the schedule.
+    """
+
+    schedule: Annotated[
+        str | None, Field(description="The schedule that the other words describe, if any.")
+    ]
+    timezone: str
+    unused: Annotated[list[str], Field(description="The parts of the sentence that were not used.")]
+
+
 class Parsed(ResponseModel):
     """The job that a natural-language sentence describes.
 
@@ -122,6 +135,17 @@ class Parsed(ResponseModel):
     plan: Annotated[
         JobPlan | None,
         Field(description="The plan for saving the job, if the sentence describes it completely."),
+    ]
+    partial: NotRequired[
+        Annotated[
+            PartialSchedule | None,
+            Field(
+                description=(
+                    "Set if the description of a new job has unknown words. `schedule` and `plan` "
+                    "are then null."
+                )
+            ),
+        ]
     ]
 
 

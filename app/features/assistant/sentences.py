@@ -9,7 +9,9 @@ from urllib.parse import urlsplit
 
 from app.features.assistant.normalization import NUMBERS
 from app.features.assistant.parsing import ParsedSchedule, UnclearPhrase, UnknownWords
+from app.features.assistant.partial_schedules import partial_schedule
 from app.features.assistant.phrases import parse_schedule_phrase
+from app.features.assistant.schemas import PartialSchedule
 from engine.core.ids import Instant
 from engine.model.jobs.job import Document
 from engine.timing.union import SEPARATOR
@@ -24,7 +26,7 @@ _CHANGE: Final = re.compile(
 """Matches the start of a sentence that changes an existing job."""
 _EVERY: Final = re.compile(r"\b(?:every|each|all|daily|hourly|nightly)", re.IGNORECASE)
 _TIMES: Final = {"once": 1, "twice": 2}
-_COUNT: Final = r"(\d+|once|twice|two|three|four|five|six|seven|eight|nine|ten)"
+_COUNT: Final = r"(\d+|once|twice|one|two|three|four|five|six|seven|eight|nine|ten)"
 
 
 class Draft(NamedTuple):
@@ -32,7 +34,8 @@ class Draft(NamedTuple):
 
     `missing` lists required fields that were not given. `choices` are suggested replies to
     `question`. `named` is set if the sentence gives the job's name, and `changes` if it edits an
-    existing job. `unknown` is set if the question is about words that match no rule.
+    existing job. `unknown` is set if the question is about words that match no rule, and
+    `partial` is then what the remaining words say about a new job's schedule.
     """
 
     job: Document
@@ -42,6 +45,7 @@ class Draft(NamedTuple):
     named: bool = False
     changes: bool = False
     unknown: bool = False
+    partial: PartialSchedule | None = None
 
 
 Part = Callable[[Document, re.Match[str]], None]
@@ -111,8 +115,16 @@ def draft_from_sentence(sentence: str, timezone: str, now: Instant, before: str 
         job["webhook"].setdefault("method", "GET")
     is_named = "name" in job
     job = {"name": _job_name(job)} | job if _job_name(job) else job
+    partial = partial_schedule(rest, timezone, now) if is_unknown and not changed else None
     return Draft(
-        job, missing_job_fields(job), question, choices, is_named, bool(changed), is_unknown
+        job,
+        missing_job_fields(job),
+        question,
+        choices,
+        is_named,
+        bool(changed),
+        is_unknown,
+        partial,
     )
 
 
@@ -174,6 +186,7 @@ def _command(job: Document, found: re.Match[str]) -> None:
     job["dispatch"] = {"type": "command", "command": command}
 
 
+@part(rf"(?:and )?(?:with )?(?:up to )?\b{_COUNT} retr(?:y|ies)\b")
 @part(rf"(?:and )?(?:retry|try again)(?: it)?(?: up to)? {_COUNT}(?: times?| more)?"
       r"(?: (?:on failure|if it fails|when it fails))?")  # fmt: skip
 def _retries(job: Document, found: re.Match[str]) -> None:

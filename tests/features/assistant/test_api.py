@@ -221,3 +221,23 @@ async def test_a_new_command_gets_one_attempt_and_a_long_timeout(client: httpx.A
     assert (draft["timeout"], draft["retry_policy"]) == ("24h", {"max_attempts": 1})
     draft = (await say(client, "run /srv/backup.sh every day at 02:30, retry twice"))["draft"]
     assert draft["retry_policy"] == {"max_attempts": 3}
+
+
+async def test_partly_understood_sentence_has_its_schedule_only_in_a_separate_field(
+    client: httpx.AsyncClient,
+) -> None:
+    cases = {
+        "every night at 2am, retry twice, and email me when it fails": "email me when it fails",
+        "every night at 2am with 2 retries and tell Ann": "tell Ann",
+        "every night at 2am not on Sundays, retry twice": "not on Sundays",
+        "to back up orders every night at 2am, retry twice": "to back up orders",
+    }
+    for sentence, unused in cases.items():
+        parsed = await say(client, f"call {URL} {sentence}")
+        assert parsed["partial"] == {"schedule": "0 2 * * *", "timezone": "UTC", "unused": [unused]}
+        assert parsed["draft"]["retry_policy"] == {"max_attempts": 3}
+        assert (parsed["schedule"], parsed["plan"], parsed["confidence"]) == (None, None, 0)
+        assert "schedule" not in parsed["draft"]
+    ambiguous = (await say(client, f"call {URL} daily at 7, tell Ann"))["partial"]
+    assert (ambiguous["schedule"], ambiguous["unused"]) == (None, ["daily at 7", "tell Ann"])
+    assert (await say(client, f"call {URL} hourly during business hours"))["partial"] is None
