@@ -8,6 +8,7 @@ FEATURE = Feature(
     requires=("collaboration", "tracing"),
     routes=(
         Routes("api:router", under=("/api/v1/incidents", "/api/v1/channels/*/-")),
+        Routes("recipients_api:router", under=("/api/v1/rules/-",)),
         Routes("acknowledge_api:router", under=("/answer",)),
         Routes("phone_api:router", under=("/phone",)),
     ),

@@ -5,6 +5,7 @@ from tests.kit.routes.requests import Case
 CASES = {
     "read_incident": Case("incidents/$incident"),
     "answer_incident": Case("incidents/$new_incident/acknowledge"),
+    "list_recipients": Case("rules/-/recipients?job=$job"),
     "test_channel": Case("channels/$resource:channel/-/test"),
 }
 
