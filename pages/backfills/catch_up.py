@@ -1,4 +1,4 @@
-"""Console page for fire times missed while there was no leader, and for backfills."""
+"""Console page for backfills, and for runs that were missed while there was no leader."""
 
 from __future__ import annotations
 
@@ -16,6 +16,7 @@ from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.groups import job_choice
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.moments import moment_field
+from app.console.widgets.rows import link_column
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -23,7 +24,7 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Backfills",
     ":material/event_repeat:",
-    2,
+    3,
     "Jobs",
     keywords="backfill missed rerun past catch-up",
 )
@@ -31,13 +32,13 @@ WHICH: Final[dict[Literal["undone", "skipped", "failed", "all"], str]] = {
     "undone": "skipped or failed",
     "skipped": "skipped",
     "failed": "failed",
-    "all": "all fire times",
+    "all": "all scheduled times",
 }
 STATES: Final = {"running": "blue", "done": "green", "cancelled": "gray"}
 
 
 def render(console: Console) -> None:
-    with header("Backfills", f"missed fire times and backfills · {console.times}"):
+    with header("Backfills", console.times):
         pass
     left, right = st.columns([2, 1])
     with left:
@@ -50,33 +51,41 @@ def render(console: Console) -> None:
 
 def _missed(console: Console) -> None:
     response = console.client.list_missed()
-    rows = response["missed"]
-    caption = "fire times that were due while no leader could run them, and were not caught up"
-    with card("Missed in the last 7 days", caption, key="missed"):
+    rows = [row for row in response["missed"] if console.namespace in ("", row["namespace"])]
+    caption = "last 7 days; select a row to backfill it"
+    with card("Missed runs", caption, key="missed"):
         if not rows:
-            st.caption("None. Every fire time ran on time or was caught up.")
+            st.caption(
+                "None among the latest missed runs of all namespaces."
+                if response["more"]
+                else "None. A run is missed if the cluster is down at its scheduled time and "
+                "does not catch up on it."
+            )
             return
         more = " and more" if response["more"] else ""
-        st.markdown(f"**{counted(response['fires'], 'fire time')}**{more}")
+        st.markdown(f"**{counted(sum(row['fires'] for row in rows), 'missed run')}**{more}")
         table = pd.DataFrame(
             {
                 "job": [f"{row['namespace']}/{row['job_name']}" for row in rows],
-                "fires": [row["fires"] for row in rows],
+                "runs": [row["fires"] for row in rows],
                 "first": [clock(row["first"], console.zone) for row in rows],
                 "last": [clock(row["last"], console.zone) for row in rows],
-                "why": [_short_reason(row["reason"]) for row in rows],
+                "reason": [_short_reason(row["reason"]) for row in rows],
             }
         )
         event = st.dataframe(
             table,
             hide_index=True,
-            key="missed_table",
+            key=f"missed_table_{console.namespace}",
             on_select="rerun",
             selection_mode="single-row",
             row_height=36,
-            alt=f"{counted(len(rows), 'row')} of missed fire times, the newest first",
+            alt=f"{counted(len(rows), 'row')} of missed runs, the newest first",
+            column_config={
+                "job": link_column(console, "job", [row["job_id"] for row in rows], key="missed")
+            },
         )
-        if chosen := event["selection"]["rows"]:
+        if (chosen := event["selection"]["rows"]) and chosen[0] < len(rows):
             _prefill_form(console, rows[chosen[0]])
 
 
@@ -99,12 +108,16 @@ def _prefill_form(console: Console, row: types.MissedStretch) -> None:
 
 
 def _backfills(console: Console) -> None:
-    rows = console.client.backfills.list()["backfills"]
+    rows = [
+        row
+        for row in console.client.backfills.list()["backfills"]
+        if console.namespace in ("", row["job_name"].partition("/")[0])
+    ]
     with card("Backfills", key="backfills"):
         if not rows:
             empty_state(
-                "No backfill yet",
-                "A backfill runs a job's past fire times in a period: the skipped ones, "
+                "No backfills yet",
+                "A backfill runs a job for past scheduled times: the skipped ones, "
                 "the failed ones, or all of them.",
                 key="backfills",
             )
@@ -114,8 +127,8 @@ def _backfills(console: Console) -> None:
             {
                 "state": [[row["state"]] for row in rows],
                 "job": [row["job_name"] for row in rows],
-                "begun": [row["begun"] / max(1, row["total"]) for row in rows],
-                "of": [row["total"] for row in rows],
+                "started": [row["begun"] / max(1, row["total"]) for row in rows],
+                "runs": [row["total"] for row in rows],
                 "failed": [row["failed"] for row in rows],
                 "from": [clock(row["from"], console.zone) for row in rows],
                 "until": [clock(row["until"], console.zone) for row in rows],
@@ -133,7 +146,10 @@ def _backfills(console: Console) -> None:
                 "state": st.column_config.MultiselectColumn(
                     options=states, color=[STATES[state] for state in states]
                 ),
-                "begun": st.column_config.ProgressColumn(format="percent"),
+                "started": st.column_config.ProgressColumn(format="percent"),
+                "job": link_column(
+                    console, "job", [row["job_id"] for row in rows], key="backfills"
+                ),
             },
         )
         for row in rows:
@@ -152,16 +168,18 @@ def _cancel_button(console: Console, row: types.Backfill) -> None:
             st.rerun()
 
     left = row["total"] - row["begun"]
-    effect = f"{counted(left, 'fire time')} of **{plain(row['job_name'])}** will not be started."
+    effect = f"{counted(left, 'run')} of **{plain(row['job_name'])}** will not be started."
     label = f"Cancel {plain(row['job_name'])}"
     confirm_button(label, f"cancel_{row['id']}", effect, cancel, ":material/close:")
 
 
 def _form(console: Console) -> None:
-    with card("Run past fire times", key="backfill_form"):
+    if linked := st.query_params.pop("job", None):
+        st.session_state["backfill_job"] = linked
+    with card("New backfill", key="backfill_form"):
         ref = job_choice(console, key="backfill_job")
         which = st.selectbox(
-            "Fire times", list(WHICH), format_func=WHICH.__getitem__, key="backfill_which"
+            "Runs to include", list(WHICH), format_func=WHICH.__getitem__, key="backfill_which"
         )
         since = moment_field(
             "From", console.zone, placeholder="yesterday 02:00", key="backfill_from"
@@ -186,7 +204,7 @@ def _form(console: Console) -> None:
             show_failure(error)
             return
         _preview(console, cast("types.BackfillPreview", preview))
-        if st.button("Start", type="primary", icon=":material/play_arrow:"):
+        if st.button("Start backfill", type="primary", icon=":material/play_arrow:"):
             started = console.carry_out(
                 f"backfill_{sorted(request.items())}_{ref}",
                 lambda key: console.client.jobs.start_backfill(ref, request, idempotency_key=key),
@@ -198,7 +216,7 @@ def _form(console: Console) -> None:
 
 def _preview(console: Console, preview: types.BackfillPreview) -> None:
     usual = f", {milliseconds(preview['usual_ms'])} each" if preview["usual_ms"] else ""
-    lasts = f", about **{preview['lasts']}** in all" if preview["lasts"] else ""
+    lasts = f", about **{preview['lasts']}** in total" if preview["lasts"] else ""
     st.markdown(f"**{counted(preview['total'], 'run')}**{usual}{lasts}")
     first = [clock(fire, console.zone) for fire in preview["first"][:5]]
     more = " ..." if preview["total"] > len(first) else ""

@@ -177,7 +177,7 @@ def _outcome(console: Console, execution: types.ExecutionDetail) -> None:
             link_reason(console, execution["reason"] or "")
             if has_failed and imported_under(execution) is None:
                 console.link(
-                    "Show suggested fixes", "job", id=execution["job_id"], job_tab="Repairs"
+                    "Show suggested fixes", "job", id=execution["job_id"], job_tab="Troubleshoot"
                 )
         method = method_of(execution)
         # A response is not repeated here, because its beginning is visible below.

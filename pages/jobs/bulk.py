@@ -53,11 +53,11 @@ ACTIONS: Final = (
     ),
     Action(
         *("Pause", ":material/pause:", "pause", "paused"),
-        "The jobs' fire times are skipped during the pause, with your note as the reason.",
+        "The jobs' scheduled runs are skipped during the pause, with your note as the reason.",
     ),
     Action(
         *("Enable", ":material/toggle_on:", "enable", "enabled"),
-        "The jobs run again from their next fire time.",
+        "The jobs run again from their next scheduled time.",
     ),
     Action(
         *("Disable", ":material/toggle_off:", "disable", "disabled"),

@@ -153,7 +153,7 @@ def canary_form(console: Console, job: types.Job) -> None:
     begun = console.carry_out(
         f"canary_{job['id']}_{job['version']}_{json.dumps(request)}",
         lambda key: console.client.jobs.start_canary(job["id"], request, idempotency_key=key),
-        "The canary rollout starts at the next fire time",
+        "The canary rollout starts at the next scheduled time",
     )
     if begun is not None:
         st.rerun()

@@ -54,7 +54,7 @@ def dependencies(draft: Draft) -> dict[str, Any] | None:
             ", ".join(stored["depends_on"]),
             **draft.field("dependencies"),
             placeholder="extract, billing/close",
-            help="Each run waits for the runs of these jobs that correspond to its fire time.",
+            help="Each run waits for the runs of these jobs that correspond to its scheduled time.",
         )
         show_field_error(draft, "dependencies")
     conditions = list(CONDITIONS)

@@ -7,6 +7,8 @@ from typing import TYPE_CHECKING, Any, cast
 
 import streamlit as st
 
+from app.client.errors import ApiError, Unreachable
+from app.client.policy_warnings import format_warning
 from app.console.drafts import Draft, draft_of, merge_concurrent_edits
 from app.console.page import Page
 from app.console.saving import save_form
@@ -76,14 +78,15 @@ def render(console: Console) -> None:
     draft = draft_of(f"job_{identity}{report}", stored)
     base = draft.base
     if not identity and not report and describes_existing_job():
-        with header("Change a job", "by describing the change"):
+        with header("Change a job"):
             pass
         job_description_input(console, draft)
         return
     with header(f"Edit {base['name']}" if identity else "New job"):
-        if identity and st.button("As text", icon=":material/code:"):
+        if identity and st.button("Edit as YAML", icon=":material/code:"):
             console.go("job_text", id=identity)
         summary = st.container(horizontal=True, vertical_alignment="center", width="content")
+        run_button = st.container(width="content")
         save = st.button(
             "Save",
             type="primary",
@@ -115,10 +118,18 @@ def render(console: Console) -> None:
             st.markdown(":orange-badge[:material/warning: Cannot run yet]", width="content")
         if protocol != HEARTBEAT:
             attempts = counted(document["retry_policy"]["max_attempts"], "attempt")
-            st.caption(plain(f"{attempts}, stops after {document['timeout']}"), width="content")
+            st.caption(plain(f"{attempts}, timeout {document['timeout']}"), width="content")
+    may_run = protocol != HEARTBEAT and console.may("job:trigger", document["namespace"])
+    save_and_run = may_run and run_button.button(
+        "Save and run now", icon=":material/play_arrow:", disabled=bool(missing), key="save_and_run"
+    )
     draft.record_initial_values()
-    if save:
-        _save(console, stored, document, draft, notify_channels)
+    if save or save_and_run:
+        job, warnings = _save(console, stored, document, draft, notify_channels)
+        console.flash_with_warnings("Job saved", warnings)
+        if save_and_run:
+            _run(console, job, warnings)
+        console.go("job", id=job["id"])
 
 
 def _draft_notice(draft: Draft, stored: Mapping[str, Any]) -> None:
@@ -152,7 +163,8 @@ def _save(
     document: dict[str, Any],
     draft: Draft,
     notify_channels: list[str] | None,
-) -> None:
+) -> tuple[types.Job, list[dict[str, Any]]]:
+    """Save the job and its alert rule, and return the job and any policy warnings."""
     identity, version = stored.get("id", ""), draft.version
     if stored.get("version") != version:
         merged = merge_concurrent_edits(draft.base, document, stored)
@@ -169,5 +181,19 @@ def _save(
     job, warnings = save_form(console, draft, intent, write)
     save_job_alert_rule(console, draft.base, job, notify_channels)
     draft.discard()
-    console.flash_with_warnings("Job saved", warnings)
-    console.go("job", id=job["id"])
+    return job, warnings
+
+
+def _run(console: Console, job: types.Job, warnings: list[dict[str, Any]]) -> None:
+    """Start a run of the job that was just saved and open it, or report why that failed."""
+    try:
+        run = console.client.jobs.trigger(job["id"])
+    except ApiError as error:
+        problem = f"the run was refused: {error.message}"
+    except Unreachable as error:
+        problem = f"the run may not have started: {error.reason}"
+    else:
+        console.go("execution", id=run["id"])
+        return
+    messages = [f"Job saved, but {problem}", *map(format_warning, warnings)]
+    console.flash("\n\n".join(map(plain, messages)), ":material/error:")

@@ -1,37 +1,29 @@
-"""Console page for one job: its runs, statistics, next fire times and versions."""
+"""Console page for one job: its overview, runs, statistics, definition and versions."""
 
 from __future__ import annotations
 
-import json
 from collections.abc import Callable, Mapping
-from functools import partial
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
-import pandas as pd
 import streamlit as st
+from streamlit.errors import StreamlitAPIException
 
-from analytics.charts import figures
-from analytics.charts.units import duration, milliseconds
 from app.console.page import Page
 from app.console.session import Console
-from app.console.widgets import descriptions
-from app.console.widgets.changes import redraw_on_changes
-from app.console.widgets.comments import comments
-from app.console.widgets.explore import explore, explore_runs
-from app.console.widgets.format import cause, clock, counted, fire_times, percent, plain
-from app.console.widgets.heatmaps import WEEK_MEASURES, format_peak_value, profile_map
+from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.pauses import pause_banner, pause_button
-from app.console.widgets.rows import linked_table
-from app.console.widgets.started_by import started_by
 from app.console.widgets.suspension import suspension_notice
 from app.console.widgets.versions import earlier_version
+from app.formats.document import write_yaml
 from pages.jobs.canaries import canary_card, canary_form
-from pages.jobs.dependencies import dependency_links
-from pages.jobs.heartbeat_instructions import heartbeat_instructions
-from pages.jobs.placement import show_placement
-from pages.jobs.prerequisites import missing_prerequisite, show_prerequisite
-from pages.jobs.repairs import repairs
+from pages.jobs.definition import definition_tab, protocol_of
+from pages.jobs.enable_switch import toggle_enabled
+from pages.jobs.overview_tab import overview_tab
+from pages.jobs.runs_tab import runs_tab
+from pages.jobs.statistics_tab import statistics_tab
+from pages.jobs.suggested_fixes import suggested_fixes
 from pages.jobs.why import why
 
 if TYPE_CHECKING:
@@ -40,9 +32,14 @@ if TYPE_CHECKING:
 PAGE = Page("Job", ":material/work:", 10, "Jobs", hidden=True)
 ANONYMOUS_USER: Final = "anonymous"
 """The name recorded for changes made on a node without authentication."""
-PACE_S: Final = 4.0
-STATUSES = ["success", "failed", "running", "pending", "skipped", "cancelled", "unknown"]
-COLORS = ["green", "red", "blue", "gray", "violet", "gray", "orange"]
+TAB_KEY: Final = "job_tab"
+FORMER_TABS: Final = {
+    "History": "Runs",
+    "Next runs": "Overview",
+    "Why": "Troubleshoot",
+    "Repairs": "Troubleshoot",
+}
+"""The tab names that older URLs contain, and the tabs that replaced them."""
 VOLATILE_FIELDS = (
     "version",
     "updated_at",
@@ -60,30 +57,25 @@ def render(console: Console) -> None:
         empty_state("No job chosen", "Open one from the Jobs page.", key="job")
         return
     job = console.client.jobs.read(identity)
-    state = "enabled" if job["enabled"] else "disabled"
     schedule_text = console.client.jobs.next_fires(job["id"], count=1)["words"]
     dialect = "" if job["dialect"] == "debian" else f" ({job['dialect']})"
-    caption = f"{schedule_text} · {job['schedule']}{dialect} · in {job['namespace']} · {state}"
-    with header(job["name"], caption):
+    with header(job["name"], f"{schedule_text} · {job['schedule']}{dialect}"):
         _actions(console, job)
-    if job["description"]:
-        st.caption(plain(job["description"]))
-    _last_change(console, job)
-    dependency_links(console, job)
-    show_placement(console, job)
-    if _protocol(job) != "heartbeat":
-        started_by(console, job)
+    with st.container(horizontal=True, vertical_alignment="center", gap="small"):
+        st.markdown(_badges(job), width="content")
+        _last_change(console, job)
     suspension_notice(job)
     pause_banner(console, job)
-    if job.get("ping"):
-        heartbeat_instructions(console, job)
-    _facts(console, job)
-    comments(console, f"job/{job['id']}", job["namespace"])
+    canary_card(console, job)
+    _tabs(console, job)
 
 
-def _protocol(job: types.Job) -> str:
-    dispatch = job.get("dispatch")
-    return dispatch["type"] if dispatch else "http"
+def _badges(job: types.Job) -> str:
+    """Return a job's state, namespace, tags and description as one line of Markdown."""
+    state = ":green-badge[enabled]" if job["enabled"] else ":orange-badge[disabled]"
+    namespace = f":gray-badge[:material/folder: {plain(job['namespace'])}]"
+    tags = [f":gray-badge[{plain(f'{key}:{value}')}]" for key, value in job["tags"].items()]
+    return " ".join([state, namespace, *tags, "&nbsp;", plain(job["description"])])
 
 
 def _last_change(console: Console, job: types.Job) -> None:
@@ -96,15 +88,15 @@ def _last_change(console: Console, job: types.Job) -> None:
     if console.may("admin:audit", job["namespace"]):
         console.link(label, "audit", audit_on=job["id"])
     else:
-        st.caption(label)
+        st.caption(label, width="content")
 
 
-@st.fragment(key="job_facts")
-def _facts(console: Console, job: types.Job) -> None:
-    """Show a job's metrics and tabs. The history tab updates while it is open."""
-    canary_card(console, job)
-    _metrics(console, job)
-    tabs = st.tabs(list(TABS), key="job_tab", bind="query-params")
+def _tabs(console: Console, job: types.Job) -> None:
+    if renamed := FORMER_TABS.get(st.query_params.get(TAB_KEY, "")):
+        # Streamlit refuses this once the tabs exist, as after the browser's Back button.
+        with suppress(StreamlitAPIException):
+            st.query_params[TAB_KEY] = renamed
+    tabs = st.tabs(list(TABS), key=TAB_KEY, bind="query-params")
     for tab, draw in zip(tabs, TABS.values(), strict=True):
         if tab.open:  # only fetch and draw the open tab
             with tab:
@@ -117,35 +109,26 @@ def _actions(console: Console, job: types.Job) -> None:
     if console.may("job:update", namespace) and st.button(
         "Edit", icon=":material/edit:", shortcut="E"
     ):
-        if _protocol(job) == "workflow":
+        if protocol_of(job) == "workflow":
             console.go("workflow", id=ref, workflow_tab="Editor")
         console.go("editor", id=ref)
-    if job["enabled"]:
-        if console.may("job:disable", namespace) and st.button(
-            "Disable", icon=":material/toggle_off:"
-        ):
-            _switch(console, "disable", ref, console.client.jobs.disable)
-    elif console.may("job:enable", namespace) and st.button("Enable", icon=":material/toggle_on:"):
-        _switch(console, "enable", ref, console.client.jobs.enable)
+    label, icon = ("Disable", "toggle_off") if job["enabled"] else ("Enable", "toggle_on")
+    if (
+        console.may(f"job:{label.lower()}", namespace)
+        and st.button(label, icon=f":material/{icon}:")
+        and toggle_enabled(console, job)
+    ):
+        st.rerun()
     if not job.get("paused") and console.may("pause:create", namespace):
         pause_button(console, job)
     if console.may("job:delete", namespace) and st.button("Delete", icon=":material/delete:"):
         _confirm_delete(console, job)
     if (
-        _protocol(job) != "heartbeat"
+        protocol_of(job) != "heartbeat"
         and console.may("job:trigger", namespace)
         and st.button("Run now", type="primary", icon=":material/play_arrow:", shortcut="X")
     ):
         _confirm_run(console, job)
-
-
-def _switch(console: Console, verb: str, ref: str, act: Callable[..., Any]) -> None:
-    """Enable or disable a job. If that is refused, the error stays on the page."""
-    done = console.carry_out(
-        f"{verb}_{ref}", lambda key: act(ref, idempotency_key=key), f"Job {verb}d"
-    )
-    if done is not None:
-        st.rerun()
 
 
 @st.dialog("Run this job now?")
@@ -165,7 +148,7 @@ def _confirm_run(console: Console, job: types.Job) -> None:
 @st.dialog("Delete this job?")
 def _confirm_delete(console: Console, job: types.Job) -> None:
     st.markdown(f"**{plain(job['name'])}** in {plain(job['namespace'])}")
-    st.caption("The job stops firing and its open runs are cancelled. Its history is retained.")
+    st.caption("The job stops running and its open runs are cancelled. Its history is retained.")
     if st.button("Delete", type="primary", key="really_delete"):
         deleted = console.carry_out(
             f"delete_{job['id']}",
@@ -176,149 +159,12 @@ def _confirm_delete(console: Console, job: types.Job) -> None:
             console.go("jobs")
 
 
-def _metrics(console: Console, job: types.Job) -> None:
-    stats = console.client.jobs.stats(job["id"], window="24h")
-    row = st.columns(4)
-    row[0].metric("Runs, 24 h", stats["runs"], border=True)
-    row[1].metric("Success rate", percent(stats["success_rate"]), border=True)
-    row[2].metric("Duration p95", milliseconds(stats["duration_ms"]["p95"]), border=True)
-    row[3].metric("Lateness p95", milliseconds(stats["lateness_ms"]["p95"]), border=True)
-
-
-def _history(console: Console, job: types.Job) -> None:
-    zone = console.zone_of(job)
-    redraw_on_changes(
-        "job_changes", pace_s=PACE_S, filters={"q": job["name"], "namespace": job["namespace"]}
-    )
-    rows = console.client.jobs.list_executions(job["id"], limit=50).first()["executions"]
-    if not rows:
-        if missing := missing_prerequisite(console, job):
-            show_prerequisite(missing)
-            return
-        coming = f" Its first run is at {clock(job['next_run'], zone)}." if job["next_run"] else ""
-        st.caption(f"It has not run yet.{coming}")
-        return
-    table = pd.DataFrame(
-        {
-            "scheduled": [clock(row["scheduled_time"], zone) for row in rows],
-            "status": [[row["status"]] for row in rows],
-            "duration": [
-                duration(row["duration"] if row["started_at"] and row["completed_at"] else None)
-                for row in rows
-            ],
-            "attempts": [row["attempts"] for row in rows],
-            "trigger": [row["trigger"] for row in rows],
-            "reason": [cause(row, zone) for row in rows],
-        }
-    )
-    linked_table(
-        console,
-        table,
-        "execution",
-        [row["id"] for row in rows],
-        key=f"job_history_{job['id']}",
-        height="content",
-        alt=f"The latest {counted(len(rows), 'run')} of {job['name']}",
-        column_config={
-            "status": st.column_config.MultiselectColumn(options=STATUSES, color=COLORS)
-        },
-    )
-
-
-def _statistics(console: Console, job: types.Job) -> None:
-    """Show statistics of a job's scheduled runs: totals, latest runs and a weekly heatmap."""
-    stats = console.client.jobs.read_statistics(job["id"])
-    if not stats["runs"]:
-        st.caption("No scheduled run has ended yet.")
-        return
-    st.markdown(_statistics_summary(stats))
-    zone, times = console.zone_of(job), console.times_of(job)
-    with card("Latest runs", f"{stats['drift_words']} · {times}", key="job_latest"):
-        series = console.client.jobs.stats(job["id"], window="31d")["series"]
-        if timed := [run for run in series if run["duration_ms"] is not None]:
-            explore_runs(
-                console,
-                figures.durations(timed, zone),
-                partial(_runs, timed, zone),
-                key="job_durations",
-                alt=descriptions.durations(timed, zone),
-            )
-        else:
-            st.caption("No run has ended in the last 31 days.")
-    with card(
-        "Runs by hour of the week",
-        f"all scheduled runs, in the time zone {job['timezone']}",
-        key="job_week",
-    ):
-        selected = st.segmented_control(
-            "Show",
-            list(WEEK_MEASURES),
-            default="Duration",
-            key="job_week_show",
-            bind="query-params",
-            label_visibility="collapsed",
-            required=True,
-        )
-        measure = WEEK_MEASURES[selected or "Duration"]
-        st.caption(f"The strongest colour represents {format_peak_value(stats['week'], measure)}.")
-        st.echarts_chart(
-            profile_map(stats["week"], measure),
-            key=f"job_week_{job['id']}",
-            height=230,
-            alt=(
-                f"{selected} by hour of the week of {job['name']}, in the time zone "
-                f"{job['timezone']}: at most {format_peak_value(stats['week'], measure)}"
-            ),
-        )
-    if len(stats["failure_rates"]) > 1:
-        caption = f"over a rolling window of twenty runs · {times}"
-        with card("Failure rate", caption, key="job_failure_rate"):
-            explore(
-                figures.failure_rates(stats["failure_rates"], zone),
-                key="job_rates",
-                alt=descriptions.failure_rates(stats["failure_rates"], zone),
-            )
-
-
-def _runs(series: list[dict[str, Any]], zone: str, ids: list[str]) -> pd.DataFrame:
-    """Return a table of the runs that were selected in the chart."""
-    by_id = {run["execution_id"]: run for run in series}
-    return pd.DataFrame(
-        {
-            "scheduled": [clock(by_id[run_id]["scheduled_time"], zone) for run_id in ids],
-            "took": [milliseconds(by_id[run_id]["duration_ms"]) for run_id in ids],
-            "status": [by_id[run_id]["status"] for run_id in ids],
-        }
-    )
-
-
-def _statistics_summary(stats: types.JobStatistics) -> str:
-    took = stats["duration_ms"]
-    parts = [f"**{stats['runs']:,}** scheduled runs, **{percent(stats['failure_rate'])}** failed"]
-    if took["count"]:
-        parts.append(
-            f"mean **{milliseconds(took['mean'])}**, half within {milliseconds(took['p50'])}, "
-            f"99 % within {milliseconds(took['p99'])}, longest {milliseconds(took['max'])}"
-        )
-    return " · ".join(parts)
-
-
-def _next_runs(console: Console, job: types.Job) -> None:
-    coming = console.client.jobs.next_fires(job["id"])
-    st.markdown(f"**{coming['words']}**")
-    if not job["enabled"]:
-        st.caption("The job is disabled. If it were enabled, it would run at these times.")
-    table = pd.DataFrame(fire_times(coming["next"], job["timezone"], console.zone))
-    alt_text = f"The next {counted(len(table), 'fire time')} of {job['name']}"
-    st.dataframe(table, hide_index=True, key="job_next", alt=alt_text)
-    if coming["clock_change"]:
-        st.caption(f":material/schedule: {coming['clock_change']['words']}")
-
-
 def _versions(console: Console, job: types.Job) -> None:
     canary_form(console, job)
     versions = console.client.jobs.list_versions(job["id"])["versions"]
-    number = earlier_version(versions, _version_lines, key="job", zone=console.zone_of(job))
+    number = earlier_version(
+        versions, _version_lines, key="job", zone=console.zone_of(job), language="yaml"
+    )
     if not number:
         return
     rolled = console.carry_out(
@@ -331,21 +177,24 @@ def _versions(console: Console, job: types.Job) -> None:
 
 
 def _version_lines(config: Mapping[str, Any]) -> list[str]:
-    """Return a job version's JSON lines, without the fields that change in every version."""
+    """Return a job version's YAML lines, without the fields that change in every version."""
     fields = {key: value for key, value in config.items() if key not in VOLATILE_FIELDS}
-    return json.dumps(fields, indent=2).splitlines()
+    return write_yaml(fields).splitlines()
 
 
-def _definition(_: Console, job: types.Job) -> None:
-    st.code(json.dumps(job, indent=2), language="json")
+def _troubleshoot(console: Console, job: types.Job) -> None:
+    left, right = st.columns([3, 2])
+    with right, card("Why did it run or not?", key="job_why"):
+        why(console, job)
+    with left:
+        suggested_fixes(console, job)
 
 
 TABS: Final[dict[str, Callable[[Console, types.Job], None]]] = {
-    "History": _history,
-    "Statistics": _statistics,
-    "Next runs": _next_runs,
-    "Why": why,
-    "Repairs": repairs,
+    "Overview": overview_tab,
+    "Runs": runs_tab,
+    "Statistics": statistics_tab,
+    "Troubleshoot": _troubleshoot,
+    "Definition": definition_tab,
     "Versions": _versions,
-    "Definition": _definition,
 }

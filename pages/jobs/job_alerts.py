@@ -13,6 +13,8 @@ from app.client.saving import create_or_replace
 from app.console.drafts import Draft
 from app.console.session import Console
 from app.console.widgets.layout import card
+from app.console.widgets.resource_form import new_resource_button
+from pages.notifications.channel_form import channel_form
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -30,9 +32,8 @@ def alert_channels_card(console: Console, draft: Draft) -> list[str] | None:
         return None
     with card("Alerts", "for failed or missed runs", key="telling"):
         if not channels:
-            st.caption(
-                "There are no notification channels yet. Add one on the Alerts page, under Operate."
-            )
+            st.caption("There are no notification channels yet, so nobody is alerted.")
+            new_resource_button(console, "channel", "New channel", channel_form)
             return None
         job_rule = _rule_of(rules, draft.base)
         names = [f"{channel['namespace']}/{channel['name']}" for channel in channels]
@@ -51,6 +52,7 @@ def alert_channels_card(console: Console, draft: Draft) -> list[str] | None:
             )
         elif chosen:
             st.caption("These channels replace those of the rule named default for this job.")
+        new_resource_button(console, "channel", "New channel", channel_form)
     return chosen
 
 

@@ -55,7 +55,7 @@ def behaviour_fields(draft: Draft, *, is_new_command: bool) -> dict[str, Any]:
     )
     overlap = ["forbid", "allow", "replace", "queue"]
     missed = ["execute_one", "execute_all", "ignore"]
-    about = "Behaviour: overlap, missed runs, time-out, retries"
+    about = "Retries, timeout, concurrency and missed runs"
     with st.expander(about, expanded=needs_attention(draft, BEHAVIOUR)):
         doubts = st.columns(2)
         concurrency = doubts[0].selectbox(
@@ -103,9 +103,7 @@ def behaviour_fields(draft: Draft, *, is_new_command: bool) -> dict[str, Any]:
             ends.index(stored.get("after_last_run", "keep")),
             **draft.field("after_last_run"),
             format_func=AFTER_LAST_RUN.__getitem__,
-            help=(
-                "Applies when the schedule has no more fire times, as with a one-time @at schedule."
-            ),
+            help=("Applies when the schedule has ended, as with a one-time @at schedule."),
         )
         waits = st.columns(4)
         attempts = waits[0].number_input(

@@ -39,7 +39,7 @@ def show_schedule_preview(
         if effect and (effect["removed"] or effect["added"]):
             st.markdown(f":orange-badge[:material/edit_calendar: {effect['words']}]")
         table = pd.DataFrame(fire_times(preview["next"], timing["timezone"], console.zone))
-        alt_text = f"The next {counted(len(table), 'fire time')}"
+        alt_text = f"The next {counted(len(table), 'scheduled time')}"
         st.dataframe(table, hide_index=True, key="editor_next", alt=alt_text)
         if preview["clock_change"]:
             st.caption(f":material/schedule: {preview['clock_change']['words']}")

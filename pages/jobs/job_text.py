@@ -23,7 +23,7 @@ from pages.jobs.prerequisites import missing_prerequisite, show_prerequisite
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page("Job as text", ":material/code:", 12, "Jobs", hidden=True)
+PAGE = Page("Job YAML", ":material/code:", 12, "Jobs", hidden=True)
 HEIGHT_PX = 620
 
 
@@ -37,8 +37,8 @@ def render(console: Console) -> None:
     document = {name: value for name, value in job.items() if name not in SET_BY_CHRONOS}
     writing = yaml_draft_for(f"job {job['id']}", write_yaml(document), job["version"])
     may_write = console.may("job:update", job["namespace"])
-    with header(f"Edit {job['name']}", f"version {job['version']}, as text"):
-        if st.button("As a form", icon=":material/edit:"):
+    with header(f"Edit {job['name']}", f"version {job['version']}"):
+        if st.button("Edit as form", icon=":material/edit:"):
             console.go("editor", id=job["id"])
         save = may_write and st.button(
             "Save", type="primary", icon=":material/check:", shortcut="Ctrl+Enter"

@@ -19,11 +19,11 @@ TIMING = (
 DIALECTS = ("debian", "quartz", "robfig", "kubernetes", "aws")
 CLOCK_CHANGES = {
     "debian": "as Debian's cron",
-    "skip": "leave out",
+    "skip": "skip the run",
     "shift": "run later",
     "both": "follow the clock",
 }
-WINDOW_STARTS = {"drawn": "at random", "fixed": "at the fire time"}
+WINDOW_STARTS = {"drawn": "at random", "fixed": "at the scheduled time"}
 CLOSED = {
     "skip": "does not run",
     "next": "runs on the next open day",
@@ -67,8 +67,8 @@ def _schedule_fields(draft: Draft, timezone: str) -> dict[str, Any]:
             stored["window"],
             **draft.field("window"),
             help=(
-                "The job may start up to this long after its fire time. With 0s, it starts "
-                "at its fire time."
+                "The job may start up to this long after its scheduled time. With 0s, it starts "
+                "at its scheduled time."
             ),
         )
         show_field_error(draft, "window")
@@ -81,7 +81,7 @@ def _schedule_fields(draft: Draft, timezone: str) -> dict[str, Any]:
         format_func=WINDOW_STARTS.__getitem__,
         help=(
             "At random: each run starts at a random point in the window, which spreads "
-            "the load of many jobs. At the fire time: the run starts on time, unless the "
+            "the load of many jobs. At the scheduled time: the run starts on time, unless the "
             "balancer moves it."
         ),
     )

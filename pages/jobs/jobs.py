@@ -14,6 +14,7 @@ from app.console.widgets.format import counted, plain
 from app.console.widgets.layout import empty_state, first_job, header, tall
 from app.console.widgets.rows import link_column
 from pages.jobs.bulk import ACTIONS, confirm_bulk_action, last_action, undoable_changes
+from pages.jobs.enable_switch import apply_clicked_switch, switch_column, switch_label
 from pages.jobs.run_bars import RUNS, run_bars
 
 if TYPE_CHECKING:
@@ -21,6 +22,7 @@ if TYPE_CHECKING:
 
 PAGE = Page("Jobs", ":material/list_alt:", 0, "Jobs")
 PAGE_SIZE = 50
+NAMESPACE_PARAM: Final = "jobs_namespace"
 SELECTED_MAX: Final = 1_000
 DEMO_TAG = "chronos-demo:true"
 STATUSES = ["success", "failed", "skipped", "cancelled", "unknown", "none"]
@@ -36,11 +38,14 @@ COLORS = ["green", "red", "violet", "gray", "orange", "gray"]
 def render(console: Console) -> None:
     with header("Jobs", console.times):
         _offer_to_clear_demo(console)
+        if console.may("job:create") and st.button("Import", icon=":material/upload:"):
+            console.go("import_crontab")
         if console.may("job:create") and st.button(
             "New job", type="primary", icon=":material/add:", shortcut="N"
         ):
             console.go("editor")
-    filters, sort = _filters()
+    apply_clicked_switch(console)
+    filters, sort = _filters(console)
     filter_key = f"{filters}|{sort}"
     if st.session_state.get("jobs_asked") != filter_key:
         st.session_state["jobs_asked"] = filter_key
@@ -55,7 +60,9 @@ def render(console: Console) -> None:
         return
     if not page["jobs"]:
         if any(value is not None for value in filters.values()):
-            empty_state("No job matches", "Change the search or the filters.", key="jobs")
+            empty_state(
+                "No job matches", "Change the search, the filters or the namespace.", key="jobs"
+            )
         else:
             first_job(console)
         return
@@ -96,7 +103,9 @@ def clear_demo(console: Console, count: int) -> None:
     """Ask for confirmation, and then delete the demo jobs."""
     jobs = "job" if count == 1 else "jobs"
     st.markdown(f"This deletes **{count}** {jobs} with the tag `{DEMO_TAG}`, and no others.")
-    st.caption("The jobs stop firing and their open runs are cancelled. Their history is retained.")
+    st.caption(
+        "The jobs stop running and their open runs are cancelled. Their history is retained."
+    )
     if not st.button("Delete the demo jobs", type="primary", icon=":material/delete_sweep:"):
         return
     cleared = console.carry_out(
@@ -107,23 +116,23 @@ def clear_demo(console: Console, count: int) -> None:
         st.rerun()
 
 
-def _filters() -> tuple[dict[str, Any], str]:
+def _filters(console: Console) -> tuple[dict[str, Any], str]:
     """Show the job filters, and return the `GET /api/v1/jobs` parameters and sort order."""
     with st.container(horizontal=True, vertical_alignment="bottom", wrap=False, key="filters_jobs"):
         search = st.text_input(
             "Search",
             key="jobs_q",
             bind="query-params",
-            placeholder="Name, description or namespace",
+            placeholder="Name, description or URL",
             width=280,
         )
-        namespace = st.text_input("Namespace", key="jobs_namespace", bind="query-params", width=160)
         tag = st.text_input(
             "Tag", key="jobs_tag", bind="query-params", placeholder="team:data", width=180
         )
         state = st.pills(
             "State", ["enabled", "disabled", "failing"], key="jobs_state", bind="query-params"
         )
+        namespace = _linked_namespace() or console.namespace
         st.space("stretch")
         sort = st.selectbox(
             "Sort by",
@@ -150,17 +159,30 @@ def _filters() -> tuple[dict[str, Any], str]:
     return filters, sort
 
 
+def _linked_namespace() -> str:
+    """Return the namespace that the URL restricts this list to, with a button to remove it."""
+    namespace = st.query_params.get(NAMESPACE_PARAM, "")
+    if namespace:
+        st.button(
+            f"Namespace: {plain(namespace)}",
+            icon=":material/close:",
+            on_click=st.query_params.pop,
+            args=(NAMESPACE_PARAM, None),
+        )
+    return namespace
+
+
 def _table(console: Console, jobs: list[types.ListedJob], key: str) -> list[types.ListedJob]:
     """Show the job table and return the selected jobs, matched by position in these rows."""
     table = pd.DataFrame(
         {
             "job": [job["name"] for job in jobs],
-            "on": [job["enabled"] for job in jobs],
+            "enabled": [switch_label(job) for job in jobs],
             "last runs": [run_bars(job.get("recent_runs", [])) for job in jobs],
-            "last": [[_latest(job)[0]] for job in jobs],
+            "last": [[latest_run(job)[0]] for job in jobs],
             "schedule": [_schedule_text(job) for job in jobs],
             "next run": [console.time_of(job, job["next_run"]) for job in jobs],
-            "last run": [console.time_of(job, _latest(job)[1]) for job in jobs],
+            "last run": [console.time_of(job, latest_run(job)[1]) for job in jobs],
             "namespace": [job["namespace"] for job in jobs],
             "cron": [job["schedule"] for job in jobs],
             "zone": [job["timezone"] for job in jobs],
@@ -190,7 +212,7 @@ def _table(console: Console, jobs: list[types.ListedJob], key: str) -> list[type
                         "failures are red."
                     ),
                 ),
-                "on": st.column_config.CheckboxColumn(width=40),
+                "enabled": switch_column(jobs),
                 "schedule": st.column_config.TextColumn(width=250),
                 "next run": moment,
                 "last run": moment,
@@ -200,7 +222,7 @@ def _table(console: Console, jobs: list[types.ListedJob], key: str) -> list[type
     return [jobs[position] for position in event["selection"]["rows"] if position < len(jobs)]
 
 
-def _latest(job: types.ListedJob) -> tuple[str, str | None]:
+def latest_run(job: types.ListedJob) -> tuple[str, str | None]:
     """Return the status and scheduled time of a job's latest run, or of an imported one."""
     if job["last_run"] or not job.get("recent_runs"):
         return job["last_status"] or "none", job["last_run"]
@@ -235,10 +257,10 @@ def _actions(console: Console, chosen: list[types.ListedJob]) -> None:
 
 def _paging(page: types.Jobs, cursors: list[str | None]) -> None:
     with st.container(horizontal=True, vertical_alignment="center"):
-        if st.button("Back", disabled=len(cursors) == 1, icon=":material/chevron_left:"):
+        if st.button("Previous", disabled=len(cursors) == 1, icon=":material/chevron_left:"):
             cursors.pop()
             st.rerun()
-        if st.button("More", disabled=not page["next_cursor"], icon=":material/chevron_right:"):
+        if st.button("Next", disabled=not page["next_cursor"], icon=":material/chevron_right:"):
             cursors.append(page["next_cursor"])
             st.rerun()
         total = page["total"]

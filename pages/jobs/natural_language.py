@@ -32,7 +32,12 @@ def described_job() -> dict[str, Any]:
     is_new = (
         "draft" in parsed and parsed.get("about", "job") == "job" and not describes_existing_job()
     )
-    return {"schedule": ""} | parsed["draft"] if is_new else {}
+    if not is_new:
+        return {}
+    timing = {"schedule": ""}
+    if (partial := parsed.get("partial")) and partial["schedule"]:
+        timing = {"schedule": partial["schedule"], "timezone": partial["timezone"]}
+    return {**timing, **parsed["draft"]}
 
 
 def describes_existing_job() -> bool:
@@ -46,7 +51,7 @@ def job_description_input(console: Console, draft: Draft) -> None:
 
     A change to an existing job is shown as a plan.
     """
-    with card("In your own words", key="said"):
+    with card("Describe the job", "optional; press Enter to fill in the form", key="said"):
         sentence = st.text_input(
             "What should happen, and when?",
             key=_SENTENCE_KEY,
@@ -64,7 +69,12 @@ def job_description_input(console: Console, draft: Draft) -> None:
                 "carefully"
             )
             st.markdown(f":violet-badge[:material/smart_toy: {plain(notice)}]")
-        if message := parsed.get("message"):
+        if partial := parsed.get("partial"):
+            _unused_words_warning(partial["unused"])
+        is_repeated = (
+            partial and parsed["provider"] == "grammar" and parsed["message"].endswith("?")
+        )
+        if (message := parsed.get("message")) and not is_repeated:
             st.markdown(f":orange-badge[:material/help: {plain(message)}]")
         with st.container(horizontal=True, gap="xsmall"):
             for choice in parsed.get("choices", ()):
@@ -72,14 +82,27 @@ def job_description_input(console: Console, draft: Draft) -> None:
                     plain(choice), key=f"said_{choice}", on_click=_append_choice, args=(choice,)
                 )
         if parsed.get("about", "job") != "job":
-            console.link("That is a question about the past: ask it in SQL", "sql", ask=sentence)
+            console.link("Ask this question on the SQL page", "sql", ask=sentence)
         if describes_existing_job():
             st.markdown(f"**{plain(parsed['plan']['job'])}** already exists. This would change:")
             confirm_plan(console, parsed["plan"])
 
 
+def _unused_words_warning(unused: list[str]) -> None:
+    quoted = ", ".join(f"“{plain(words)}”" for words in unused)
+    st.warning(
+        f"**Not used:** {quoted}. The form has everything else. Reword these parts, or set them "
+        "in the form before you save. Notifications are under **Alerts**.",
+        icon=":material/warning:",
+    )
+
+
 def _parse(console: Console, sentence: str) -> Any:
-    body: types.Sentence = {"input": sentence, "timezone": console.zone}
+    body: types.Sentence = {
+        "input": sentence,
+        "timezone": console.zone,
+        "namespace": console.default_namespace_for("job:create"),
+    }
     response = console.client.send(
         "POST", "/api/v1/assistant/parse", document=body, timeout=MODEL_TIMEOUT_S
     )

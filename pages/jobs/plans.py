@@ -47,7 +47,7 @@ def show_times(plan: types.JobPlan, zone: str) -> None:
     if preview := plan["preview"]:
         st.markdown(f"**{plain(preview['words'])}**")
         table = pd.DataFrame(fire_times(preview["next"], preview["timezone"], zone))
-        alt_text = f"The next {counted(len(table), 'fire time')}"
+        alt_text = f"The next {counted(len(table), 'scheduled time')}"
         st.dataframe(table, hide_index=True, key="plan_next", alt=alt_text)
         if preview["clock_change"]:
             st.caption(f":material/schedule: {plain(preview['clock_change']['words'])}")

@@ -1,4 +1,4 @@
-"""The job page's Why tab, which explains why a job did or did not run at a given time."""
+"""Explains why a job did or did not run at a given time."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ BADGES: Final = {
     "planned": ("blue", "planned"),
     "paused": ("orange", "paused"),
     "disabled": ("gray", "disabled"),
-    "no_fire_time": ("gray", "no fire time"),
+    "no_fire_time": ("gray", "not scheduled"),
     "closed": ("orange", "closed"),
     "not_created": ("gray", "not created yet"),
     "deleted": ("gray", "deleted"),
@@ -55,6 +55,6 @@ def why(console: Console, job: types.Job) -> None:
                     f"{label}: {clock(fire, zone)}",
                     "job",
                     id=job["id"],
-                    job_tab="Why",
+                    job_tab="Troubleshoot",
                     why_at=fire,
                 )

@@ -20,28 +20,33 @@ from app.console.widgets.pauses import (
     length_and_note,
     pause_jobs,
 )
+from app.console.widgets.rows import link_column
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 PAGE = Page(
-    "Pauses", ":material/pause_circle:", 1, "Jobs", keywords="freeze blackout maintenance hold"
+    "Pauses", ":material/pause_circle:", 2, "Jobs", keywords="freeze blackout maintenance hold"
 )
 SCOPES: Final = {"job": "Job", "tag": "Tag", "namespace": "Namespace", "all": "All jobs"}
 COLORS: Final = {"active": "orange", "planned": "blue", "over": "gray"}
 
 
 def render(console: Console) -> None:
-    with header("Pauses", f"what is paused, and why · {console.times}"):
+    with header("Pauses", console.times):
         past = st.toggle("Include past pauses", key="pauses_past", bind="query-params")
-    pauses = console.client.pauses.list(past=past)["pauses"]
+    pauses = [
+        pause
+        for pause in console.client.pauses.list(past=past)["pauses"]
+        if _can_affect(pause, console.namespace)
+    ]
     left, right = st.columns([2, 1])
     with left:
         if not pauses:
             empty_state(
                 "Nothing is paused",
-                "Pause a job, a tag or a namespace here. Its fire times are then "
-                "skipped, with your note as the reason.",
+                "A pause skips the scheduled runs of a job, a tag or a namespace, and records "
+                "your note as the reason.",
                 key="pauses",
             )
         else:
@@ -54,12 +59,22 @@ def render(console: Console) -> None:
             _form(console)
 
 
+def _can_affect(pause: types.Pause, namespace: str) -> bool:
+    """Return whether a pause can apply to jobs in a namespace, or in any if that is ""."""
+    kind, _, value = pause["scope"].partition(":")
+    paused = {"namespace": value, "job": pause["job_name"].partition("/")[0]}.get(kind)
+    return not namespace or paused in (None, namespace)
+
+
 def _table(console: Console, pauses: list[types.Pause]) -> None:
     states = list(COLORS)
     table = pd.DataFrame(
         {
             "state": [[pause["state"]] for pause in pauses],
-            "what": [describe_pause_scope(pause) for pause in pauses],
+            "scope": [
+                "job" if pause["job_name"] else describe_pause_scope(pause) for pause in pauses
+            ],
+            "job": [pause["job_name"] or None for pause in pauses],
             "from": [clock(pause["from"], console.zone) for pause in pauses],
             "until": [
                 clock(pause["until"], console.zone) if pause["until"] else OPEN_END
@@ -78,7 +93,10 @@ def _table(console: Console, pauses: list[types.Pause]) -> None:
         column_config={
             "state": st.column_config.MultiselectColumn(
                 options=states, color=[COLORS[state] for state in states]
-            )
+            ),
+            "job": link_column(
+                console, "job", [pause["job_name"] for pause in pauses], key="pauses"
+            ),
         },
     )
 
@@ -87,9 +105,7 @@ def _end_button(console: Console, pause: types.Pause) -> None:
     scope = plain(describe_pause_scope(pause))
     verb = "Resume" if pause["state"] == "active" else "Cancel"
 
-    effect = (
-        f"**{scope}** runs again from now on. Fire times that were already skipped are not made up."
-    )
+    effect = f"This ends the pause of **{scope}**. Runs that were already skipped are not started."
     confirm_button(
         f"{verb} {scope}",
         f"resume_{pause['id']}",

@@ -13,6 +13,7 @@ from app.console.widgets.format import clock
 from app.console.widgets.layout import confirm_button, empty_state, header
 from app.console.widgets.rows import linked_table
 from app.console.widgets.started_by import started_by
+from pages.triggers.job_trigger import new_trigger_button
 from pages.workflows.editor import workflow_draft, workflow_editor
 from pages.workflows.grid import runs_grid
 from pages.workflows.inputs import run_button_with_inputs
@@ -91,7 +92,9 @@ def _workflow(console: Console, workflow: types.Workflow) -> None:
                 _delete_button(console, workflow)
             if console.may("job:trigger", namespace):
                 _run_button(console, workflow, is_changed=bool(draft and draft.is_changed))
-        started_by(console, workflow)
+        with st.container(horizontal=True, vertical_alignment="center"):
+            new_trigger_button(console, workflow)
+            started_by(console, workflow)
     if draft:
         with editor:
             workflow_editor(console, draft, workflow)

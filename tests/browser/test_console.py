@@ -90,8 +90,8 @@ def test_user_creates_edits_rolls_back_and_queries_a_job(
     fill(page, "Schedule", "@every 1s")
     expect(page.get_by_text("Every second")).to_be_visible()
     fill(page, "URL", f"{node.url}/echo")
-    page.get_by_role("button", name="Save").click()
-    expect(page.get_by_role("tab", name="History")).to_be_visible()
+    page.get_by_role("button", name=re.compile("Save(?! and run)")).click()
+    expect(page.get_by_role("tab", name="Overview")).to_be_visible()
 
     job = node.request("GET", "/api/v1/jobs/default/browser-job")
     wait_for(
@@ -103,7 +103,7 @@ def test_user_creates_edits_rolls_back_and_queries_a_job(
     page.goto(f"{console}/editor?id={job['id']}")
     idle(page)
     fill(page, "Description", "changed by a person")
-    page.get_by_role("button", name="Save").click()
+    page.get_by_role("button", name=re.compile("Save(?! and run)")).click()
     wait_for(lambda: node.request("GET", f"/api/v1/jobs/{job['id']}")["version"] == 2)
 
     page.goto(f"{console}/job?id={job['id']}")
@@ -208,7 +208,7 @@ def test_user_installs_and_upgrades_a_template(node: Node, console: str, page: P
     fill(page, "Address ∗", f"{node.url}/echo")
     expect(page.get_by_text("Every 2 minutes").first).to_be_visible()
     page.get_by_role("button", name="Install").click()
-    expect(page.get_by_role("tab", name="History")).to_be_visible()
+    expect(page.get_by_role("tab", name="Overview")).to_be_visible()
     job = node.request("GET", "/api/v1/jobs/default/http-health-check")
     assert job["enabled"]
 
@@ -219,12 +219,12 @@ def test_user_installs_and_upgrades_a_template(node: Node, console: str, page: P
     page.goto(f"{console}/editor?id={installed['id']}")
     idle(page)
     fill(page, "Description", "told to the night shift")
-    page.get_by_role("button", name="Save").click()
+    page.get_by_role("button", name=re.compile("Save(?! and run)")).click()
     wait_for(lambda: node.request("GET", f"/api/v1/jobs/{installed['id']}")["version"] == 2)
     page.goto(f"{console}/upgrade?id={installed['id']}")
     idle(page)
     page.get_by_role("button", name="Upgrade").click()
-    expect(page.get_by_role("tab", name="History")).to_be_visible()
+    expect(page.get_by_role("tab", name="Overview")).to_be_visible()
     now = node.request("GET", f"/api/v1/jobs/{installed['id']}")
     assert now["tags"]["chronos-template-version"] == "1.1.0"
     assert now["description"] == "told to the night shift"

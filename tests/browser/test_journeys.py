@@ -159,18 +159,12 @@ def test_workflow_starts_on_a_new_file_and_waits_for_approval(
     workflow = node.request("POST", "/api/v1/workflows", json=document)["id"]
     page.goto(f"{console}/workflow?id={workflow}")
     idle(page)
-    page.get_by_role("link", name="Add a file or event trigger").click()
-    page.wait_for_url("**/resources?**")
+    page.get_by_role("button", name="New trigger").click()
+    page.get_by_role("radio", name="File").click()
     idle(page)
-    expect(page.get_by_label("YAML")).to_contain_text("job: file-load")
-    fill(page, "Name ∗", "new-files")
-    fill(page, "Files", f"{inbox}/*.csv")
-    page.get_by_role("button", name="Save").click()
-    expect(page.get_by_text("version 1,")).to_be_visible()
-    expect(page.get_by_text("No file starts this trigger")).to_have_count(0)
-
-    page.goto(f"{console}/workflow?id={workflow}")
-    expect(page.get_by_role("link", name="default/new-files")).to_be_visible()
+    fill(page, "Path or pattern ∗", f"{inbox}/*.csv")
+    page.get_by_role("button", name="Create").click()
+    expect(page.get_by_role("link", name="default/file-load-file")).to_be_visible()
     (inbox / "monday.csv").write_text("id\n7\n")
     page.get_by_role("link", name=re.compile("^sign in the run .*: waiting")).click()
     page.wait_for_url("**run=*")
@@ -230,8 +224,8 @@ def test_job_is_created_from_a_natural_language_description(
     assert current_accessibility_violations(page) == []
     assert node.request("GET", "/api/v1/jobs?q=TUE")["total"] == 0, "nobody said yes yet"
 
-    page.get_by_role("button", name="Save").click()
-    expect(page.get_by_role("tab", name="History")).to_be_visible()
+    page.get_by_role("button", name=re.compile("Save(?! and run)")).click()
+    expect(page.get_by_role("tab", name="Overview")).to_be_visible()
     job = node.request("GET", "/api/v1/jobs/default/echo")
     assert (job["schedule"], job["timezone"]) == ("30 6 * * TUE#2", "Europe/Berlin")
 

@@ -50,6 +50,9 @@ def test_job_page_updates_live_and_back_restores_the_filtered_list(
     page.locator("[data-testid=stDataFrame] .dvn-scroller").click(position={"x": 70, "y": 53})
     page.wait_for_url(f"**/job?id={job}")  # the name is a link
 
+    page.goto(f"{console}/job?id={job}&job_tab=Repairs")  # a former name
+    expect(page.get_by_role("tab", name="Troubleshoot")).to_have_attribute("aria-selected", "true")
+
 
 def test_the_menu_fits_on_one_screen_and_a_feature_gets_its_tab_once_used(
     node: Node, console: str, page: Page

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import subprocess
 
 import pytest
@@ -23,7 +24,7 @@ def test_the_displayed_curl_command_reports_an_external_job(
     fill(page, "Schedule", "0 3 * * *")
     page.get_by_text("Heartbeat monitor").click()
     idle(page)
-    page.get_by_role("button", name="Save").click()
+    page.get_by_role("button", name=re.compile("Save(?! and run)")).click()
     page.wait_for_url("**/job?id=*")
     line = page.locator("code", has_text="COMMAND && curl").inner_text()
     assert not accessibility_violations(page)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Any
@@ -62,8 +63,8 @@ def test_a_report_is_downloaded_and_then_scheduled(
     page.get_by_role("button", name="Schedule report").click()
     idle(page)
     expect(page.get_by_text("Every Monday at 07:00").first).to_be_visible()
-    page.get_by_role("button", name="Save").click()
-    expect(page.get_by_role("tab", name="History")).to_be_visible()
+    page.get_by_role("button", name=re.compile("Save(?! and run)")).click()
+    expect(page.get_by_role("tab", name="Overview")).to_be_visible()
     (written,) = node.request("GET", "/api/v1/jobs?q=weekly-report")["jobs"]
     assert written["dispatch"]["report"]["kind"] == "weekly"
     node.request("POST", f"/api/v1/jobs/{written['id']}/trigger")

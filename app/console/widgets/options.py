@@ -11,6 +11,7 @@ import streamlit as st
 from app.console.session import Console
 from app.console.widgets.format import manual_link, plain
 from app.console.widgets.references import has_scheme, reference_choices
+from app.console.widgets.resource_form import new_resource_button
 from app.console.widgets.schema_form import EMPTY_VALUES, schema_form
 from engine.model.resource import CONNECTION
 
@@ -76,8 +77,10 @@ def options_form(
     with st.container(horizontal=True, vertical_alignment="center"):
         about = str(protocol["about"])
         st.caption(plain(about[:1].upper() + about[1:]), width="stretch")
-        if CONNECTION in fields and CONNECTION not in without and console.may("connection:create"):
-            console.link("New connection", "resources", new=CONNECTION)
+        if CONNECTION in fields and CONNECTION not in without:
+            new_resource_button(console, CONNECTION, "New connection")
+            if created := st.query_params.pop(CONNECTION, None):  # set by the form when it closes
+                typed.put(CONNECTION, created.removeprefix(f"{namespace}/"))
     if protocol["lacks"]:
         from app.manual_links import MISSING_EXTRA
 

@@ -72,9 +72,9 @@ def pause_jobs(console: Console, document: Mapping[str, Any]) -> None:
 
 def length_and_note(name: str) -> dict[str, str]:
     """Show the duration and note fields of a pause, and return them as document fields."""
-    length = st.pills("For", [*PAUSE_DURATIONS, OPEN_END], default="1h", key=f"{name}_for")
+    length = st.pills("Duration", [*PAUSE_DURATIONS, OPEN_END], default="1h", key=f"{name}_for")
     note = st.text_input(
-        "Note", placeholder="the reason, visible to all users", key=f"{name}_note", max_chars=200
+        "Note", placeholder="The reason, visible to all users", key=f"{name}_note", max_chars=200
     )
     document = {"note": note} if note else {}
     return document | ({"for": length} if length in PAUSE_DURATIONS else {})

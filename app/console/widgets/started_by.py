@@ -1,4 +1,4 @@
-"""Links to the triggers that start a job, and to the form for a new trigger."""
+"""Links to the triggers that start a job, and a warning about one that cannot."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from app.console.widgets.format import plain
 
 
 def started_by(console: Console, job: Mapping[str, Any]) -> None:
-    """Show links to a job's triggers and to a new one, as the user's permissions allow."""
+    """Show links to the triggers that start a job, if the user may read them."""
     ref = f"{job['namespace']}/{job['name']}"
     try:
         triggers = console.client.triggers.list() if console.may("trigger:read") else []
@@ -24,17 +24,12 @@ def started_by(console: Console, job: Mapping[str, Any]) -> None:
         for trigger in triggers
         if _job_of_trigger(trigger) == ref
     ]
-    may_add = console.may("trigger:create", job["namespace"])
-    if not names and not may_add:
+    if not names:
         return
     with st.container(horizontal=True, vertical_alignment="center", gap="small", key="started_by"):
-        if names:
-            st.caption("Started by:", width="content")
+        st.caption("Started by:", width="content")
         for name in names:
-            console.link(name, "triggers", trigger=name)
-        if may_add:
-            prefilled = {"job": job["name"], "namespace": job["namespace"]}
-            console.link("Add a file or event trigger", "resources", new="trigger", **prefilled)
+            console.link(plain(name), "triggers", trigger=name)
 
 
 def unwatched_folder_warning(trigger: Mapping[str, Any]) -> None:

@@ -112,7 +112,7 @@ def _report(console: Console, draft: Draft, ordered: Mapping[str, Any]) -> dict[
             "Period",
             ordered.get("span", "7d"),
             **draft.field("report_span"),
-            help="How far back from its fire time the report covers, such as 7d or 24h.",
+            help="How far back from its scheduled time the report covers, such as 7d or 24h.",
         )
         show_field_error(draft, "dispatch.report.span")
     with row[2]:

@@ -18,6 +18,6 @@ FEATURE = Feature(
         Command("job", "cli:app", Heading.OPERATE),
         Command("job bulk", "bulk_cli:app", aliases=("bulk",)),
     ),
-    pages=("editor", "job", "job_text", "jobs"),
+    pages=("editor", "job", "job_text", "jobs", "upcoming"),
     services=(Service("finished-jobs", "wiring:finished_job_cleaner"),),
 )

@@ -73,7 +73,7 @@ def test_pause_tag_is_chosen_from_a_list(node: PageNode) -> None:
     app.selectbox(key="pause_tag").set_value("team:data").run()
     press(app, "Pause")
     assert "tag:team=data" in [pause["scope"] for pause in node.client.pauses.list()["pauses"]]
-    assert "tag team:data" in app.dataframe[0].value["what"].tolist()
+    assert "tag team:data" in app.dataframe[0].value["scope"].tolist()
 
 
 def test_every_chart_and_table_call_passes_alt_text() -> None:

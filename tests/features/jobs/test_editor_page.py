@@ -199,7 +199,7 @@ def test_job_that_nothing_can_run_shows_the_remedy_instead_of_run_times(
         assert "cannot run yet" in app.warning[0].value
         assert remedy in texts(app)
         assert "All policies allow" not in texts(app)
-        assert "first run is at" not in texts(app)
+        assert "-badge[in " not in texts(app)
         assert not app.dataframe
 
 
@@ -209,3 +209,39 @@ def test_command_job_has_no_warning_where_commands_are_allowed(tmp_path: Path) -
         app = node.pages.open("jobs.editor", id=job["id"])
         assert not app.warning
         assert "All policies allow" in texts(app)
+
+
+def test_save_and_run_opens_the_run_or_reports_why_there_is_none(node: PageNode) -> None:
+    press(new_job_form(node, "tried"), "Save and run now")
+    page, params = node.pages.went[-1]
+    job = node.client.jobs.read("default/tried")["id"]
+    assert (page, node.client.executions.read(params["id"])["job_id"]) == ("execution", job)
+
+    with node.overriding("POST", f"jobs/{job}/trigger", failure("FORBIDDEN", "not yours")):
+        app = press(node.pages.open("jobs.editor", id=job), "Save and run now")
+    assert node.pages.went[-1] == ("job", {"id": job})
+    assert "refused" in node.pages.come_back(app).toast[0].value
+
+
+def test_sentence_fills_the_form_and_names_the_words_that_were_not_used(node: PageNode) -> None:
+    sentence = f"call {URL}/x every night at 2am, retry twice, and email me when it fails"
+    app = field(node.pages.open("jobs.editor"), "What should happen, and when?")
+    app = app.set_value(sentence).run()
+    assert "“email me when it fails”" in app.warning[0].value
+    press(app, "Save")
+    job = node.client.jobs.read("default/run-x")
+    assert (job["schedule"], job["retry_policy"]["max_attempts"]) == ("0 2 * * *", 3)
+
+
+def test_connection_is_created_in_place_and_selected(node: PageNode) -> None:
+    job = node.create_job("boxed", dispatch={"type": "container", "container": {"image": "alpine"}})
+    app = node.pages.open("jobs.editor", id=job["id"])
+    press(field(app, "Description").set_value("draft").run(), "New connection")
+    field(app, "Name ∗").set_value("engine")
+    press(field(app, "URL ∗").set_value("docker://127.0.0.1:9").run(), "Create")
+    press(app, "Save")
+    saved = node.client.jobs.read(job["id"])
+    assert (saved["description"], saved["dispatch"]["container"]["connection"]) == (
+        "draft",
+        "engine",
+    )

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
+import yaml
 from streamlit.testing.v1 import AppTest
 
 from app.api.problems import answer, failure
@@ -20,6 +21,7 @@ from tests.kit.page_node import (
     field,
     press,
     texts,
+    unescaped_texts,
 )
 from tests.kit.shapes import declared
 
@@ -49,7 +51,7 @@ def listed(app: AppTest) -> list[str]:
 
 def test_bulk_action_needs_confirmation(node: PageNode) -> None:
     jobs = [node.create_job(name, namespace="confirm") for name in ("backup", "invoices")]
-    app = node.pages.open("jobs.jobs", jobs_namespace="confirm")
+    app = node.pages.open("jobs.jobs", ns="confirm")
     assert app.button(key="bulk_delete").disabled
     press(select(app, jobs, 1), "Delete")
     assert "**invoices**" in texts(app)
@@ -59,7 +61,7 @@ def test_bulk_action_needs_confirmation(node: PageNode) -> None:
 
 def test_selection_does_not_move_to_another_job_when_the_list_changes(node: PageNode) -> None:
     job = node.create_job("backup", namespace="moving")
-    app = select(node.pages.open("jobs.jobs", jobs_namespace="moving"), [job], 0)
+    app = select(node.pages.open("jobs.jobs", ns="moving"), [job], 0)
     node.create_job("another", namespace="moving")
     assert "**another**" not in texts(press(app, "Delete"))
     assert listed(app) == ["another", "backup"]
@@ -114,10 +116,10 @@ def test_changing_a_filter_resets_pagination(
     monkeypatch.setattr("pages.jobs.jobs.PAGE_SIZE", 1)
     for name in ("a", "b"):
         node.create_job(name, namespace="paged", tags={"team": "web"})
-    app = node.pages.open("jobs.jobs", jobs_namespace="paged")
-    assert listed(press(app, "More")) == ["b"]
+    app = node.pages.open("jobs.jobs", ns="paged")
+    assert listed(press(app, "Next")) == ["b"]
     assert listed(field(app, "Tag").set_value("team:web").run()) == ["a"]
-    press(app, "More").selectbox(key="jobs_sort").set_value("next_run").run()
+    press(app, "Next").selectbox(key="jobs_sort").set_value("next_run").run()
     assert "page 1" in texts(app)
 
 
@@ -180,3 +182,73 @@ def test_why_tab_accepts_every_displayed_time_format_and_rejects_others(node: Pa
     assert app.selectbox(key="why_at").options[-1] == "2026-11-25 14:30:00"
     times = [sent.query_params.get("at") for sent in node.requests("GET", f"jobs/{job}/why")]
     assert times == [None, AT, AT, AT, AT]
+
+
+def test_switch_sets_the_opposite_of_the_state_that_the_user_saw(node: PageNode) -> None:
+    job = node.create_job("switched", namespace="switch", enabled=True)
+    app = node.pages.open("jobs.jobs", ns="switch")
+    for _ in range(2):  # the second click comes from a page that is out of date
+        app.session_state["_jobs_switched"] = job
+        assert app.run().dataframe[0].value["enabled"][0].endswith("Off")
+    assert not node.client.jobs.read(job["id"])["enabled"]
+
+
+def test_upcoming_lists_the_enabled_jobs_of_the_namespace_by_next_run(node: PageNode) -> None:
+    schedules = {"a-later": "@at 2099-01-01T00:00:00Z", "b-sooner": "@daily", "c": "@manually"}
+    for name, schedule in schedules.items():
+        node.create_job(name, namespace="soon", schedule=schedule, enabled=True)
+    node.create_job("disabled", namespace="soon", enabled=False)
+    assert listed(node.pages.open("jobs.upcoming", ns="soon")) == ["b-sooner", "a-later"]
+
+
+def test_overview_shows_the_target_the_last_error_and_who_is_alerted(node: PageNode) -> None:
+    job = node.create_job("summary", namespace="summary", enabled=True)
+    run = node.finished_run(job, response='{"message": "disk full"}')
+    app = node.pages.open("jobs.job", id=job["id"])
+    assert_rendered(app)
+    for expected in (job["webhook"]["url"], "disk full", "Nobody is alerted", "02:30:00"):
+        assert expected in texts(app)
+    press(app, "Open the failed run")
+    assert node.pages.went[-1] == ("execution", {"id": run})
+
+    node.finished_run(job, AttemptOutcome.SUCCESS)
+    for namespace in ("summary", "unrelated"):
+        node.client.channels.create({"name": "ops", "namespace": namespace, "address": "http://a"})
+    shown = unescaped_texts(node.pages.open("jobs.job", id=job["id"]))
+    assert "a later run succeeded" in shown
+    assert "summary/ops" in shown
+    assert "unrelated/ops" not in shown
+
+
+@pytest.mark.parametrize(
+    "target",
+    [
+        {"webhook": {"url": "http://a/b", "body": "hi"}},
+        {"dispatch": {"type": "command", "command": {"run": "date"}}},
+    ],
+)
+def test_definition_leaves_out_default_values(node: PageNode, target: dict[str, Any]) -> None:
+    document = {"name": next(iter(target)), "namespace": "short", "schedule": "@daily"}
+    document |= {**target, "retry_policy": {"max_attempts": 7}, "enabled": True}
+    job = node.client.jobs.create(document)
+    app = node.pages.open("jobs.job", id=job["id"], job_tab="Definition")
+    assert yaml.safe_load(app.code[0].value) == document
+    assert "Comments" not in texts(app)
+    assert "concurrency" in app.toggle[0].set_value(True).run().code[0].value
+
+
+def test_former_tab_name_opens_the_tab_that_replaced_it(node: PageNode) -> None:
+    app = node.pages.open("jobs.job", id=node.create_job("former")["id"], job_tab="History")
+    assert "Start a backfill" in buttons(app)
+
+
+def test_pauses_and_backfills_are_filtered_by_namespace(node: PageNode) -> None:
+    for namespace in ("east", "west"):
+        job = node.create_job("held", namespace=namespace, enabled=True)
+        node.client.jobs.start_backfill(
+            job["id"], {"from": AT, "until": "2026-11-27T00:00:00Z", "which": "all"}
+        )
+        node.client.pauses.jobs({"scope": f"job:{job['id']}"})
+    for page in ("pauses.pauses", "backfills.catch_up"):
+        assert listed(node.pages.open(page, ns="east")) == ["east/held"]
+    assert node.pages.open(page, job="west/held").selectbox(key="backfill_job").value == "west/held"

@@ -143,12 +143,10 @@ def test_a_job_links_to_its_triggers_and_to_a_new_trigger(module_pages: Pages) -
     at = module_pages.open("jobs.job", id="default/nightly-backup")
     assert "Started by" in texts(at)
     press(at, "default/paid")
-    press(module_pages.come_back(at), "Add a file or event trigger")
-    (_, trigger_params), (page, params) = module_pages.went
-    assert trigger_params == {"trigger": "default/paid"}
-    at = module_pages.open("resources.resources", **params)
-    assert page == "resources"
-    assert "job: nightly-backup" in written(at)
+    assert module_pages.went == [("triggers", {"trigger": "default/paid"})]
+    press(press(module_pages.come_back(at), "New trigger"), "Create")
+    assert module_pages.client.triggers.read("default/nightly-backup-webhook")
+    assert len(module_pages.went) == 1
 
 
 def test_a_trigger_whose_files_are_not_watched_shows_a_warning(module_pages: Pages) -> None:

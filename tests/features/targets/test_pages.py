@@ -172,8 +172,8 @@ def test_a_connection_can_be_tested_and_takes_a_multiline_key(module_pages: Page
 
 def test_a_multiline_command_is_saved_with_the_defaults_of_commands(module_pages: Pages) -> None:
     at = module_pages.open("jobs.editor")
-    assert "3 attempts, stops after 5m" in texts(at)
-    assert "1 attempt, stops after 24h" in texts(choose(at, "Command"))
+    assert "3 attempts, timeout 5m" in texts(at)
+    assert "1 attempt, timeout 24h" in texts(choose(at, "Command"))
     field(at, "text_area", "Run").set_value("cd /srv\n./dump")
     field(at, "text_area", "Env").set_value("PATH: /usr/bin")
     job = save(module_pages, at, "dump")
@@ -194,7 +194,7 @@ def test_sandbox_options_are_shown_and_saved_only_in_that_mode(module_pages: Pag
 def test_an_entered_timeout_is_kept_when_the_target_type_changes(module_pages: Pages) -> None:
     at = module_pages.open("jobs.editor")
     field(at, "text_input", "Timeout").set_value("36h").run(timeout=30)
-    assert "1 attempt, stops after 36h" in texts(choose(at, "Command"))
+    assert "1 attempt, timeout 36h" in texts(choose(at, "Command"))
 
 
 def test_a_container_command_is_a_string_or_a_list(module_pages: Pages) -> None:

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from http import HTTPStatus
 from typing import TYPE_CHECKING, Any, Final
 
 import streamlit as st
 
+from app.client.errors import ApiError
 from app.console.session import Console
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card
@@ -17,9 +19,15 @@ if TYPE_CHECKING:
 COLORS: Final = {"high": "red", "medium": "orange", "low": "gray"}
 
 
-def repairs(console: Console, job: types.Job) -> None:
+def suggested_fixes(console: Console, job: types.Job) -> None:
     """Show suggested fixes for a job's recent failures, most helpful first."""
-    advice = console.client.assistant.troubleshoot({"job_id": job["id"]})
+    try:
+        advice = console.client.assistant.troubleshoot({"job_id": job["id"]})
+    except ApiError as error:
+        if error.status != HTTPStatus.NOT_FOUND:
+            raise
+        st.caption("This node is too old to suggest fixes.")
+        return
     latest = advice["latest"]
     if latest is None:
         st.caption(f"None of this job's runs failed in the last {advice['days']} days.")
@@ -29,7 +37,7 @@ def repairs(console: Console, job: types.Job) -> None:
     st.markdown(
         f"**{count}** in {advice['days']} days, the latest at {ended}: {plain(latest['error'])}"
     )
-    console.link("The latest failure", "execution", id=latest["execution_id"])
+    console.link("Open the failed run", "execution", id=latest["execution_id"])
     for index, suggestion in enumerate(advice["suggestions"]):
         with card(suggestion["title"], key=f"repair_{index}"):
             color = COLORS[suggestion["priority"]]

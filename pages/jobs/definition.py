@@ -1,0 +1,101 @@
+"""Shows a job's definition and its target as short YAML, without default values."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from functools import cache
+from typing import TYPE_CHECKING, Any, Final
+
+import streamlit as st
+
+from app.client.documents import SET_BY_CHRONOS
+from app.console.session import Console
+from app.console.widgets.format import plain
+from app.console.widgets.layout import card
+from app.console.widgets.schema_form import EMPTY_VALUES
+from app.console.widgets.target import MAIN_TYPES
+from app.formats.document import write_yaml
+from engine.model.jobs.document import job_document, parse_job
+from engine.model.jobs.explicit_fields import ALWAYS_SHOWN_FIELDS
+from engine.model.jobs.job import unsaved_job
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
+TARGET_LINES_MAX: Final = 8
+
+
+def protocol_of(job: types.Job) -> str:
+    """Return the name of a job's target type."""
+    dispatch = job.get("dispatch")
+    return dispatch["type"] if dispatch else "http"
+
+
+def definition_tab(console: Console, job: types.Job) -> None:
+    """Show a job as YAML."""
+    document = {name: value for name, value in job.items() if name not in SET_BY_CHRONOS}
+    if not st.toggle("Show default values", key="job_defaults", bind="query-params"):
+        document = _without_defaults(document, _job_defaults())
+        if job.get("dispatch"):
+            kind = protocol_of(job)
+            document["dispatch"] = {"type": kind, kind: _target_options(console, job)}
+    st.code(write_yaml(document), language="yaml", wrap_lines=True)
+
+
+def target_card(console: Console, job: types.Job) -> None:
+    """Show what each run of a job does."""
+    kind = protocol_of(job)
+    with card("Target", plain(MAIN_TYPES.get(kind, kind)), key="job_target"):
+        if webhook := job.get("webhook"):
+            st.code(f"{webhook['method']} {webhook['url']}", language=None, wrap_lines=True)
+            if connection := webhook.get("connection"):
+                st.caption(f"Uses the connection {plain(connection)}.")
+        elif kind == "heartbeat":
+            st.markdown("Chronos does not start this job. It expects a ping for each run.")
+        elif kind == "workflow":
+            console.link("Open the workflow", "workflow", id=job["id"])
+        else:
+            options = _target_options(console, job)
+            if kind == "command" and isinstance(options.get("run"), str):
+                _excerpt(options.pop("run"), None)
+            if options:
+                _excerpt(write_yaml(options), "yaml")
+
+
+def _excerpt(text: str, language: str | None) -> None:
+    lines = text.splitlines()
+    st.code("\n".join(lines[:TARGET_LINES_MAX]), language=language, wrap_lines=True)
+    if len(lines) > TARGET_LINES_MAX:
+        st.caption("The Definition tab shows the rest.")
+
+
+def _target_options(console: Console, job: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the options of a target other than HTTP that differ from the protocol's defaults."""
+    kind = job["dispatch"]["type"]
+    protocols = console.client.list_protocols()["protocols"] if kind != "report" else []
+    defaults = {
+        name: field.get("default", EMPTY_VALUES.get(field.get("type")))
+        for protocol in protocols
+        if protocol["name"] == kind
+        for name, field in protocol["schema"]["properties"].items()
+    }
+    return _without_defaults(job["dispatch"].get(kind) or {}, defaults)
+
+
+@cache
+def _job_defaults() -> dict[str, Any]:
+    """Return the values that a job has for the fields that its document leaves out."""
+    spec, _ = parse_job({"name": "any", "schedule": "@daily", "webhook": {"url": "http://any"}})
+    document = job_document(unsaved_job(spec))
+    del document["webhook"]["url"]
+    return {name: value for name, value in document.items() if name not in ALWAYS_SHOWN_FIELDS}
+
+
+def _without_defaults(document: Mapping[str, Any], defaults: Mapping[str, Any]) -> dict[str, Any]:
+    short = {}
+    for name, value in document.items():
+        default = defaults.get(name)
+        if value != default:
+            is_nested = isinstance(value, dict) and isinstance(default, dict)
+            short[name] = _without_defaults(value, defaults[name]) if is_nested else value
+    return short

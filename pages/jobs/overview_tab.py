@@ -1,0 +1,183 @@
+"""The job page's Overview tab: what the job runs, when, how its runs went and who is alerted."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from http import HTTPStatus
+from typing import TYPE_CHECKING, Final
+
+import streamlit as st
+
+from analytics.charts.units import milliseconds
+from app.client.errors import ApiError
+from app.console.session import Console
+from app.console.widgets.comments import comments
+from app.console.widgets.format import (
+    ago,
+    cause,
+    clock,
+    counted,
+    localize_timestamps,
+    percent,
+    plain,
+    status_badge,
+)
+from app.console.widgets.layout import card
+from app.console.widgets.started_by import started_by
+from app.features.executions.output import error_line
+from pages.jobs.definition import protocol_of, target_card
+from pages.jobs.dependencies import dependency_links
+from pages.jobs.duration_chart import SELECTION, duration_chart
+from pages.jobs.heartbeat_instructions import heartbeat_instructions
+from pages.jobs.placement import show_placement
+from pages.jobs.prerequisites import missing_prerequisite, show_prerequisite
+from pages.jobs.runs_tab import follow_runs, latest_runs
+from pages.triggers.job_trigger import new_trigger_button
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
+NEXT_RUNS: Final = 5
+FAILED: Final = ["failed", "unknown"]
+
+
+def overview_tab(console: Console, job: types.Job) -> None:
+    """Show the summary of a job, its triggers and its comments."""
+    missing = None if job["last_status"] == "success" else missing_prerequisite(console, job)
+    if missing:
+        show_prerequisite(missing)
+    if job.get("ping"):
+        heartbeat_instructions(console, job)
+    _summary(console, job, can_run=not missing)
+    left, right = st.columns([2, 1])
+    with left:
+        comments(console, f"job/{job['id']}", job["namespace"])
+    with right, card("Triggers and dependencies", key="job_related"):
+        dependency_links(console, job)
+        show_placement(console, job)
+        if protocol_of(job) == "heartbeat":
+            st.caption("Triggers cannot start a heartbeat monitor.")
+        else:
+            started_by(console, job)
+            new_trigger_button(console, job)
+
+
+@st.fragment(key="job_summary")
+def _summary(console: Console, job: types.Job, *, can_run: bool) -> None:
+    """Show the cards that change with each run. Those that query the history are drawn last."""
+    left, right = st.columns([2, 1])
+    with left:
+        target_card(console, job)
+    with right:
+        _next_run(console, job, can_run=can_run)
+        _alerts(console, job)
+    with left:
+        if console.may("execution:read", job["namespace"]):
+            page = latest_runs(console, job)
+            _last_error(console, job, page)
+            _recent_runs(console, job, page["executions"])
+            _metrics(console, job)
+    follow_runs(job)
+
+
+def _now() -> datetime:
+    return datetime.now(UTC)  # noqa: TID251  # only for display, as in "2 min ago"
+
+
+def _next_run(console: Console, job: types.Job, *, can_run: bool) -> None:
+    zone = console.zone_of(job)
+    with card("Next run", console.times_of(job), key="job_next"):
+        if not can_run:
+            st.markdown("None until the job can run.")
+            return
+        schedule = console.client.jobs.next_fires(job["id"], count=NEXT_RUNS)
+        if not schedule["enabled"]:
+            st.markdown("None: the job is disabled.")
+        elif not schedule["next"]:
+            st.markdown("No run is scheduled.")
+        for position, fire in enumerate(schedule["next"]):
+            start = fire.get("start") or fire["utc"]
+            if not schedule["enabled"]:
+                st.caption(f"{clock(start, zone)}, if enabled")
+            elif held := fire.get("held"):
+                st.caption(f"~~{clock(start, zone)}~~ {plain(localize_timestamps(held, zone))}")
+            elif position:
+                st.caption(clock(start, zone))
+            else:
+                st.markdown(f"**{clock(start, zone)}** :blue-badge[{ago(start, _now())}]")
+        if change := schedule.get("clock_change"):
+            st.caption(f":material/schedule: {plain(change['words'])}")
+
+
+def _alerts(console: Console, job: types.Job) -> None:
+    try:
+        alerted = console.client.rules.list_recipients(job=job["id"])
+    except ApiError as error:
+        if error.status != HTTPStatus.NOT_FOUND:  # older nodes do not have the route
+            raise
+        return
+    with card("Alerts", "when a run fails", key="job_alerts"):
+        for recipient in alerted["recipients"]:
+            after = recipient["after"]
+            threshold = f" :gray[after {after} failures in a row]" if after > 1 else ""
+            st.markdown(f":material/notifications: {plain(recipient['channel'])}{threshold}")
+        if alerted["hidden"]:
+            st.markdown(f"{counted(alerted['hidden'], 'channel')} that you may not view")
+        elif not alerted["recipients"]:
+            st.markdown(":orange[:material/notifications_off:] Nobody is alerted.")
+        if console.may("channel:read"):
+            console.link("Manage alerts", "notifications")
+
+
+def _last_error(console: Console, job: types.Job, page: types.Executions) -> None:
+    """Show the latest failure, if it is among the recent runs or no run has succeeded since."""
+    runs = page["executions"]
+    failures = [run for run in runs if run["status"] in FAILED]
+    if not failures and page["total"] > len(runs) and not _has_success(runs):
+        failures = latest_runs(console, job, FAILED, limit=1)["executions"]
+    if not failures:
+        return
+    run, zone = failures[0], console.zone_of(job)
+    ended = run["completed_at"] or run["scheduled_time"]
+    has_recovered = run in runs and _has_success(runs[: runs.index(run)])
+    with card("Last error", f"{clock(ended, zone)} · {ago(ended, _now())}", key="job_error"):
+        badge = (
+            ":green-badge[a later run succeeded]" if has_recovered else status_badge(run["status"])
+        )
+        st.markdown(f"{plain(cause(run, zone))} &nbsp; {badge}")
+        if line := error_line(run["response"], run["request"]["method"] if run["request"] else ""):
+            st.code(line, language=None, wrap_lines=True)
+        console.link("Open the failed run", "execution", id=run["id"])
+
+
+def _has_success(runs: list[types.Execution]) -> bool:
+    return any(run["status"] == "success" for run in runs)
+
+
+def _recent_runs(console: Console, job: types.Job, runs: list[types.Execution]) -> None:
+    if not runs:
+        with card("Recent runs", key="job_recent"):
+            st.caption("This job has not run yet.")
+        return
+    zone = console.zone_of(job)
+    span = f"{counted(len(runs), 'run')} since {clock(runs[-1]['scheduled_time'], zone)}"
+    failed = sum(run["status"] == "failed" for run in runs)
+    with card("Recent runs", f"{span} · click a bar to open its run", key="job_recent"):
+        event = st.vega_lite_chart(
+            duration_chart(runs, zone),
+            key=f"job_bars_{job['id']}",
+            width="stretch",
+            on_select="rerun",
+            alt=f"The durations of {span}, of which {failed} failed. The Runs tab lists them.",
+        )
+    if selected := event["selection"].get(SELECTION):
+        console.go("execution", id=selected[0]["id"])
+
+
+def _metrics(console: Console, job: types.Job) -> None:
+    stats = console.client.jobs.stats(job["id"], window="24h")
+    row = st.columns(4)
+    row[0].metric("Runs, 24 h", stats["runs"], border=True)
+    row[1].metric("Success rate", percent(stats["success_rate"]), border=True)
+    row[2].metric("Duration p95", milliseconds(stats["duration_ms"]["p95"]), border=True)
+    row[3].metric("Lateness p95", milliseconds(stats["lateness_ms"]["p95"]), border=True)
