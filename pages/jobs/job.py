@@ -3,11 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
 import streamlit as st
-from streamlit.errors import StreamlitAPIException
 
 from app.console.page import Page
 from app.console.session import Console
@@ -56,6 +54,8 @@ def render(console: Console) -> None:
     if not identity:
         empty_state("No job chosen", "Open one from the Jobs page.", key="job")
         return
+    if renamed := FORMER_TABS.get(st.query_params.get(TAB_KEY, "")):
+        console.go("job", **{**st.query_params.to_dict(), TAB_KEY: renamed})
     job = console.client.jobs.read(identity)
     schedule_text = console.client.jobs.next_fires(job["id"], count=1)["words"]
     dialect = "" if job["dialect"] == "debian" else f" ({job['dialect']})"
@@ -92,10 +92,6 @@ def _last_change(console: Console, job: types.Job) -> None:
 
 
 def _tabs(console: Console, job: types.Job) -> None:
-    if renamed := FORMER_TABS.get(st.query_params.get(TAB_KEY, "")):
-        # Streamlit refuses this once the tabs exist, as after the browser's Back button.
-        with suppress(StreamlitAPIException):
-            st.query_params[TAB_KEY] = renamed
     tabs = st.tabs(list(TABS), key=TAB_KEY, bind="query-params")
     for tab, draw in zip(tabs, TABS.values(), strict=True):
         if tab.open:  # only fetch and draw the open tab

@@ -162,13 +162,9 @@ def _filters(console: Console) -> tuple[dict[str, Any], str]:
 def _linked_namespace() -> str:
     """Return the namespace that the URL restricts this list to, with a button to remove it."""
     namespace = st.query_params.get(NAMESPACE_PARAM, "")
-    if namespace:
-        st.button(
-            f"Namespace: {plain(namespace)}",
-            icon=":material/close:",
-            on_click=st.query_params.pop,
-            args=(NAMESPACE_PARAM, None),
-        )
+    if namespace and st.button(f"Namespace: {plain(namespace)}", icon=":material/close:"):
+        del st.query_params[NAMESPACE_PARAM]
+        st.rerun()
     return namespace
 
 

@@ -62,7 +62,7 @@ def test_responses_with_fewer_fields_are_shown(url: str, given: tuple[str, ...],
     ("page", "params"),
     [
         ("jobs.jobs", {}),
-        ("jobs.job", {"id": "default/a", "job_tab": "Why"}),
+        ("jobs.job", {"id": "default/a", "job_tab": "Troubleshoot"}),
     ],
 )
 def test_pages_render(url: str, page: str, params: dict[str, str]) -> None:

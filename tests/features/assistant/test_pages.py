@@ -108,7 +108,7 @@ def test_repair_is_planned_but_not_applied_automatically(
         door.begin(run["id"])
         door.finish(run["id"], outcome)
     assert door.history.wait_for(door.store.index, 60)
-    at = module_pages.open("jobs.job", id=job_id, job_tab="Repairs")
+    at = module_pages.open("jobs.job", id=job_id, job_tab="Troubleshoot")
     assert "would have saved 4 of 4" in markdown(at)
     press(at, "Preview fix")
     assert "Update job" in [button.label for button in at.button]

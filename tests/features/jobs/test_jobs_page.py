@@ -174,10 +174,10 @@ def test_why_tab_accepts_every_displayed_time_format_and_rejects_others(node: Pa
     job = node.create_job("why")["id"]
     formats = ["2026-11-25 14:30", "2026-11-25 14:30:00 UTC", "Wed 25 Nov 2026, 14:30", AT]
     for params in ({}, *({"why_at": written} for written in formats)):
-        assert_rendered(node.pages.open("jobs.job", id=job, job_tab="Why", **params))
+        assert_rendered(node.pages.open("jobs.job", id=job, job_tab="Troubleshoot", **params))
     fires = node.client.jobs.next_fires(job) | {"past": [AT]}  # a new job has none
     with node.overriding("GET", f"jobs/{job}/next", answer(fires)):
-        app = node.pages.open("jobs.job", id=job, job_tab="Why", why_at="at noon")
+        app = node.pages.open("jobs.job", id=job, job_tab="Troubleshoot", why_at="at noon")
     assert "is not a time" in texts(app)
     assert app.selectbox(key="why_at").options[-1] == "2026-11-25 14:30:00"
     times = [sent.query_params.get("at") for sent in node.requests("GET", f"jobs/{job}/why")]
@@ -238,8 +238,8 @@ def test_definition_leaves_out_default_values(node: PageNode, target: dict[str, 
 
 
 def test_former_tab_name_opens_the_tab_that_replaced_it(node: PageNode) -> None:
-    app = node.pages.open("jobs.job", id=node.create_job("former")["id"], job_tab="History")
-    assert "Start a backfill" in buttons(app)
+    node.pages.open("jobs.job", id="job_1", job_tab="Why", why_at=AT)
+    assert node.pages.went[-1] == ("job", {"id": "job_1", "job_tab": "Troubleshoot", "why_at": AT})
 
 
 def test_pauses_and_backfills_are_filtered_by_namespace(node: PageNode) -> None:
