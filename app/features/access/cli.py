@@ -8,7 +8,7 @@ import typer
 
 from app.cli.logins import save_session
 from app.cli.output import Output, OutputOption, columns_of, show, write
-from app.cli.session import REFUSED, connected
+from app.cli.session import REFUSED, connected, refuse
 from app.features.access.login_cli import read_password
 
 if TYPE_CHECKING:
@@ -77,6 +77,9 @@ def password(
         is_own = user in (None, name)
         old = read_password("Old password") if is_own else ""
         new = read_password("New password", is_new=True)
+        if not new:  # only from a pipe, because the prompt repeats until something is typed
+            lines = "the old password on the first line and the new one on the second"
+            refuse(f"no new password: standard input must contain {lines if is_own else 'it'}")
         session = client.users.set_password(user or name, {"password": new, "old_password": old})
         if session["token"]:
             save_session(client.url, session)

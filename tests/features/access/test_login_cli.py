@@ -78,3 +78,17 @@ def test_owners_are_listed_and_transferred(run):
     assert run(*root, "owner", "transfer", "trigger/web/push", "--to", "ann").exit_code == 1
     assert run(*root, "owner", "transfer", "--from", "root", "--to", "bob").exit_code == 0
     assert "trigger/web/push" in run(*root, "owner", "list", "--owner", "bob").output
+
+
+def test_a_missing_piped_password_names_the_expected_lines(run: Run) -> None:
+    root = ("--api-key", ADMIN)
+    assert run(*root, "apply", "-f", "-", stdin="{kind: user, name: ann}").exit_code == 0
+    empty = run(*root, "access", "password", "ann", stdin="")
+    assert (empty.exit_code, "no new password" in empty.stderr) == (1, True)
+    assert run(*root, "access", "password", "ann", stdin=f"{PASSWORD}\n").exit_code == 0
+    assert run("login", "--user", "ann", stdin=f"{PASSWORD}\n").exit_code == 0
+    one_line = run("access", "password", stdin="five other plain words here\n")
+    assert one_line.exit_code == 1
+    assert "the old password on the first line" in one_line.stderr
+    both = run("access", "password", stdin=f"{PASSWORD}\nfive other plain words here\n")
+    assert both.exit_code == 0
