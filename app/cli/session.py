@@ -144,6 +144,8 @@ def remedy(reason: str) -> str:
         return "set CHRONOS_CA_FILE to the file of the authority that issued its certificate"
     if "certificate required" in reason.lower().replace("_", " "):
         return "set CHRONOS_CLIENT_CERT and CHRONOS_CLIENT_KEY to the files of your certificate"
+    if "disconnected without sending a response" in reason:
+        return "if the node uses TLS, its URL must start with https://; otherwise, check its log"
     return "start a node, or set CHRONOS_URL to the address that a running node prints"
 
 

@@ -5,6 +5,8 @@ from __future__ import annotations
 import json
 import shlex
 import socket
+import socketserver
+import threading
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -419,6 +421,20 @@ def test_unreachable_server_gives_exit_code_3() -> None:
     for url in (f"http://127.0.0.1:{port}", "nonsense", "http://"):
         result = CliRunner().invoke(app, ["--url", url, "job", "list"])
         assert result.exit_code == 3, (url, result.output)
+
+
+def test_a_connection_closed_without_a_response_suggests_https() -> None:
+    class CloseLikeTlsServer(socketserver.BaseRequestHandler):
+        def handle(self) -> None:
+            self.request.recv(65536)
+
+    with socketserver.TCPServer(("127.0.0.1", 0), CloseLikeTlsServer) as listener:
+        threading.Thread(target=listener.serve_forever, args=(0.01,), daemon=True).start()
+        url = f"http://127.0.0.1:{listener.server_address[1]}"
+        result = CliRunner().invoke(app, ["--url", url, "job", "list"])
+        listener.shutdown()
+    assert result.exit_code == 3
+    assert "must start with https://" in result.stderr
 
 
 def test_events_are_listed_oldest_first_and_followed_until_interrupted(
