@@ -9,6 +9,7 @@ import typer
 
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import connected, refuse
+from app.client.errors import ApiError
 
 COLUMNS: Final = ("kind", "title", "detail", "id")
 
@@ -62,7 +63,15 @@ def manual(
         text = file.read_text(encoding="utf-8")
     else:
         with connected(context) as client:
-            text = client.read_manual(quote(name))["text"]
+            try:
+                text = client.read_manual(quote(name))["text"]
+            except ApiError as error:
+                if error.code != "NOT_FOUND":
+                    raise
+                refuse(
+                    f"the manual has no page named {name!r}; "
+                    "to find one, run: chronosctl search kind:manual WORDS"
+                )
     if anchor and not (text := section_text(text, anchor)):
         refuse(f"the page {name} has no section {anchor}; leave out #{anchor} to read all of it")
     write(text)

@@ -1,0 +1,12 @@
+"""Tests for `chronosctl docs`."""
+
+from __future__ import annotations
+
+from tests.kit.fixtures.cli import Run
+
+
+def test_unknown_page_suggests_a_search_of_the_manual(run: Run) -> None:
+    result = run("docs", "change password")
+    assert (result.exit_code, result.stdout) == (1, "")
+    assert "no page named 'change password'" in result.stderr
+    assert "chronosctl search kind:manual" in result.stderr
