@@ -106,7 +106,7 @@ def add_status(
         with connected(context) as client:
             if not name:
                 states = client.request("GET", f"/api/v1/{plural}/-/status")[plural]
-                show(states, output, rows(states, columns))
+                show(states, output, rows(states, columns, whole=["fault"]))
                 return
             state = client.request("GET", f"/api/v1/{plural}/{name}/-/status")
         shown = {key: value for key, value in state.items() if key not in _DUPLICATE_FIELDS}
