@@ -31,14 +31,16 @@ class DemoJob:
         fact: the pattern planted in the job's history, or `noise` if there is none.
         window: how long after a fire time the job may start, as a duration such as `45m`.
         description: the job's description. A note that the history is synthetic is added to it.
+        attempts: the most attempts that a run makes.
     """
 
     name: str
     schedule: str
     duration_s: float
     fact: str
-    description: str
+    description: str = ""
     window: str = "0s"
+    attempts: int = 1
 
 
 BEST_HOUR: Final = DemoJob(
@@ -141,3 +143,39 @@ NOISE: Final = tuple(
 JOBS: Final = (BEST_HOUR, *HERD, DRIFT, CAUSE, DEPENDENT, WEEKEND, *NOISE)
 SYNTHETIC: Final = "SYNTHETIC history of the demo, made by a seeded generator; it never ran. "
 """Prefix of every demo job's description."""
+
+# The remaining jobs belong only to the demo company, which describes them in its own data file.
+
+FAILING_HOUR: Final = DemoJob(
+    name="price-feed", schedule="40 */2 * * *", duration_s=25.0, fact="failing-hour"
+)
+FAILING_HOUR_AT: Final = 18
+FAILING_HOUR_SHARE: Final = 0.4
+
+SLOW_HOUR: Final = DemoJob(
+    name="fraud-scoring", schedule="30 * * * *", duration_s=50.0, fact="slow-hour"
+)
+SLOW_HOUR_AT: Final = 9
+SLOW_HOUR_FACTOR: Final = 4.0
+
+TRANSIENT: Final = DemoJob(
+    name="parcel-tracking", schedule="45 * * * *", duration_s=9.0, fact="transient", attempts=2
+)
+TRANSIENT_SHARE: Final = 0.12
+"""Fraction of first attempts that fail."""
+TRANSIENT_RECOVERY: Final = 0.7
+"""Fraction of second attempts that succeed."""
+
+PERMANENT: Final = DemoJob(
+    name="address-check", schedule="55 * * * *", duration_s=7.0, fact="permanent", attempts=5
+)
+PERMANENT_SHARE: Final = 0.04
+"""Fraction of runs in which every attempt fails."""
+
+COMMANDS: Final = (
+    DemoJob(name="database-backup", schedule="10 3 * * *", duration_s=840.0, fact="noise"),
+    DemoJob(name="warehouse-vacuum", schedule="30 4 * * *", duration_s=280.0, fact="noise"),
+)
+"""Jobs that are commands rather than HTTP requests. Their generated runs never fail."""
+
+COMPANY_JOBS: Final = (*JOBS, FAILING_HOUR, SLOW_HOUR, TRANSIENT, PERMANENT, *COMMANDS)

@@ -6,6 +6,7 @@ own random stream.
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Final
 
 import numpy as np
@@ -35,36 +36,73 @@ def synthetic_history(end_us: Instant, days: int = facts.DAYS) -> list[FinishedR
         end_us: midnight UTC after the last day of the history.
         days: how many of the last days to return. This does not move day 0.
     """
-    first_day = end_us // DAY_US - facts.DAYS
+    namespaces = {job.name: facts.NAMESPACE for job in facts.JOBS}
+    return _history(namespaces, end_us // DAY_US - facts.DAYS, days)
+
+
+def company_history(
+    namespaces: Mapping[str, str], until_us: Instant, days: int = facts.DAYS
+) -> list[FinishedRun]:
+    """Generate the demo company's runs that ended by `until_us`, ordered by fire time.
+
+    Args:
+        namespaces: the namespace of each job to generate runs for, by job name.
+        until_us: the end of the history. Its day is the last of the 90.
+        days: how many days before that day to return. This does not move day 0.
+    """
+    runs = _history(namespaces, _company_first_day(until_us), days + 1)
+    return [run for run in runs if run.completed_us <= until_us]
+
+
+def current_duration_s(job: DemoJob, now_us: Instant) -> float:
+    """Return a company job's usual duration at the end of a history that ends at `now_us`."""
+    day, minute = _fires(job)
+    median, _, _ = _planted_parameters(job, day, minute, _company_first_day(now_us))
+    return float(np.median(median[day == facts.DAYS - 1]))
+
+
+def _company_first_day(until_us: Instant) -> int:
+    return until_us // DAY_US + 1 - facts.DAYS
+
+
+def _history(namespaces: Mapping[str, str], first_day: int, days: int) -> list[FinishedRun]:
     runs = [
         run
-        for number, job in enumerate(facts.JOBS)
-        for run in _runs_of(job, number, first_day, facts.DAYS - days)
+        for number, job in enumerate(facts.COMPANY_JOBS)
+        if job.name in namespaces
+        for run in _runs_of(job, namespaces[job.name], number, first_day, facts.DAYS - days)
     ]
     runs.sort(key=lambda run: (run.scheduled_us, run.name))
     return runs
 
 
-def _runs_of(job: DemoJob, number: int, first_day: int, skipped: int) -> list[FinishedRun]:
+def _runs_of(
+    job: DemoJob, namespace: str, number: int, first_day: int, skipped: int
+) -> list[FinishedRun]:
     day, minute = _fires(job)
     random = np.random.default_rng([facts.SEED, number])
     median, lateness, failing = _planted_parameters(job, day, minute, first_day)
     duration_s = median * np.exp(facts.SPREAD * random.standard_normal(len(day)))
     late_s = lateness + random.exponential(facts.LATENESS_S, len(day))
     failed = random.random(len(day)) < failing
+    attempts = np.where(failed, job.attempts, 1)
+    if job is facts.TRANSIENT:
+        failed &= random.random(len(day)) >= facts.TRANSIENT_RECOVERY
+    success_code = 0 if job in facts.COMMANDS else 200
     scheduled = ((first_day + day) * _MINUTES_A_DAY + minute) * MINUTE_US
     started = scheduled + np.asarray(late_s * 1e6, dtype=np.int64)
     completed = started + np.asarray(duration_s * 1e6, dtype=np.int64)
     errors = _error_messages(job, failing)
     return [
         FinishedRun(
-            namespace=facts.NAMESPACE,
+            namespace=namespace,
             name=job.name,
             scheduled_us=int(scheduled[index]),
             started_us=int(started[index]),
             completed_us=int(completed[index]),
             status=Status.FAILED if failed[index] else Status.SUCCESS,
-            status_code=_status_code(errors[index]) if failed[index] else 200,
+            attempts=int(attempts[index]),
+            status_code=_status_code(errors[index]) if failed[index] else success_code,
             error=errors[index] if failed[index] else "",
         )
         for index in np.flatnonzero(day >= skipped)
@@ -114,6 +152,16 @@ def _planted_parameters(
         failing[_in_outage(day, minute)] = 1.0
     elif job is facts.WEEKEND:
         median[_is_weekend(first_day + day)] *= facts.WEEKEND_FACTOR
+    elif job is facts.FAILING_HOUR:
+        failing[hour == facts.FAILING_HOUR_AT] = facts.FAILING_HOUR_SHARE
+    elif job is facts.SLOW_HOUR:
+        median[hour == facts.SLOW_HOUR_AT] *= facts.SLOW_HOUR_FACTOR
+    elif job is facts.TRANSIENT:
+        failing[:] = facts.TRANSIENT_SHARE
+    elif job is facts.PERMANENT:
+        failing[:] = facts.PERMANENT_SHARE
+    elif job in facts.COMMANDS:
+        failing[:] = 0.0
     return median, lateness, failing
 
 

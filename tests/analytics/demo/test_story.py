@@ -137,11 +137,11 @@ def test_noise_jobs_have_no_pattern(runs: pd.DataFrame) -> None:
 
 
 def test_manual_page_lists_every_demo_job_and_fact() -> None:
-    names = Counter(job.name for job in facts.JOBS)
+    names = Counter(job.name for job in facts.COMPANY_JOBS)
     assert set(names.values()) == {1}
     text = PAGE.read_text(encoding="utf-8")
     documented = set(re.findall(r"`([a-z]+-[a-z]+)`", text))
-    assert {job.name for job in facts.JOBS} <= documented
+    assert set(names) <= documented
     for number in (
         facts.SEED,
         f"{facts.DAYS} days",
