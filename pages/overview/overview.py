@@ -17,6 +17,7 @@ from app.console.widgets.format import ago, clock, counted, percent, plain
 from app.console.widgets.layout import card, first_job, header, unreachable
 from pages.overview import charts
 from pages.overview.attention import needs_attention
+from pages.overview.demo_banner import demo_banner
 from pages.overview.gantt import frame_of, gantt
 
 if TYPE_CHECKING:
@@ -69,6 +70,7 @@ def render(console: Console) -> None:
             "New job", type="primary", icon=":material/add:", shortcut="N"
         ):
             console.go("editor")
+    demo_banner(console)
     _live(console, window or DEFAULT_WINDOW)
 
 

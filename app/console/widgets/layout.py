@@ -13,7 +13,6 @@ from app.client.errors import ApiError, Unreachable
 from app.console.session import Console, with_manual_link
 from app.console.widgets.format import manual_link, plain
 
-DEMO_HISTORY: Final = "90d"
 TALL_PX: Final = 480
 """Default height of a tall container, used unless the stylesheet overrides it."""
 
@@ -77,12 +76,12 @@ def first_job(console: Console) -> None:
     with bring, _getting_started_card("Import your crontab", caption, key="bring"):
         if st.button("Import a crontab", icon=":material/terminal:"):
             console.go("import_wizard")
-    caption = "Real jobs that call this node's echo endpoint, with 90 days of synthetic history."
+    caption = "A fictional company with 90 days of synthetic history. One step removes it again."
     with explore, _getting_started_card("Explore the demo", caption, key="look"):
-        if st.button("Load the demo workspace", icon=":material/science:"):
-            with st.spinner("Loading jobs and 90 days of history"):
-                load = partial(console.client.demo.load, history=DEMO_HISTORY)
-                loaded = console.attempt(load, "Demo workspace loaded")
+        if st.button("Load the demo", icon=":material/science:"):
+            with st.spinner("Loading the demo company and its history"):
+                load = partial(console.client.demo.load, company=True)
+                loaded = console.attempt(load, "Demo loaded")
             if loaded is not None:
                 st.rerun()
 

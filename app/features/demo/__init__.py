@@ -1,9 +1,12 @@
-"""Demo jobs and history, and the echo target that they call."""
+"""Demo jobs and history, the demo company, and the echo target that they call."""
 
 from app.feature import Command, Feature, Heading, Routes
 
 FEATURE = Feature(
-    requires=("imports",),
+    requires=(
+        *("backfills", "calendars", "heartbeats", "imports", "notifications", "pauses"),
+        *("sql", "templates", "triggers", "workflows"),
+    ),
     routes=(
         Routes("api:router", under=("/api/v1/demo",)),
         Routes("echo_api:router", under=("/echo",)),

@@ -1,4 +1,4 @@
-"""Demo routes: sample jobs that call this node's echo endpoint, and synthetic history."""
+"""Routes that load and remove the demo: example jobs, or a whole fictional company."""
 
 from __future__ import annotations
 
@@ -16,15 +16,15 @@ from app.api.envelope import errors
 from app.api.problems import Refusal, Reply, answer, invalid
 from app.api.routing import ApiRouter, needs
 from app.config.load import HttpServerSettings, split_address
-from app.features.imports.history_schemas import DemoCleared, DemoHistory, DemoLoaded
-from app.features.imports.writes import ImportWrites
+from app.features.demo.history import import_history
+from app.features.demo.ownership import TAGS, demo_job, is_demo_job
+from app.features.demo.removal import remove_demo
+from app.features.demo.schemas import DemoCleared, DemoLoaded
 from app.formats.document import parse
 from engine.core.clock import DAY_US
 from engine.core.durations import parse_duration
 from engine.core.errors import Problem
-from engine.core.ids import sub_request_id
 from engine.model.jobs.job import Document
-from engine.model.jobs.job_references import deletion_order
 
 if TYPE_CHECKING:
     from app.node.services import Services
@@ -32,12 +32,10 @@ if TYPE_CHECKING:
 router = ApiRouter(prefix="/api/v1/demo", needs="job:create", tags=["demo"])
 
 NAMESPACE: Final = facts.NAMESPACE
-BATCH: Final = 4_000
-LABEL: Final = ("chronos-demo", "true")
 JOBS: Final = Path(__file__).parents[3] / "data" / "demo" / "jobs.yaml"
 
 
-@router.post("", status_code=201, responses=errors(400, 409, 503))
+@router.post("", status_code=201, responses=errors(400, 403, 409, 503))
 async def load_demo(
     request: Request,
     key: Key,
@@ -45,11 +43,28 @@ async def load_demo(
         str | None,
         Query(description="Also load this much synthetic history, from 1d to 90d."),
     ] = None,
+    company: Annotated[
+        bool,
+        Query(
+            description=(
+                "Instead of the example jobs, load a fictional company that uses every main "
+                "feature. Its history covers 90 days unless `history` is given."
+            )
+        ),
+    ] = False,
 ) -> Reply[DemoLoaded]:
-    """Create the demo jobs that do not exist yet, in the namespace `demo`."""
-    services = services_of(request)
+    """Create the demo jobs that do not exist yet, in the namespace `demo`.
+
+    With `company`, create the missing jobs and resources of the demo company, in three namespaces
+    of its own.
+    """
+    services, actor = services_of(request), actor_of(request)
     days = _parse_history_days(history) if history is not None else 0
     base_url = _own_url(services.config.server.http)
+    if company:
+        from app.features.demo.company_loader import CompanyLoader
+
+        return answer(await CompanyLoader(request, key, base_url).load(days or facts.DAYS), 201)
     job_documents = demo_jobs(base_url)
     if days:
         job_documents += history_jobs(base_url)
@@ -58,46 +73,23 @@ async def load_demo(
         job for job in job_documents if services.view.job(f"{NAMESPACE}/{job['name']}") is None
     ]
     if missing:
-        await services.gate.jobs.create(missing, actor=actor_of(request), request_id=key)
+        await services.gate.jobs.create(missing, actor=actor, request_id=key)
     loaded: DemoLoaded = {"created": len(missing), "namespace": NAMESPACE, "history": None}
     if days:
-        loaded["history"] = await _load_history(services, days, actor_of(request), key)
+        job = demo_job(services, f"{NAMESPACE}/{facts.BEST_HOUR.name}")
+        runs = await run_in_threadpool(synthetic_history, job.created_at // DAY_US * DAY_US, days)
+        loaded["history"] = await import_history(services, job, runs, days, actor, key)
     return answer(loaded, 201)
 
 
-@router.delete("", responses=errors(503))
+@router.delete("", responses=errors(403, 409, 503))
 @needs("job:delete")
 async def clear_demo(request: Request, key: Key) -> Reply[DemoCleared]:
-    """Delete the jobs that have the demo tag. Other jobs and all history are kept."""
-    services = services_of(request)
-    label, value = LABEL
-    jobs = [job for job in services.view.jobs() if job.spec.tags.get(label) == value]
-    for job in deletion_order(jobs):
-        await services.gate.jobs.delete(
-            job.id, actor=actor_of(request), request_id=sub_request_id(key, job.id)
-        )
-    return answer({"deleted": len(jobs), "history": "stays"})
+    """Delete the jobs that have the demo tag, and the resources of the demo company.
 
-
-async def _load_history(services: Services, days: int, actor: str, key: str) -> DemoHistory:
-    """Import synthetic history that ends before the demo jobs were created.
-
-    Existing runs are left unchanged. The import's label and end time are derived from a demo job,
-    so a repeated or resumed load produces the same runs, while a demo that was cleared and reloaded
-    gets new ones.
+    Other jobs and resources, and all history, are kept.
     """
-    job = services.view.job(f"{NAMESPACE}/{facts.BEST_HOUR.name}")
-    if job is None:
-        raise Refusal("CONFLICT", "the demo was cleared while it was loading; load it again")
-    label = f"demo-{job.id[-8:]}"
-    runs = await run_in_threadpool(synthetic_history, job.created_at // DAY_US * DAY_US, days)
-    imported = 0
-    for start in range(0, len(runs), BATCH):
-        done = await services.gate.writer(ImportWrites).take(
-            label, runs[start : start + BATCH], actor=actor, request_id=sub_request_id(key, start)
-        )
-        imported += done.imported
-    return {"label": label, "days": days, "executions": len(runs), "imported": imported}
+    return answer(await remove_demo(services_of(request), actor_of(request), key))
 
 
 def _parse_history_days(text: str) -> int:
@@ -113,11 +105,10 @@ def _parse_history_days(text: str) -> int:
 
 def _reject_name_conflicts(services: Services) -> None:
     """Refuse to load synthetic history if a user's own job has the name of a demo job."""
-    label, value = LABEL
-    for demo_job in facts.JOBS:
-        job = services.view.job(f"{NAMESPACE}/{demo_job.name}")
-        if job is not None and job.spec.tags.get(label) != value:
-            name = f"{NAMESPACE}/{demo_job.name}"
+    for planted in facts.JOBS:
+        job = services.view.job(f"{NAMESPACE}/{planted.name}")
+        if job is not None and not is_demo_job(job):
+            name = f"{NAMESPACE}/{planted.name}"
             problem = Problem(
                 "history",
                 f"the demo needs the name {name}, which your own job has",
@@ -137,7 +128,7 @@ def history_jobs(base_url: str) -> list[Document]:
             "window": job.window,
             "window_start": "fixed",
             "webhook": {"url": f"{base_url}/echo"},
-            "tags": {LABEL[0]: LABEL[1], "synthetic": "true", "fact": job.fact},
+            "tags": {**TAGS, "synthetic": "true", "fact": job.fact},
             "enabled": False,
         }
         for job in facts.JOBS

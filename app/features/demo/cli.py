@@ -1,4 +1,4 @@
-"""The `chronosctl demo` commands, which load and remove example jobs."""
+"""The `chronosctl demo` commands, which load and remove the demo."""
 
 from __future__ import annotations
 
@@ -11,24 +11,38 @@ from app.cli.session import connected
 
 HISTORY_TIMEOUT_S: Final = 120.0
 
-demo = typer.Typer(help="Load or remove example jobs for exploring Chronos.", no_args_is_help=True)
+demo = typer.Typer(help="Load or remove a demo for exploring Chronos.", no_args_is_help=True)
 
 
 @demo.command()
 def load(
     context: typer.Context,
+    company: Annotated[
+        bool,
+        typer.Option(
+            "--company",
+            help="Load a fictional company that uses every main feature, with its history.",
+        ),
+    ] = False,
     history: Annotated[
         bool,
         typer.Option("--history", help="Also import a synthetic run history covering --days days."),
     ] = False,
     days: Annotated[
-        int, typer.Option(min=1, max=90, help="With --history, the number of days to generate.")
+        int,
+        typer.Option(
+            min=1, max=90, help="With --company or --history, the number of days to generate."
+        ),
     ] = 90,
 ) -> None:
-    """Create the example jobs in the namespace `demo`."""
+    """Create example jobs in the namespace `demo`, or with --company a fictional company."""
+    length = f"{days}d" if history or company else None
     with connected(context, patience_s=HISTORY_TIMEOUT_S) as client:
-        data = client.demo.load(history=f"{days}d" if history else None)
-    write(f"{data['created']} jobs created in namespace {data['namespace']}")
+        data = client.demo.load(history=length, company=company or None)
+    if namespaces := data.get("namespaces"):
+        write(f"{data['created']} jobs created in the namespaces {', '.join(namespaces)}")
+    else:
+        write(f"{data['created']} jobs created in namespace {data['namespace']}")
     if past := data["history"]:
         counts = f"{past['imported']} of {past['executions']} synthetic executions"
         write(f"{counts} of {past['days']} days imported under the label {past['label']}")
@@ -36,7 +50,11 @@ def load(
 
 @demo.command()
 def clear(context: typer.Context) -> None:
-    """Delete only the example jobs. Their run history is retained."""
-    with connected(context) as client:
+    """Delete only the demo's jobs and resources. Their run history is retained."""
+    with connected(context, patience_s=HISTORY_TIMEOUT_S) as client:
         data = client.demo.clear()
     write(f"{data['deleted']} jobs deleted; their history stays")
+    if "resources" in data:
+        write(f"{data['resources']} other resources deleted")
+    for name in data.get("in_use", ()):
+        write(f"{name} was not deleted, because one of your own jobs or resources uses it")

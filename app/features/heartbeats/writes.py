@@ -69,8 +69,9 @@ class PingWrites:
         exit_status: int = 0,
         text: str = "",
         source: str = "",
+        at_us: int | None = None,
     ) -> None:
-        """Record a heartbeat ping, and return once the cluster has committed it.
+        """Record a ping that arrived at `at_us` or now, and return once it is committed.
 
         Raises:
             Refused: a node does not support pings yet.
@@ -80,7 +81,7 @@ class PingWrites:
             job_id=job.id,
             execution_id=requested_execution_id(job.id, new_request_id()),
             signal=signal,
-            at_us=self._clock.now_us(),
+            at_us=self._clock.now_us() if at_us is None else at_us,
             run=run,
             exit_status=exit_status,
             text=text,

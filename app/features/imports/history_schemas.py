@@ -1,4 +1,4 @@
-"""API models for importing past runs and loading demo data."""
+"""API models for importing past runs."""
 
 from __future__ import annotations
 
@@ -58,27 +58,3 @@ class HistoryImported(ResponseModel):
     duplicate_rows: list[int]
     refusals: list[RefusedRow]
     dry_run: bool
-
-
-class DemoHistory(ResponseModel):
-    """The synthetic demo history stored under `label`, and how much this request added."""
-
-    label: str
-    days: int
-    executions: int
-    imported: int
-
-
-class DemoLoaded(ResponseModel):
-    """The number of demo jobs created, and the demo history if it was requested."""
-
-    created: int
-    namespace: str
-    history: DemoHistory | None
-
-
-class DemoCleared(ResponseModel):
-    """The number of demo jobs deleted. Their run history is retained."""
-
-    deleted: int
-    history: Literal["stays"]

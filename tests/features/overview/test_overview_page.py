@@ -41,15 +41,14 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[PageNode]:
         yield node
 
 
-def test_empty_overview_offers_a_first_job_and_the_demo(
-    node: PageNode, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr("app.console.widgets.layout.DEMO_HISTORY", "1d")
+def test_empty_overview_offers_a_first_job_and_the_demo(node: PageNode) -> None:
     press(node.pages.open("overview.overview"), "Create your first job")
     press(node.pages.open("overview.overview"), "Import a crontab")
     assert node.pages.went == [("editor", {}), ("import_wizard", {})]
-    press(node.pages.open("overview.overview"), "Load the demo workspace")
-    assert node.client.jobs.list(namespace="demo").first()["total"] > 0
+    # The demo company waits for its first runs, which this node does not dispatch.
+    with node.overriding("POST", "demo", answer({"created": 0}, 201)):
+        press(node.pages.open("overview.overview"), "Load the demo")
+    assert dict(node.requests("POST", "demo")[-1].query_params) == {"company": "true"}
 
 
 def test_overview_merges_runs_on_one_axis_and_links_to_details(node: PageNode) -> None:

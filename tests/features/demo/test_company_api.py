@@ -1,0 +1,59 @@
+"""Tests that loading the demo company is refused before anything is written."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import httpx
+import pytest
+
+from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
+from tests.kit.door import Door, open_door
+
+LOAD = "/api/v1/demo?company=true&history=1d"
+JOB = {"schedule": "@daily", "webhook": {"url": "http://127.0.0.1:9/run"}}
+
+
+def contents(door: Door) -> list[Any]:
+    view = door.store.view
+    return [*view.jobs(), *view.resources(), *view.calendars(), *view.saved_queries()]
+
+
+@pytest.mark.parametrize(
+    ("path", "document", "conflict"),
+    [
+        ("jobs", {"name": "mine", "namespace": "demo-shop", **JOB}, "namespace demo-shop"),
+        ("namespaces", {"name": "demo-data"}, "namespace demo-data"),
+        ("budgets", {"name": "demo-company", "amount": 1}, "budget demo-company"),
+        ("calendars", {"name": "demo-bank-holidays"}, "calendar demo-bank-holidays"),
+        ("queries", {"name": "demo-index-rebuild", "sql": "SELECT 1"}, "query demo-index-rebuild"),
+    ],
+)
+async def test_a_users_own_name_is_neither_taken_over_nor_cleared(
+    door: Door, client: httpx.AsyncClient, path: str, document: dict[str, Any], conflict: str
+) -> None:
+    assert (await client.post(f"/api/v1/{path}", json=document)).status_code == 201
+    before = contents(door)
+    response = await client.post(LOAD)
+    assert response.status_code == 409
+    assert conflict in response.json()["error"]["message"]
+    assert (await client.delete("/api/v1/demo")).json()["data"] == {
+        "deleted": 0,
+        "history": "stays",
+    }
+    assert contents(door) == before
+
+
+async def test_a_caller_without_a_permission_is_refused(tmp_path: Path) -> None:
+    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+        role = {"name": "almost-admin", "permissions": ["*"], "denied": ["budget:create"]}
+        await client.post("/api/v1/roles", json=role, headers=bearer(ADMIN))
+        developer = await issue_key(client, "developer", ["developer"], "demo-shop")
+        almost_admin = await issue_key(client, "almost", ["almost-admin"])
+        before = contents(door)
+        for headers, missing in ((developer, "it needs"), (almost_admin, "needs budget:create")):
+            response = await client.post(LOAD, headers=headers)
+            assert response.status_code == 403
+            assert missing in response.json()["error"]["message"]
+        assert contents(door) == before

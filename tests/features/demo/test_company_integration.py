@@ -1,0 +1,144 @@
+"""Tests of the demo company on a real node with the default settings. They share one load."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import datetime, timedelta
+from typing import Any
+
+import pytest
+
+from app.console.navigation import find_pages
+from tests.kit.cluster import Node, cluster, wait_for
+from tests.kit.fixtures.pages import Pages, pages_of
+from tests.kit.page_node import assert_rendered, press, unescaped_texts
+
+pytestmark = [pytest.mark.slow, pytest.mark.analytics]
+
+ERROR_LINE = "pg_dump: error: could not write to output file: No space left on device"
+NOT_ABOUT_THE_DEMO = {"people", "import_crontab", "import_jobs", "import_history", "live"}
+"""Tabs that show users, a form, or only what happens while they are open."""
+USED_KINDS = {"bin", "subscription", "policy"}
+"""The demo has resources of these kinds, so their tabs are no longer under More."""
+TABS = {
+    entry.path: entry.render.__module__.removeprefix("pages.")
+    for entry in find_pages()
+    if not (entry.page.hidden or entry.page.with_logins or entry.path in NOT_ABOUT_THE_DEMO)
+    and (not entry.page.tab_once_used or USED_KINDS.intersection(entry.page.tab_once_used))
+}
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
+    with cluster(tmp_path_factory.mktemp("company"), 1) as nodes:
+        (node,) = nodes.nodes
+        node.request("POST", "/api/v1/demo?company=true")
+        wait_for(lambda: get(node, "findings?type=slowdown")["total"], what="the slowdown is found")
+        yield node
+
+
+@pytest.fixture
+def console(node: Node) -> Iterator[Pages]:
+    with pages_of(node.url) as pages:
+        yield pages
+
+
+def get(node: Node, path: str) -> Any:
+    return node.request("GET", f"/api/v1/{path}")
+
+
+def keys_of(block: Any) -> Iterator[str]:
+    """Yield the IDs of a page's containers, which end with their keys."""
+    for child in getattr(block, "children", {}).values():
+        if hasattr(child, "children"):
+            yield getattr(child.proto, "id", "")
+            yield from keys_of(child)
+
+
+@pytest.mark.parametrize("tab", TABS)
+def test_no_default_tab_is_empty(console: Pages, tab: str) -> None:
+    app = console.open(TABS[tab])
+    assert not app.exception
+    keys = list(keys_of(app.main))
+    assert any("-head_" in key for key in keys)
+    assert [key for key in keys if "-empty_" in key or "-first_" in key] == []
+
+
+def test_views_within_tabs_have_content(node: Node) -> None:
+    assert "demo-index-rebuild" in {query["name"] for query in get(node, "queries")["queries"]}
+    assert [job["state"] for job in get(node, "templates/instances")["instances"]] == ["upgradable"]
+    assert wait_for(lambda: get(node, "reports/written")["reports"])
+    assert len(get(node, "triggers/demo-shop/new-orders/-/events")["events"]) == 6
+    for name in ("demo-data/alerts-inbox", "demo-shop/fulfilment-api", "demo-finance/status-page"):
+        assert wait_for(lambda name=name: get(node, f"bins/{name}/-/captures")["captures"])
+
+
+def test_the_history_reaches_the_present_and_yields_recommendations(node: Node) -> None:
+    job = get(node, "jobs/demo-finance/ledger-sync")
+    (latest,) = get(node, f"jobs/{job['id']}/executions?limit=1")["executions"]
+    loaded_at, due = map(datetime.fromisoformat, (job["created_at"], latest["scheduled_time"]))
+    assert loaded_at - due < timedelta(minutes=16)
+    recommended = get(node, "recommendations")["recommendations"]
+    assert {(row["job_name"], row["part"]) for row in recommended} == {
+        *((name, "schedule") for name in ("report-build", "price-feed", "fraud-scoring")),
+        *((name, "retry") for name in ("parcel-tracking", "address-check")),
+    }
+
+
+def test_one_workflow_run_was_resumed_and_one_waits_for_approval(node: Node) -> None:
+    path = "workflows/demo-data/nightly-sales/runs"
+    runs = get(node, f"{path}?limit=100")["runs"]
+    assert sum(run["trigger"] == "backfill" for run in runs) == 30
+    (failed,) = (get(node, f"{path}/{run['id']}") for run in runs if run["status"] == "failed")
+    assert [resume["status"] for resume in failed["resumed_as"]] == ["success"]
+    (waiting,) = (run for run in runs if run["status"] == "running")
+    review = f"/api/v1/{path}/{waiting['id']}/nodes/review/approve"
+    wait_for(lambda: get(node, f"{path}/{waiting['id']}")["node_states"]["review"]["started_at"])
+    node.request("POST", review)
+    wait_for(lambda: get(node, f"{path}/{waiting['id']}")["status"] == "success")
+
+
+def test_incidents_are_open_and_resolved_but_there_is_no_alarm(node: Node) -> None:
+    expected = {
+        ("demo-data/database-backup", "failed", "open"),
+        ("demo-finance/bank-statements", "missed", "open"),
+        ("demo-finance/exchange-rates", "failed", "resolved"),
+    }
+
+    def incidents() -> set[tuple[str, str, str]]:
+        listed = get(node, "incidents")["incidents"]
+        return {(incident["jobs"][0], incident["kind"], incident["state"]) for incident in listed}
+
+    wait_for(lambda: incidents() >= expected, what="the late heartbeat is reported")
+    assert incidents() == expected
+    assert node.status()["alarms"] == []
+
+
+def test_overview_shows_the_error_and_its_tour_leads_to_the_log(console: Pages) -> None:
+    app = console.open("overview.overview")
+    assert ERROR_LINE in unescaped_texts(app)
+    assert "fictional company" in unescaped_texts(app)
+    assert len([button for button in app.button if button.label[1:3] == "\\."]) == 5
+    press(app, "1\\. See why the backup failed")
+    ((page, params),) = console.went
+    assert page == "execution"
+    run = console.open("executions.execution", **params)
+    assert_rendered(run)
+    assert ERROR_LINE in unescaped_texts(run)
+
+
+def test_removal_leaves_only_what_the_user_made_or_uses(node: Node, console: Pages) -> None:
+    """Runs last, because it removes the shared demo."""
+    mine = {"name": "mine", "schedule": "@yearly", "webhook": {"url": f"{node.url}/echo"}}
+    node.request("POST", "/api/v1/jobs", json=mine | {"calendar": "demo-bank-holidays"})
+    node.request("POST", "/api/v1/bins", json={"name": "mine", "namespace": "demo-shop"})
+    press(console.open_part("overview.demo_banner", "confirm_removal"), "Remove")
+    assert [job["name"] for job in get(node, "jobs")["jobs"]] == ["mine"]
+    kinds = {kind["name"]: kind["total"] for kind in get(node, "kinds")["kinds"] if kind["total"]}
+    assert kinds == {"bin": 1}
+    assert not any(query["name"].startswith("demo-") for query in get(node, "queries")["queries"])
+    assert get(node, "templates?q=demo-service-check")["templates"] == []
+    assert get(node, "pauses")["pauses"] == []
+    assert get(node, "incidents?state=open")["total"] == get(node, "findings")["total"] == 0
+    assert node.request("DELETE", "/api/v1/demo")["in_use"] == ["calendar demo-bank-holidays"]
+    assert "Remove the demo" not in [b.label for b in console.open("overview.overview").button]
