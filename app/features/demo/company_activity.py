@@ -21,7 +21,7 @@ from app.features.pauses.writes import PauseWrites
 from app.features.triggers.writes import EventWrites
 from app.features.workflows.resume import ResumePlanner
 from app.formats.document import parse
-from engine.core.clock import DAY_US, MINUTE_US, SECOND_US, rfc3339
+from engine.core.clock import DAY_US, SECOND_US, rfc3339
 from engine.core.errors import NotReady
 from engine.core.ids import backfill_execution_id, backfill_id, sub_request_id
 from engine.history.queries.fire_times import was_backfilled
@@ -48,9 +48,6 @@ PAYOUTS: Final = "demo-finance/supplier-payouts"
 
 NIGHTS: Final = 30
 PARALLEL_NIGHTS: Final = 10
-STATEMENTS_LATE_AFTER_US: Final = DAY_US + 30 * MINUTE_US
-"""The period of the heartbeat for bank statements, plus its grace period."""
-STATEMENTS_LATE_IN_US: Final = 2 * SECOND_US
 RUNS_TIMEOUT_US: Final = 30 * SECOND_US
 INCIDENT_TIMEOUT_US: Final = 10 * SECOND_US
 POLL_S: Final = 0.05
@@ -68,22 +65,27 @@ class CompanyActivity:
         self._base_url = base_url
 
     async def start(self, last_backup: FinishedRun) -> None:
-        """Start the first runs. `last_backup` has the times of the backup that is to fail."""
-        await self._pause_payouts()
-        await self._run_once(RATES)
-        await self._report_failed_backup(last_backup)
-        await self._report_old_statements()
-        await self._send_orders()
-        await self._backfill_workflow()
-
-    async def finish(self) -> None:
-        """Wait for the first runs, fix two of their failures, and generate the weekly report.
+        """Cause the company's failures. `last_backup` has the times of the backup that is to fail.
 
         Raises:
-            NotReady: the runs did not finish in time.
+            NotReady: the workflow's runs did not finish in time.
+        """
+        await self._pause_payouts()
+        await self._report_failed_backup(last_backup)
+        await self._report_old_statements()
+        await self._backfill_workflow()
+        await self._resume_workflow()
+        # Last, because Replay opens the latest failed run, and cannot step through a workflow.
+        await self._run_once(RATES)
+
+    async def finish(self) -> None:
+        """Fix one failure, and start the runs that come last, once the history is imported.
+
+        Raises:
+            NotReady: the failing run did not finish in time.
         """
         await self._fix_exchange_rates()
-        await self._resume_workflow()
+        await self._send_orders()
         await self._run_once(REPORT)
 
     async def _pause_payouts(self) -> None:
@@ -109,16 +111,15 @@ class CompanyActivity:
         )
 
     async def _report_old_statements(self) -> None:
-        """Report a run that was so long ago that the next one is about to be late."""
+        """Report a run of a day ago, so that the next one is due now and is about to be late."""
         job = self._job(STATEMENTS)
         if not self._has_run(job):
-            late_us = self._services.clock.now_us() + STATEMENTS_LATE_IN_US
             await self._gate.writer(PingWrites).take(
                 job,
                 Signal.SUCCESS,
                 text="Imported 3 statements with 214 transactions.",
                 source="erp1",
-                at_us=late_us - STATEMENTS_LATE_AFTER_US,
+                at_us=self._services.clock.now_us() - DAY_US,
             )
 
     async def _send_orders(self) -> None:
@@ -135,7 +136,8 @@ class CompanyActivity:
     async def _backfill_workflow(self) -> None:
         job, history = self._job(WORKFLOW), self._services.history
         identity = backfill_id(job.id)
-        if self._backfill(job) or await run_in_threadpool(was_backfilled, history, identity):
+        is_listed = self._backfill(job) is not None
+        if is_listed or await run_in_threadpool(was_backfilled, history, identity):
             return
         last_us = last_workflow_time(job.created_at)
         request = BackfillRequest(

@@ -177,7 +177,7 @@ concurrency: allow
 webhook:
   url: "{bin:demo-shop/fulfilment-api}/orders"
   method: POST
-  body: '{"order": "${{ event.data.order }}", "item": "${{ event.data.item }}"}'
+  body: '{"order": "${{ event.id }}", "event": "${{ event.type }}"}'
 ---
 name: weekly-report
 namespace: demo-shop
@@ -195,7 +195,8 @@ name: bank-statements
 namespace: demo-finance
 description: Imports bank statements on the host erp1, which reports each run.
 schedule: "@every 24h"
-dispatch: {type: heartbeat, heartbeat: {grace: 30m}}
+# The grace period is short, so that the job is late by the time that the demo has loaded.
+dispatch: {type: heartbeat, heartbeat: {grace: 10s}}
 ---
 name: supplier-payouts
 namespace: demo-finance

@@ -126,7 +126,7 @@ memory: 65536
 kind: budget
 name: demo-company
 description: "{note}"
-amount: 150
+amount: 200
 namespaces: [demo-shop, demo-data, demo-finance]
 ---
 kind: policy

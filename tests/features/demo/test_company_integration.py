@@ -61,7 +61,9 @@ def test_no_default_tab_is_empty(console: Pages, tab: str) -> None:
     assert not app.exception
     keys = list(keys_of(app.main))
     assert any("-head_" in key for key in keys)
-    assert [key for key in keys if "-empty_" in key or "-first_" in key] == []
+    placeholders = {key.rpartition("-")[2] for key in keys if "-empty_" in key or "-first_" in key}
+    # Forecasts has a card of trained models below its charts. The leader trains them later.
+    assert placeholders <= {"empty_models"}
 
 
 def test_views_within_tabs_have_content(node: Node) -> None:
