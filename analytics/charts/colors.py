@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Final
 
 STATUS_COLOR: Final = {
@@ -21,3 +22,15 @@ ACCENT: Final = "#6366F1"
 FORECAST_FILL: Final = "rgba(99, 102, 241, 0.2)"
 TONES: Final = {"calm": ACCENT, "bad": STATUS_COLOR["failed"], "good": STATUS_COLOR["success"]}
 """Series colors, keyed by the tone that a report assigns to each series."""
+PALETTE: Final = (
+    *(ACCENT, "#0E9AA7", "#C77E05", "#D6409F", "#1FA971"),
+    *("#3B82F6", "#E5484D", "#8B5CF6", "#A1743B", GREY),
+)
+
+
+def series_colors(names: Iterable[str]) -> dict[str, str]:
+    """Assign a color to each distinct series name. A run status has its usual color."""
+    return {
+        name: STATUS_COLOR.get(name, PALETTE[index % len(PALETTE)])
+        for index, name in enumerate(dict.fromkeys(names))
+    }

@@ -34,6 +34,7 @@ BEST_SHOWN: Final = 3
 """Number of hours that are highlighted as the best."""
 _COMPARISON_COLORS: Final = {"today": STATUS_COLOR["unknown"], "suggested": STATUS_COLOR["success"]}
 _AXES: Final = {
+    "exact": {},
     "share": {"tickformat": ".0%", "hoverformat": ".2%"},
     "count": {"hoverformat": ",d"},
     "number": {"hoverformat": ",.2f"},
@@ -323,23 +324,30 @@ def herd(plan: Json) -> Figure:
 
 
 def report_chart(chart: Json) -> Figure:
-    """Build a report's chart as stacked bars or lines, over days or other labels."""
+    """Build a report's chart as stacked bars, stacked areas, lines or points."""
     series, unit, size = chart["series"], chart["unit"], 1
     most = max((value or 0 for values in series.values() for value in values), default=0)
     if unit == "ms":
         size, unit = unit_of(most)
     labels = [escape_for_plotly(label) for label in chart["labels"]]
     line = {"type": "scatter", "mode": "lines+markers", "cliponaxis": False}
-    style = {"type": "bar"} if chart["shape"] == "bars" else line
+    styles: dict[str, Json] = {
+        "bars": {"type": "bar"},
+        "line": line | {"connectgaps": "colors" in chart},
+        "area": line | {"stackgroup": "total"},
+        "points": line | {"mode": "markers"},
+    }
+    style = styles[chart["shape"]]
+    colors = chart.get("colors") or [TONES[tone] for tone in chart["tones"]]
     traces = [
         {
             **style,
             "name": escape_for_plotly(name),
             "x": labels,
             "y": [None if value is None else value / size for value in values],
-            "marker": {"color": TONES[tone]},
+            "marker": {"color": color},
         }
-        for (name, values), tone in zip(series.items(), chart["tones"], strict=True)
+        for (name, values), color in zip(series.items(), colors, strict=True)
     ]
     figure = category_figure(traces, height=260)
     figure["layout"] |= {"barmode": "stack", "showlegend": len(traces) > 1}
@@ -348,6 +356,8 @@ def report_chart(chart: Json) -> Figure:
         figure["layout"]["yaxis"] |= count_axis(most)
     if days := _parse_day_labels(labels):
         figure["layout"]["xaxis"] |= day_axis(min(days), max(days))
+    elif axis := chart.get("axis"):
+        figure["layout"]["xaxis"]["type"] = "date" if axis == "time" else "linear"
     return figure
 
 

@@ -3,13 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from datetime import UTC, datetime
 from typing import Literal, TypeAlias
 
 import msgspec
 
+from analytics.charts.colors import TONES
+
 Cell: TypeAlias = str | int | float | None
-Unit: TypeAlias = Literal["text", "count", "share", "ms", "number"]
-"""Unit of a report value: `share` is a fraction, `ms` milliseconds, `number` anything else."""
+Unit: TypeAlias = Literal["text", "count", "share", "ms", "number", "exact"]
+"""Unit of a report value: `share` is a fraction, `ms` milliseconds, `number` anything else.
+
+An `exact` value is a number that is shown without rounding.
+"""
+Shape: TypeAlias = Literal["bars", "line", "area", "points"]
+Axis: TypeAlias = Literal["category", "number", "time"]
 
 
 class Column(msgspec.Struct, frozen=True):
@@ -29,15 +37,45 @@ class Table(msgspec.Struct, frozen=True, kw_only=True):
     rows: tuple[tuple[Cell, ...], ...]
 
 
-class Chart(msgspec.Struct, frozen=True, kw_only=True):
-    """A chart in a report: series of values over labels. Bars are stacked, lines are not."""
+class Chart(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """A chart in a report: series of values over labels. Bars and areas are stacked.
+
+    Each series has either a tone or a color. On a `number` or `time` axis, the labels are numbers
+    or ISO 8601 times in ascending order, and are drawn to scale.
+    """
 
     title: str
-    shape: Literal["bars", "line"]
+    shape: Shape
     unit: Unit
     labels: tuple[str, ...]
     series: dict[str, tuple[float | None, ...]]
     tones: tuple[Literal["calm", "bad", "good"], ...]
+    colors: tuple[str, ...] = ()
+    axis: Axis = "category"
+
+    def series_colors(self) -> tuple[str, ...]:
+        """Return the color of each series, as `#RRGGBB`."""
+        return self.colors or tuple(TONES[tone] for tone in self.tones)
+
+    def positions(self) -> list[float]:
+        """Return the position of each label on the x axis, in any unit."""
+        if self.axis == "time":
+            moments = map(datetime.fromisoformat, self.labels)
+            return [moment.replace(tzinfo=UTC).timestamp() for moment in moments]
+        if self.axis == "number":
+            return [*map(float, self.labels)]
+        indexes = {label: index for index, label in enumerate(dict.fromkeys(self.labels))}
+        return [indexes[label] for label in self.labels]
+
+    def short_labels(self) -> list[str]:
+        """Return the labels, without the parts of times that are zero in all of them."""
+        if self.axis != "time":
+            return [*self.labels]
+        texts = [label[:19].replace("T", " ") for label in self.labels]
+        for zeros in (":00", " 00:00"):
+            if all(text.endswith(zeros) for text in texts):
+                texts = [text.removesuffix(zeros) for text in texts]
+        return texts
 
 
 class Figure(msgspec.Struct, frozen=True, kw_only=True):
@@ -50,12 +88,13 @@ class Figure(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Section(msgspec.Struct, frozen=True, kw_only=True):
-    """A titled section of a report, with text, charts and tables."""
+    """A titled section of a report, with text, charts, tables and preformatted code."""
 
     title: str
     prose: tuple[str, ...] = ()
     charts: tuple[Chart, ...] = ()
     tables: tuple[Table, ...] = ()
+    code: str = ""
 
 
 class Report(msgspec.Struct, frozen=True, kw_only=True):
@@ -63,7 +102,7 @@ class Report(msgspec.Struct, frozen=True, kw_only=True):
 
     `since` and `until` are RFC 3339 timestamps in UTC, and other times are local to `zone`. `upto`
     is the index of the newest log entry included. Requesting that index again reproduces the
-    report.
+    report. The report of a query has no `since`, and `until` is the time of the queried history.
     """
 
     kind: str

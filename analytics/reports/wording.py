@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from analytics.reports.document import Cell, Unit
+from analytics.reports.document import Cell, Report, Unit
 
 _STEPS: Final = ((86_400_000, "d"), (3_600_000, "h"), (60_000, "min"), (1000, "s"))
 
@@ -25,6 +25,8 @@ def format_cell(value: Cell, unit: Unit) -> str:
         return "-"
     if isinstance(value, str):
         return value
+    if unit == "exact":
+        return str(value) if isinstance(value, int) else f"{value:.15g}"
     if unit == "share":
         return f"{value * 100:.2f} %"
     if unit == "count":
@@ -35,6 +37,21 @@ def format_cell(value: Cell, unit: Unit) -> str:
                 return f"{value / size:.1f} {name}"
         return f"{value:.0f} ms"
     return f"{value:,.2f}"
+
+
+def scope_text(report: Report) -> str:
+    """Return the line below a report's title: the period that it covers, and its filters."""
+    filters = "".join(f" · {name} {value}" for name, value in report.filters.items())
+    if report.since:
+        return f"{report.since} to {report.until} (UTC), days and hours in {report.zone}{filters}"
+    if report.until:
+        return f"The run history as of {report.until[:19].replace('T', ' ')} UTC{filters}"
+    return f"The node has not exported any history yet{filters}"
+
+
+def empty_table_text(report: Report) -> str:
+    """Return the text that replaces a table without rows."""
+    return "None in this period." if report.since else "No rows match."
 
 
 def share(part: int, total: int) -> float | None:

@@ -7,7 +7,7 @@ from typing import Final
 
 from analytics.reports.document import Figure, Report, Section, Table
 from analytics.reports.renderers.drawing import ChartAssets, chart_assets, chart_html
-from analytics.reports.wording import format_cell
+from analytics.reports.wording import empty_table_text, format_cell, scope_text
 
 POLICY: Final = "default-src 'none'; style-src 'unsafe-inline'; img-src data: blob:"
 """Content-Security-Policy that blocks all loading, because reports contain untrusted text.
@@ -32,6 +32,7 @@ table{border-collapse:collapse;width:100%;font-size:13px}th{text-align:left;colo
 font-weight:600;border-bottom:1px solid var(--line);padding:6px 12px 6px 0;vertical-align:bottom}
 td{border-bottom:1px solid var(--line);padding:6px 12px 6px 0;overflow-wrap:anywhere}
 .n{text-align:right;font-variant-numeric:tabular-nums;white-space:nowrap}
+pre{white-space:pre-wrap}
 figure{margin:0}.chart text{fill:var(--grey)!important;font-family:inherit!important}
 .main-svg{background:none!important}.chart .bg{fill:none!important}
 .hoverlayer text{fill:var(--text)!important}
@@ -45,8 +46,7 @@ thead{display:table-header-group}.modebar{display:none}}
 
 def html(report: Report) -> bytes:
     """Render a report as UTF-8 HTML, escaping all text that came from users or targets."""
-    filters = "".join(f" · {name} {value}" for name, value in report.filters.items())
-    meta = f"{report.since} to {report.until} (UTC), days and hours in {report.zone}{filters}"
+    meta = scope_text(report)
     charts = any(chart.labels for section in report.sections for chart in section.charts)
     drawn = chart_assets() if charts else ChartAssets()
     parts = [
@@ -58,7 +58,7 @@ def html(report: Report) -> bytes:
         f'<p class="lead">{escape(report.summary)}</p>',
         drawn.without,
         f'<div class="figures">{"".join(map(_figure, report.figures))}</div>',
-        *map(_section, report.sections),
+        *(_section(section, empty_table_text(report)) for section in report.sections),
         f"</main>{drawn.scripts}</body></html>",
     ]
     return "".join(parts).encode(errors="replace")
@@ -72,17 +72,18 @@ def _figure(figure: Figure) -> str:
     )
 
 
-def _section(section: Section) -> str:
+def _section(section: Section, empty_text: str) -> str:
     prose = "".join(f"<p>{escape(text)}</p>" for text in section.prose)
     charts = "".join(chart_html(chart) for chart in section.charts if chart.labels)
-    tables = "".join(map(_table, section.tables))
-    return f"<section><h2>{escape(section.title)}</h2>{prose}{charts}{tables}</section>"
+    tables = "".join(_table(table, empty_text) for table in section.tables)
+    code = f"<pre>{escape(section.code)}</pre>" if section.code else ""
+    return f"<section><h2>{escape(section.title)}</h2>{prose}{charts}{tables}{code}</section>"
 
 
-def _table(table: Table) -> str:
+def _table(table: Table, empty_text: str) -> str:
     title = f"<h3>{escape(table.title)}</h3>"
     if not table.rows:
-        return f'{title}<p class="meta">None in this period.</p>'
+        return f'{title}<p class="meta">{empty_text}</p>'
     looks = ["" if column.unit == "text" else ' class="n"' for column in table.columns]
     head = "".join(
         f'<th scope="col"{css_class}>{escape(column.title)}</th>'

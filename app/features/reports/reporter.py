@@ -51,11 +51,11 @@ class Reporter:
     ) -> RenderedReport:
         end = time.monotonic() + seconds_max
         if not self._slots.acquire(timeout=seconds_max):
-            raise _timeout_error(seconds_max)
+            raise _timeout_error(task, seconds_max)
         try:
             return asyncio.run(self._call_worker(task, request, end - time.monotonic()))
         except TimeoutError:
-            raise _timeout_error(seconds_max) from None
+            raise _timeout_error(task, seconds_max) from None
         finally:
             self._slots.release()
 
@@ -80,6 +80,8 @@ class Reporter:
                 self._running.discard(worker)
 
 
-def _timeout_error(seconds: float) -> InvalidDocument:
+def _timeout_error(task: str, seconds: float) -> InvalidDocument:
     reason = f"made the report take longer than {seconds:g} s"
+    if task == DRAW:
+        return InvalidDocument([Problem("format", reason, "use fewer rows, or another format")])
     return InvalidDocument([Problem("from", reason, TIMEOUT_HINT)])

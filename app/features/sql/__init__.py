@@ -3,7 +3,9 @@
 from app.feature import Command, Feature, Heading, Routes
 
 FEATURE = Feature(
+    requires=("reports",),
     routes=(
+        Routes("report_api:router", under=("/api/v1/sql/report",)),
         Routes("api:router", under=("/api/v1/sql",)),
         Routes("saved_queries_api:router", under=("/api/v1/queries",)),
     ),

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final, NamedTuple
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from app.client.api import ApiClient
 from app.sdk.chronos_client.course import data_of
@@ -15,6 +16,8 @@ MEDIA: Final = {
     "arrow": "application/vnd.apache.arrow.stream",
     "parquet": "application/vnd.apache.parquet",
 }
+REPORT_TIMEOUT_S: Final = 130.0
+"""Timeout for reports, which a node first queries and then renders for up to a minute."""
 MODEL_TIMEOUT_S: Final = 150.0
 """Timeout for requests that may use a language model. It exceeds any `assistant.timeout`."""
 
@@ -30,6 +33,12 @@ def download_result(client: ApiClient, query: types.SqlQuestion, form: str) -> R
     """Run a query, and return its result as csv, arrow or parquet."""
     headers = {"Accept": MEDIA[form]}
     response = client.send("POST", "/api/v1/sql", document=query, headers=headers)
+    return ResultFile(response.content, response.headers.get("X-Chronos-Truncated") == "true")
+
+
+def download_report(client: ApiClient, request: Mapping[str, Any]) -> ResultFile:
+    """Run a query, and return its report. `request` has the fields of `SqlReportRequest`."""
+    response = client.send("POST", "/api/v1/sql/report", document=request, timeout=REPORT_TIMEOUT_S)
     return ResultFile(response.content, response.headers.get("X-Chronos-Truncated") == "true")
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, Final, TypeVar, cast
 
@@ -14,7 +14,8 @@ from app.cli.output import Output, OutputOption, cell, columns_of, rows, show, w
 from app.cli.session import connected, print_notice, refuse
 from app.client.api import ApiClient
 from app.client.errors import ApiError
-from app.features.sql.calls import MEDIA, download_result
+from app.features.sql.calls import MEDIA, ResultFile, download_report, download_result
+from app.features.sql.report_limits import REPORT_ROWS_MAX
 from app.formats.document import write_yaml
 from app.formats.text import STDIN
 from engine.core.errors import InvalidDocument, Problem
@@ -46,8 +47,22 @@ Param = Annotated[
 Limit = Annotated[int, typer.Option(min=1, max=100_000, help="Maximum number of rows to return.")]
 File = Annotated[
     Path | None,
-    typer.Option("--file", "-f", help="Write the rows to this file: .csv, .arrow or .parquet."),
+    typer.Option(
+        "--file",
+        "-f",
+        help="Write the rows to a .csv, .arrow or .parquet file, or a report with a chart to a "
+        ".pdf, .xlsx or .html file.",
+    ),
 ]
+Chart = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--chart",
+        help="A setting of the report's chart: kind=bar, line, area, point or none, or x=, y=, "
+        "color= or panels= with a column name.",
+    ),
+]
+Title = Annotated[str | None, typer.Option("--title", help="Title of the report.")]
 Explain = Annotated[
     bool, typer.Option("--explain", help="Show the query plan without running the query.")
 ]
@@ -70,6 +85,8 @@ def sql(
     explain: Explain = False,
     analyze: Analyze = False,
     file: File = None,
+    chart: Chart = None,
+    title: Title = None,
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Query the run history with read-only SQL. Ctrl+C cancels the query on the node."""
@@ -77,8 +94,9 @@ def sql(
     with connected(context) as client:
         text = read_text(STDIN) if statement == "-" else text_or_file(statement)
         options["parameters"] = parameters_of(param)
+        report = _report_options(file, chart, title)
         if file is not None:
-            _write_rows(client, text, options, file)
+            _write_file(client, text, options, file, report)
             return
         show_sql_result(
             _cancellable(client, lambda key: client.sql.run({**options, "sql": text, "id": key})),
@@ -135,14 +153,21 @@ def run(
     explain: Explain = False,
     analyze: Analyze = False,
     file: File = None,
+    chart: Chart = None,
+    title: Title = None,
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Run a saved query; Ctrl+C cancels it on the node."""
     options: types.QueryRun = {"limit": limit, "explain": explain, "analyze": analyze}
     with connected(context) as client:
         options["parameters"] = parameters_of(param)
+        report = _report_options(file, chart, title)
         if file is not None:
-            _write_rows(client, client.queries.read(name)["sql"], options, file)
+            query = client.queries.read(name)
+            options["parameters"] = _saved_parameters(query, options["parameters"])
+            saved_chart = {**(query["chart"] or {}), **report.get("chart", {})}
+            report = {"title": query["title"] or name, **report, "chart": saved_chart}
+            _write_file(client, query["sql"], options, file, report)
             return
         show_sql_result(
             _cancellable(client, lambda key: client.queries.run(name, {**options, "id": key})),
@@ -217,18 +242,51 @@ def _cancellable(client: ApiClient, run_query: Callable[[str], T]) -> T:
         refuse("cancelled", INTERRUPTED)
 
 
-def _write_rows(client: ApiClient, text: str, options: types.QueryRun, file: Path) -> None:
+def _saved_parameters(query: types.Query, given: Document) -> Document:
+    """Return the values of a saved query's parameters, with their declared types and defaults."""
+    values = dict(given)
+    for parameter in query["parameters"]:
+        value = given.get(parameter["name"], parameter.get("default"))
+        if value is not None and not isinstance(value, dict):
+            values[parameter["name"]] = {"type": parameter["type"], "value": value}
+    return values
+
+
+def _report_options(file: Path | None, chart: list[str] | None, title: str | None) -> Document:
+    """Return the fields of a report request that `--chart` and `--title` set."""
+    report: Document = {"title": title} if title else {}
+    if not all("=" in setting for setting in chart or ()):
+        raise InvalidDocument(
+            [Problem("--chart", "must have the form name=value", "--chart kind=line --chart x=day")]
+        )
+    if chart:
+        report["chart"] = dict(setting.split("=", 1) for setting in chart)
+    if report and (file is None or file.suffix.removeprefix(".") not in REPORT_ROWS_MAX):
+        hint = "add --file with a name that ends in .pdf, .xlsx or .html"
+        raise InvalidDocument([Problem(f"--{next(iter(report))}", "only applies to reports", hint)])
+    return report
+
+
+def _write_file(
+    client: ApiClient, text: str, options: types.QueryRun, file: Path, report: Mapping[str, Any]
+) -> None:
     form = file.suffix.removeprefix(".")
-    if form not in MEDIA or options["explain"] or options["analyze"]:
+    if form not in (*MEDIA, *REPORT_ROWS_MAX) or options["explain"] or options["analyze"]:
         hint = (
-            "use a file name that ends in .csv, .arrow or .parquet, without --explain and --analyze"
+            "use a file name that ends in .csv, .arrow, .parquet, .pdf, .xlsx or .html, without "
+            "--explain and --analyze"
         )
         raise InvalidDocument(
             [Problem("--file", f"the result cannot be written to {file.name}", hint)]
         )
-    result = _cancellable(
-        client, lambda key: download_result(client, {**options, "sql": text, "id": key}, form)
-    )
+
+    def download(key: str) -> ResultFile:
+        if form in MEDIA:
+            return download_result(client, {**options, "sql": text, "id": key}, form)
+        query = {"sql": text, "limit": options["limit"], "parameters": options["parameters"]}
+        return download_report(client, {**query, **report, "format": form, "id": key})
+
+    result = _cancellable(client, download)
     try:
         file.write_bytes(result.data)
     except OSError as error:

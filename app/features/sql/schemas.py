@@ -23,6 +23,34 @@ class SqlQuestion(ApiModel):
     analyze: bool = False
 
 
+class SqlReportChart(ApiModel):
+    """The chart of a query's report. Fields that are left out are chosen from the result.
+
+    `x`, `y`, `color` and `panels` are column names. If `x` is given, there is no default `color`.
+    """
+
+    kind: Literal["", "none", "line", "bar", "point", "area"] = ""
+    x: str = ""
+    y: str = ""
+    color: str = ""
+    panels: str = ""
+
+
+class SqlReportRequest(ApiModel):
+    """A read-only SQL query to export as a report.
+
+    `limit` defaults to its maximum, which is 1,000 rows for PDF and 10,000 for XLSX and HTML.
+    """
+
+    sql: str
+    format: Literal["pdf", "xlsx", "html"] = "pdf"
+    title: str = Field("Query result", min_length=1, max_length=200)
+    chart: SqlReportChart | None = None
+    limit: int | None = None
+    parameters: dict[str, Any] = Field({})
+    id: str = ""
+
+
 class SqlRows(ResponseModel):
     """The rows of an SQL query as of the time `as_of`, or its plan if that was requested."""
 

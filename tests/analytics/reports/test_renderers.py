@@ -97,7 +97,7 @@ def test_pdf_contains_the_text_and_numbers(report: Report) -> None:
 
 def test_workbook_preserves_cell_types(report: Report) -> None:
     book = openpyxl.load_workbook(io.BytesIO(render(report, "xlsx").data))
-    assert book.sheetnames == ["summary", "jobs", "none"]
+    assert book.sheetnames == ["summary", "jobs", "none", "chart data"]
     cells = [[cell.value for cell in row] for row in book["jobs"].iter_rows()]
     assert cells == [
         ["Job", "Runs", "Share"],

@@ -336,3 +336,16 @@ async def test_sql_does_not_expose_other_tenants(
     ]
     assert any(marker in visible for marker in (BLUE, blue["job"], '"blue"', "[1]"))
     assert not any(marker in hidden for marker in (BLUE, blue["job"], '"blue"', "[1]")), hidden
+
+
+async def test_a_query_report_has_only_the_rows_that_the_caller_may_see(
+    pair: tuple[Door, httpx.AsyncClient],
+) -> None:
+    door, client = pair
+    await plant(door, client, "blue", BLUE)
+    door.export()
+    red = await issue_key(client, "red", ["viewer"], "red")
+    body = {"sql": "SELECT job_name FROM executions", "format": "html"}
+    for headers, is_visible in ((bearer(ADMIN), True), (red, False)):
+        response = await client.post("/api/v1/sql/report", json=body, headers=headers)
+        assert (response.status_code, BLUE in response.text) == (200, is_visible)

@@ -12,6 +12,11 @@ if TYPE_CHECKING:
 
 CASES = {
     "run_sql": Case("sql", {"sql": "SELECT count(*) FROM executions"}),
+    "export_sql_report": Case(
+        "sql/report",
+        {"sql": "SELECT job_name, duration_ms FROM executions", "format": "xlsx"},
+        is_expensive=True,
+    ),
     "cancel_sql": Case("sql/finished", status=404),
     "create_query": Case("queries", {"name": "$new_name", "sql": "SELECT 1"}),
     "read_query": Case("queries/$query"),
@@ -20,6 +25,8 @@ CASES = {
     "delete_query": Case("queries/$new_query"),
     "run_query": Case("queries/$query/run", {}),
 }
+
+PAGES = [("sql.sql", {"sql_tab": "Saved queries"})]
 
 WITHOUT_INPUT = ("describe_tables", "list_queries", "list_running_sql")
 

@@ -1,0 +1,168 @@
+"""Chooses the chart for the result of a SQL query, and builds it for a report."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from datetime import datetime
+from typing import Any, Final, NamedTuple
+
+from analytics.charts.colors import series_colors
+from analytics.reports.document import Axis, Chart, Shape
+from engine.core.errors import InvalidDocument, Problem
+
+SHAPES: Final[dict[str, Shape]] = {"bar": "bars", "line": "line", "area": "area", "point": "points"}
+NO_CHART: Final = "none"
+GROUPS_MAX: Final = 20
+"""Most distinct values that a column may have to be readable as a colour or a panel."""
+
+Columns = Mapping[str, Sequence[Any]]
+"""The values of each column of a result, by name."""
+
+
+class ChartOptions(NamedTuple):
+    """The type of a query's chart, and the columns that it shows.
+
+    Empty fields are chosen from the result. Once `x` is given, no `color` means a single series.
+    """
+
+    kind: str = ""
+    x: str = ""
+    y: str = ""
+    color: str = ""
+    panels: str = ""
+
+
+def is_time(column_type: str) -> bool:
+    """Return whether a DuckDB type is a date or a timestamp."""
+    return column_type.startswith(("TIMESTAMP", "DATE")) and not column_type.endswith("]")
+
+
+def default_kind(type_of_x: str) -> str:
+    """Return the default chart type: a line for a time axis, and bars for any other.
+
+    >>> default_kind("TIMESTAMP"), default_kind("VARCHAR")
+    ('line', 'bar')
+    """
+    return "line" if is_time(type_of_x) else "bar"
+
+
+def default_axes(types: Mapping[str, str], numbers: Sequence[str]) -> tuple[str, str, str | None]:
+    """Return the default columns for a chart's x axis, y axis and colour.
+
+    The x axis is the first time column, or else the first text column. The next text column is the
+    colour.
+
+    >>> default_axes({"week": "DATE", "job": "VARCHAR", "p50": "DOUBLE"}, ["p50"])
+    ('week', 'p50', 'job')
+    >>> default_axes({"job": "VARCHAR", "runs": "BIGINT"}, ["runs"])
+    ('job', 'runs', None)
+    """
+    times = [name for name, kind in types.items() if is_time(kind)]
+    texts = [name for name in types if name not in numbers and name not in times]
+    x = next(iter([*times, *texts, *types]))
+    y = next((name for name in numbers if name != x), numbers[0])
+    return x, y, next((name for name in texts if name != x), None)
+
+
+def query_charts(
+    columns: Sequence[Mapping[str, str]], rows: Sequence[Sequence[Any]], options: ChartOptions
+) -> tuple[Chart, ...]:
+    """Return the chart of a result, one for each panel, or none if there is nothing to draw.
+
+    Raises:
+        InvalidDocument: the options name a column that does not exist or cannot be drawn.
+    """
+    if options.kind == NO_CHART or not rows:
+        return ()
+    types = {column["name"]: column["type"] for column in columns}
+    values = {column["name"]: [row[i] for row in rows] for i, column in enumerate(columns)}
+    numbers = [name for name in types if _is_numeric(values[name])]
+    if options == ChartOptions() and (not numbers or len(types) < 2):
+        return ()
+    _check(options, values, numbers)
+    x, y, color = default_axes(types, numbers)
+    x = options.x or x
+    y = options.y or next((name for name in (y, *numbers) if name != x), y)
+    if options.x or options.color or not color or _count(values[color]) > GROUPS_MAX:
+        color = options.color
+    shape = SHAPES[options.kind or default_kind(types[x])]
+    axis: Axis = "time" if is_time(types[x]) else "number" if x in numbers else "category"
+    names = [_label(value) for value in values[color]] if color else [y] * len(rows)
+    colors = series_colors(names)
+    panels: dict[str, list[tuple[Any, str, float]]] = defaultdict(list)
+    for index, (x_value, y_value) in enumerate(zip(values[x], values[y], strict=True)):
+        if x_value is not None and y_value is not None:
+            panel = options.panels and f", {options.panels} {_label(values[options.panels][index])}"
+            panels[panel].append((x_value, names[index], y_value))
+    charts = []
+    for panel, points in panels.items():
+        labels, series = _pivot(points, axis, is_stacked=shape in ("bars", "area"))
+        charts.append(
+            Chart(
+                title=f"{y} by {x}{f' and {color}' if color else ''}{panel}",
+                shape=shape,
+                unit="exact",
+                labels=labels,
+                series=series,
+                tones=(),
+                colors=tuple(colors[name] for name in series),
+                axis=axis,
+            )
+        )
+    return tuple(charts)
+
+
+def _check(options: ChartOptions, values: Columns, numbers: Sequence[str]) -> None:
+    problems = []
+    for field in ("x", "y", "color", "panels"):
+        name = getattr(options, field)
+        if name and name not in values:
+            reason = f"the result has no column named {name[:60]!r}"
+            problems.append(Problem(f"chart.{field}", reason, "one of " + ", ".join(values)))
+        elif name and field == "y" and name not in numbers:
+            reason = f"the column {name[:60]!r} has no numbers"
+            problems.append(Problem("chart.y", reason, "choose a numeric column"))
+        elif name and field in ("color", "panels") and _count(values[name]) > GROUPS_MAX:
+            reason = f"the column {name[:60]!r} has more than {GROUPS_MAX} distinct values"
+            problems.append(Problem(f"chart.{field}", reason, "choose a column with fewer values"))
+    if not numbers and not problems:
+        hint = f"select a numeric column, or use the chart kind {NO_CHART}"
+        problems.append(Problem("chart", "the result has no numbers to draw", hint))
+    if problems:
+        raise InvalidDocument(problems)
+
+
+def _pivot(
+    points: Sequence[tuple[Any, str, float]], axis: Axis, *, is_stacked: bool
+) -> tuple[tuple[str, ...], dict[str, tuple[float | None, ...]]]:
+    """Arrange (x, series, y) points as labels and series.
+
+    Points of one series with the same x are added up if stacked. Otherwise the label is repeated.
+    """
+    if axis != "category":
+        position = datetime.fromisoformat if axis == "time" else float
+        points = sorted(points, key=lambda point: position(point[0]))
+    slots: dict[tuple[str, int], dict[str, float]] = defaultdict(dict)
+    seen: Counter[tuple[str, str]] = Counter()
+    for x, name, y in points:
+        label = _label(x)
+        slot = slots[label, 0 if is_stacked else seen[label, name]]
+        slot[name] = slot.get(name, 0.0) + y
+        seen[label, name] += 1
+    names = dict.fromkeys(name for _, name, _ in points)
+    series = {name: tuple(slot.get(name) for slot in slots.values()) for name in names}
+    return tuple(label for label, _ in slots), series
+
+
+def _is_numeric(values: Iterable[Any]) -> bool:
+    types = {type(value) for value in values if value is not None}
+    return bool(types) and types <= {int, float}
+
+
+def _count(values: Iterable[Any]) -> int:
+    return len({_label(value) for value in values if value is not None})
+
+
+def _label(value: Any) -> str:
+    return "NULL" if value is None else str(value)
