@@ -87,6 +87,7 @@ def ledger(
     jobs: Sequence[JobId] | None = None,
     executions: Sequence[ExecutionId] | None = None,
     has_idle: bool = True,
+    namespace: str = "",
 ) -> Ledger:
     """Compute the cost of the runs that ended in a time window.
 
@@ -104,16 +105,18 @@ def ledger(
         executions: include only these runs.
         has_idle: whether to include idle machines. Pass False for callers who may see only some
             runs.
+        namespace: include only the runs of this namespace, and no idle machines.
     """
     result = Ledger(since, until, zone)
     # all jobs share the machines
     job_filter = None if any(rate.spec.machine_hour for rate in rates) else jobs
-    has_idle = has_idle and jobs is None and executions is None
+    has_idle = has_idle and jobs is None and executions is None and not namespace
     for begin, end, shift in _constant_price_spans(since, until, zone, rates, services):
         day = format_day(begin // DAY_US)
-        by_key, without, pools = price_versions(
-            versions_run_in(history, begin, end, job_filter), rates, services, day
-        )
+        versions = versions_run_in(history, begin, end, job_filter)
+        if namespace:
+            versions = [version for version in versions if version.namespace == namespace]
+        by_key, without, pools = price_versions(versions, rates, services, day)
         for unpriced in without:
             result.unpriced[unpriced.job_id] += unpriced.runs
         paid = [*_machine_costs_by_day(pools, begin, end, zone)]

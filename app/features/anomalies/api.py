@@ -73,6 +73,9 @@ async def list_findings(
         Literal["newest", "longest"],
         Query(description="`longest` lists long-lasting anomalies first, and resolved ones last."),
     ] = "newest",
+    namespace: Annotated[
+        str | None, Query(description="Only anomalies of jobs in this namespace.")
+    ] = None,
 ) -> Reply[Findings]:
     """List the retained anomalies, by default the newest first."""
     services = services_of(request)
@@ -83,6 +86,7 @@ async def list_findings(
         for finding in services.view.findings()
         if (states is None or finding.state.value in states)
         and (only is None or finding.job_id == only)
+        and (not namespace or (services.view.job(finding.job_id) or finding).namespace == namespace)
         and (only_type is None or _anomaly_type(finding) == only_type)
     ]
     order = _longest_first if sort == "longest" else _newest_first

@@ -67,21 +67,26 @@ PeriodText = Annotated[
 Zone = Annotated[
     str, Query(alias="timezone", description="IANA time zone that defines days and periods.")
 ]
+Namespace = Annotated[
+    str, Query(description="Only the runs of this namespace. Idle machines are then left out.")
+]
 
 
-async def _compare_periods(request: Request, period: str, zone: str) -> CostComparison:
+async def _compare_periods(
+    request: Request, period: str, zone: str, namespace: str
+) -> CostComparison:
     now = services_of(request).clock.now_us()
     return await run_in_threadpool(
-        compare_with_previous_period, seen_by(request), period, zone, now
+        compare_with_previous_period, seen_by(request, namespace), period, zone, now
     )
 
 
 @router.get("/summary", responses=errors(400))
 async def cost_summary(
-    request: Request, period: PeriodText = "month", zone: Zone = "UTC"
+    request: Request, period: PeriodText = "month", zone: Zone = "UTC", namespace: Namespace = ""
 ) -> Reply[CostSummary]:
     """Show the total cost of a period and its breakdown."""
-    return fetched(request, summary(await _compare_periods(request, period, zone)))
+    return fetched(request, summary(await _compare_periods(request, period, zone, namespace)))
 
 
 @router.get("/reasons", responses=errors(400))
@@ -92,10 +97,12 @@ async def cost_reasons(
     limit: Annotated[
         int, Query(ge=1, le=REASONS_MAX, description="Maximum number of reasons to return.")
     ] = 10,
+    namespace: Namespace = "",
 ) -> Reply[CostReasons]:
     """Explain why a period cost more or less than the same part of the previous period."""
     return fetched(
-        request, explain_cost_change(await _compare_periods(request, period, zone), limit)
+        request,
+        explain_cost_change(await _compare_periods(request, period, zone, namespace), limit),
     )
 
 
@@ -108,10 +115,11 @@ async def cost_chargeback(
     ] = "team",
     period: PeriodText = "month",
     zone: Zone = "UTC",
+    namespace: Namespace = "",
 ) -> Reply[ChargebackReport]:
     """Show a period's cost by group. The groups add up to the total."""
     now = services_of(request).clock.now_us()
-    period_costs = await run_in_threadpool(so_far, seen_by(request), period, zone, now)
+    period_costs = await run_in_threadpool(so_far, seen_by(request, namespace), period, zone, now)
     return fetched(request, chargeback(services_of(request).view, *period_costs, group_by))
 
 

@@ -50,13 +50,14 @@ class CostSource(NamedTuple):
     """The data from which costs are computed, limited to what the caller may see.
 
     `is_unrestricted` is set if the caller may see everything. Prices apply to all callers,
-    including those who may not read them.
+    including those who may not read them. If `namespace` is set, totals cover only its runs.
     """
 
     view: View
     history: Readable
     rates: tuple[Rate, ...]
     is_unrestricted: bool = True
+    namespace: str = ""
 
 
 def node_cost_source(view: View, history: Readable) -> CostSource:
@@ -86,6 +87,7 @@ def costs_between(source: CostSource, since: Instant, until: Instant, zone: str)
         source.rates,
         cloud_services(),
         has_idle=source.is_unrestricted,
+        namespace=source.namespace,
     )
 
 

@@ -76,6 +76,7 @@ async def test_anomalies_are_filtered_by_type_and_sorted_by_how_long_they_last(
 
     assert await types("sort=longest") == ["slowdown", "speedup", "outlier"]
     assert await types("type=slowdown") == ["slowdown"]
+    assert (len(await types("namespace=default")), await types("namespace=other")) == (3, [])
     await client.post("/api/v1/findings/fin_2/resolve")
     assert await types("sort=longest") == ["speedup", "outlier", "slowdown"]
 
