@@ -2,30 +2,38 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 import pandas as pd
 import streamlit as st
 
-from analytics.charts.colors import ACCENT, STATUS_COLOR
+from analytics.charts.colors import ACCENT, series_colors
 from analytics.charts.parts import LEGEND, day_axis, escape_for_plotly
+from analytics.reports.query_chart import (
+    GROUPS_MAX,
+    NO_CHART,
+    SHAPES,
+    ChartOptions,
+    default_axes,
+    default_kind,
+    is_time,
+)
 from app.console.session import Console
 from app.console.widgets import descriptions
 from app.console.widgets.explore import explore
 from app.console.widgets.format import clock, counted
 from app.console.widgets.layout import card
-from app.features.sql.calls import download_result
+from app.features.sql.calls import download_report, download_result
+from app.features.sql.report_limits import REPORT_ROWS_MAX
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 DOWNLOAD_ROWS_MAX: Final = 100_000
-KINDS: Final = ["bar", "line", "area", "point"]
-PANELS_A_ROW: Final = 3
-GROUPS_MAX: Final = 20
-"""Most distinct values that a column may have to be readable as a colour or a panel."""
+KINDS: Final = [*SHAPES]
+PANELS_PER_ROW: Final = 3
 MARKER_POINTS_MAX: Final = 60
 """Lines with up to this many x values get markers, so that a single point is visible."""
 
@@ -35,8 +43,17 @@ def query_result_card(console: Console, query: dict[str, Any]) -> None:
     result: types.SqlRows = query["answer"]
     table = pd.DataFrame(result["rows"], columns=[column["name"] for column in result["columns"]])
     rows = counted(result["row_count"], "row")
-    cut = ", truncated (download for all rows)" if result["truncated"] else ""
-    with card("Result", f"{rows}{cut} in {result['elapsed_ms']:.0f} ms", key="r"):
+    count = f"the first {rows}" if result["truncated"] else rows
+    with card("Result", f"{count} in {result['elapsed_ms']:.0f} ms", key="r"):
+        downloads = st.container(horizontal=True, vertical_alignment="center")
+        if result["truncated"]:
+            st.warning(
+                f"The result has more than {rows}, and only these are shown. Downloads hold up to "
+                f"{REPORT_ROWS_MAX['pdf']:,} rows as PDF, {REPORT_ROWS_MAX['xlsx']:,} as Excel and "
+                f"{DOWNLOAD_ROWS_MAX:,} in the other formats.",
+                icon=":material/warning:",
+            )
+        query["shown_chart"] = _chart(table, result["columns"], query)
         if table.empty:
             st.caption("No rows match.")
         else:
@@ -45,8 +62,9 @@ def query_result_card(console: Console, query: dict[str, Any]) -> None:
                 table, key="sql_table", hide_index=True, alt=f"The query result, {rows}: {names}"
             )
         st.caption(_freshness(result["as_of"], console.zone))
-        _chart(table, result["columns"], query.get("chart") or {})
-        _downloads(console, query)
+        with downloads:
+            _report_downloads(console, query)
+            _data_downloads(console, query)
 
 
 def _freshness(as_of: str | None, zone: str) -> str:
@@ -58,75 +76,59 @@ def _freshness(as_of: str | None, zone: str) -> str:
     )
 
 
-def default_kind(type_of_x: str) -> str:
-    """Return the default chart type: a line for a time axis, and bars for any other.
-
-    >>> default_kind("TIMESTAMP"), default_kind("VARCHAR")
-    ('line', 'bar')
-    """
-    return "line" if _is_time(type_of_x) else "bar"
-
-
-def default_axes(types: Mapping[str, str], numbers: Sequence[str]) -> tuple[str, str, str | None]:
-    """Return the default columns for a chart's x axis, y axis and colour.
-
-    The x axis is the first time column, or else the first text column. The next text column is the
-    colour.
-
-    >>> default_axes({"week": "DATE", "job": "VARCHAR", "p50": "DOUBLE"}, ["p50"])
-    ('week', 'p50', 'job')
-    >>> default_axes({"job": "VARCHAR", "runs": "BIGINT"}, ["runs"])
-    ('job', 'runs', None)
-    """
-    times = [name for name, kind in types.items() if _is_time(kind)]
-    texts = [name for name in types if name not in numbers and name not in times]
-    along = next(iter([*times, *texts, *types]))
-    up = next((name for name in numbers if name != along), numbers[0])
-    return along, up, next((name for name in texts if name != along), None)
-
-
-def _is_time(kind: str) -> bool:
-    return kind.startswith(("TIMESTAMP", "DATE"))
-
-
-def _chart(table: pd.DataFrame, columns: list[dict[str, str]], saved: Mapping[str, Any]) -> None:
-    """Show a chart of a query result, using the saved query's columns if they exist."""
+def _chart(
+    table: pd.DataFrame, columns: list[dict[str, str]], query: Mapping[str, Any]
+) -> ChartOptions | None:
+    """Show a chart of a query result with its controls, and return what it shows."""
     numbers = [str(name) for name in table.select_dtypes("number").columns]
     if not numbers or table.shape[1] < 2 or table.empty:
-        return
+        return None
     types = {column["name"]: column["type"] for column in columns}
+    chart = _chart_controls(table, types, numbers, query.get("chart") or {})
+    x, y = chart.x, chart.y
+    points = [point for point in zip(table[x], table[y], strict=True) if pd.notna(point[1])]
+    alt_text = descriptions.query_chart(points, x, y, chart.kind)
+    if is_time(types[x]):
+        table = table.assign(**{x: pd.to_datetime(table[x], errors="coerce", format="ISO8601")})
+    if is_time(types[x]) or x in numbers:
+        table = table.sort_values(x, kind="stable")
+    color, facet = chart.color or None, chart.panels or None
+    figure = _build_figure(table, chart.kind, x=x, y=y, color=color, facet=facet)
+    explore(figure, key="sql_chart", alt=alt_text)
+    if types[x].startswith("TIMESTAMP"):
+        st.caption("Times are shown as the query returns them. Times in the history are in UTC.")
+    return chart
+
+
+def _chart_controls(
+    table: pd.DataFrame, types: Mapping[str, str], numbers: list[str], saved: Mapping[str, Any]
+) -> ChartOptions:
+    """Show the chart's settings. They start as the saved query's, and reset for other columns."""
     names = list(types)
-    along, up, default_color = default_axes(types, numbers)
-    with st.expander("Chart", icon=":material/bar_chart:", expanded=True):
-        row = st.columns(5)
-        x = row[0].selectbox("X", names, _index_of(names, saved.get("x") or along), key="sql_x")
-        heights = [name for name in numbers if name != x] or numbers
-        y = row[1].selectbox("Y", heights, _index_of(heights, saved.get("y") or up), key="sql_y")
-        usual = saved.get("kind") or default_kind(types.get(x, ""))
-        kind = row[2].selectbox("Kind", KINDS, _index_of(KINDS, usual), key=f"sql_kind_{x}")
-        color_columns = [
-            name for name in names if name not in (x, y) and table[name].nunique() <= GROUPS_MAX
-        ]
-        chosen = color_columns.index(default_color) if default_color in color_columns else None
-        color = row[3].selectbox("Colour", color_columns, chosen, key=f"sql_color_{x}_{y}")
-        facet_columns = [name for name in color_columns if name != color]
-        facet = row[4].selectbox("Panels", facet_columns, None, key=f"sql_facet_{color}")
-        pairs = zip(table[x], table[y], strict=True)
-        points = [(x_value, value) for x_value, value in pairs if pd.notna(value)]
-        alt_text = descriptions.query_chart(points, x, y, kind)
-        drawn = table
-        if _is_time(types.get(x, "")):
-            times = pd.to_datetime(table[x], errors="coerce")
-            drawn = table.assign(**{x: times}).sort_values(x, kind="stable")
-        explore(
-            _build_figure(drawn, kind, x=x, y=y, color=color, facet=facet),
-            key="sql_chart",
-            alt=alt_text,
-        )
-        if types.get(x, "").startswith("TIMESTAMP"):
-            st.caption(
-                "Times are shown as the query returns them. Times in the history are in UTC."
-            )
+    default_x, default_y, default_color = default_axes(types, numbers)
+    key = f"sql_chart_{hash((*names, *saved.values()))}"
+    row = st.columns(5)
+    x = row[1].selectbox("X axis", names, _index_of(names, saved.get("x"), default_x), key=key)
+    heights = [name for name in numbers if name != x] or numbers
+    y_index = _index_of(heights, saved.get("y"), default_y)
+    y = row[2].selectbox("Y axis", heights, y_index, key=f"{key}_y")
+    kind_index = _index_of(KINDS, saved.get("kind"), default_kind(types[x]))
+    kind = row[0].selectbox("Chart type", KINDS, kind_index, key=f"{key}_kind_{x}")
+    groups = [
+        name
+        for name in names
+        if name not in (x, y) and table[name].dropna().map(str).nunique() <= GROUPS_MAX
+    ]
+    default_color = saved.get("color") or default_color
+    color_index = groups.index(default_color) if default_color in groups else None
+    color = row[3].selectbox(
+        "Color by", groups, color_index, key=f"{key}_color_{x}_{y}", placeholder="None"
+    )
+    groups = [name for name in groups if name != color]
+    panels = row[4].selectbox(
+        "Split by", groups, None, key=f"{key}_panels_{color}", placeholder="None"
+    )
+    return ChartOptions(kind, x, y, color or "", panels or "")
 
 
 def _build_figure(
@@ -138,14 +140,16 @@ def _build_figure(
     table = table.map(lambda cell: escape_for_plotly(cell) if isinstance(cell, str) else cell)
     draw = {"bar": px.bar, "line": px.line, "area": px.area, "point": px.scatter}[kind]
     plain: dict[str, Any] = {"labels": {name: escape_for_plotly(name) for name in table.columns}}
-    plain["color_discrete_map"] = STATUS_COLOR
+    if color:
+        table[color] = table[color].map(lambda cell: "NULL" if cell is None else str(cell))
+        plain["color_discrete_map"] = series_colors(table[color])
     if kind in ("line", "area"):
         plain["markers"] = table[x].nunique() <= MARKER_POINTS_MAX
     if not color:
         plain["color_discrete_sequence"] = [ACCENT]
     if facet:
-        plain |= {"facet_col": facet, "facet_col_wrap": PANELS_A_ROW}
-        rows = -(-table[facet].nunique() // PANELS_A_ROW)
+        plain |= {"facet_col": facet, "facet_col_wrap": PANELS_PER_ROW}
+        rows = -(-table[facet].nunique() // PANELS_PER_ROW)
     else:
         rows = 1
     figure = draw(table, x=x, y=y, color=color, height=80 + 260 * rows, **plain)
@@ -158,11 +162,25 @@ def _build_figure(
     return figure.update_layout(margin={"l": 8, "r": 8, "t": 24, "b": 8})
 
 
-def _index_of(names: Sequence[str], preferred: str | None) -> int:
-    return names.index(preferred) if preferred in names else 0
+def _index_of(names: Sequence[str], *preferred: str | None) -> int:
+    return next((names.index(name) for name in preferred if name in names), 0)
 
 
-def _downloads(console: Console, query: dict[str, Any]) -> None:
+def _report_downloads(console: Console, query: Mapping[str, Any]) -> None:
+    """Show the buttons that export the query, with the chart that is shown, as a report."""
+    chart = query["shown_chart"] or ChartOptions(NO_CHART)
+    request = {"sql": query["sql"], "parameters": query["parameters"], "chart": chart._asdict()}
+    if query["title"]:
+        request["title"] = query["title"]
+
+    def fetch(form: str) -> bytes:
+        return download_report(console.client, request | {"format": form}).data
+
+    for form, label in (("pdf", "PDF"), ("xlsx", "Excel")):
+        _download_button(label, partial(fetch, form), f"chronos-{query['name']}.{form}")
+
+
+def _data_downloads(console: Console, query: Mapping[str, Any]) -> None:
     request: types.SqlQuestion = {
         "sql": query["sql"],
         "limit": DOWNLOAD_ROWS_MAX,
@@ -172,12 +190,11 @@ def _downloads(console: Console, query: dict[str, Any]) -> None:
     def fetch(form: str) -> bytes:
         return download_result(console.client, request, form).data
 
-    with st.container(horizontal=True):
-        for form, label in (("csv", "CSV"), ("arrow", "Arrow"), ("parquet", "Parquet")):
-            st.download_button(
-                label,
-                partial(fetch, form),
-                f"chronos.{form}",
-                icon=":material/download:",
-                key=f"d_{form}",
-            )
+    for form, label in (("csv", "CSV"), ("arrow", "Arrow"), ("parquet", "Parquet")):
+        _download_button(label, partial(fetch, form), f"chronos.{form}")
+
+
+def _download_button(label: str, fetch: Callable[[], bytes], file_name: str) -> None:
+    st.download_button(
+        label, fetch, file_name, icon=":material/download:", key=f"d_{label}", on_click="ignore"
+    )

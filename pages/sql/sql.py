@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from functools import partial
 from threading import Thread
 from typing import TYPE_CHECKING, Any, Final
 
@@ -12,23 +11,26 @@ import streamlit as st
 from app.client.errors import ApiError, Unreachable
 from app.console.page import Page
 from app.console.session import Console, show_error
-from app.console.widgets.format import counted, plain
+from app.console.widgets.format import plain
 from app.console.widgets.layout import card, header
 from app.features.sql.calls import translate_question
 from engine.core.ids import new_query_id
 from engine.model.parameter import names_in
+from pages.sql import library
+from pages.sql.editor import TEXT, sql_editor
+from pages.sql.library import FILLED_WITH, LINK, QUERY
 from pages.sql.query_result import query_result_card
+from pages.sql.tables import describe_tables, table_browser
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 PAGE = Page("SQL", ":material/database:", 0, "SQL")
 ROWS_MAX: Final = 500
-RECENT_MAX: Final = 20
-FIRST: Final = "SELECT status, count(*) AS runs\nFROM executions\nGROUP BY ALL ORDER BY runs DESC"
+RECENT_MAX: Final = 5
 TYPES: Final = ["auto", "text", "integer", "double", "boolean", "timestamp", "date"]
-TEXT: Final = "sql_text"
-LINK: Final = "sql"
+REQUEST: Final = "sql_request"
+"""Session key of the query that was last run, with its result or error."""
 LINKED: Final = "sql_linked"
 """Session key of the SQL last loaded from the URL, so that it is only loaded once."""
 ASK: Final = "ask"
@@ -39,47 +41,56 @@ LINK_MAX: Final = 2_000
 
 
 def render(console: Console) -> None:
+    with header("SQL", "Query the run history in DuckDB's SQL dialect. Times are in UTC."):
+        pass
+    editor_tab, saved_tab = st.tabs(
+        [library.EDITOR, library.SAVED], key=library.TAB, bind="query-params"
+    )
     saved = {query["name"]: query for query in console.client.queries.list()["queries"]}
-    above, question_area = st.container(), st.container()
-    with question_area:  # before the saved query selector, which the response may set
-        _ask(console)
-    with above, header("SQL", "read-only over this node's history, DuckDB dialect, times in UTC"):
-        name = st.selectbox(
-            "Saved query",
-            list(saved),
-            index=None,
-            key="query",
-            bind="query-params",
-            on_change=_forget_link,
-            placeholder="Saved queries",
-            label_visibility="collapsed",
-            width=280,
-        )
-    query = saved.get(name or "")
-    _fill(query)
+    if saved_tab.open:
+        with saved_tab:
+            library.saved_queries(console, saved)
+    else:
+        with editor_tab:
+            _editor_tab(console, saved)
+
+
+def _editor_tab(console: Console, saved: Mapping[str, types.Query]) -> None:
     left, right = st.columns([3, 1])
     with left:
-        if query:
-            st.caption(plain(f"{query['title']}. {query['description']}"))
-        sql = st.text_area("Query", key=TEXT, height=200, persist_state="session")
-        values = _parameters(sql, query)
-        _buttons(console, sql, values, query)
-        _progress(console)
-        _outcome(console)
+        with st.container(gap="xsmall"):
+            _ask(console)
+            query = saved.get(st.query_params.get(QUERY, ""))
+            _fill(query)
+            if query:
+                title = plain(query["title"] or query["name"])
+                st.markdown(f"**{title}** &nbsp; :gray[{plain(query['description'])}]")
+        sql, is_submitted = sql_editor(describe_tables(console))
+        # Parameters come last, so that a new one does not move the button that is being clicked.
+        toolbar = st.container(horizontal=True, vertical_alignment="center")
+        with st.container(horizontal=True):
+            values = _parameters(sql, query)
+        with toolbar:
+            is_submitted |= st.session_state.pop(library.RUN_NOW, False)
+            _buttons(console, sql, values, query, is_submitted=is_submitted)
+        if REQUEST in st.session_state:
+            _progress(console)
+            _outcome(console)
+        elif not query:
+            library.sample_queries(saved)
     with right:
         _recent()
-        _schema(console)
+        table_browser(console)
 
 
 def _fill(query: types.Query | None) -> None:
-    """Fill the editor from a newly chosen saved query, a new link, or else the example query."""
-    if query and st.session_state.get("sql_filled_with") != query["name"]:
-        st.session_state["sql_filled_with"] = query["name"]
+    """Fill the editor from the saved query or the SQL in the URL, if it is new."""
+    if query and st.session_state.get(FILLED_WITH) != query["name"]:
+        st.session_state[FILLED_WITH] = query["name"]
         st.session_state[TEXT] = query["sql"]
     linked = st.query_params.get(LINK)
     if linked and st.session_state.get(LINKED) != linked:
         st.session_state[LINKED] = st.session_state[TEXT] = linked
-    st.session_state.setdefault(TEXT, FIRST)
 
 
 def _ask(console: Console) -> None:
@@ -100,8 +111,9 @@ def _ask(console: Console) -> None:
         )
         translation = st.session_state[QUESTION_RESULT] = {**(response or {}), "input": question}
         if translation.get("sql"):
-            st.session_state["query"] = translation["query"] or None
-            st.session_state["sql_filled_with"] = translation["query"]
+            st.query_params.pop(QUERY, None)
+            if translation["query"]:
+                st.session_state[FILLED_WITH] = st.query_params[QUERY] = translation["query"]
             st.session_state[TEXT] = translation["sql"]
     if translation.get("message"):
         st.markdown(f":orange-badge[:material/help: {plain(translation['message'])}]")
@@ -132,18 +144,17 @@ def _parameters(sql: str, query: types.Query | None) -> dict[str, Any]:
     values: dict[str, Any] = {}
     for name in names:
         parameter: Mapping[str, Any] = declared.get(name) or {}
-        default = "" if parameter.get("default") is None else str(parameter["default"])
-        value_side, type_side = st.columns([3, 1], vertical_alignment="bottom")
-        text = value_side.text_input(
+        text = st.text_input(
             f"${name}",
-            default,
+            library.default_text(parameter),
             key=f"p_{name}",
             bind="query-params",
-            help=parameter.get("description") or None,
+            help=plain(parameter.get("description") or "") or None,
+            width=180,
         )
         type_index = TYPES.index(parameter["type"]) if parameter else 0
-        kind = type_side.selectbox(
-            "Type", TYPES, index=type_index, key=f"t_{name}", bind="query-params"
+        kind = st.selectbox(
+            f"Type of ${name}", TYPES, type_index, key=f"t_{name}", bind="query-params", width=130
         )
         values[name] = _guess(text) if kind == "auto" else {"type": kind, "value": text}
     return values
@@ -158,42 +169,55 @@ def _guess(text: str) -> Any:
     return {"true": True, "false": False}.get(text.lower(), text)
 
 
-def _buttons(console: Console, sql: str, values: dict[str, Any], query: types.Query | None) -> None:
-    with st.container(horizontal=True, vertical_alignment="center"):
-        run = st.button("Run", type="primary", icon=":material/play_arrow:", shortcut="Ctrl+Enter")
-        plan = st.button(
-            "Plan",
-            icon=":material/account_tree:",
-            help="Show DuckDB's query plan without running the query",
-        )
-        analyze = st.button(
-            "Analyze", icon=":material/timer:", help="Run the query and show its plan"
-        )
-        if st.button("Save", icon=":material/save:"):
-            _save(console, sql, values, query)
-        if query and not query["built_in"] and st.button("Delete", icon=":material/delete:"):
-            _delete(console, query["name"])
-    if run or plan or analyze:
-        _link(sql, query)
-        options: types.QueryRun = {"parameters": values, "explain": plan, "analyze": analyze}
-        _start(console, sql, options, query["chart"] if query else None)
-
-
-def _start(
-    console: Console, sql: str, options: types.QueryRun, chart: types.QueryChart | None
+def _buttons(
+    console: Console,
+    sql: str,
+    values: dict[str, Any],
+    query: types.Query | None,
+    *,
+    is_submitted: bool,
 ) -> None:
+    run = st.button("Run", type="primary", icon=":material/play_arrow:", shortcut="Ctrl+Enter")
+    plan = st.button(
+        "Explain", icon=":material/account_tree:", help="Show the query plan without running it"
+    )
+    analyze = st.button("Analyze", icon=":material/timer:", help="Run the query and show its plan")
+    if st.button("Save", icon=":material/save:"):
+        library.save_dialog(console, sql, values, query, _shown_chart(sql))
+    if not (run or plan or analyze or is_submitted):
+        return
+    if not sql.strip():
+        st.caption("Write a query first, or choose a sample query.")
+        return
+    _link(sql, query)
+    _start(console, sql, {"parameters": values, "explain": plan, "analyze": analyze}, query)
+
+
+def _shown_chart(sql: str) -> types.QueryChart | None:
+    """Return the chart that is shown, if it belongs to this query."""
+    request = st.session_state.get(REQUEST, {})
+    chart = request.get("shown_chart") if request.get("sql") == sql else None
+    if chart is None:
+        return None
+    return {"kind": chart.kind, "x": chart.x, "y": chart.y, "color": chart.color}
+
+
+def _start(console: Console, sql: str, options: types.QueryRun, query: types.Query | None) -> None:
     """Run a query in a background thread, so that the page can still cancel it."""
+    is_unchanged = query is not None and query["sql"] == sql
     request: dict[str, Any] = {
         "id": new_query_id(),
         "sql": sql,
         "parameters": options["parameters"],
-        "chart": chart,
+        "chart": query["chart"] if query else None,
+        "name": query["name"] if query and is_unchanged else "query",
+        "title": query["title"] if query and is_unchanged else "",
     }
     recent = [sql, *(text for text in st.session_state.get("sql_recent", []) if text != sql)]
     st.session_state["sql_recent"] = recent[:RECENT_MAX]
     client = console.client
 
-    def ask() -> None:
+    def send() -> None:
         try:
             request["answer"] = client.sql.run(
                 {**options, "sql": sql, "limit": ROWS_MAX, "id": request["id"]}
@@ -201,8 +225,8 @@ def _start(
         except (ApiError, Unreachable) as error:
             request["error"] = error
 
-    st.session_state["sql_asked"] = request
-    thread = Thread(target=ask, daemon=True)
+    st.session_state[REQUEST] = request
+    thread = Thread(target=send, daemon=True)
     thread.start()
     thread.join(0.3)
 
@@ -212,14 +236,14 @@ def _is_finished(request: dict[str, Any]) -> bool:
 
 
 def _progress(console: Console) -> None:
-    request = st.session_state.get("sql_asked")
+    request = st.session_state.get(REQUEST)
     if request is not None and not _is_finished(request):
         _running(console)
 
 
 @st.fragment(run_every="1s")
 def _running(console: Console) -> None:
-    request = st.session_state["sql_asked"]
+    request = st.session_state[REQUEST]
     if _is_finished(request):
         st.rerun()
     with st.container(border=True, horizontal=True, vertical_alignment="center", key="running"):
@@ -229,7 +253,7 @@ def _running(console: Console) -> None:
 
 
 def _outcome(console: Console) -> None:
-    request = st.session_state.get("sql_asked")
+    request = st.session_state.get(REQUEST)
     if request is None or not _is_finished(request):
         return
     error = request.get("error")
@@ -240,7 +264,7 @@ def _outcome(console: Console) -> None:
     elif request["answer"].get("plan"):
         with card("Plan", key="plan"):
             st.code(request["answer"]["plan"]["text"], language=None)
-            with st.expander("As a tree"):
+            with st.expander("Plan as JSON"):
                 st.json(request["answer"]["plan"]["tree"])
     else:
         query_result_card(console, request)
@@ -257,78 +281,17 @@ def _show_sql_error(error: ApiError) -> None:
     st.code(mark + location, language=None)
 
 
-@st.dialog("Save the query")
-def _save(console: Console, sql: str, values: dict[str, Any], query: types.Query | None) -> None:
-    editable = query if query and not query["built_in"] else None
-    name = st.text_input(
-        "Name",
-        editable["name"] if editable else "",
-        help="Use lower-case letters, digits, _ and -",
-    )
-    title = st.text_input("Title", editable["title"] if editable else "")
-    description = st.text_area(
-        "Description", editable["description"] if editable else "", height=80
-    )
-    if not st.button("Save", type="primary", key="save_it"):
-        return
-    parameters: list[Any] = [
-        {"name": key, "type": value["type"], "default": value["value"] or None}
-        if isinstance(value, dict)
-        else {"name": key, "default": None if value == "" else value}
-        for key, value in values.items()
-    ]
-    document: types.QueryRequest = {
-        "name": name,
-        "sql": sql,
-        "parameters": parameters,
-        "title": title,
-        "description": description,
-    }
-    if editable and editable["name"] == name:
-        document["chart"] = editable["chart"]
-        write = partial(console.client.queries.update, name, if_match=editable["version"])
-    else:
-        write = partial(console.client.queries.create)
-    saved = console.carry_out(
-        "save_query", lambda key: write(document, idempotency_key=key), f"{name} saved"
-    )
-    if saved is not None:
-        st.rerun()
-
-
-@st.dialog("Delete the query?")
-def _delete(console: Console, name: str) -> None:
-    st.markdown(
-        f"The query **{plain(name)}** will be deleted for all users. The history is not affected."
-    )
-    if st.button("Delete", type="primary", key="delete_it"):
-        deleted = console.carry_out(
-            "delete_query",
-            lambda key: console.client.queries.delete(name, idempotency_key=key),
-            f"{name} deleted",
-        )
-        if deleted is not None:
-            st.rerun()
-
-
-def _insert(key: str) -> None:
-    """Append the selected table or column name to the query, and clear the selection."""
-    name = st.session_state[key]
-    if name:
-        st.session_state[TEXT] = f"{st.session_state.get(TEXT, '').rstrip()} {name}"
-        st.session_state[key] = None
-
-
 def _recall(text: str) -> None:
     st.session_state[TEXT] = text
+    st.query_params.pop(QUERY, None)
 
 
 def _recent() -> None:
     recent = st.session_state.get("sql_recent", [])
     if recent:
-        with card("Recent", key="recent"):
-            for index, text in enumerate(recent[:5]):
-                label = " ".join(text.split())[:40]
+        with card("Recent queries", key="recent"):
+            for index, text in enumerate(recent):
+                label = " ".join(text.split())[:30]
                 st.button(
                     plain(label),
                     key=f"recent_{index}",
@@ -336,43 +299,3 @@ def _recent() -> None:
                     args=(text,),
                     type="tertiary",
                 )
-
-
-def _schema(console: Console) -> None:
-    with card("Tables", key="schema"):
-        for table in _table_statistics(console):
-            with st.expander(table["name"]):
-                st.caption(table["description"])
-                if table.get("rows") is not None:
-                    st.caption(f"{table['rows']} rows, {table['first_at']} to {table['last_at']}")
-                key = f"insert_{table['name']}"
-                st.selectbox(
-                    "Insert a name",
-                    [table["name"], *(column["name"] for column in table["columns"])],
-                    index=None,
-                    key=key,
-                    on_change=_insert,
-                    args=(key,),
-                    placeholder="Insert a name",
-                    label_visibility="collapsed",
-                )
-                rows = {
-                    f"`{column['name']}`": _describe_column(column) for column in table["columns"]
-                }
-                alt_text = f"The {counted(len(rows), 'column')} of {table['name']}"
-                st.table(rows, border="horizontal", alt=alt_text)
-
-
-def _describe_column(column: dict[str, Any]) -> str:
-    """Return a column's type, description and a few sample values as Markdown."""
-    samples = ", ".join(map(str, column.get("samples") or []))
-    description = plain(f"{column['description']}{': ' if samples else ''}{samples}")
-    return f":gray[{column['type'].lower()}] {description}"
-
-
-def _table_statistics(console: Console) -> list[dict[str, Any]]:
-    """Return the history's tables with their statistics, cached for the session."""
-    if "sql_facts" not in st.session_state:
-        st.session_state["sql_facts"] = console.client.sql.describe_tables(facts=True)["tables"]
-    tables: list[dict[str, Any]] = st.session_state["sql_facts"]
-    return tables

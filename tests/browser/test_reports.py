@@ -1,8 +1,9 @@
-"""Browser tests of downloading and scheduling reports, and of cost explanations."""
+"""Browser tests of downloading and scheduling reports, the SQL editor, and of cost explanations."""
 
 from __future__ import annotations
 
 import re
+import zipfile
 from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Any
@@ -74,7 +75,41 @@ def test_a_report_is_downloaded_and_then_scheduled(
     )
     page.goto(f"{console}/reports?reports_view=Written+by+jobs")
     idle(page)
-    expect(page.get_by_text("of default/weekly-report")).to_be_visible()
+    expect(page.get_by_text("from the job default/weekly-report")).to_be_visible()
+
+
+def test_a_query_is_written_with_completion_and_exported_with_its_chart(
+    console: str, page: Page
+) -> None:
+    page.goto(f"{console}/sql")
+    idle(page)
+    editor = page.get_by_role("textbox", name="Query", exact=True)
+    editor.click()
+    for typed, suggestion in (
+        ("SELECT count(lateness_", "lateness_ms"),
+        (") FROM executio", "executions"),
+    ):
+        page.keyboard.type(typed)
+        page.get_by_role("option", name=suggestion).first.click()
+    expect(editor).to_have_text("SELECT count(lateness_ms) FROM executions")
+    page.keyboard.press("Control+Enter")
+    expect(page.get_by_text("1 row in")).to_be_visible()
+    run = page.get_by_role("button", name=re.compile(r"\bRun\b"))
+    page.keyboard.press("Tab")
+    expect(run).to_be_focused()
+
+    editor.fill("SELECT 'job-' || range AS job, range AS runs FROM range(3)")
+    run.click()
+    expect(page.get_by_text("3 rows in")).to_be_visible()
+    idle(page)
+    with page.expect_download() as download:
+        page.get_by_role("button", name="PDF").click()
+    assert Path(download.value.path()).read_bytes().startswith(b"%PDF")
+    with page.expect_download() as download:
+        page.get_by_role("button", name="Excel").click()
+    with zipfile.ZipFile(download.value.path()) as book:
+        assert b"<c:barChart>" in book.read("xl/charts/chart1.xml")
+    assert not accessibility_violations(page)
 
 
 def runs(job_id: str, month: datetime, count: int) -> list[dict[str, Any]]:

@@ -1,16 +1,10 @@
-"""Tests for charts of SQL results: the default chart, and escaping of target text."""
+"""Tests for charts of SQL results: escaping of target text."""
 
 from __future__ import annotations
-
-import doctest
 
 import pandas as pd
 
 from pages.sql import query_result
-
-
-def test_doctests_pass() -> None:
-    assert doctest.testmod(query_result).failed == 0
 
 
 def test_text_from_a_target_is_escaped_in_charts() -> None:

@@ -200,7 +200,7 @@ def test_report_filters_come_from_the_url(node: PageNode) -> None:
         report="Reliability",
         report_span="Chosen days",
         report_days=["2026-11-20", "2026-11-22"],
-        report_namespace="demo",
+        ns="demo",
         report_job=JOB,
         report_tag="team:data",
         report_slo="99.9",
@@ -240,7 +240,7 @@ def test_linked_stored_report_is_shown_in_its_own_time_zone(node: PageNode) -> N
 def run_query(app: AppTest, sql: str | None = None) -> AppTest:
     """Run a query on the SQL page, and wait for its result."""
     if sql is not None:
-        app.text_area(key="sql_text").set_value(sql).run()
+        app.session_state["sql_text"] = sql
     press(app, "Run")
     if "Cancel" in buttons(app):
         wait_for(lambda: "Cancel" not in buttons(app.run()), what="the query has ended")
@@ -265,12 +265,15 @@ def test_query_shows_its_rows_until_the_next_query_and_a_bad_one_its_reason(node
 def test_query_before_the_first_export_reports_missing_history(node: PageNode) -> None:
     result = node.client.sql.run({"sql": "SELECT 1 WHERE false"})
     with node.overriding("POST", "sql", answer(result | {"as_of": None})):
-        assert "not exported any history yet" in texts(run_query(node.pages.open("sql.sql")))
+        assert "not exported any history yet" in texts(
+            run_query(node.pages.open("sql.sql"), "SELECT 1")
+        )
 
 
 def test_query_is_saved_to_and_restored_from_the_url(node: PageNode) -> None:
     app = node.pages.open("sql.sql")
-    app.text_area(key="sql_text").set_value("SELECT $n AS n").run()
+    app.session_state["sql_text"] = "SELECT $n AS n"
+    app.run()
     assert "sql" not in app.query_params
     assert run_query(app).query_params["sql"] == "SELECT $n AS n"
     reopened = node.pages.open("sql.sql", sql="SELECT $n AS n", p_n="7", t_n="text")
@@ -281,7 +284,7 @@ def test_sql_in_the_url_overrides_the_saved_query_and_is_removed_if_unchanged_or
     node: PageNode,
 ) -> None:
     app = node.pages.open("sql.sql", query=SAVED_QUERY, sql="SELECT 1")
-    assert app.text_area(key="sql_text").value == "SELECT 1"
+    assert app.session_state["sql_text"] == "SELECT 1"
     for sql in (node.client.queries.read(SAVED_QUERY)["sql"], "SELECT 1 -- " + "x" * 2_000):
         assert run_query(app, "SELECT 2").query_params["sql"] == "SELECT 2"
         assert "sql" not in run_query(app, sql).query_params
@@ -290,6 +293,6 @@ def test_sql_in_the_url_overrides_the_saved_query_and_is_removed_if_unchanged_or
 def test_a_link_to_a_saved_query_fills_it_in(node: PageNode) -> None:
     app = node.pages.open("sql.sql", query=SAVED_QUERY)
     assert_rendered(app)
-    assert "lateness_ms" in app.text_area[0].value
-    app.text_area[0].set_value("SELECT 1").run()
-    assert node.pages.come_back(node.pages.leave(app)).text_area[0].value == "SELECT 1"
+    assert "lateness_ms" in app.session_state["sql_text"]
+    app.session_state["sql_text"] = "SELECT 1"
+    assert node.pages.come_back(node.pages.leave(app.run())).session_state["sql_text"] == "SELECT 1"

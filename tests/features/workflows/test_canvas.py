@@ -11,6 +11,7 @@ import pytest
 
 from app.console import together
 from app.console.yaml_drafts import YamlDraft
+from pages.sql import editor as sql_editor
 from pages.workflows.canvas import component
 from pages.workflows.canvas.editor_state import CanvasState
 
@@ -97,7 +98,7 @@ def test_an_unsupported_edit_sets_an_error(drawing: CanvasState) -> None:
     assert data["taken"] == 1
 
 
-@pytest.mark.parametrize("part", [component, together])
+@pytest.mark.parametrize("part", [component, together, sql_editor])
 def test_the_bundled_script_matches_its_source(part: ModuleType) -> None:
     """If this fails, run `npm run build` in the source directory."""
     digest = sha256()

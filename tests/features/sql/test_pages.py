@@ -1,0 +1,31 @@
+"""Tests for the SQL page's sample queries and tabs."""
+
+from __future__ import annotations
+
+from app.features.sql.saved_queries import built_in_queries
+from pages.sql.library import SAMPLES
+from tests.kit.cluster import wait_for
+from tests.kit.fixtures.pages import Pages
+from tests.kit.page_node import buttons, press, texts
+
+
+def test_a_sample_query_runs_with_one_click(module_pages: Pages) -> None:
+    assert set(SAMPLES) <= set(built_in_queries())
+    at = module_pages.open("sql.sql")
+    assert "Write a query first" in texts(press(at, "Run"))
+    at.button(key="open_runs-per-day").click().run()
+    wait_for(lambda: "Cancel" not in buttons(at.run()), what="the query has ended")
+    assert "No rows match" in texts(at)
+    assert at.query_params["query"] == "runs-per-day"
+
+
+def test_saved_queries_follow_the_namespace_and_open_in_the_editor(module_pages: Pages) -> None:
+    for namespace in ("ops", "shop"):
+        sql = f"SELECT '{namespace}'"
+        module_pages.client.queries.create({"name": namespace, "namespace": namespace, "sql": sql})
+    at = module_pages.open("sql.sql", sql_tab="Saved queries", ns="ops")
+    assert not {"Run", "**Shop**"} & set(buttons(at))
+    press(at, "**Ops**")
+    assert "Run" in buttons(at)
+    assert at.session_state["sql_text"] == "SELECT 'ops'"
+    wait_for(lambda: at.run().dataframe, what="the query has ended")
