@@ -23,7 +23,9 @@ if TYPE_CHECKING:
 def crowded_minutes(console: Console) -> None:
     """Show the starts per minute, and the moves that would lower their peak."""
     switched_off = st.toggle("Include disabled jobs", key="schedules_off", bind="query-params")
-    plan = console.client.balance.read(switched_off=switched_off)
+    plan = console.client.balance.read(
+        namespace=console.namespace or None, switched_off=switched_off
+    )
     undoable_batches(console, plan)
     if not plan["jobs"]:
         empty_state(

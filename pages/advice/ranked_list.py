@@ -26,22 +26,24 @@ BALANCED_JOBS_MAX: Final = 500
 """With more jobs, crowded minutes are only searched for in their own view."""
 HOUR_MS: Final = 3_600_000
 COLUMNS: Final = (2, 3)
-NAMESPACE: Final = "schedules_namespace"
 _APPLIED_ROWS: Final = "schedules_applied_rows"
 """Session state key of the rows that were applied, which stay in place to offer Undo."""
 
 
 def ranked_list(console: Console) -> None:
     """Show the ranked recommendations, then crowded minutes, then what was applied earlier."""
-    jobs = console.client.jobs.list(limit=1).first()["total"]
-    if not jobs:
+    namespace = console.namespace or None
+    jobs = console.client.jobs.list(namespace=namespace, limit=1).first()["total"]
+    if not jobs and not namespace:
         first_job(console)
         return
-    namespace = st.session_state.get(NAMESPACE, st.query_params.get(NAMESPACE)) or None
     with st.spinner("Analyzing the run history"):
         ranking = console.client.list_recommendations(namespace=namespace)
-    if ranking["truncated"] or namespace:
-        _namespace_filter(ranking)
+    if ranking["truncated"]:
+        st.caption(
+            f"Only the {ranking['analyzed']} most promising jobs were analyzed. To see others, "
+            "choose a namespace in the sidebar, or a job above."
+        )
     applied = {(row["job_id"], row["version"] - 1): row for row in ranking["applied"]}
     remembered = st.session_state.get(_APPLIED_ROWS, {})
     in_place = {key: row for key, row in remembered.items() if key in applied}
@@ -57,16 +59,6 @@ def ranked_list(console: Console) -> None:
     if jobs > BALANCED_JOBS_MAX:
         st.caption("To find jobs that start at the same time, open **Crowded minutes**.")
     _applied_earlier(console, [row for key, row in applied.items() if key not in in_place])
-
-
-def _namespace_filter(ranking: types.RankedRecommendations) -> None:
-    with st.container(horizontal=True, vertical_alignment="bottom"):
-        st.text_input("Namespace", key=NAMESPACE, bind="query-params", width=200)
-        if ranking["truncated"]:
-            st.caption(
-                f"Only the {ranking['analyzed']} most promising jobs were analyzed. To see others, "
-                "enter a namespace or choose a job."
-            )
 
 
 def _rows(

@@ -58,7 +58,9 @@ def _selected_view() -> str:
 
 def _job_selector(console: Console, ref: str) -> None:
     """Show the selector that opens the analysis of one job. A name can also be typed."""
-    jobs = console.client.jobs.list(limit=JOBS_MAX, sort="name").first()["jobs"]
+    jobs = console.client.jobs.list(
+        namespace=console.namespace or None, limit=JOBS_MAX, sort="name"
+    ).first()["jobs"]
     names = {job["id"]: f"{job['namespace']}/{job['name']}" for job in jobs}
     options = list(names.values())
     current = names.get(ref, ref)

@@ -69,7 +69,11 @@ def render(console: Console) -> None:
         return
     only_type, states = _filters()
     page = console.client.findings.list(
-        state=",".join(states) or None, type=only_type, sort="longest", limit=LISTED_MAX
+        namespace=console.namespace or None,
+        state=",".join(states) or None,
+        type=only_type,
+        sort="longest",
+        limit=LISTED_MAX,
     ).first()
     # A linked anomaly is still shown after a filter has hidden it.
     chosen = st.query_params.get(CHOSEN, "")
@@ -122,7 +126,7 @@ def _filter_by_type(name: str) -> None:
 
 def _empty_list(console: Console) -> None:
     """Show the empty state, mentioning any anomalies that the filters hide."""
-    hidden = console.client.findings.list(limit=1).first()["total"]
+    hidden = _count_anomalies(console)
     if not hidden:
         empty_state(
             "Nothing unusual found so far",
@@ -144,8 +148,13 @@ def _empty_list(console: Console) -> None:
 def _await_findings(console: Console) -> None:
     """Redraw the page when the first anomaly is detected."""
     redraw_on_changes("findings_changes", pace_s=PACE_S, filters={"kind": "finding"})
-    if console.client.findings.list(limit=1).first()["total"]:
+    if _count_anomalies(console):
         st.rerun()
+
+
+def _count_anomalies(console: Console) -> int:
+    page = console.client.findings.list(namespace=console.namespace or None, limit=1).first()
+    return page["total"]
 
 
 def _show_all() -> None:

@@ -17,9 +17,9 @@ def compare_bill(console: Console) -> None:
     names = [rate_document["name"] for rate_document in console.client.rates.list()]
     if not names:
         return
-    with card("Compare with a bill", "FOCUS, or AWS' Cost and Usage Report", key="bill"):
+    with card("Compare with a bill", "a FOCUS file or an AWS Cost and Usage Report", key="bill"):
         file = st.file_uploader(
-            "A bill",
+            "Bill",
             type=["csv", "parquet", "gz", "json"],
             key="bill_file",
             label_visibility="collapsed",
@@ -29,7 +29,7 @@ def compare_bill(console: Console) -> None:
         with st.container(horizontal=True, vertical_alignment="bottom"):
             rate = st.selectbox("Price", names, key="bill_rate")
             row_filter = st.text_input(
-                "Only rows with",
+                "Row filter",
                 key="bill_where",
                 placeholder="ServiceName=AWS Lambda",
                 help="A column name and the value to match, as COLUMN=VALUE. * matches any text.",

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import cache
 from typing import TYPE_CHECKING, Any, Final
 
 import pandas as pd
@@ -9,6 +10,7 @@ import streamlit as st
 
 from analytics.charts import figures
 from analytics.charts.units import dollars
+from analytics.cost.ledger import UNGROUPED
 from app.client.saving import create_or_replace
 from app.console.page import Page
 from app.console.session import Console
@@ -17,6 +19,7 @@ from app.console.widgets.explore import explore
 from app.console.widgets.format import counted, plain
 from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.resource_form import ResourceForm, new_resource_button
+from app.console.widgets.rows import link_column
 from pages.costs.bill import compare_bill
 
 if TYPE_CHECKING:
@@ -38,6 +41,7 @@ GROUPS: Final = {
     "Target": "target",
     "Rate": "rate",
 }
+GROUP_LABELS: Final = {"Rate": "Price"}
 SHOWN_MAX: Final = 200
 STATES: Final[dict[str, Any]] = {
     "kept": "green",
@@ -45,10 +49,11 @@ STATES: Final[dict[str, Any]] = {
     "will be exceeded": "orange",
     "exceeded": "red",
 }
+STATE_LABELS: Final = {"kept": "within budget"}
 
 
 def render(console: Console) -> None:
-    with header("Costs", f"days are in {console.zone}"):
+    with header("Costs", f"times in {console.zone}"):
         chosen = st.segmented_control(
             "Period",
             [*PERIODS],
@@ -60,7 +65,9 @@ def render(console: Console) -> None:
         )
         new_resource_button(console, "rate", "New price", _new_price)
     period = PERIODS[chosen]
-    summary = console.client.cost.summary(period=period, timezone=console.zone)
+    summary = console.client.cost.summary(
+        period=period, timezone=console.zone, namespace=console.namespace
+    )
     if not summary["total_cost"] and summary["unpriced_jobs"]:
         _first_rate(console, summary)
         return
@@ -113,8 +120,8 @@ def _first_rate(console: Console, summary: types.CostSummary) -> None:
     with card("Compute service", "published prices, without free tiers", key="rate"):
         with st.container(horizontal=True, vertical_alignment="bottom"):
             title = st.selectbox("Service", [*services])
-            cpus = st.number_input("Processors", 0.1, 1024.0, 1.0, 0.25)
-            memory = st.number_input("Memory, MiB", 64, 1 << 24, 512, 64)
+            cpus = st.number_input("CPUs", 0.1, 1024.0, 1.0, 0.25)
+            memory = st.number_input("Memory (MiB)", 64, 1 << 24, 512, 64)
         rate: types.RateRequest = {
             "name": "all",
             "service": services[title],
@@ -161,7 +168,9 @@ def _change_reasons(console: Console, period: str, summary: types.CostSummary) -
     )
     if not is_open:
         return
-    causes = console.client.cost.reasons(period=period, timezone=console.zone)
+    causes = console.client.cost.reasons(
+        period=period, timezone=console.zone, namespace=console.namespace
+    )
     caption = (
         f"{dollars(causes['total_cost'])}, compared with {dollars(causes['previous_cost'])} "
         f"in the same part of {causes['previous_period']}"
@@ -197,53 +206,80 @@ def _days(summary: types.CostSummary) -> None:
         "series": {"dollars": [day["cost"] for day in days]},
         "tones": ["calm"],
     }
-    with card("By day", "dollars", key="cost_days"):
+    with card("Cost by day", "in US dollars", key="cost_days"):
         explore(figures.report_chart(chart), key="cost_days", alt=descriptions.report_chart(chart))
 
 
 def _groups(console: Console, period: str) -> None:
-    with card("Cost breakdown", "the groups add up to the total cost", key="cost_groups"):
+    """Show the cost by group: by team at first, or by job if no run belongs to a team."""
+
+    @cache
+    def costs_by(group: str) -> list[types.ChargebackEntry]:
+        return console.client.cost.chargeback(
+            group_by=GROUPS[group],
+            period=period,
+            timezone=console.zone,
+            namespace=console.namespace,
+        )["entries"]
+
+    with card("Cost breakdown", key="cost_groups"):
+        has_teams = any(
+            entry["execution_count"] and entry["name"] != UNGROUPED for entry in costs_by("Team")
+        )
+        options = [group for group in GROUPS if has_teams or group != "Team"]
         group = st.segmented_control(
-            "Group",
-            [*GROUPS],
-            default="Team",
+            "Group by",
+            options,
+            default="Team" if has_teams else "Job",
             required=True,
+            format_func=lambda name: GROUP_LABELS.get(name, name),
             label_visibility="collapsed",
             key="cost_group",
             bind="query-params",
         )
-        chargeback = console.client.cost.chargeback(
-            group_by=GROUPS[group], period=period, timezone=console.zone
-        )
-        entries = chargeback["entries"][:SHOWN_MAX]
-        table = pd.DataFrame(
-            {
-                group.lower(): [entry["name"] for entry in entries],
-                "cost": [dollars(entry["cost"]) for entry in entries],
-                "share": [entry["percentage"] for entry in entries],
-                "runs": [entry["execution_count"] for entry in entries],
-                "retries": [dollars(entry["breakdown"].get("retries", 0)) for entry in entries],
-            }
-        )
-        st.dataframe(
-            table,
-            hide_index=True,
-            alt=f"{len(entries)} groups with the cost of each",
-            column_config={
-                "share": st.column_config.ProgressColumn(
-                    format="%.1f %%", min_value=0, max_value=100
-                )
-            },
-        )
+        _group_table(console, group, costs_by(group))
+
+
+def _group_table(console: Console, group: str, all_entries: list[types.ChargebackEntry]) -> None:
+    entries, label = all_entries[:SHOWN_MAX], GROUP_LABELS.get(group, group)
+    if not entries:
+        st.caption("No run has a cost in this period.")
+        return
+    names = [entry["name"] for entry in entries]
+    table = pd.DataFrame(
+        {
+            label: [f"No {label.lower()}" if name == UNGROUPED else name for name in names],
+            "Cost": [dollars(entry["cost"]) for entry in entries],
+            "Share": [entry["percentage"] for entry in entries],
+            "Runs": [entry["execution_count"] for entry in entries],
+            "Cost of retries": [dollars(entry["breakdown"].get("retries", 0)) for entry in entries],
+        }
+    )
+    columns = {
+        "Share": st.column_config.ProgressColumn(format="%.1f %%", min_value=0, max_value=100)
+    }
+    if group == "Job":
+        jobs = [entry["name"] if entry["execution_count"] else "" for entry in entries]
+        columns[label] = link_column(console, "job", jobs, key="cost_jobs")
+    st.dataframe(
+        table,
+        hide_index=True,
+        key="cost_table",
+        alt=f"{counted(len(entries), 'group')} with the cost of each",
+        column_config=columns,
+    )
+    if len(all_entries) > SHOWN_MAX:
+        st.caption(f"The {SHOWN_MAX} most expensive of {len(all_entries):,} are shown.")
 
 
 def _budgets(console: Console) -> None:
-    with card(
-        "Budgets", "projected from upcoming fire times and the cost of runs so far", key="budgets"
-    ):
+    with card("Budgets", "projected from the schedules and the cost of runs so far", key="budgets"):
         for budget in console.client.cost.list_budget_states()["budgets"]:
             with st.container(horizontal=True, vertical_alignment="center"):
-                st.badge(budget["state"], color=STATES[budget["state"]])
+                st.badge(
+                    STATE_LABELS.get(budget["state"], budget["state"]),
+                    color=STATES[budget["state"]],
+                )
                 st.markdown(f"**{plain(budget['name'])}** &nbsp; {plain(budget['words'])}")
         with st.container(horizontal=True, vertical_alignment="center"):
             new_resource_button(console, "budget", "New budget")
@@ -255,8 +291,9 @@ def _savings(console: Console) -> None:
         if not st.toggle("Look for savings", key="cost_savings", bind="query-params"):
             return
         savings = console.client.cost.list_savings()["savings"]
+        savings = [saving for saving in savings if console.namespace in ("", saving["namespace"])]
         if not savings:
-            st.caption("No savings were found that also held up when tested on later runs.")
+            st.caption("No savings were found. Only savings that pass a backtest are listed.")
         for saving in savings:
             with st.container(horizontal=True, vertical_alignment="center"):
                 st.markdown(

@@ -19,6 +19,7 @@ from app.console.widgets.explore import explore
 from app.console.widgets.format import clock, counted, percent, plain
 from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.row_selection import url_row_selection
+from app.console.widgets.rows import link_column
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -33,8 +34,8 @@ PAGE = Page(
 HORIZONS: Final = ["24h", "48h", "7d"]
 MEASURES: Final = {"busy seconds": "load_busy", "runs": "load_runs"}
 KINDS: Final = {
-    "load_runs": "runs an hour",
-    "load_busy": "busy seconds an hour",
+    "load_runs": "runs per hour",
+    "load_busy": "busy seconds per hour",
     "duration": "duration of a run",
     "fails": "risk of failure",
     "slow": "risk of a slow or late run",
@@ -65,12 +66,21 @@ def render(console: Console) -> None:
         _batch(console)
         _load(console)
         _risks(console)
-    listed_models = [model for model in models["models"] if not job or job in _names(model)]
+    listed_models = [
+        model
+        for model in models["models"]
+        if (job in _names(model) if job else _is_in_namespace(model, console.namespace))
+    ]
     _models(console, listed_models)
 
 
 def _names(model: types.ModelCard) -> tuple[str, str]:
     return model["job_id"], f"{model['namespace']}/{model['job_name']}"
+
+
+def _is_in_namespace(model: types.ModelCard, namespace: str) -> bool:
+    """Return whether a model applies to a namespace. The cluster's models apply to all."""
+    return not model["job_id"] or namespace in ("", model["namespace"])
 
 
 def _train(console: Console, job: str | None) -> None:
@@ -106,7 +116,8 @@ def _load(console: Console) -> None:
         candidate for candidate in forecast["measures"] if candidate["kind"] == MEASURES[measure]
     )
     young = f" · {counted(forecast['young'], 'job')} too new" if forecast["young"] else ""
-    caption = f"{counted(forecast['jobs'], 'job')}{young} · {console.shared_axis_zone_caption()}"
+    jobs = counted(forecast["jobs"], "job") + (" in all namespaces" if console.namespace else "")
+    caption = f"{jobs}{young} · {console.shared_axis_zone_caption()}"
     with card("Load forecast", caption, key="load"):
         _load_chart(selected, console.zone, f"load_{measure}_{horizon}")
 
@@ -151,14 +162,11 @@ def _batch(console: Console) -> None:
     # the viewer's clock, to determine what "tonight" means
     now = datetime.now(ZoneInfo(console.zone))  # noqa: TID251
     begin, end = tonight(now)
-    caption = f"fire times from {begin:%H:%M} to {end:%H:%M} in {console.zone}"
+    caption = f"runs scheduled from {begin:%H:%M} to {end:%H:%M} in {console.zone}"
     with card("Tonight's batch", caption, key="batch"):
         with st.container(horizontal=True, vertical_alignment="bottom"):
             tag = st.text_input(
-                "Tag", key="batch_tag", bind="query-params", placeholder="fact:herd", width=180
-            )
-            namespace = st.text_input(
-                "Namespace", key="batch_namespace", bind="query-params", width=160
+                "Tag", key="batch_tag", bind="query-params", placeholder="team:data", width=180
             )
             deadline = st.text_input(
                 "Deadline", key="batch_by", bind="query-params", placeholder="06:00", width=100
@@ -166,7 +174,7 @@ def _batch(console: Console) -> None:
         forecast_batch = partial(
             console.client.forecasts.batch,
             tag=[tag] if tag else None,
-            namespace=namespace or None,
+            namespace=console.namespace or None,
             since=begin.isoformat(timespec="seconds"),
             until=end.isoformat(timespec="seconds"),
             by=_deadline(deadline, begin),
@@ -230,12 +238,15 @@ def _finish(console: Console, forecast: types.BatchForecast) -> None:
 
 
 def _risks(console: Console) -> None:
-    response = console.client.list_risks(limit=200).first()
-    caption = counted(response["total"], "risk") + (" · choose one" if response["risks"] else "")
+    response = console.client.list_risks(namespace=console.namespace or None, limit=200).first()
+    caption = counted(response["total"], "risk") + (
+        " · select one for details" if response["risks"] else ""
+    )
     with card("Risks of the next runs", caption, key="risks"):
         if not response["risks"]:
             st.caption("No upcoming run is known to be riskier than usual.")
             return
+        job_ids = [risk["job_id"] for risk in response["risks"]]
         names = [f"{risk['job_id']}:{risk['outcome']}" for risk in response["risks"]]
         st.dataframe(
             _risk_table(console, response["risks"]),
@@ -248,8 +259,9 @@ def _risks(console: Console) -> None:
                 "risk": st.column_config.ProgressColumn(
                     format="percent", min_value=0.0, max_value=1.0, width=130
                 ),
+                "job": link_column(console, "job", job_ids, key="risk_jobs"),
                 "usual": st.column_config.NumberColumn(format="percent", width=70),
-                "why": st.column_config.TextColumn(width="large"),
+                "reason": st.column_config.TextColumn(width="large"),
             },
         )
     chosen = st.query_params.get(RISK, "")
@@ -262,9 +274,11 @@ def _risk_table(console: Console, risks: list[types.JobRisk]) -> pd.DataFrame:
             "risk": [risk["probability"] for risk in risks],
             "usual": [risk["base_rate"] for risk in risks],
             "risk of": [OUTCOMES[risk["outcome"]] for risk in risks],
-            "job": [risk["job_name"] + ("" if risk["enabled"] else " (off)") for risk in risks],
+            "job": [
+                risk["job_name"] + ("" if risk["enabled"] else " (disabled)") for risk in risks
+            ],
             "next run": [console.time_of(risk, risk["next_run"]) for risk in risks],
-            "why": ["; ".join(reason["text"] for reason in risk["reasons"]) for risk in risks],
+            "reason": ["; ".join(reason["text"] for reason in risk["reasons"]) for risk in risks],
         }
     )
 
@@ -283,7 +297,7 @@ def _risk(console: Console, risk: types.JobRisk) -> None:
             if not risk["reasons"]:
                 st.caption("No factor makes this run more or less risky than the job's other runs.")
             st.caption(plain(f"{risk['why']}."))
-            if st.button("Open job", icon=":material/work:", key="risk_job"):
+            if st.button("Show job forecast", icon=":material/work:", key="risk_job"):
                 console.go("forecasts", job=risk["job_id"])
         with card("Calibration", "on runs that were not used for training", key="calibration"):
             explore(
@@ -348,7 +362,7 @@ def _models(console: Console, models: list[types.ModelCard]) -> None:
                 "job": [model["job_name"] or "all jobs" for model in models],
                 "version": [model["version"] for model in models],
                 "trained": [clock(model["trained_at"], console.zone) for model in models],
-                "why": [model["why"] for model in models],
+                "reason": [model["why"] for model in models],
             }
         )
         identities = [model["id"] for model in models]
@@ -364,7 +378,7 @@ def _models(console: Console, models: list[types.ModelCard]) -> None:
                     options=VERDICTS, color=VERDICT_COLORS, width=140
                 ),
                 "version": st.column_config.NumberColumn(width=70),
-                "why": st.column_config.TextColumn(width="large"),
+                "reason": st.column_config.TextColumn(width="large"),
             },
         )
     if identity := st.query_params.get(MODEL, ""):
@@ -404,5 +418,5 @@ def _model(console: Console, identity: str) -> None:
         )
         alt_text = f"{counted(len(versions), 'version')} of this model, the newest first"
         st.dataframe(versions, hide_index=True, key="model_versions", alt=alt_text)
-        if model["job_id"] and st.button("The job's forecasts", icon=":material/work:"):
+        if model["job_id"] and st.button("Show job forecast", icon=":material/work:"):
             console.go("forecasts", job=model["job_id"])

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Plugins",
     ":material/extension:",
-    1,
+    2,
     "Marketplace",
     needs="plugin:read",
     keywords="webassembly wasm extension hook rust go transform validate custom metrics",

@@ -1,4 +1,4 @@
-"""Console page for finding job templates, and the jobs that were installed from them."""
+"""Console page for finding job templates and publishing new ones."""
 
 from __future__ import annotations
 
@@ -19,8 +19,7 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 
-PAGE = Page("Marketplace", ":material/storefront:", 0, "Marketplace")
-VIEWS = ["Templates", "Installed"]
+PAGE = Page("Browse", ":material/storefront:", 0, "Marketplace", keywords="marketplace templates")
 COLUMNS = 3
 CATEGORY_LABELS = {
     "backup": "Backup",
@@ -32,34 +31,15 @@ CATEGORY_LABELS = {
     "integration": "Integration",
     "reporting": "Reporting",
 }
-STATES = {
-    "upgradable": ":orange-badge[:material/upgrade: upgrade available]",
-    "current": ":green-badge[current]",
-    "version_unknown": ":gray-badge[version no longer available]",
-    "gone": ":gray-badge[template withdrawn]",
-}
 
 
 def render(console: Console) -> None:
-    installed = console.client.templates.list_instances()
-    with header("Marketplace", "ready-made job templates for commonly scheduled services"):
-        if installed["upgradable"]:
-            st.markdown(f":orange-badge[:material/upgrade: {installed['upgradable']} to upgrade]")
-        view = st.segmented_control(
-            "View",
-            VIEWS,
-            default=VIEWS[0],
-            key="market_view",
-            bind="query-params",
-            label_visibility="collapsed",
-            required=True,
-        )
-        if st.button("Publish", icon=":material/publish:"):
+    if st.query_params.get("market_view") == "Installed":  # a URL of earlier releases
+        console.go("installed")
+    with header("Marketplace", "Create jobs from ready-made templates."):
+        if st.button("Publish template", icon=":material/publish:"):
             _publish(console)
-    if view == "Installed":
-        _installed(console, installed["instances"])
-    else:
-        _templates(console)
+    _templates(console)
 
 
 # ---- templates ----------------------------------------------------------------------------------
@@ -71,7 +51,7 @@ def _templates(console: Console) -> None:
             "Search",
             key="market_q",
             bind="query-params",
-            placeholder="Slack, snapshot, certificate ...",
+            placeholder="Slack, snapshot, certificate",
             width=240,
         )
         tag = st.text_input("Tag", key="market_tag", bind="query-params", width=120)
@@ -85,6 +65,8 @@ def _templates(console: Console) -> None:
     except ApiError as error:
         show_error(error)
         return
+    if console.namespace:
+        matches = [match for match in matches if match["namespace"] in (None, console.namespace)]
     if not matches:
         empty_state(
             "No template matches",
@@ -96,9 +78,9 @@ def _templates(console: Console) -> None:
         _cards(console, matches, "found")
         return
     for name, templates in groupby(matches, lambda template: template["category"]):
-        of_one = list(templates)
-        st.markdown(f"#### {CATEGORY_LABELS[name]} :gray[{len(of_one)}]")
-        _cards(console, of_one, name)
+        in_category = list(templates)
+        st.markdown(f"#### {CATEGORY_LABELS[name]} :gray[{len(in_category)}]")
+        _cards(console, in_category, name)
 
 
 def _cards(console: Console, templates: list[types.TemplateCard], key: str) -> None:
@@ -133,42 +115,6 @@ def _card(console: Console, template: types.TemplateCard) -> None:
     st.markdown(" ".join([*tags, f":small[:gray[&nbsp;{template['version']}]]"]))
 
 
-# ---- installed ----------------------------------------------------------------------------------
-
-
-def _installed(console: Console, instances: list[types.TemplateInstance]) -> None:
-    if not instances:
-        empty_state(
-            "Nothing installed yet",
-            "Open a template, fill in its variables and install it. The job is then "
-            "listed here, with a notice when a newer version of the template is "
-            "available.",
-            key="installed",
-        )
-        return
-    order = list(STATES)
-    for job in sorted(
-        instances, key=lambda instance: (order.index(instance["state"]), instance["job_name"])
-    ):
-        with st.container(
-            border=True, horizontal=True, vertical_alignment="center", key=f"made_{job['job_id']}"
-        ):
-            version = job["version"] or "no version"
-            if job["state"] == "upgradable":
-                version += f" → {job['latest_version']}"
-            off = "" if job["enabled"] else " :gray-badge[disabled]"
-            st.markdown(
-                f"**{plain(job['job_name'])}** &nbsp;{STATES[job['state']]}{off}  \n"
-                f":gray[{plain(job['namespace'])} · {plain(job['template'])} · {plain(version)}]",
-                width="stretch",
-            )
-            console.link(f"Job {plain(job['job_name'])}", "job", id=job["job_id"])
-            if job["state"] == "upgradable" and st.button(
-                "Upgrade", key=f"upgrade_{job['job_id']}", icon=":material/upgrade:"
-            ):
-                console.go("upgrade", id=job["job_id"])
-
-
 # ---- publish ------------------------------------------------------------------------------------
 
 
@@ -178,8 +124,10 @@ def _publish(console: Console) -> None:
         "Provide the template as YAML, in the format of an exported template. It belongs "
         "to a namespace, and jobs created from it can be upgraded to later versions."
     )
-    namespace = st.text_input("Namespace", "default", key="publish_namespace")
-    file = st.file_uploader("A file", type=["yaml", "yml"], key="publish_file")
+    namespace = st.text_input(
+        "Namespace", console.default_namespace_for("template:create"), key="publish_namespace"
+    )
+    file = st.file_uploader("Template file", type=["yaml", "yml"], key="publish_file")
     if (
         file is not None
         and file.file_id != st.session_state.get("publish_taken")
@@ -190,7 +138,7 @@ def _publish(console: Console) -> None:
         st.session_state["publish_text"] = uploaded
     text = st.text_area("Template", key="publish_text", height=320, placeholder="category: ...")
     check, publish = st.columns(2)
-    if check.button("Check", icon=":material/rule:", key="publish_check", width="stretch"):
+    if check.button("Validate", icon=":material/rule:", key="publish_check", width="stretch"):
         checked = console.attempt(
             lambda: publish_yaml(console.client, text, namespace, dry_run=True)
         )

@@ -56,7 +56,7 @@ def render(console: Console) -> None:
     left, right = st.columns([1, 1])
     form = Form(draft)
     with left:
-        request = _job_identity(template, draft, form)
+        request = _job_identity(console, template, draft, form)
         with card("Values", "∗ required", key="values"):
             form.show_fields(template["variables"])
         _versions_and_export(console, template, ref, namespace)
@@ -70,10 +70,11 @@ def render(console: Console) -> None:
 
 
 def _job_identity(
-    template: types.TemplateDetail, draft: Draft, form: Form
+    console: Console, template: types.TemplateDetail, draft: Draft, form: Form
 ) -> types.TemplateRequest:
     """Ask for the new job's name and namespace. A user-defined template fixes the namespace."""
     template_namespace = template["namespace"]
+    default = console.default_namespace_for("job:create")
     with card("Job", key="place"):
         row = st.columns([2, 1])
         with row[0]:
@@ -85,7 +86,7 @@ def _job_identity(
         with row[1]:
             namespace = st.text_input(
                 "Namespace",
-                template_namespace or "default",
+                template_namespace or default,
                 disabled=template_namespace is not None,
                 **draft.field("namespace"),
             )
@@ -93,10 +94,10 @@ def _job_identity(
         enabled = st.toggle(
             "Enabled",
             True,
-            help="An enabled job starts running at its next fire time.",
+            help="An enabled job starts running at its next scheduled time.",
             **draft.field("enabled"),
         )
-    namespace = template_namespace or namespace.strip() or "default"
+    namespace = template_namespace or namespace.strip() or default
     return {"name": name.strip(), "enabled": enabled, "namespace": namespace}
 
 
@@ -209,7 +210,9 @@ def _versions_and_export(
 
 @st.dialog("Withdraw this template?")
 def _confirm_withdraw(console: Console, template: types.TemplateDetail) -> None:
-    st.markdown(f"**{plain(template['title'])}** of {plain(template['namespace'] or '')}")
+    st.markdown(
+        f"**{plain(template['title'])}** in the namespace {plain(template['namespace'] or '')}"
+    )
     st.caption(
         "All versions of the template will be deleted. Jobs created from it remain, but can "
         "no longer be upgraded."

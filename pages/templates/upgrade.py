@@ -34,7 +34,7 @@ def render(console: Console) -> None:
     identity = st.query_params.get("id", "")
     if not identity:
         empty_state("No job chosen", "Open one from the Marketplace.", key="upgrade")
-        console.link("Installed jobs", "marketplace", market_view="Installed")
+        console.link("Installed jobs", "installed")
         return
     job = console.client.jobs.read(identity)
     first = console.client.jobs.upgrade(identity, {"dry_run": True})

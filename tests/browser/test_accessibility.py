@@ -82,7 +82,7 @@ def names(node: Node, ended: dict[str, str]) -> dict[str, str]:
         "reports",
         "reports?reports_view=Written+by+jobs",
         "marketplace",
-        "marketplace?market_view=Installed",
+        "installed",
         "template?ref=notification%2Fslack-message",
         "upgrade?id={behind}",
         "sql",

@@ -10,5 +10,5 @@ FEATURE = Feature(
         Routes("upgrade_api:router", under=("/api/v1/jobs/*/template",)),
     ),
     commands=(Command("template", "cli:app", Heading.BUILD),),
-    pages=("marketplace", "template", "upgrade"),
+    pages=("marketplace", "installed", "template", "upgrade"),
 )

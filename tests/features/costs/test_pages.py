@@ -12,9 +12,14 @@ Usage,2020-01-01T00:00:00Z,2100-01-01T00:00:00Z,USD,{billed},{billed}
 """
 
 
-def finish_a_run(pages: Pages, door: Door) -> None:
+def finish_a_run(pages: Pages, door: Door, namespace: str = "default") -> None:
     job = pages.client.jobs.create(
-        {"name": "orders", "schedule": "@yearly", "webhook": {"url": "http://127.0.0.1:9/"}}
+        {
+            "name": "orders",
+            "namespace": namespace,
+            "schedule": "@yearly",
+            "webhook": {"url": "http://127.0.0.1:9/"},
+        }
     )
     run = pages.client.jobs.trigger(job["id"])
     door.begin(run["id"])
@@ -47,3 +52,23 @@ def test_price_is_calibrated_against_an_uploaded_bill(pages: Pages, served_door:
     assert "2020-01-01 to 2100-01-01: $0.07875 was billed" in unescaped_texts(at)
     press(at, "Set a discount of 12.5 %")
     assert pages.client.rates.read("cloud")["discount"] == 12.5
+
+
+def test_costs_are_listed_by_job_until_there_are_teams_and_follow_the_namespace(
+    pages: Pages, served_door: Door
+) -> None:
+    for namespace in ("default", "shop"):
+        finish_a_run(pages, served_door, namespace)
+    pages.client.rates.create({"name": "cloud", "service": "aws/lambda", "egress": 1000})
+    table = pages.open("costs.costs").dataframe[0].value
+    assert sorted(table["Job"]) == ["default/orders", "shop/orders"]
+
+    at = pages.open("costs.costs", ns="shop")
+    assert at.dataframe[0].value["Job"].tolist() == ["shop/orders"]
+    summary = pages.client.cost.summary(namespace="shop")
+    assert summary["execution_count"] == 1
+    assert sum(day["cost"] for day in summary["trend"]["days"]) == summary["total_cost"] > 0
+
+    team = {"name": "sales", "namespaces": ["shop"]}
+    pages.client.request("POST", "/api/v1/teams", document=team)
+    assert sorted(pages.open("costs.costs").dataframe[0].value["Team"]) == ["No team", "sales"]

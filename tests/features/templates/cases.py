@@ -18,7 +18,7 @@ WITHOUT_INPUT = ("list_instances", "list_templates")
 
 PAGES = [
     ("templates.marketplace", {}),
-    ("templates.marketplace", {"market_view": "Installed"}),
+    ("templates.installed", {}),
     ("templates.template", {"ref": "notification/slack-message"}),
     ("templates.upgrade", {"id": "$installed_job"}),
 ]

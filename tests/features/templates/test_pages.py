@@ -31,8 +31,13 @@ def labelled(elements, label: str):
 
 def test_empty_results_show_a_notice(pages: Pages) -> None:
     assert "No template matches" in texts(pages.open("templates.marketplace", market_q="zzz"))
-    at = pages.open("templates.marketplace", market_view="Installed")
+    at = pages.open("templates.installed")
     assert "Nothing installed yet" in texts(at)
+
+
+def test_the_former_url_of_installed_jobs_redirects(module_pages: Pages) -> None:
+    module_pages.open("templates.marketplace", market_view="Installed")
+    assert module_pages.went == [("installed", {})]
 
 
 def test_templates_are_filtered_and_their_cards_link_to_them(module_pages: Pages) -> None:
@@ -61,7 +66,7 @@ def test_an_installed_job_offers_its_upgrade(module_pages: Pages) -> None:
     publish_yaml(client, custom_template("1.1.0"), "outdated")
     install_digest(module_pages, "withdrawn")
     client.templates.withdraw("reporting", "sales-digest", namespace="withdrawn")
-    at = module_pages.open("templates.marketplace", market_view="Installed")
+    at = module_pages.open("templates.installed")
     assert "template withdrawn" in texts(at)
     at.button(key=f"upgrade_{identity}").click().run()
     assert module_pages.went == [("upgrade", {"id": identity})]
@@ -153,7 +158,7 @@ def test_an_uploaded_template_is_edited_checked_and_published(module_pages: Page
 
     text = custom_template("2.0.0") + "# edited\n"
     at.text_area[0].set_value(text)
-    assert "2.0.0 is valid" in press(at, "Check").success[0].value
+    assert "2.0.0 is valid" in press(at, "Validate").success[0].value
     assert client.templates.list(tag="sales", namespace="default")["total"] == 0
     press(at, "Publish")
     assert export_yaml(client, DIGEST, "default") == text
