@@ -10,7 +10,6 @@ import streamlit as st
 
 from analytics.charts import figures
 from analytics.charts.units import dollars
-from analytics.cost.ledger import UNGROUPED
 from app.client.saving import create_or_replace
 from app.console.page import Page
 from app.console.session import Console
@@ -42,6 +41,8 @@ GROUPS: Final = {
     "Rate": "rate",
 }
 GROUP_LABELS: Final = {"Rate": "Price"}
+UNGROUPED: Final = "(none)"
+"""The name that the API gives to the runs that belong to no group."""
 SHOWN_MAX: Final = 200
 STATES: Final[dict[str, Any]] = {
     "kept": "green",

@@ -45,10 +45,11 @@ def render(console: Console) -> None:
             if job["state"] == "upgradable":
                 version += f" → {job['latest_version']}"
             off = "" if job["enabled"] else " :gray-badge[disabled]"
-            console.link(f"**{plain(job['job_name'])}**", "job", id=job["job_id"])
+            name = f"{job['namespace']}/{job['job_name']}"
+            console.link(f"**{plain(name)}**", "job", id=job["job_id"])
             st.markdown(
                 f"{STATES[job['state']]}{off} &nbsp;"
-                f":gray[{plain(job['namespace'])} · {plain(job['template'])} · {plain(version)}]",
+                f":gray[{plain(job['template'])} · {plain(version)}]",
                 width="stretch",
             )
             if job["state"] == "upgradable" and st.button(
