@@ -7,8 +7,9 @@ from typing import Any, Final, NamedTuple
 
 import msgspec
 
+from analytics.charts.query_options import ChartOptions
 from analytics.reports.document import Cell, Column, Report, Section, table
-from analytics.reports.query_chart import ChartOptions, query_charts
+from analytics.reports.query_chart import query_charts
 from analytics.reports.wording import count_with_noun
 
 EXACT_INTEGER_MAX: Final = 2**53

@@ -11,10 +11,10 @@ import streamlit as st
 
 from analytics.charts.colors import ACCENT, series_colors
 from analytics.charts.parts import LEGEND, day_axis, escape_for_plotly
-from analytics.reports.query_chart import (
+from analytics.charts.query_options import (
     GROUPS_MAX,
+    KINDS,
     NO_CHART,
-    SHAPES,
     ChartOptions,
     default_axes,
     default_kind,
@@ -32,7 +32,6 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 DOWNLOAD_ROWS_MAX: Final = 100_000
-KINDS: Final = [*SHAPES]
 PANELS_PER_ROW: Final = 3
 MARKER_POINTS_MAX: Final = 60
 """Lines with up to this many x values get markers, so that a single point is visible."""

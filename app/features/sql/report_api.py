@@ -8,8 +8,8 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 from starlette.responses import Response
 
+from analytics.charts.query_options import ChartOptions
 from analytics.reports.query import QueryResult, query_report
-from analytics.reports.query_chart import ChartOptions
 from app.api.body import read_model
 from app.api.deps import services_of
 from app.api.envelope import documents, json_body

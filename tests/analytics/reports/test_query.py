@@ -12,11 +12,11 @@ import openpyxl
 import pypdf
 import pytest
 
-from analytics.reports import query_chart
+from analytics.charts import query_options
+from analytics.charts.query_options import ChartOptions
 from analytics.reports.document import Report
 from analytics.reports.formats import render
 from analytics.reports.query import QueryResult, query_report
-from analytics.reports.query_chart import ChartOptions
 from analytics.reports.renderers import pdf_chart
 from engine.core.errors import InvalidDocument
 
@@ -43,7 +43,7 @@ def pdf_text(report: Report) -> str:
 
 
 def test_doctests_pass() -> None:
-    assert doctest.testmod(query_chart).failed == doctest.testmod(pdf_chart).failed == 0
+    assert doctest.testmod(query_options).failed == doctest.testmod(pdf_chart).failed == 0
 
 
 def test_bars_add_up_repeated_points_and_lines_keep_them() -> None:
