@@ -916,7 +916,12 @@ class AsyncCost(AsyncAsking):
         return found
 
     async def chargeback(
-        self, *, group_by: str | None = None, period: str | None = None, timezone: str | None = None
+        self,
+        *,
+        group_by: str | None = None,
+        period: str | None = None,
+        timezone: str | None = None,
+        namespace: str | None = None,
     ) -> types.ChargebackReport:
         """Show a period's cost by group. The groups add up to the total.
 
@@ -925,11 +930,12 @@ class AsyncCost(AsyncAsking):
             period: The period: day, week, month, quarter or year for the current one so far, or a
                 date such as 2026-11 or 2026.
             timezone: IANA time zone that defines days and periods.
+            namespace: Only the runs of this namespace. Idle machines are then left out.
         """
         found: types.ChargebackReport = await self._asks(
             "GET",
             "/api/v1/cost/chargeback",
-            {"group_by": group_by, "period": period, "timezone": timezone},
+            {"group_by": group_by, "period": period, "timezone": timezone, "namespace": namespace},
         )
         return found
 
@@ -939,7 +945,12 @@ class AsyncCost(AsyncAsking):
         return found
 
     async def reasons(
-        self, *, period: str | None = None, timezone: str | None = None, limit: int | None = None
+        self,
+        *,
+        period: str | None = None,
+        timezone: str | None = None,
+        limit: int | None = None,
+        namespace: str | None = None,
     ) -> types.CostReasons:
         """Explain why a period cost more or less than the same part of the previous period.
 
@@ -948,9 +959,12 @@ class AsyncCost(AsyncAsking):
                 date such as 2026-11 or 2026.
             timezone: IANA time zone that defines days and periods.
             limit: Maximum number of reasons to return.
+            namespace: Only the runs of this namespace. Idle machines are then left out.
         """
         found: types.CostReasons = await self._asks(
-            "GET", "/api/v1/cost/reasons", {"period": period, "timezone": timezone, "limit": limit}
+            "GET",
+            "/api/v1/cost/reasons",
+            {"period": period, "timezone": timezone, "limit": limit, "namespace": namespace},
         )
         return found
 
@@ -960,7 +974,11 @@ class AsyncCost(AsyncAsking):
         return found
 
     async def summary(
-        self, *, period: str | None = None, timezone: str | None = None
+        self,
+        *,
+        period: str | None = None,
+        timezone: str | None = None,
+        namespace: str | None = None,
     ) -> types.CostSummary:
         """Show the total cost of a period and its breakdown.
 
@@ -968,9 +986,12 @@ class AsyncCost(AsyncAsking):
             period: The period: day, week, month, quarter or year for the current one so far, or a
                 date such as 2026-11 or 2026.
             timezone: IANA time zone that defines days and periods.
+            namespace: Only the runs of this namespace. Idle machines are then left out.
         """
         found: types.CostSummary = await self._asks(
-            "GET", "/api/v1/cost/summary", {"period": period, "timezone": timezone}
+            "GET",
+            "/api/v1/cost/summary",
+            {"period": period, "timezone": timezone, "namespace": namespace},
         )
         return found
 
@@ -986,20 +1007,32 @@ class AsyncDemo(AsyncAsking):
     """Demo: see the methods."""
 
     async def load(
-        self, *, history: str | None = None, idempotency_key: str | None = None
+        self,
+        *,
+        history: str | None = None,
+        company: bool | None = None,
+        idempotency_key: str | None = None,
     ) -> types.DemoLoaded:
         """Create the demo jobs that do not exist yet, in the namespace `demo`.
 
+        With `company`, create the missing jobs and resources of the demo company, in three
+        namespaces of its own.
+
         Args:
             history: Also load this much synthetic history, from 1d to 90d.
+            company: Instead of the example jobs, load a fictional company that uses every main
+                feature. Its history covers 90 days unless `history` is given.
         """
         found: types.DemoLoaded = await self._asks(
-            "POST", "/api/v1/demo", {"history": history}, key=idempotency_key
+            "POST", "/api/v1/demo", {"history": history, "company": company}, key=idempotency_key
         )
         return found
 
     async def clear(self, *, idempotency_key: str | None = None) -> types.DemoCleared:
-        """Delete the jobs that have the demo tag. Other jobs and all history are kept."""
+        """Delete the jobs that have the demo tag, and the resources of the demo company.
+
+        Other jobs and resources, and all history, are kept.
+        """
         found: types.DemoCleared = await self._asks("DELETE", "/api/v1/demo", key=idempotency_key)
         return found
 
@@ -1290,6 +1323,7 @@ class AsyncFindings(AsyncAsking):
         limit: int | None = None,
         type: Literal["slowdown", "speedup", "failures", "irregular", "outlier"] | None = None,
         sort: Literal["newest", "longest"] | None = None,
+        namespace: str | None = None,
     ) -> AsyncPages[types.Finding, types.Findings]:
         """List the retained anomalies, by default the newest first.
 
@@ -1300,11 +1334,19 @@ class AsyncFindings(AsyncAsking):
             limit: Maximum number of rows to return.
             type: Only anomalies of this type.
             sort: `longest` lists long-lasting anomalies first, and resolved ones last.
+            namespace: Only anomalies of jobs in this namespace.
         """
         return AsyncPages(
             self._asks,
             "/api/v1/findings",
-            {"state": state, "job_id": job_id, "limit": limit, "type": type, "sort": sort},
+            {
+                "state": state,
+                "job_id": job_id,
+                "limit": limit,
+                "type": type,
+                "sort": sort,
+                "namespace": namespace,
+            },
             "findings",
         )
 
@@ -2394,6 +2436,7 @@ class AsyncRegions(AsyncKind["types.RegionRequest", "types.RegionRequestPatch", 
         q: str | None = None,
         region: str | None = None,
         owner: str | None = None,
+        namespace: str | None = None,
         limit: int | None = None,
         offset: int | None = None,
     ) -> types.PlacedJobs:
@@ -2404,6 +2447,7 @@ class AsyncRegions(AsyncKind["types.RegionRequest", "types.RegionRequestPatch", 
             q: Only jobs whose namespace/name contains this text.
             region: Only jobs that run in this region. Use `-` for jobs that run in no region.
             owner: Only jobs owned by this region, wherever they currently run.
+            namespace: Only jobs in this namespace.
         """
         found: types.PlacedJobs = await self._asks(
             "GET",
@@ -2413,6 +2457,7 @@ class AsyncRegions(AsyncKind["types.RegionRequest", "types.RegionRequestPatch", 
                 "q": q,
                 "region": region,
                 "owner": owner,
+                "namespace": namespace,
                 "limit": limit,
                 "offset": offset,
             },
@@ -2429,18 +2474,26 @@ class AsyncReports(AsyncAsking):
     """Reports: see the methods."""
 
     async def list_written(
-        self, *, job: str | None = None, limit: int | None = None, offset: int | None = None
+        self,
+        *,
+        job: str | None = None,
+        namespace: str | None = None,
+        limit: int | None = None,
+        offset: int | None = None,
     ) -> types.WrittenReports:
         """List the reports generated by scheduled report jobs, newest first.
 
         Args:
             job: Only reports generated by this job.
+            namespace: Only reports generated by jobs in this namespace.
             limit: Maximum number of rows to return.
             offset: Number of rows to skip. Prefer `cursor`, which is not affected by added or
                 deleted rows.
         """
         found: types.WrittenReports = await self._asks(
-            "GET", "/api/v1/reports/written", {"job": job, "limit": limit, "offset": offset}
+            "GET",
+            "/api/v1/reports/written",
+            {"job": job, "namespace": namespace, "limit": limit, "offset": offset},
         )
         return found
 
@@ -2500,6 +2553,15 @@ class AsyncRepositories(
 ):
     """Repositories: see the methods."""
 
+    async def preview(
+        self, document: types.UnsavedRepository, *, idempotency_key: str | None = None
+    ) -> types.RepositoryPlan:
+        """Connect to a repository and show what syncing it would change, without saving it."""
+        found: types.RepositoryPlan = await self._asks(
+            "POST", "/api/v1/repositories/-/preview", document=document, key=idempotency_key
+        )
+        return found
+
     async def list_states(self) -> types.RepositoryStates:
         """Show the sync status of all Git repositories."""
         found: types.RepositoryStates = await self._asks("GET", "/api/v1/repositories/-/status")
@@ -2538,6 +2600,24 @@ class AsyncRepositories(
         """Sync a Git repository now, and carry out the deletions that a user has confirmed."""
         found: types.RepositoryStatus = await self._asks(
             "POST", f"/api/v1/repositories/{ref}/-/sync", document=document, key=idempotency_key
+        )
+        return found
+
+
+class AsyncRules(AsyncKind["types.RuleRequest", "types.RuleRequestPatch", "types.Rule"]):
+    """Rules: see the methods."""
+
+    async def list_recipients(self, *, job: str | None = None) -> types.Recipients:
+        """List the channels that alert rules notify when a job fails.
+
+        An on-call schedule counts as the channel that is on call now. Quiet hours and escalations
+        are not considered.
+
+        Args:
+            job: The job, by ID or as namespace/name.
+        """
+        found: types.Recipients = await self._asks(
+            "GET", "/api/v1/rules/-/recipients", {"job": job}
         )
         return found
 
@@ -2667,14 +2747,17 @@ class AsyncSubscriptions(
 class AsyncTargets(AsyncKind["types.TargetRequest", "types.TargetRequestPatch", "types.Target"]):
     """Targets: see the methods."""
 
-    async def use_of(self, *, target: str | None = None) -> types.TargetsUse:
+    async def use_of(
+        self, *, target: str | None = None, namespace: str | None = None
+    ) -> types.TargetsUse:
         """Show the health and number of waiting runs of each recently called target.
 
         Args:
             target: Show only this target, with all of the jobs that call it.
+            namespace: Show only the targets that a job in this namespace calls.
         """
         found: types.TargetsUse = await self._asks(
-            "GET", "/api/v1/targets/-/usage", {"target": target}
+            "GET", "/api/v1/targets/-/usage", {"target": target, "namespace": namespace}
         )
         return found
 
@@ -3235,9 +3318,7 @@ class AsyncCalls(AsyncAsking):
         self.rotas = AsyncKind["types.RotaRequest", "types.RotaRequestPatch", "types.Rota"](
             asks, "rotas"
         )
-        self.rules = AsyncKind["types.RuleRequest", "types.RuleRequestPatch", "types.Rule"](
-            asks, "rules"
-        )
+        self.rules = AsyncRules(asks, "rules")
         self.scalers = AsyncScalers(asks, "scalers")
         self.schemas = AsyncKind["types.SchemaRequest", "types.SchemaRequestPatch", "types.Schema"](
             asks, "schemas"

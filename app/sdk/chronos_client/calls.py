@@ -900,7 +900,12 @@ class Cost(Asking):
         return found
 
     def chargeback(
-        self, *, group_by: str | None = None, period: str | None = None, timezone: str | None = None
+        self,
+        *,
+        group_by: str | None = None,
+        period: str | None = None,
+        timezone: str | None = None,
+        namespace: str | None = None,
     ) -> types.ChargebackReport:
         """Show a period's cost by group. The groups add up to the total.
 
@@ -909,11 +914,12 @@ class Cost(Asking):
             period: The period: day, week, month, quarter or year for the current one so far, or a
                 date such as 2026-11 or 2026.
             timezone: IANA time zone that defines days and periods.
+            namespace: Only the runs of this namespace. Idle machines are then left out.
         """
         found: types.ChargebackReport = self._asks(
             "GET",
             "/api/v1/cost/chargeback",
-            {"group_by": group_by, "period": period, "timezone": timezone},
+            {"group_by": group_by, "period": period, "timezone": timezone, "namespace": namespace},
         )
         return found
 
@@ -923,7 +929,12 @@ class Cost(Asking):
         return found
 
     def reasons(
-        self, *, period: str | None = None, timezone: str | None = None, limit: int | None = None
+        self,
+        *,
+        period: str | None = None,
+        timezone: str | None = None,
+        limit: int | None = None,
+        namespace: str | None = None,
     ) -> types.CostReasons:
         """Explain why a period cost more or less than the same part of the previous period.
 
@@ -932,9 +943,12 @@ class Cost(Asking):
                 date such as 2026-11 or 2026.
             timezone: IANA time zone that defines days and periods.
             limit: Maximum number of reasons to return.
+            namespace: Only the runs of this namespace. Idle machines are then left out.
         """
         found: types.CostReasons = self._asks(
-            "GET", "/api/v1/cost/reasons", {"period": period, "timezone": timezone, "limit": limit}
+            "GET",
+            "/api/v1/cost/reasons",
+            {"period": period, "timezone": timezone, "limit": limit, "namespace": namespace},
         )
         return found
 
@@ -944,7 +958,11 @@ class Cost(Asking):
         return found
 
     def summary(
-        self, *, period: str | None = None, timezone: str | None = None
+        self,
+        *,
+        period: str | None = None,
+        timezone: str | None = None,
+        namespace: str | None = None,
     ) -> types.CostSummary:
         """Show the total cost of a period and its breakdown.
 
@@ -952,9 +970,12 @@ class Cost(Asking):
             period: The period: day, week, month, quarter or year for the current one so far, or a
                 date such as 2026-11 or 2026.
             timezone: IANA time zone that defines days and periods.
+            namespace: Only the runs of this namespace. Idle machines are then left out.
         """
         found: types.CostSummary = self._asks(
-            "GET", "/api/v1/cost/summary", {"period": period, "timezone": timezone}
+            "GET",
+            "/api/v1/cost/summary",
+            {"period": period, "timezone": timezone, "namespace": namespace},
         )
         return found
 
@@ -968,20 +989,32 @@ class Demo(Asking):
     """Demo: see the methods."""
 
     def load(
-        self, *, history: str | None = None, idempotency_key: str | None = None
+        self,
+        *,
+        history: str | None = None,
+        company: bool | None = None,
+        idempotency_key: str | None = None,
     ) -> types.DemoLoaded:
         """Create the demo jobs that do not exist yet, in the namespace `demo`.
 
+        With `company`, create the missing jobs and resources of the demo company, in three
+        namespaces of its own.
+
         Args:
             history: Also load this much synthetic history, from 1d to 90d.
+            company: Instead of the example jobs, load a fictional company that uses every main
+                feature. Its history covers 90 days unless `history` is given.
         """
         found: types.DemoLoaded = self._asks(
-            "POST", "/api/v1/demo", {"history": history}, key=idempotency_key
+            "POST", "/api/v1/demo", {"history": history, "company": company}, key=idempotency_key
         )
         return found
 
     def clear(self, *, idempotency_key: str | None = None) -> types.DemoCleared:
-        """Delete the jobs that have the demo tag. Other jobs and all history are kept."""
+        """Delete the jobs that have the demo tag, and the resources of the demo company.
+
+        Other jobs and resources, and all history, are kept.
+        """
         found: types.DemoCleared = self._asks("DELETE", "/api/v1/demo", key=idempotency_key)
         return found
 
@@ -1266,6 +1299,7 @@ class Findings(Asking):
         limit: int | None = None,
         type: Literal["slowdown", "speedup", "failures", "irregular", "outlier"] | None = None,
         sort: Literal["newest", "longest"] | None = None,
+        namespace: str | None = None,
     ) -> Pages[types.Finding, types.Findings]:
         """List the retained anomalies, by default the newest first.
 
@@ -1276,11 +1310,19 @@ class Findings(Asking):
             limit: Maximum number of rows to return.
             type: Only anomalies of this type.
             sort: `longest` lists long-lasting anomalies first, and resolved ones last.
+            namespace: Only anomalies of jobs in this namespace.
         """
         return Pages(
             self._asks,
             "/api/v1/findings",
-            {"state": state, "job_id": job_id, "limit": limit, "type": type, "sort": sort},
+            {
+                "state": state,
+                "job_id": job_id,
+                "limit": limit,
+                "type": type,
+                "sort": sort,
+                "namespace": namespace,
+            },
             "findings",
         )
 
@@ -2354,6 +2396,7 @@ class Regions(Kind["types.RegionRequest", "types.RegionRequestPatch", "types.Reg
         q: str | None = None,
         region: str | None = None,
         owner: str | None = None,
+        namespace: str | None = None,
         limit: int | None = None,
         offset: int | None = None,
     ) -> types.PlacedJobs:
@@ -2364,6 +2407,7 @@ class Regions(Kind["types.RegionRequest", "types.RegionRequestPatch", "types.Reg
             q: Only jobs whose namespace/name contains this text.
             region: Only jobs that run in this region. Use `-` for jobs that run in no region.
             owner: Only jobs owned by this region, wherever they currently run.
+            namespace: Only jobs in this namespace.
         """
         found: types.PlacedJobs = self._asks(
             "GET",
@@ -2373,6 +2417,7 @@ class Regions(Kind["types.RegionRequest", "types.RegionRequestPatch", "types.Reg
                 "q": q,
                 "region": region,
                 "owner": owner,
+                "namespace": namespace,
                 "limit": limit,
                 "offset": offset,
             },
@@ -2389,18 +2434,26 @@ class Reports(Asking):
     """Reports: see the methods."""
 
     def list_written(
-        self, *, job: str | None = None, limit: int | None = None, offset: int | None = None
+        self,
+        *,
+        job: str | None = None,
+        namespace: str | None = None,
+        limit: int | None = None,
+        offset: int | None = None,
     ) -> types.WrittenReports:
         """List the reports generated by scheduled report jobs, newest first.
 
         Args:
             job: Only reports generated by this job.
+            namespace: Only reports generated by jobs in this namespace.
             limit: Maximum number of rows to return.
             offset: Number of rows to skip. Prefer `cursor`, which is not affected by added or
                 deleted rows.
         """
         found: types.WrittenReports = self._asks(
-            "GET", "/api/v1/reports/written", {"job": job, "limit": limit, "offset": offset}
+            "GET",
+            "/api/v1/reports/written",
+            {"job": job, "namespace": namespace, "limit": limit, "offset": offset},
         )
         return found
 
@@ -2460,6 +2513,15 @@ class Repositories(
 ):
     """Repositories: see the methods."""
 
+    def preview(
+        self, document: types.UnsavedRepository, *, idempotency_key: str | None = None
+    ) -> types.RepositoryPlan:
+        """Connect to a repository and show what syncing it would change, without saving it."""
+        found: types.RepositoryPlan = self._asks(
+            "POST", "/api/v1/repositories/-/preview", document=document, key=idempotency_key
+        )
+        return found
+
     def list_states(self) -> types.RepositoryStates:
         """Show the sync status of all Git repositories."""
         found: types.RepositoryStates = self._asks("GET", "/api/v1/repositories/-/status")
@@ -2497,6 +2559,22 @@ class Repositories(
         found: types.RepositoryStatus = self._asks(
             "POST", f"/api/v1/repositories/{ref}/-/sync", document=document, key=idempotency_key
         )
+        return found
+
+
+class Rules(Kind["types.RuleRequest", "types.RuleRequestPatch", "types.Rule"]):
+    """Rules: see the methods."""
+
+    def list_recipients(self, *, job: str | None = None) -> types.Recipients:
+        """List the channels that alert rules notify when a job fails.
+
+        An on-call schedule counts as the channel that is on call now. Quiet hours and escalations
+        are not considered.
+
+        Args:
+            job: The job, by ID or as namespace/name.
+        """
+        found: types.Recipients = self._asks("GET", "/api/v1/rules/-/recipients", {"job": job})
         return found
 
 
@@ -2621,13 +2699,18 @@ class Subscriptions(
 class Targets(Kind["types.TargetRequest", "types.TargetRequestPatch", "types.Target"]):
     """Targets: see the methods."""
 
-    def use_of(self, *, target: str | None = None) -> types.TargetsUse:
+    def use_of(
+        self, *, target: str | None = None, namespace: str | None = None
+    ) -> types.TargetsUse:
         """Show the health and number of waiting runs of each recently called target.
 
         Args:
             target: Show only this target, with all of the jobs that call it.
+            namespace: Show only the targets that a job in this namespace calls.
         """
-        found: types.TargetsUse = self._asks("GET", "/api/v1/targets/-/usage", {"target": target})
+        found: types.TargetsUse = self._asks(
+            "GET", "/api/v1/targets/-/usage", {"target": target, "namespace": namespace}
+        )
         return found
 
     def switch(
@@ -3183,9 +3266,7 @@ class Calls(Asking):
         self.rotas = Kind["types.RotaRequest", "types.RotaRequestPatch", "types.Rota"](
             asks, "rotas"
         )
-        self.rules = Kind["types.RuleRequest", "types.RuleRequestPatch", "types.Rule"](
-            asks, "rules"
-        )
+        self.rules = Rules(asks, "rules")
         self.scalers = Scalers(asks, "scalers")
         self.schemas = Kind["types.SchemaRequest", "types.SchemaRequestPatch", "types.Schema"](
             asks, "schemas"

@@ -430,6 +430,10 @@ class Backup(TypedDict):
     """How often a full snapshot of the cluster is copied and verified. Changes in between are
     copied every minute.
     """
+    daily_at: NotRequired[str]
+    """The time of day at which a full snapshot is taken, such as 02:00. It replaces `every`."""
+    timezone: NotRequired[str]
+    """The IANA time zone of `daily_at`."""
     keep: NotRequired[str]
     """The minimum period for which backups are retained and can be restored."""
     enabled: NotRequired[bool]
@@ -443,6 +447,8 @@ class BackupFolders(TypedDict):
 
     folders: list[str]
     """The setting `cluster.backup_folders`, with symbolic links resolved."""
+    on_data_disk: list[str]
+    """The folders that are on the same file system as the node's data."""
 
 
 class BackupRequest(TypedDict):
@@ -459,6 +465,10 @@ class BackupRequest(TypedDict):
     """How often a full snapshot of the cluster is copied and verified. Changes in between are
     copied every minute.
     """
+    daily_at: NotRequired[str]
+    """The time of day at which a full snapshot is taken, such as 02:00. It replaces `every`."""
+    timezone: NotRequired[str]
+    """The IANA time zone of `daily_at`."""
     keep: NotRequired[str]
     """The minimum period for which backups are retained and can be restored."""
     enabled: NotRequired[bool]
@@ -474,6 +484,8 @@ class BackupRequestPatch(TypedDict):
     place: NotRequired[str | None]
     connection: NotRequired[str | None]
     every: NotRequired[str | None]
+    daily_at: NotRequired[str | None]
+    timezone: NotRequired[str | None]
     keep: NotRequired[str | None]
     enabled: NotRequired[bool | None]
     description: NotRequired[str | None]
@@ -1285,8 +1297,8 @@ class CapacityPlan(TypedDict):
     jobs: int
     runs: int
     unlearned: int
-    """Number of jobs that have never run. They are assumed to behave like the other jobs
-    overall.
+    """Number of jobs with upcoming runs but no finished run in the last 14 days. They are
+    assumed to take as long as the other jobs, or a minute if no job has run.
     """
     most: int
     worker_hours: float
@@ -2339,10 +2351,16 @@ class Deletion(TypedDict):
 
 
 class DemoCleared(TypedDict):
-    """The number of demo jobs deleted. Their run history is retained."""
+    """The number of demo jobs deleted. Their run history is retained.
+
+    If the demo company was loaded, `resources` counts its other resources that were deleted, and
+    `in_use` lists those that remain because a job or resource of a user refers to them.
+    """
 
     deleted: int
     history: Literal["stays"]
+    resources: NotRequired[int]
+    in_use: NotRequired[list[str]]
 
 
 class DemoHistory(TypedDict):
@@ -2355,10 +2373,14 @@ class DemoHistory(TypedDict):
 
 
 class DemoLoaded(TypedDict):
-    """The number of demo jobs created, and the demo history if it was requested."""
+    """The number of demo jobs created, and the demo history if it was requested.
+
+    The demo company has several `namespaces`, of which `namespace` is the first.
+    """
 
     created: int
     namespace: str
+    namespaces: NotRequired[list[str]]
     history: DemoHistory | None
 
 
@@ -3716,6 +3738,10 @@ class ImportReport(TypedDict):
     remarks: list[str]
     """Notes that apply to all imported items."""
     items: list[ImportedThing]
+    missing_connections: NotRequired[list[MissingConnection]]
+    """The connections to create before the import."""
+    command_jobs: NotRequired[int]
+    """Number of new jobs that run commands on a node or worker."""
 
 
 class ImportSystem(TypedDict):
@@ -4758,6 +4784,15 @@ class MissedStretch(TypedDict):
     recorded_at: str
 
 
+class MissingConnection(TypedDict):
+    """A connection that imported jobs need, and that does not exist yet."""
+
+    connection: str
+    """The connection, as `namespace/name`."""
+    fields: dict[str, str]
+    """The connection's fields that the export determines, such as `url`."""
+
+
 class MissingWorker(TypedDict):
     """Runs that are waiting because no worker has the labels that they need."""
 
@@ -5231,6 +5266,23 @@ class Parsed(TypedDict):
     """When the described job would run."""
     plan: JobPlan | None
     """The plan for saving the job, if the sentence describes it completely."""
+    partial: NotRequired[PartialSchedule | None]
+    """Set if the description of a new job has unknown words. `schedule` and `plan` are then
+    null.
+    """
+
+
+class PartialSchedule(TypedDict):
+    """The schedule in a sentence that was understood only in part.
+
+    The unused words may change its meaning, so show them to the user together with the schedule.
+    """
+
+    schedule: str | None
+    """The schedule that the other words describe, if any."""
+    timezone: str
+    unused: list[str]
+    """The parts of the sentence that were not used."""
 
 
 Pause = TypedDict(
@@ -6247,6 +6299,23 @@ class RecentRun(TypedDict):
     scheduled_time: str
     duration_ms: float | None
     failed: bool
+
+
+class Recipient(TypedDict):
+    """A channel that is notified when a job fails."""
+
+    channel: str
+    """The channel, as namespace/name."""
+    after: int
+    """The number of consecutive failures after which it is notified."""
+
+
+class Recipients(TypedDict):
+    """The channels that are notified when a job fails."""
+
+    recipients: list[Recipient]
+    hidden: int
+    """The number of further channels, which the caller may not read."""
 
 
 class RecommendationGain(TypedDict):
@@ -7555,7 +7624,7 @@ class Scaler(TypedDict):
     tags: NotRequired[list[str]]
     """Count only jobs with one of these tags, such as pool:etl."""
     target: NotRequired[str]
-    """Count only jobs that call this target, as named on the Targets page, such as
+    """Count only jobs that call this target, as named on the Endpoints page, such as
     etl.example.com:443.
     """
     strategy: NotRequired[Literal["predictive", "reactive", "scheduled", "cost_optimized"]]
@@ -7608,7 +7677,7 @@ class ScalerRequest(TypedDict):
     tags: NotRequired[list[str]]
     """Count only jobs with one of these tags, such as pool:etl."""
     target: NotRequired[str]
-    """Count only jobs that call this target, as named on the Targets page, such as
+    """Count only jobs that call this target, as named on the Endpoints page, such as
     etl.example.com:443.
     """
     strategy: NotRequired[Literal["predictive", "reactive", "scheduled", "cost_optimized"]]
@@ -8412,9 +8481,9 @@ class Target(TypedDict):
     """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     address: str
-    """The target as named on the Targets page, such as api.example.com:443, or a connection as
-    namespace/name. Without a port, it matches all ports of the host; * matches any text. The
-    longest match applies, to each target separately.
+    """The target as named on the Endpoints page, such as api.example.com:443, or a connection
+    as namespace/name. Without a port, it matches all ports of the host; * matches any text.
+    The longest match applies, to each target separately.
     """
     rate: NotRequired[str]
     """The maximum rate of attempts to the target, such as 10/s or 600/m."""
@@ -8445,9 +8514,9 @@ class TargetRequest(TypedDict):
 
     name: str
     address: str
-    """The target as named on the Targets page, such as api.example.com:443, or a connection as
-    namespace/name. Without a port, it matches all ports of the host; * matches any text. The
-    longest match applies, to each target separately.
+    """The target as named on the Endpoints page, such as api.example.com:443, or a connection
+    as namespace/name. Without a port, it matches all ports of the host; * matches any text.
+    The longest match applies, to each target separately.
     """
     rate: NotRequired[str]
     """The maximum rate of attempts to the target, such as 10/s or 600/m."""
@@ -9244,6 +9313,13 @@ class UnknownKind(TypedDict):
 
     name: str
     total: int
+
+
+class UnsavedRepository(TypedDict):
+    """A request to preview the first sync of a repository that has not been saved."""
+
+    repository: dict[str, Any]
+    """The document that would create the repository."""
 
 
 class UpgradeOrder(TypedDict):
