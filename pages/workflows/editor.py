@@ -23,6 +23,7 @@ from engine.model.targets.workflow import CONFIGS
 from engine.model.workflows.workflow_document import STEPS
 from pages.workflows.canvas.component import canvas
 from pages.workflows.canvas.editor_state import CanvasState, canvas_state_for
+from pages.workflows.prerequisites import show_missing_prerequisites
 from pages.workflows.steps import step_form
 
 if TYPE_CHECKING:
@@ -66,7 +67,7 @@ def workflow_editor(console: Console, writing: YamlDraft, stored: types.Workflow
     with right:
         form = st.container()  # filled in later, once the errors in the text are known
         text_editor(writing, room=room, label="YAML", height=420)
-        deadline = st.text_input("Done by", key="by", bind="query-params", placeholder="06:00")
+        deadline = st.text_input("Deadline", key="by", bind="query-params", placeholder="06:00")
     plan, errors = _plan(console, writing, deadline)
     with left:
         chosen = canvas(
@@ -77,7 +78,8 @@ def workflow_editor(console: Console, writing: YamlDraft, stored: types.Workflow
             take=drawing.take,
         )
     with form:
-        step_form(console, drawing, chosen, writing.errors or errors)
+        name = chosen or st.query_params.get("step", "")
+        step_form(console, drawing, name, writing.errors or errors)
     with right:
         _show_plan(plan, console.zone)
         if drawing.error:
@@ -88,6 +90,15 @@ def workflow_editor(console: Console, writing: YamlDraft, stored: types.Workflow
     for field, text in writing.errors:
         reason = plain(f"{field}: {text}" if field else text)
         notices.error(f"**Not saved.** {reason}", icon=":material/error:")
+    if plan:  # the node has validated the steps
+        with notices:
+            show_missing_prerequisites(console, writing.read()[0])
+
+
+def edit_step_link(console: Console, workflow: types.Workflow, name: str) -> None:
+    """Show a link that opens a step's form in the editor, if the user may change the workflow."""
+    if name in workflow["nodes"] and console.may("workflow:update", workflow["namespace"]):
+        console.link("Edit step", PAGE, id=workflow["id"], workflow_tab="Editor", step=name)
 
 
 def _fields_and_save(console: Console, drawing: CanvasState, stored: types.Workflow | None) -> None:
@@ -184,7 +195,7 @@ def _show_plan(plan: types.WorkflowPlan | None, zone: str) -> None:
     """Show when the next workflow run will finish, and how it could meet its deadline."""
     if not plan:
         return
-    with card("Dry run", "based on how long the steps usually take", key="workflow_plan"):
+    with card("Estimated timing", "based on how long the steps usually take", key="workflow_plan"):
         st.markdown(f"{clock(plan['begins'], zone)} to **{clock(plan['ends'], zone)}**")
         if critical := _critical_path(plan):
             st.caption(f"Critical path: {plain(' → '.join(critical))}")

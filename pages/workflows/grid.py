@@ -16,7 +16,14 @@ from app.console.widgets.changes import redraw_on_changes
 from app.console.widgets.format import clock, counted, plain, status_badge
 from app.console.widgets.layout import empty_state
 from pages.workflows.editor import PAGE
-from pages.workflows.states import COLORS, OPEN, duration_of, seconds_of, step_needing_attention
+from pages.workflows.states import (
+    COLORS,
+    OPEN,
+    duration_of,
+    seconds_of,
+    short_error,
+    step_needing_attention,
+)
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -49,7 +56,7 @@ def runs_grid(console: Console, workflow: types.Workflow) -> None:
     page = console.client.workflows.list_runs(workflow["id"], limit=limit, steps=True).first()
     runs, zone = page["runs"], console.zone_of(workflow)
     if not runs:
-        text = "Choose **Run** to start one, or open the **Editor** tab to see the steps."
+        text = "Choose **Run** to start one, or open the **Graph** tab to see the steps."
         empty_state("No runs yet", text, key="workflow_runs")
         return
     _latest_run(console, workflow, runs)
@@ -76,7 +83,7 @@ def _latest_run(
     text = f"**Latest run** {status_badge(run['status'])}"
     if run["status"] != "success" and (name := step_needing_attention(workflow, run)):
         state = run["node_states"][name]
-        error = plain(state.get("error", "")[:ERROR_SHOWN])
+        error = plain(short_error(state)[:ERROR_SHOWN])
         outcome = "is waiting for approval" if state["status"] == "waiting" else f"failed: {error}"
         text += f" Step **{plain(name)}** {outcome}"
     else:

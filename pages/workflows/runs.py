@@ -5,29 +5,37 @@ from __future__ import annotations
 import json
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, cast
 
 import streamlit as st
 
+from app.client.errors import ApiError
 from app.console.session import Console
 from app.console.widgets.format import clock, plain, status_badge
 from app.console.widgets.layout import card, confirm_button, header
+from app.features.executions.output import output_lines
+from engine.model.workflows.workflow_document import as_workflow
 from pages.workflows.canvas.component import canvas
-from pages.workflows.canvas.graph import graph_of
-from pages.workflows.editor import PAGE
+from pages.workflows.canvas.graph import DETAIL_MAX, detail_of, graph_of
+from pages.workflows.editor import PAGE, edit_step_link
 from pages.workflows.inputs import changed_inputs
 from pages.workflows.states import (
     COLORS,
+    FAILED,
     OPEN,
     duration_of,
     is_approval_step,
+    short_error,
     step_needing_attention,
 )
+from pages.workflows.timeline import run_timeline
 from pages.workflows.worker_results import worker_results
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
+LOG_LINES_SHOWN: Final = 12
+LOG_CHARS_SHOWN: Final = 1_000
 _RESUME: Final = "A new run repeats what failed or was compensated, and reuses everything else."
 _FORCE: Final = "Needed if an `at_most_once` step may already have taken effect."
 
@@ -54,17 +62,41 @@ def _draw(console: Console, workflow: types.Workflow, run: types.WorkflowRun) ->
         if st.button("Workflow", icon=":material/arrow_back:"):
             console.go(PAGE, id=workflow["id"])
         _actions(console, workflow, run)
-    _summary(console, workflow, run)
+    _summary(console, run)
+    as_run = _version_of_run(console, workflow, run)
     worker_results(console, run)
-    left, right = st.columns([5, 2])
+    graph, timeline = st.tabs(["Graph", "Timeline"], key="run_tab", bind="query-params")
+    if timeline.open:
+        with timeline:
+            run_timeline(run)
+        return
+    left, right = graph.columns([5, 3])
     with left:
-        chosen = canvas(_graph(workflow, run), key=f"run_{run['id']}", label="Steps of the run")
+        chosen = canvas(_graph(as_run, run), key=f"run_{run['id']}", label="Steps of the run")
     with right:
-        name = chosen or st.query_params.get("step") or step_needing_attention(workflow, run)
-        _step(console, workflow, run, name)
+        name = chosen or st.query_params.get("step") or step_needing_attention(as_run, run)
+        _step(console, as_run, run, name)
 
 
-def _summary(console: Console, workflow: types.Workflow, run: types.WorkflowRun) -> None:
+def _version_of_run(
+    console: Console, workflow: types.Workflow, run: types.WorkflowRun
+) -> types.Workflow:
+    """Return the workflow as the run used it, and say so if it has been changed since."""
+    used, current = run["workflow_version"], workflow["version"]
+    if used == current:
+        return workflow
+    try:
+        job = console.client.jobs.read_version(workflow["id"], used)["config"]
+    except ApiError:
+        st.caption(
+            f"This run used version {used}, which cannot be read. The graph shows {current}."
+        )
+        return workflow
+    st.caption(f"This run used version {used}, shown below. New runs use version {current}.")
+    return cast("types.Workflow", {**workflow, **as_workflow(job)})
+
+
+def _summary(console: Console, run: types.WorkflowRun) -> None:
     started = f"started {clock(run['started_at'], console.zone)}" if run["started_at"] else ""
     took = f"took {duration}" if (duration := duration_of(run)) else ""
     st.markdown(f"{status_badge(run['status'])} {', '.join(filter(None, (started, took)))}")
@@ -73,11 +105,6 @@ def _summary(console: Console, workflow: types.Workflow, run: types.WorkflowRun)
         st.error(plain(run["error"]), icon=":material/error:")
     if run.get("cleaning_up"):
         st.info(f"Cleaning up: {plain(run['cleaning_up'])}", icon=":material/cleaning_services:")
-    if run["workflow_version"] != workflow["version"]:
-        st.caption(
-            f"This run used version {run['workflow_version']}, but the graph shows the "
-            "current version."
-        )
 
 
 def _related_runs(console: Console, run: types.WorkflowRun) -> None:
@@ -108,6 +135,7 @@ def _state(state: types.NodeState | None) -> dict[str, Any]:
         "state": state["status"],
         "color": COLORS.get(state["status"]),
         "note": progress or duration_of(state),
+        "error": short_error(state)[:DETAIL_MAX],
     }
 
 
@@ -118,6 +146,8 @@ def _step(console: Console, workflow: types.Workflow, run: types.WorkflowRun, na
         return
     with card(plain(name), key="workflow_step"):
         st.markdown(f"{status_badge(state['status'])} {duration_of(state)}")
+        if detail := detail_of(workflow["nodes"].get(name, {})):
+            st.code(detail, language=None, wrap_lines=True)
         for label, time in (
             ("Started", state.get("started_at")),
             ("Ended", state.get("ended_at")),
@@ -129,13 +159,31 @@ def _step(console: Console, workflow: types.Workflow, run: types.WorkflowRun, na
             st.caption(f"Entries: {items['total']:,}, failed: {items['failed']:,}")
         if state.get("error"):
             st.error(plain(state["error"]), icon=":material/error:")
-        if state.get("output") is not None:
+        has_failed, identity = state["status"] in FAILED, state.get("execution_id")
+        with st.container(horizontal=True):
+            if identity:
+                label = "Open the last entry's run" if items else "Open the step's run"
+                console.link(label, "execution", id=identity)
+            if has_failed:
+                edit_step_link(console, workflow, name)
+        if has_failed and identity and not items:
+            _end_of_output(console, identity)
+        elif state.get("output") is not None:
             st.code(json.dumps(state["output"], indent=2, ensure_ascii=False), language="json")
-        if state.get("execution_id"):
-            label = "Open the last entry's run" if items else "Open the step's run"
-            console.link(label, "execution", id=state["execution_id"])
         if state["status"] == "waiting":
             _approval_form(console, workflow, run, name)
+
+
+def _end_of_output(console: Console, identity: str) -> None:
+    """Show the last lines of the log or response of a step's run."""
+    try:
+        lines = output_lines(console.client.executions.read(identity)["response"])
+    except ApiError as error:
+        st.caption(f"The output cannot be read: {plain(error.message)}")
+        return
+    if tail := "\n".join(lines[-LOG_LINES_SHOWN:])[-LOG_CHARS_SHOWN:]:
+        st.caption("Output" if tail == "\n".join(lines) else "End of the output")
+        st.code(tail, language=None, wrap_lines=True)
 
 
 def _approval_form(

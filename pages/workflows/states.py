@@ -18,6 +18,7 @@ COLORS: Final = {
     "waiting": STATUS_COLOR["unknown"],
     "reused": STATUS_COLOR["success"],
 }
+FAILED: Final = ("failed", "unknown")
 _HOUR_S: Final = 3_600
 
 
@@ -37,13 +38,23 @@ def duration_of(state: types.WorkflowRun | types.NodeState) -> str:
     return milliseconds(seconds * 1000) if seconds < 2 * _HOUR_S else f"{seconds / _HOUR_S:.1f} h"
 
 
+def short_error(state: types.NodeState) -> str:
+    """Return why a step failed, without the count of its attempts, or "" if it did not fail.
+
+    >>> short_error({"status": "failed", "error": "3 attempts failed, the last with: HTTP 503"})
+    'HTTP 503'
+    """
+    error = state.get("error", "") if state["status"] in FAILED else ""
+    return error.partition("the last with: ")[2] or error
+
+
 def step_needing_attention(workflow: types.Workflow, run: types.WorkflowRun) -> str:
     """Return the first step that waits for approval, or else that failed first, or else ""."""
     states = run.get("node_states", {})
     for name, state in states.items():
         if state["status"] == "waiting" and is_approval_step(workflow, name):
             return name
-    failed = [name for name, state in states.items() if state["status"] in ("failed", "unknown")]
+    failed = [name for name, state in states.items() if state["status"] in FAILED]
     return min(failed, key=lambda name: states[name].get("ended_at") or "", default="")
 
 

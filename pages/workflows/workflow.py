@@ -1,4 +1,4 @@
-"""Console page for editing workflows as a graph or as text, and for watching their runs."""
+"""Console page that lists workflows, and shows the runs, graph, editor and versions of each."""
 
 from __future__ import annotations
 
@@ -9,14 +9,16 @@ import streamlit as st
 
 from app.console.page import Page
 from app.console.session import Console
-from app.console.widgets.format import clock
+from app.console.widgets.format import counted
 from app.console.widgets.layout import confirm_button, empty_state, header
 from app.console.widgets.rows import linked_table
 from app.console.widgets.started_by import started_by
 from pages.triggers.job_trigger import new_trigger_button
-from pages.workflows.editor import workflow_draft, workflow_editor
+from pages.workflows.definition import workflow_graph, workflow_versions
+from pages.workflows.editor import MANUALLY, workflow_draft, workflow_editor
 from pages.workflows.grid import runs_grid
 from pages.workflows.inputs import run_button_with_inputs
+from pages.workflows.prerequisites import show_missing_prerequisites
 from pages.workflows.runs import workflow_run
 
 if TYPE_CHECKING:
@@ -30,6 +32,14 @@ PAGE = Page(
     keywords="graph dag steps canvas builder yaml critical path approval",
 )
 SHOWN = 1_000
+RESULTS = {
+    "success": "green",
+    "failed": "red",
+    "running": "blue",
+    "skipped": "violet",
+    "cancelled": "gray",
+    "unknown": "orange",
+}
 
 
 def render(console: Console) -> None:
@@ -47,25 +57,27 @@ def render(console: Console) -> None:
 
 
 def _list(console: Console) -> None:
-    page = console.client.workflows.list(limit=SHOWN)
-    workflows, total = page["workflows"], page["total"]
-    with header("Workflows", "jobs with several steps that depend on each other"):
+    with header("Workflows", console.times):
         may_create = console.may("workflow:create")
-        if may_create and st.button("New", type="primary", icon=":material/add:"):
+        if may_create and st.button("New workflow", type="primary", icon=":material/add:"):
             console.go("workflow", new="1")
+    page = console.client.workflows.list(namespace=console.namespace or None, limit=SHOWN)
+    workflows, total = page["workflows"], page["total"]
     if not workflows:
-        text = "Draw a workflow here, or write it in a file and run `chronosctl apply -f FILE`."
-        empty_state("No workflow yet", text, key="workflows")
+        text = (
+            "A workflow is a job with several steps that depend on each other. Draw one here, or "
+            "write it in a file and run `chronosctl apply -f FILE`."
+        )
+        empty_state("No workflows yet", text, key="workflows")
         return
     table = pd.DataFrame(
         {
             "name": [f"{workflow['namespace']}/{workflow['name']}" for workflow in workflows],
+            "last result": [[*filter(None, [workflow["last_status"]])] for workflow in workflows],
+            "last run": [console.time_of(workflow, workflow["last_run"]) for workflow in workflows],
+            "schedule": [_schedule(workflow) for workflow in workflows],
+            "next run": [_next_run(console, workflow) for workflow in workflows],
             "steps": [len(workflow["nodes"]) for workflow in workflows],
-            "schedule": [workflow["schedule"] for workflow in workflows],
-            "last run": [workflow["last_status"] or "–" for workflow in workflows],
-            "next run": [
-                clock(workflow["next_run"], console.zone_of(workflow)) for workflow in workflows
-            ],
         }
     )
     ids = [workflow["id"] for workflow in workflows]
@@ -74,13 +86,36 @@ def _list(console: Console) -> None:
             f"Showing the first {len(workflows):,} of {total:,} workflows. Use search to find the "
             "others."
         )
-    linked_table(console, table, "workflow", ids, key="workflows", alt="Workflows by name")
+    badges = st.column_config.MultiselectColumn(options=[*RESULTS], color=[*RESULTS.values()])
+    linked_table(
+        console,
+        table,
+        "workflow",
+        ids,
+        key=f"workflows_{console.namespace}",
+        alt=f"{counted(len(workflows), 'workflow')}, by name",
+        column_config={"last result": badges},
+    )
+
+
+def _schedule(workflow: types.Workflow) -> str:
+    if workflow["schedule"] == MANUALLY:
+        return "No schedule"
+    return f"{workflow['schedule']} ({workflow['timezone']})"
+
+
+def _next_run(console: Console, workflow: types.Workflow) -> str:
+    if not workflow["enabled"] and workflow["schedule"] != MANUALLY:
+        return "Disabled"
+    return console.time_of(workflow, workflow["next_run"])
 
 
 def _workflow(console: Console, workflow: types.Workflow) -> None:
-    """Show a saved workflow: the grid of its runs, or its editor."""
+    """Show a saved workflow, and draw only the tab that is open."""
     top = st.container()
-    runs, editor = st.tabs(["Runs", "Editor"], key="workflow_tab", bind="query-params")
+    runs, graph, editor, versions = st.tabs(
+        ["Runs", "Graph", "Editor", "Versions"], key="workflow_tab", bind="query-params"
+    )
     draft = workflow_draft(console, workflow) if editor.open else None
     namespace = workflow["namespace"]
     schedule = console.client.jobs.next_fires(workflow["id"], count=1)["words"]
@@ -95,9 +130,17 @@ def _workflow(console: Console, workflow: types.Workflow) -> None:
         with st.container(horizontal=True, vertical_alignment="center"):
             new_trigger_button(console, workflow)
             started_by(console, workflow)
+        if not draft:  # the editor checks the unsaved text instead
+            show_missing_prerequisites(console, workflow)
     if draft:
         with editor:
             workflow_editor(console, draft, workflow)
+    elif graph.open:
+        with graph:
+            workflow_graph(console, workflow)
+    elif versions.open:
+        with versions:
+            workflow_versions(console, workflow)
     else:
         with runs:
             runs_grid(console, workflow)

@@ -6,6 +6,7 @@ import hmac
 import re
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
+from typing import Literal
 
 import httpx
 import pytest
@@ -21,22 +22,6 @@ from tests.kit.cluster import Node, wait_for
 from tests.kit.console import choose_row
 
 pytestmark = pytest.mark.browser
-
-FIVE_STEPS = """\
-kind: workflow
-name: five-steps
-inputs: {answer: "503"}
-nodes:
-  extract: {type: http, config: {url: NODE/echo}}
-  clean: {type: join}
-  check:
-    type: http
-    config: {url: "NODE/echo?status=${{ inputs.answer }}"}
-    retry_policy: {max_attempts: 1}
-  load: {type: http, config: {url: NODE/echo}}
-  tell: {type: join}
-edges: [extract -> clean, clean -> check, check -> load, load -> tell]
-"""
 
 
 @pytest.fixture(scope="module")
@@ -70,7 +55,7 @@ def test_user_finds_why_a_run_failed(console: str, page: Page, broken: str) -> N
     page.keyboard.press("Home")
     expect(page.get_by_text("Before the first step")).to_be_visible()
     idle(page)
-    comparison = page.get_by_role("combobox", name="Other execution")
+    comparison = page.get_by_role("combobox", name="Other run")
     comparison.scroll_into_view_if_needed()
     idle(page)  # its list closes when the page scrolls
     comparison.click()
@@ -128,7 +113,7 @@ def test_a_workflow_is_drawn_undone_saved_and_run(node: Node, console: str, page
     expect(text).to_contain_text("join: {type: join}")
     step = graph.get_by_role("group", name="join, join", exact=True)
     step.press("Enter")
-    page.get_by_role("button", name="Add after it").press("Enter")
+    page.get_by_role("button", name="Add next step").press("Enter")
     expect(text).to_contain_text("source_node: join, target_node: join-2")
     step.press("Control+z")
     expect(text).to_contain_text("edges: []")
@@ -175,35 +160,56 @@ def test_workflow_starts_on_a_new_file_and_waits_for_approval(
     expect(run.get_by_role("group", name=re.compile("sign, approval, success"))).to_be_visible()
 
 
-def test_failed_workflow_resumes_with_a_new_input(node: Node, console: str, page: Page) -> None:
-    page.goto(f"{console}/workflow?new=1")
-    text = page.get_by_label("YAML")
-    expect(text).to_contain_text("nodes: {}")
-    idle(page)  # the editor sends its text once it has opened
-    text.fill(FIVE_STEPS.replace("NODE", node.url))
-    graph = page.get_by_label("Steps of the workflow")
-    expect(graph.get_by_role("group")).to_have_count(9)  # five steps and four edges
-    idle(page)
-    page.get_by_role("button", name="Save").click()
-    page.wait_for_url("**id=job_*")
-    idle(page)
-    page.get_by_role("button", name="Run", exact=True).click()
-    page.get_by_role("button", name="Run now").click()
-    run = page.get_by_label("Steps of the run")
-    expect(run.get_by_role("group", name=re.compile("^check, http, failed"))).to_be_visible()
-    idle(page)
-    page.get_by_role("button", name="Resume from failed step").click()
-    fill(page, "answer", "200")
-    page.get_by_role("button", name="Resume now").click()
-    expect(run.get_by_role("group", name=re.compile("^tell, join, success"))).to_be_visible()
-    expect(run.get_by_role("group", name=re.compile("^check, http, success"))).to_be_visible()
+def test_three_steps_are_drawn_and_the_failed_one_is_fixed_and_resumed(
+    node: Node, console: str, page: Page
+) -> None:
+    first_url = node.url + node.request("POST", "/api/v1/bins", json={"name": "a"})["capture_path"]
+    clicks = []
 
-    page.get_by_role("button", name="Workflow").click()
-    failed_step = page.get_by_role("link", name=re.compile("^check in the run .*: failed"))
-    expect(failed_step).to_be_visible()
+    def click(role: Literal["button", "link", "tab"], name: str) -> None:
+        idle(page)  # Streamlit can drop a click while it is still drawing the page
+        page.get_by_role(role, name=re.compile(f"(^| ){name}( |$)")).click()
+        clicks.append(name)
+
+    page.goto(console)
+    click("link", "Workflows")
+    click("button", "New workflow")
+    expect(page.get_by_label("YAML")).to_contain_text("nodes: {}")
     idle(page)
-    failed_step.click()
-    page.wait_for_url("**/execution?id=*")
+    fill(page, "Name", "three-steps")
+    urls = {
+        "http": first_url,
+        "http-2": f"{node.url}/echo?status=404",
+        "http-3": f"{node.url}/echo",
+    }
+    for name, url in urls.items():
+        click("button", "Add step" if name == "http" else "Add next step")
+        expect(page.locator(".st-key-card_step_form strong").first).to_have_text(name)
+        idle(page)
+        fill(page, "URL ∗", url)
+        expect(page.get_by_label("YAML")).to_contain_text(url)
+    click("button", "Save")
+    page.wait_for_url("**id=job_*")
+    click("button", "Run")
+    run = page.get_by_label("Steps of the run")
+    failed = run.get_by_role("group", name=re.compile("^http-2, http, failed"))
+    expect(failed).to_contain_text("/echo?status=404")
+    expect(failed).to_contain_text("HTTP 404")
+
+    click("link", "Edit step")
+    expect(page.get_by_label("URL ∗", exact=True)).to_have_value(urls["http-2"])
+    idle(page)
+    fill(page, "URL ∗", f"{node.url}/echo")
+    click("button", "Save")
+    expect(page.get_by_text("· version 2")).to_be_visible()
+    click("tab", "Runs")
+    click("link", "Open latest run")
+    click("button", "Resume from failed step")
+    click("button", "Resume now")
+    expect(run.get_by_role("group", name=re.compile("^http-3, http, success"))).to_be_visible()
+    expect(run.get_by_role("group", name=re.compile("^http, http, reused"))).to_be_visible()
+    assert len(node.request("GET", "/api/v1/bins/a/-/captures")["captures"]) == 1
+    assert len(clicks) <= 16
 
 
 def test_job_is_created_from_a_natural_language_description(

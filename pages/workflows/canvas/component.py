@@ -34,8 +34,8 @@ def canvas(
     """Draw a workflow graph, and return the selected step, or "" unless exactly one is.
 
     Args:
-        graph: the result of `Drawing.data` or `graph_of`. Steps and edges can have a `state` with a
-            `color`, a `note` and a `critical` flag.
+        graph: the result of `CanvasState.data` or `graph_of`. Steps and edges can have a `state`
+            with a `color`, a `note` and a `critical` flag, and steps a `detail` and an `error`.
         key: the Streamlit key of the element.
         label: a description of the graph for screen readers.
         types: the step types that the user can add.

@@ -15,6 +15,12 @@ from pages.workflows.canvas.layout import compute_layout
 NODES: Final = "nodes"
 EDGES: Final = "edges"
 SUCCESS: Final = "success"
+DETAIL_MAX: Final = 200
+_DETAIL_FIELDS: Final = (
+    *("url", "run", "image", "job", "workflow", "expression", "duration", "until", "message"),
+    *("topic", "connection"),
+)
+"""The options that say what a step does, the most specific first."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,6 +72,20 @@ def position_of(step: Mapping[str, Any]) -> tuple[float, float] | None:
     return None
 
 
+def detail_of(step: Mapping[str, Any]) -> str:
+    r"""Return what a step does in one line, such as its URL or command, or "" if nothing says so.
+
+    >>> detail_of({"config": {"run": ["ls", "-l"]}}), detail_of({"config": {"run": "cd a\nls"}})
+    ('ls -l', 'cd a ls')
+    """
+    config = step.get("config")
+    if not isinstance(config, dict):
+        return ""
+    value = next(filter(None, map(config.get, _DETAIL_FIELDS)), "")
+    text = " ".join(map(str, value)) if isinstance(value, list) else str(value)
+    return " ".join(text.split())[:DETAIL_MAX]
+
+
 def graph_of(document: Mapping[str, Any]) -> dict[str, Any]:
     """Return a workflow's steps and edges, and whether any step was positioned by hand.
 
@@ -81,6 +101,7 @@ def graph_of(document: Mapping[str, Any]) -> dict[str, Any]:
                 "id": name,
                 "type": str(step.get("type") or ""),
                 "title": str(step.get("name") or name),
+                "detail": detail_of(step),
                 "x": positions[name][0],
                 "y": positions[name][1],
             }

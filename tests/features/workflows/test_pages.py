@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from datetime import UTC, datetime
 from typing import Any
 
 import pytest
@@ -10,6 +11,7 @@ from app.console.widgets.schema_form import REQUIRED_MARK
 from app.formats.workflow_text import workflow_document_from_text, workflow_source_text
 from pages.workflows.editor import TYPES
 from pages.workflows.grid import grid_data
+from pages.workflows.timeline import step_bars
 from tests.features.workflows.test_api import FakeLeader
 from tests.kit.fixtures.pages import Pages, write, written
 from tests.kit.page_node import buttons, field, press, unescaped_texts
@@ -48,11 +50,12 @@ def start(pages: Pages, leader: FakeLeader, workflow: str) -> str:
 
 def test_the_list_links_to_a_new_workflow(pages: Pages) -> None:
     at = pages.open(PAGE)
-    assert "No workflow yet" in unescaped_texts(at)
+    assert "No workflows yet" in unescaped_texts(at)
     create(pages, "nightly")
     assert not at.run().exception
     assert list(at.dataframe[0].value["name"]) == ["default/nightly"]
-    press(at, "New")
+    assert "No workflows yet" in unescaped_texts(pages.open(PAGE, ns="ops"))
+    press(at, "New workflow")
     assert pages.went == [("workflow", {"new": "1"})]
 
 
@@ -90,6 +93,31 @@ def test_saving_does_not_overwrite_a_newer_version(module_pages: Pages) -> None:
     assert not press(at, "Save").exception
     stored = client.workflows.read(workflow["id"])
     assert (stored["version"], stored["description"]) == (2, "newer")
+
+
+def test_the_graph_shows_a_step_and_an_earlier_version_is_restored(module_pages: Pages) -> None:
+    client, workflow = module_pages.client, create(module_pages, "versions")["id"]
+    client.workflows.patch(workflow, {"nodes": {"load": {"config": {"url": "http://h/new"}}}})
+    assert (
+        "http://h/new" in module_pages.open(PAGE, id=workflow, workflow_tab="Graph").code[0].value
+    )
+    at = module_pages.open(PAGE, id=workflow, workflow_tab="Versions")
+    removed, added = (line for line in at.code[0].value.splitlines()[2:] if line[0] in "+-")
+    assert "http://h/load" in removed
+    assert "http://h/new" in added
+    press(at, "Roll back to version 1")
+    assert client.workflows.read(workflow)["nodes"]["load"]["config"]["url"] == "http://h/load"
+
+
+def test_steps_that_cannot_run_are_reported_before_and_after_saving(module_pages: Pages) -> None:
+    at = module_pages.open(PAGE, new="1")
+    step = "{type: script, config: {run: date}}"
+    write(at, f"name: commands\nnodes: {{a: {step}, b: {step}, c: {{type: join}}}}")
+    assert "The steps a, b cannot run yet" in at.warning[0].value
+    press(at, "Save")
+    at = module_pages.open(PAGE, id="default/commands")
+    assert "The steps a, b cannot run yet" in at.warning[0].value
+    assert at.code[0].value == "CHRONOS_DISPATCHER__COMMANDS__MODES=host"
 
 
 def test_the_plan_shows_a_missed_deadline(module_pages: Pages) -> None:
@@ -159,7 +187,7 @@ def test_a_waiting_step_is_shown_first_and_approved(
 def test_a_failed_run_is_resumed_once_and_both_runs_are_in_the_grid(
     module_pages: Pages, leader: FakeLeader
 ) -> None:
-    client, stored = module_pages.client, create(module_pages, "resumed")
+    client, stored = module_pages.client, create(module_pages, "resumed", inputs={"day": "today"})
     workflow = stored["id"]
     assert "No runs yet" in unescaped_texts(module_pages.open(PAGE, id=workflow))
     leader.broken.add("resumed.load")
@@ -167,7 +195,13 @@ def test_a_failed_run_is_resumed_once_and_both_runs_are_in_the_grid(
     assert "Step **load** failed" in unescaped_texts(module_pages.open(PAGE, id=workflow))
     at = module_pages.open(PAGE, id=workflow, run=run)
     assert "Open the step's run" in buttons(at), "the failed step is selected"
+    assert not module_pages.open(PAGE, id=workflow, run=run, run_tab="Timeline").exception
+    (bar,) = step_bars(client.workflows.read_run(workflow, run), datetime(2030, 1, 1, tzinfo=UTC))
+    assert (bar["step"], bar["status"], bar["start"]) == ("load", "failed", 0)
+    client.workflows.patch(workflow, {"nodes": {"load": {"config": {"url": "http://h/fixed"}}}})
+    assert at.run().code[0].value == "http://h/load", "the run shows the version that it used"
     leader.broken.remove("resumed.load")
+    field(at, "day").set_value("monday")
     press(at, "Resume now")
     leader.finish()
     at = module_pages.open(PAGE, id=workflow, run=run)
@@ -176,6 +210,7 @@ def test_a_failed_run_is_resumed_once_and_both_runs_are_in_the_grid(
 
     failed = client.workflows.read_run(workflow, run)
     (resume,) = failed["resumed_as"]
+    assert client.workflows.read_run(workflow, resume["id"])["inputs"] == {"day": "monday"}
     assert module_pages.went == [("workflow", {"id": workflow, "run": resume["id"]})]
     runs = client.workflows.list_runs(workflow, steps=True).first()["runs"]
     load, sign = (row["cells"] for row in grid_data(stored, runs, "UTC")["rows"])

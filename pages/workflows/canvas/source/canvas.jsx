@@ -21,13 +21,15 @@ const Step = memo(({ data }) => (
     <Handle type="target" position={Position.Top} />
     <strong>{data.title}</strong>
     <span>{[data.type, data.state, data.note].filter(Boolean).join(" · ")}</span>
+    {data.detail && <code title={data.detail}>{data.detail.replace(/^https?:\/\//, "")}</code>}
+    {data.error && <span className="error" title={data.error}>{data.error}</span>}
     <Handle type="source" position={Position.Bottom} />
   </div>
 ))
 const KINDS = { step: Step }
 
 const spoken = (one) =>
-  [one.title, one.type, one.state, one.note, one.critical && "on the critical path"]
+  [one.title, one.type, one.state, one.note, one.critical && "on the critical path", one.detail, one.error]
     .filter(Boolean)
     .join(", ")
 

@@ -19,7 +19,7 @@ export function Tools({ data, graph, chosen, edit, add, remove, connect }) {
         onChange={(event) => setType(event.target.value)}>
         {data.types.map((name) => <option key={name}>{name}</option>)}
       </select>
-      <button onClick={addOne}>{one ? "Add after it" : "Add step"}</button>
+      <button onClick={addOne}>{one ? "Add next step" : "Add step"}</button>
       <button onClick={() => edit({ do: "undo" })} disabled={!data.can_undo} title="Ctrl+Z">Undo</button>
       <button onClick={() => edit({ do: "redo" })} disabled={!data.can_redo} title="Ctrl+Shift+Z">Redo</button>
       <button onClick={() => edit({ do: "arrange" })} disabled={!data.by_hand}>Arrange</button>
