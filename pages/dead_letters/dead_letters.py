@@ -13,6 +13,7 @@ from app.console.session import Console, show_failure
 from app.console.widgets.format import clock, counted, localize_timestamps, plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.moments import moment_field
+from app.console.widgets.rows import link_column
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -31,12 +32,14 @@ STATES: Final = {"running": "blue", "done": "green", "cancelled": "gray"}
 
 
 def render(console: Console) -> None:
-    with header(
-        "Dead letters", f"runs that failed permanently and have not been rerun · {console.times}"
-    ):
+    # Links from earlier releases name the namespace in a parameter of this page.
+    namespace = console.namespace or st.query_params.get("dead_namespace", "")
+    runs = f"runs in {namespace}" if namespace else "runs"
+    caption = f"{runs} that failed permanently and have not been rerun · {console.times}"
+    with header("Dead letters", caption):
         if st.button("Refresh", icon=":material/refresh:"):
             st.rerun()
-    filters = _filters(console)
+    filters = _filters(console, namespace)
     if filters is None:
         return
     response = console.client.list_dead_letters(
@@ -63,10 +66,9 @@ def render(console: Console) -> None:
     _redrives(console)
 
 
-def _filters(console: Console) -> types.RedriveRequest | None:
+def _filters(console: Console, namespace: str) -> types.RedriveRequest | None:
     """Show the dead letter filters and return their values, or None if a time is invalid."""
     with st.container(horizontal=True, vertical_alignment="bottom", key="filters_dead"):
-        namespace = st.text_input("Namespace", key="dead_namespace", bind="query-params", width=150)
         target = st.text_input(
             "Target", key="dead_target", bind="query-params", placeholder="host:port", width=200
         )
@@ -77,7 +79,7 @@ def _filters(console: Console) -> types.RedriveRequest | None:
     if since is None:
         return None
     return {
-        "namespace": namespace.strip(),
+        "namespace": namespace,
         "target": target.strip(),
         "recovered": recovered,
         "since": since or None,
@@ -102,7 +104,7 @@ def _target(console: Console, response: types.DeadLetters) -> str:
         event = st.dataframe(
             table,
             hide_index=True,
-            key="dead_targets_table",
+            key=f"dead_targets_table_{console.namespace}",
             on_select="rerun",
             selection_mode="single-row",
             row_height=36,
@@ -115,7 +117,7 @@ def _target(console: Console, response: types.DeadLetters) -> str:
 def _runs(console: Console, response: types.DeadLetters, filters: types.RedriveRequest) -> None:
     target = filters["target"]
     rows = [row for row in response["dead_letters"] if target in ("", row["target"])]
-    with card("Runs", "newest first; select some runs, or resend all of them", key="dead_runs"):
+    with card("Runs", "newest first; select some runs, or rerun all of them", key="dead_runs"):
         table = pd.DataFrame(
             {
                 "job": [f"{row['namespace']}/{row['job_name']}" for row in rows],
@@ -126,17 +128,20 @@ def _runs(console: Console, response: types.DeadLetters, filters: types.RedriveR
                 "error": [localize_timestamps(row["error"], console.zone) for row in rows],
             }
         )
+        key = f"dead_runs_table_{filters['namespace']}_{target}"
+        ids = [row["execution_id"] for row in rows]
         event = st.dataframe(
             table,
             hide_index=True,
-            key=f"dead_runs_table_{target}",
+            key=key,
+            column_config={"job": link_column(console, "execution", ids, key=key)},
             on_select="rerun",
             selection_mode="multi-row",
             row_height=36,
             alt=f"{counted(len(rows), 'run')} that failed permanently",
         )
         chosen = [rows[index] for index in event["selection"]["rows"] if index < len(rows)]
-        if len(chosen) == 1 and st.button("Open", icon=":material/receipt_long:"):
+        if len(chosen) == 1 and st.button("Open run", icon=":material/receipt_long:"):
             console.go("execution", id=chosen[0]["execution_id"])
         if console.may("execution:replay"):
             selected = [row["execution_id"] for row in chosen]
@@ -145,7 +150,7 @@ def _runs(console: Console, response: types.DeadLetters, filters: types.RedriveR
 
 def _form(console: Console, chosen: types.RedriveRequest) -> None:
     with st.container(horizontal=True, vertical_alignment="bottom"):
-        pace = st.number_input("A minute", 1, 60_000, 60, key="dead_pace", width=140)
+        pace = st.number_input("Rate per minute", 1, 60_000, 60, key="dead_pace", width=140)
         note = st.text_input("Note", key="dead_note", max_chars=200)
     request: types.RedriveRequest = {**chosen, "per_minute": pace, "note": note}
     try:
@@ -154,15 +159,15 @@ def _form(console: Console, chosen: types.RedriveRequest) -> None:
         show_failure(error)
         return
     st.caption(
-        "The runs are resent oldest first, using each job's current definition. This "
+        "The runs are rerun oldest first, using each job's current definition. This "
         f"takes {preview['lasts']} in total."
     )
-    label = f"Send {counted(preview['total'], 'run')} again"
+    label = f"Rerun {counted(preview['total'], 'run')}"
     if st.button(label, type="primary", icon=":material/replay:", key="dead_start"):
         started = console.carry_out(
             f"redrive_{sorted(request.items())}",
             lambda key: console.client.redrives.start(request, idempotency_key=key),
-            "Started",
+            "Redrive started",
         )
         if started is not None:
             st.rerun()
@@ -176,11 +181,11 @@ def _redrives(console: Console) -> None:
         table = pd.DataFrame(
             {
                 "state": [[row["state"]] for row in rows],
-                "begun": [row["begun"] / max(1, row["total"]) for row in rows],
-                "of": [row["total"] for row in rows],
-                "a minute": [row["per_minute"] for row in rows],
+                "progress": [row["begun"] / max(1, row["total"]) for row in rows],
+                "runs": [row["total"] for row in rows],
+                "rate per minute": [row["per_minute"] for row in rows],
                 "started": [clock(row["started_at"], console.zone) for row in rows],
-                "by": [row["by"] for row in rows],
+                "started by": [row["by"] for row in rows],
                 "note": [row["note"] for row in rows],
             }
         )
@@ -194,7 +199,7 @@ def _redrives(console: Console) -> None:
                 "state": st.column_config.MultiselectColumn(
                     options=list(STATES), color=list(STATES.values())
                 ),
-                "begun": st.column_config.ProgressColumn(format="percent"),
+                "progress": st.column_config.ProgressColumn(format="percent"),
             },
         )
         for row in rows:
@@ -212,6 +217,6 @@ def _cancel_button(console: Console, row: types.Redrive) -> None:
         if done is not None:
             st.rerun()
 
-    effect = f"{counted(row['left'], 'run')} will not be sent again."
+    effect = f"{counted(row['left'], 'run')} will not be rerun."
     label = f"Cancel {plain(row['note']) or row['id']}"
     confirm_button(label, f"cancel_{row['id']}", effect, cancel, ":material/close:")

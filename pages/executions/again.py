@@ -24,14 +24,14 @@ from engine.model.runs.public_request import HTTP_LIKE_OPTIONS, SERVER_OPTIONS
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page("Run again", ":material/replay:", 11, "Runs", hidden=True)
+PAGE = Page("Rerun with changes", ":material/replay:", 11, "Runs", hidden=True)
 EXAMPLE: Final = "Content-Type: application/json"
 
 
 def render(console: Console) -> None:
     identity = st.query_params.get("id", "")
     if not identity:
-        empty_state("No run chosen", "Open a run and press Edit and rerun.", key="again")
+        empty_state("No run chosen", "Open a run and press Rerun with changes.", key="again")
         return
     original = console.client.executions.read(identity)
     if not takes_change(original):
@@ -47,8 +47,8 @@ def render(console: Console) -> None:
         text = "Run it again with the job's current definition, or edit the job."
         empty_state("The job now uses a different protocol than this run", text, key="again")
         return
-    with header(f"Run {job['name']} again", f"run {identity}, with a one-time change"):
-        if st.button("Execution", icon=":material/receipt_long:", key="open_execution"):
+    with header(f"Rerun {job['name']} with changes", f"based on run {identity}"):
+        if st.button("Open run", icon=":material/receipt_long:", key="open_execution"):
             console.go("execution", id=identity)
     left, right = st.columns([3, 2])
     with left, card("Request", "the job itself is not changed", key="again_form"):
@@ -182,7 +182,7 @@ def _preview_and_run(console: Console, job_id: str, identity: str, change: dict[
             lambda key: console.client.jobs.replay_execution(
                 job_id, identity, request, idempotency_key=key
             ),
-            "Running again",
+            "Run started",
         )
         if replay is not None:
             console.go("execution", id=replay["replay_execution_id"])

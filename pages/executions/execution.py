@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import streamlit as st
 
 from analytics.charts.units import duration
-from app.client.errors import Unreachable
+from app.client.errors import ApiError, Unreachable
 from app.client.run_summary import progress_words, takes_change
 from app.console.page import Page
 from app.console.session import Console
@@ -27,6 +27,7 @@ if TYPE_CHECKING:
 
 PAGE = Page("Run", ":material/receipt_long:", 10, "Runs", hidden=True)
 OPEN = ("running", "pending")
+RECENT_RUNS = 6
 FAILED = ("failed", "unknown")
 EFFECTS = {
     "failure": (
@@ -70,8 +71,11 @@ def render(console: Console) -> None:
                 st.caption("Secrets are redacted.")
     with right:
         _details(console, execution)
-    _related_runs(console, execution)
-    comments(console, f"run/{identity}", execution["namespace"])
+    with left:
+        _related_runs(console, execution)
+        comments(console, f"run/{identity}", execution["namespace"])
+    with right:
+        _recent_runs(console, execution)
 
 
 @st.fragment(run_every="1s")
@@ -122,7 +126,7 @@ def _actions(console: Console, execution: types.ExecutionDetail) -> None:
     if not console.may("execution:replay", namespace):
         return
     if takes_change(execution) and st.button(
-        "Edit and rerun", icon=":material/edit:", key="again_changed"
+        "Rerun with changes", icon=":material/edit:", key="again_changed"
     ):
         console.go("again", id=identity)
     if st.button("Run again", type="primary", icon=":material/replay:", shortcut="X", key="again"):
@@ -140,7 +144,7 @@ def _confirm_again(console: Console, execution: types.ExecutionDetail) -> None:
             lambda key: console.client.jobs.replay_execution(
                 execution["job_id"], identity, idempotency_key=key
             ),
-            "Running again",
+            "Run started",
         )
         if replay is not None:
             console.go("execution", id=replay["replay_execution_id"])
@@ -194,10 +198,31 @@ def _details(console: Console, execution: types.ExecutionDetail) -> None:
             "Started": console.time_of(execution, execution["started_at"]),
             "Ended": console.time_of(execution, execution["completed_at"]),
             "Duration": duration(execution["duration"] if execution["completed_at"] else None),
+            "Attempts": str(execution["attempts"]),
             "Trigger": execution["trigger"],
+            "Namespace": plain(execution["namespace"]),
+            "Job version": str(execution.get("job_version") or "–"),
             "Node": plain(execution["node_id"]) or "–",
         }
-        st.table(facts, border="horizontal", alt="The times, trigger and node of the run")
+        st.table(facts, border="horizontal", alt="Details of the run")
+
+
+def _recent_runs(console: Console, execution: types.ExecutionDetail) -> None:
+    """Link to the job's latest runs, which show whether a failure persists."""
+    try:
+        page = console.client.executions.list(job_id=execution["job_id"], limit=RECENT_RUNS).first()
+    except ApiError:  # the run is a workflow step, or its job has been deleted
+        return
+    runs = page["executions"]
+    if all(run["id"] == execution["id"] for run in runs):
+        return
+    with card("Latest runs", "of this job", key="recent_runs"), st.container(gap=None):
+        for run in runs:
+            label = f"{status_badge(run['status'])} {console.time_of(run, run['scheduled_time'])}"
+            if run["id"] == execution["id"]:
+                label += " · **this run**"
+            if st.button(label, type="tertiary", key=f"recent_{run['id']}"):
+                console.go("execution", id=run["id"])
 
 
 def _related_runs(console: Console, execution: types.ExecutionDetail) -> None:
@@ -209,7 +234,7 @@ def _related_runs(console: Console, execution: types.ExecutionDetail) -> None:
                 f"{plain(step['step'])} of {step['run_id']}", "execution", id=step["run_id"]
             )
     if original:
-        with card("Replay", "of an earlier run", key="replay_of"):
+        with card("Rerun", "of an earlier run", key="replay_of"):
             if execution["differences"]:
                 differences_table(execution["differences"])
             elif execution["change"] is None:

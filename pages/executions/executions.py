@@ -25,10 +25,13 @@ PAGE_SIZE = 50
 
 
 def render(console: Console) -> None:
-    with header("Runs", f"newest first · {console.times}"):
+    # Links from earlier releases name the namespace in a parameter of this page.
+    namespace = console.namespace or st.query_params.get("executions_namespace", "")
+    scope = f"namespace {namespace}" if namespace else "newest first"
+    with header("Runs", f"{scope} · {console.times}"):
         if st.button("Refresh", icon=":material/refresh:"):
             st.rerun()
-    filters = _filters(console)
+    filters = _filters(console, namespace)
     if filters is None:
         return
     filter_key = str(filters)
@@ -79,7 +82,7 @@ def render(console: Console) -> None:
     _paging(page, cursors)
 
 
-def _filters(console: Console) -> dict[str, Any] | None:
+def _filters(console: Console, namespace: str) -> dict[str, Any] | None:
     """Show the run filters and return their values, or None if a time is invalid."""
     with st.container(
         horizontal=True, vertical_alignment="bottom", wrap=False, key="filters_executions"
@@ -102,9 +105,6 @@ def _filters(console: Console) -> dict[str, Any] | None:
         )
         job = job_choice(
             console, key="executions_job", bind="query-params", placeholder="any", width=200
-        )
-        namespace = st.text_input(
-            "Namespace", key="executions_namespace", bind="query-params", width=130
         )
         ends = [
             st.text_input(
@@ -143,4 +143,4 @@ def _paging(page: types.Executions, cursors: list[str | None]) -> None:
         if st.button("Older", disabled=not page["next_cursor"], icon=":material/chevron_right:"):
             cursors.append(page["next_cursor"])
             st.rerun()
-        st.caption(f"page {len(cursors)} · {page['total']:,} in all")
+        st.caption(f"Page {len(cursors)} · {counted(page['total'], 'run')}")

@@ -42,7 +42,7 @@ def compare(console: Console, identity: str, facts: Mapping[str, Any]) -> None:
             return
         names = list(other_runs)
         chosen = st.selectbox(
-            "Other execution",
+            "Other run",
             names,
             index=names.index(requested_id) if requested_id else None,
             format_func=lambda run_id: other_runs[run_id],
@@ -81,7 +81,7 @@ def _comparison(console: Console, compared: types.ExecutionsCompared) -> None:
     row = _chosen_row(compared)
     if row is not None:
         _both_sides(console, compared, row)
-    if st.button("Step through the other", icon=":material/swap_horiz:", key="swap"):
+    if st.button("Replay the other run", icon=":material/swap_horiz:", key="swap"):
         left, right = compared["left"]["id"], compared["right"]["id"]
         console.go("replay", id=right, other=left)
 

@@ -73,7 +73,9 @@ def _leave_run() -> None:
 def _open_latest(console: Console) -> str:
     """Open the latest failed run at its error, or else the latest run. Return its ID, or ""."""
     for statuses in (["failed"], ["success", "unknown", "cancelled"]):
-        page = console.client.executions.list(status=statuses, limit=SEARCHED_RUNS).first()
+        page = console.client.executions.list(
+            status=statuses, namespace=console.namespace or None, limit=SEARCHED_RUNS
+        ).first()
         for run in page["executions"]:
             if run["attempts"] and run.get("job_version") != 0:  # imported runs have no steps
                 state = cursor_state_for(run["id"])
@@ -183,7 +185,7 @@ def _header_actions(walk: ReplayNavigator, facts: Mapping[str, Any]) -> None:
         may_rerun
         and facts.get("completed_at")
         and st.button(
-            "Edit and rerun",
+            "Rerun with changes",
             icon=":material/edit:",
             key="again_changed",
             help="Repeat this run with a modified request.",

@@ -41,7 +41,7 @@ def test_palette_finds_a_failed_run_and_a_modified_replay_succeeds(
     page.keyboard.press("Enter")
     page.wait_for_url(f"**/execution?id={failed}")
 
-    page.get_by_role("button", name="Edit and rerun").click()
+    page.get_by_role("button", name="Rerun with changes").click()
     expect(page.get_by_text("the same request is sent again")).to_be_visible()
     fill(page, "URL", f"{node.url}/echo?token=***")
     run = page.get_by_role("button", name="Run with this change")

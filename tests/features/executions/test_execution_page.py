@@ -173,5 +173,5 @@ def test_run_again_sends_only_what_was_changed_and_shows_the_differences(node: P
 def test_report_run_cannot_be_replayed_with_changes(node: PageNode) -> None:
     job = node.create_job("report", dispatch={"type": "report", "report": {"kind": "weekly"}})
     run = node.finished_run(job)
-    assert "Edit and rerun" not in buttons(show(node, run))
+    assert "Rerun with changes" not in buttons(show(node, run))
     assert "A report run cannot be modified" in texts(node.pages.open("executions.again", id=run))
