@@ -1,4 +1,4 @@
-"""Form for a new notification channel, which builds the address from each service's own fields."""
+"""Form for a notification channel, which builds the address from each service's own fields."""
 
 from __future__ import annotations
 
@@ -11,7 +11,9 @@ from urllib.parse import quote, urlencode
 import streamlit as st
 
 from app.client.errors import ApiError, Unreachable
+from app.console.widgets.format import plain
 from app.console.widgets.resource_form import Fields, ResourceForm, ref_of
+from pages.notifications.resource_list import EditForm
 
 Values = Mapping[str, Any]
 SAVE, SAVE_AND_TEST = "Save", "Save and send test"
@@ -164,20 +166,30 @@ TYPES: Final = {
 }
 
 
+def _current_address(stored: Values) -> ChannelType:
+    hint = f"Notifications are sent to {plain(stored['where'])}. Choose a type to change this."
+    return ChannelType({}, (), lambda _: stored["address"], hint)
+
+
 def channel_form(form: ResourceForm) -> None:
-    label = form.choose("Type", TYPES)
-    channel_type = TYPES[label]
-    name = {"default": label.lower()}
-    form.show({"name": name, **channel_type.fields}, required=channel_type.required)
+    """Show the form for a channel. A stored address can be kept or replaced, but not read."""
+    stored = form.stored if isinstance(form, EditForm) else {}
+    choices = {"Keep current address": _current_address(stored), **TYPES} if stored else TYPES
+    label = form.choose("Type", choices)
+    channel_type = choices[label]
+    name = {} if stored else {"name": {"default": label.lower()}}
+    form.show({**name, **channel_type.fields}, required=channel_type.required)
     if channel_type.hint:
         st.caption(channel_type.hint)
-    form.show_remaining(without=["address", "where"])
+    form.show_remaining(without=["address", "where", *(["namespace"] if stored else [])])
     values = form.values()
     may_test = form.console.may("channel:update", values["namespace"])
     pressed = form.submit_button(*([SAVE_AND_TEST] if may_test else []), SAVE)
     if not pressed:
         return
     channel = {name: value for name, value in values.items() if name not in channel_type.fields}
+    if stored:
+        channel["where"] = stored["where"]  # the node derives it again from a new address
     try:
         channel["address"] = channel_type.address(values)
     except InvalidField as error:

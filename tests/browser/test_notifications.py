@@ -40,19 +40,12 @@ def test_a_failure_sends_an_email_and_can_be_acknowledged(
     with mailbox() as box:
         page.goto(f"{console}/notifications")
         idle(page)
-        page.get_by_role("button", name="New channel").click()
         fill(page, "Recipients ∗", "ops@example.com")
         fill(page, "SMTP server ∗", "127.0.0.1")
         fill(page, "Port", str(box.port))
         page.get_by_role("button", name="Save", exact=True).click()
-        expect(page.get_by_text("smtp://127.0.0.1 to ops@example.com")).to_be_visible()
+        expect(page.get_by_text("No incidents")).to_be_visible()
         idle(page)
-        page.get_by_role("button", name="Add a rule").click()
-        form = page.get_by_test_id("stPopoverBody")
-        for label, text in (("Name", "backup-by-three"), ("Jobs", "backup"), ("Done by", "03:00")):
-            form.get_by_label(label, exact=True).fill(text)
-        page.get_by_role("button", name="Save").click()
-        expect(page.get_by_text("backup, done by 03:00: all channels")).to_be_visible()
 
         document = {
             "name": "backup",
@@ -65,8 +58,10 @@ def test_a_failure_sends_an_email_and_can_be_acknowledged(
         node.request("POST", f"/api/v1/jobs/{job['id']}/trigger", params={"wait": "30s"})
         wait_for(lambda: box.mails, what="the mail")
         assert box.mails[0][1]["Subject"] == "backup failed"
-        expect(page.get_by_text("HTTP 507").first).to_be_visible()  # without a reload
+        expect(page.locator(".st-key-card_incident")).to_contain_text(
+            "HTTP 507"
+        )  # without a reload
         idle(page)
         page.get_by_role("button", name="Acknowledge").click()
-        expect(page.get_by_text("handled by")).to_be_visible()
+        expect(page.locator(".st-key-card_incident")).to_contain_text("Handled by")
         assert not accessibility_violations(page)

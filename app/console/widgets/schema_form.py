@@ -282,6 +282,7 @@ class _Field:
         st.multiselect(
             self._label,
             list(dict.fromkeys([*options, *chosen])),
+            format_func=lambda option: self._schema.get("x-option-labels", {}).get(option, option),
             accept_new_options="enum" not in items,
             placeholder=self._placeholder
             or ("Choose" if options else "Type a value and press Enter"),

@@ -28,7 +28,7 @@ FEATURE = Feature(
         Command("alert on-call", "cli:rotas", aliases=("rota",)),
         Command("alert incident", "cli:app", aliases=("incident",)),
     ),
-    pages=("notifications",),
+    pages=("notifications", "channels", "rules", "on_call"),
     services=(
         Service("notifier", "wiring:notifier"),
         Service("mentions", "wiring:mention_notifier"),

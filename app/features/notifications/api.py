@@ -49,6 +49,10 @@ async def list_incidents(
         str | None,
         Query(description="Only incidents that involve this job, given by ID or namespace/name."),
     ] = None,
+    namespace: Annotated[
+        str | None,
+        Query(description="Only incidents that involve a job in this namespace, or no job at all."),
+    ] = None,
     limit: Limit = 100,
 ) -> Reply[Incidents]:
     """List incidents, newest first."""
@@ -60,6 +64,7 @@ async def list_incidents(
         for incident in reversed(view.incidents())
         if (states is None or incident.state in states)
         and (not job_id or (job is not None and job.id in incident.jobs))
+        and (not namespace or _concerns(view, incident, namespace))
     ]
     page = [_incident_response(view, incident) for incident in matching[:limit]]
     return fetched(request, {"incidents": page, "total": len(matching)})
@@ -114,6 +119,12 @@ async def test_channel(request: Request, ref: str) -> Reply[Sent]:
             "CONFLICT", f"the test message could not be delivered to {ref}: {error}"
         ) from error
     return answer({"channel": ref, "delivered": True})
+
+
+def _concerns(view: View, incident: Incident, namespace: str) -> bool:
+    """Return whether an incident involves a job in a namespace, or the cluster as a whole."""
+    jobs = map(view.job, incident.jobs)
+    return not incident.jobs or any(job and job.namespace == namespace for job in jobs)
 
 
 def _incident_by_id(request: Request, identity: str) -> IncidentShape:

@@ -13,4 +13,7 @@ WITHOUT_INPUT = ("list_incidents",)
 
 PAGES = [
     ("notifications.notifications", {}),
+    ("notifications.channels", {}),
+    ("notifications.rules", {}),
+    ("notifications.on_call", {}),
 ]

@@ -55,6 +55,21 @@ async def test_an_alert_rule_is_validated_and_needs_existing_channels(
         assert response.status_code == 400, wrong
 
 
+async def test_a_namespace_has_the_incidents_of_its_jobs_and_of_the_cluster(
+    door: Door, client: httpx.AsyncClient
+) -> None:
+    job = {"name": "a", "namespace": "ops", "schedule": "@daily", "webhook": {"url": "http://h"}}
+    identity = (await client.post("/api/v1/jobs", json=job)).json()["data"]["id"]
+    records = (
+        structs.replace(incident(), id="inc_job", jobs=(identity,)),
+        structs.replace(incident(), id="inc_alarm", jobs=()),
+    )
+    door.store.apply(RecordIncidents(epoch=door.store.view.epoch, incidents=records))
+    for namespace, expected in (("ops", {"inc_job", "inc_alarm"}), ("web", {"inc_alarm"})):
+        listed = (await client.get(f"/api/v1/incidents?namespace={namespace}")).json()["data"]
+        assert {item["id"] for item in listed["incidents"]} == expected
+
+
 async def test_an_incident_is_listed_acknowledged_and_resolved(
     door: Door, client: httpx.AsyncClient
 ) -> None:

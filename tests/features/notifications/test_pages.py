@@ -1,4 +1,4 @@
-"""Tests for adding channels and alert rules on the notifications page."""
+"""Tests for the pages of incidents, channels, alert rules and on-call schedules."""
 
 from __future__ import annotations
 
@@ -11,9 +11,9 @@ from tests.kit.page_node import field, press, unescaped_texts
 EMAIL = {"to": "a@example.com, b+c@example.com", "server": "mail.example.com", "port": 465}
 
 
-def test_a_channel_and_a_rule_with_a_reminder_are_added(pages: Pages) -> None:
+def test_the_first_channel_is_added_on_the_incidents_page_and_then_edited(pages: Pages) -> None:
     client = pages.client
-    at = press(pages.open("notifications.notifications"), "New channel")
+    at = pages.open("notifications.notifications")
     at.button_group[0].set_value("Other").run()
     field(at, "Address ∗").set_value("smpt://127.0.0.1")
     press(at, "Save")
@@ -27,15 +27,55 @@ def test_a_channel_and_a_rule_with_a_reminder_are_added(pages: Pages) -> None:
     field(at, "Address ∗").set_value(f"{client.url}/echo")
     press(at, "Save and send test")
     assert client.channels.read("other")["version"] == 2
-    assert "new" not in at.query_params
-    at = pages.open("notifications.notifications")
+    assert "No incidents" in unescaped_texts(at)
 
-    (name,) = (field for field in at.text_input if field.placeholder == "backup-by-three")
-    (interval,) = (field for field in at.text_input if field.label == "Remind every")
-    name.set_value("reminder")
-    interval.set_value("4h")
+    at = press(pages.open("notifications.channels"), "Edit")
+    field(at, "Description").set_value("The operators")
+    press(at, "Save and send test")
+    assert "edit" not in at.query_params, "the test reached the address that was kept"
+    channel = client.channels.read("other")
+    assert (channel["description"], channel["where"]) == ("The operators", "http://127.0.0.1")
+    press(at, "Edit").button_group[0].set_value("Slack").run()
+    field(at, "Webhook URL ∗").set_value("https://chat.example/a")
     press(at, "Save")
-    assert client.rules.read("reminder")["remind_every"] == "4h"
+    assert client.channels.read("other")["where"] == "slack+https://chat.example"
+    assert "No channels yet" in unescaped_texts(pages.open("notifications.channels", ns="ops"))
+    press(pages.open("notifications.channels"), "Delete now")
+    assert not client.channels.list()
+
+
+def test_a_rule_is_added_and_edited_without_overwriting_a_newer_version(
+    module_pages: Pages,
+) -> None:
+    rules = module_pages.client.rules
+    at = press(module_pages.open("notifications.rules", ns="ops"), "New rule")
+    field(at, "Name ∗").set_value("reminder")
+    field(at, "Remind every").set_value("4h")
+    assert "reminder every 4h" in press(at, "Save").text[0].value
+
+    rules.patch("ops/reminder", {"timezone": "Asia/Tokyo", "on": ["failed"]})
+    field(press(at, "Edit"), "Remind every").set_value("")
+    press(at, "Save")
+    rule = rules.read("ops/reminder")
+    assert (rule["remind_every"], rule["timezone"], rule["on"]) == ("", "Asia/Tokyo", ["failed"])
+
+    field(press(at, "Edit"), "Remind every").set_value("1h").run()
+    rules.patch("ops/reminder", {"remind_every": "2h"})
+    press(at, "Save")
+    assert rules.read("ops/reminder")["remind_every"] == "2h"
+    assert at.error
+
+
+def test_an_on_call_schedule_shows_who_is_on_call_and_is_edited(module_pages: Pages) -> None:
+    client = module_pages.client
+    client.channels.create({"name": "ann", "address": f"{client.url}/echo"})
+    client.rotas.create({"name": "week", "channels": ["ann"], "since": "2026-01-05 09:00"})
+    at = module_pages.open("notifications.on_call")
+    assert "On call now: ann" in at.text[0].value
+    field(press(at, "Edit"), "Shift length").set_value("1d")
+    assert "in shifts of 1d" in press(at, "Save").text[0].value
+    module_pages.open("notifications.notifications", new="rota")
+    assert module_pages.went == [("on_call", {"new": "rota"})]
 
 
 @pytest.mark.parametrize(
