@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 PAGE = Page(
     "Subscriptions",
     ":material/outbound:",
-    1,
+    2,
     "Events",
     needs="subscription:read",
     keywords="events webhooks publish subscribe mesh deliver replay kafka nats dead letters",
@@ -39,13 +39,14 @@ def render(console: Console) -> None:
     with header("Subscriptions", f"deliver events to other programs · {console.times}"):
         status_actions(console, "subscription", "subscription")
     specs = {
-        f"{spec['namespace']}/{spec['name']}": spec for spec in console.client.subscriptions.list()
+        f"{spec['namespace']}/{spec['name']}": spec
+        for spec in console.client.subscriptions.list(namespace=console.namespace or None)
     }
     listed = console.client.subscriptions.list_states()["subscriptions"]
     statuses = [status for status in listed if status["subscription"] in specs]
     if not statuses:
         empty_state(
-            "No subscription yet",
+            "No subscriptions yet",
             "A subscription delivers events to a program, such as the results of runs or "
             "events that other programs publish.",
             key="subscriptions",
@@ -54,7 +55,7 @@ def render(console: Console) -> None:
     subscriptions = [specs[status["subscription"]] for status in statuses]
     columns = {
         "events": [", ".join(subscription["event_types"]) for subscription in subscriptions],
-        "to": [
+        "destination": [
             subscription["url"] or f"{subscription['connection']}: {subscription['topic']}"
             for subscription in subscriptions
         ],
@@ -73,14 +74,14 @@ def _undelivered(console: Console, name: str) -> None:
     status = console.client.subscriptions.status(name, limit=SHOWN)
     lost = status["undelivered"]
     with card(
-        f"Not delivered to {plain(name)}",
+        f"Undelivered events of {plain(name)}",
         "abandoned after too many failed attempts",
         key="undelivered",
     ):
         if lost:
             _table(console, lost)
         else:
-            st.caption("All events were delivered.")
+            st.caption("No event has been abandoned.")
         if console.may("subscription:update"):
             _resend(console, name, status)
 
@@ -88,11 +89,11 @@ def _undelivered(console: Console, name: str) -> None:
 def _table(console: Console, lost: list[types.GivenUp]) -> None:
     table = pd.DataFrame(
         {
-            "at": [clock(event["at"], console.zone) for event in lost],
+            "time": [clock(event["at"], console.zone) for event in lost],
             "type": [event["type"] for event in lost],
-            "id": [event["id"] for event in lost],
+            "event ID": [event["id"] for event in lost],
             "attempts": [event["attempts"] for event in lost],
-            "why": [event["error"] for event in lost],
+            "error": [event["error"] for event in lost],
             "data": [json.dumps(event["event"].get("data"))[:200] for event in lost],
         }
     )
@@ -124,7 +125,9 @@ def _resend(console: Console, name: str, status: types.SubscriptionStatus) -> No
             "Resend undelivered events", icon=":material/replay:"
         ):
             send("")
-        since = moment_field("All events since", console.zone, placeholder="1h ago", key="since")
+        since = moment_field(
+            "Resend all events since", console.zone, placeholder="1h ago", key="since"
+        )
         if since:
             effect = f"Every event since that time will be sent to {plain(name)} again."
             confirm_button("Resend events", "resend", effect, lambda: send(since))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import json
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 import pandas as pd
@@ -12,11 +12,13 @@ from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console, show_error
 from app.console.widgets.changes import redraw_on_changes
-from app.console.widgets.format import clock, counted, plain
+from app.console.widgets.format import counted, plain
 from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.resource_form import edit_link, is_form_open, new_resource_button
 from app.console.widgets.row_selection import url_row_selection
+from app.console.widgets.rows import link_column
 from app.console.widgets.started_by import unwatched_folder_warning
+from pages.triggers.event_table import event_table
 from pages.triggers.instructions import api_instructions, webhook_instructions
 from pages.triggers.trigger_form import trigger_form
 
@@ -34,27 +36,16 @@ PAGE = Page(
     kinds=("trigger",),
 )
 CHOSEN: Final = "trigger"
-STATES: Final = {
-    "success": "green",
-    "running": "blue",
-    "pending": "blue",
-    "waiting": "yellow",
-    "left": "gray",
-    "dropped": "gray",
-    "failed": "red",
-    "cancelled": "orange",
-    "unknown": "orange",
-}
 PACE_S: Final = 5.0
 
 
 def render(console: Console) -> None:
     with header("Triggers", f"start jobs when events arrive · {console.times}"):
         new_resource_button(console, "trigger", "New trigger", trigger_form, is_primary=True)
-    triggers = console.client.triggers.list()
+    triggers = console.client.triggers.list(namespace=console.namespace or None)
     if not triggers:
         empty_state(
-            "No trigger yet",
+            "No triggers yet",
             "A trigger starts a job when a matching event arrives. Events can come from "
             "/api/v1/events, webhooks, files, or a message broker such as Kafka.",
             key="triggers",
@@ -69,7 +60,7 @@ def render(console: Console) -> None:
             "job": [trigger["job"] for trigger in triggers],
             "events": [_source(trigger) for trigger in triggers],
             "filter": [trigger["filter"] for trigger in triggers],
-            "starts": [_start_condition(trigger) for trigger in triggers],
+            "starts the job": [_start_condition(trigger) for trigger in triggers],
         }
     )
     st.dataframe(
@@ -78,17 +69,35 @@ def render(console: Console) -> None:
         hide_index=True,
         row_height=36,
         alt=f"{counted(len(triggers), 'trigger')} with their jobs and filters",
+        column_config={
+            "trigger": st.column_config.ButtonColumn(
+                type="tertiary",
+                alignment="left",
+                key="trigger_link",
+                on_click=partial(_select, names),
+            ),
+            "job": link_column(console, "job", [*map(_job_of, triggers)], key="trigger_jobs"),
+        },
     )
     chosen = st.query_params.get(CHOSEN, names[0])
-    for name, trigger in zip(names, triggers, strict=True):
-        if name == chosen:
-            _details(console, name, trigger)
     try:
+        is_listed = chosen in names  # a link can name a trigger in another namespace
+        shown = triggers[names.index(chosen)] if is_listed else console.client.triggers.read(chosen)
+        _details(console, chosen, shown)
         _events(console, chosen)
     except ApiError as error:
         show_error(error)
     if not is_form_open():
         redraw_on_changes("trigger_runs", pace_s=PACE_S, filters={"kind": "queued,ended"})
+
+
+def _select(names: list[str]) -> None:
+    if click := st.session_state["trigger_link"]:
+        st.query_params[CHOSEN] = names[click["row"]]
+
+
+def _job_of(trigger: types.Trigger) -> str:
+    return trigger["job"] if "/" in trigger["job"] else f"{trigger['namespace']}/{trigger['job']}"
 
 
 def _details(console: Console, name: str, trigger: types.Trigger) -> None:
@@ -110,6 +119,8 @@ def _sources(console: Console) -> None:
     except ApiError as error:  # there is no leader, so no node is reading the sources
         show_error(error)
         return
+    prefix = console.namespace and f"{console.namespace}/"
+    sources = [source for source in sources if source["trigger"].startswith(prefix)]
     for source in sources:
         trigger = plain(source["trigger"])
         if source["fault"]:
@@ -132,60 +143,35 @@ def _sources(console: Console) -> None:
 def _source(trigger: types.Trigger) -> str:
     """Describe a trigger's event source and event types."""
     event_types = ", ".join(trigger["event_types"])
-    read = f"{trigger['topic']} of {trigger['connection']}" if trigger["connection"] else ""
+    read = f"{trigger['topic']} on {trigger['connection']}" if trigger["connection"] else ""
     source = (
         trigger["files"]
         or read
-        or (f"webhook of {trigger['webhook']}" if trigger["webhook"] else "")
+        or (f"webhook ({trigger['webhook']})" if trigger["webhook"] else "")
     )
-    return ": ".join(filter(None, [source, event_types])) or "all"
+    return ": ".join(filter(None, [source, event_types])) or "all events"
 
 
 def _start_condition(trigger: types.Trigger) -> str:
     """Briefly describe when a trigger starts its job."""
     if not trigger["enabled"]:
-        return "never: it is off"
+        return "never (disabled)"
     parts = [
         f"after {counted(len(trigger['sequence']), 'step')}" if trigger["sequence"] else "",
-        f"{trigger['debounce']} after the last" if trigger["debounce"] else "",
+        f"{trigger['debounce']} after the last event" if trigger["debounce"] else "",
         f"with {trigger['batch']} events" if trigger["batch"] else "",
         f"within {trigger['within']}" if trigger["within"] else "",
-        f"every {trigger['throttle']} at most" if trigger["throttle"] else "",
-        f"by {trigger['key']}" if trigger["key"] else "",
-        f"from {trigger['between']}" if trigger["between"] else "",
+        f"at most once every {trigger['throttle']}" if trigger["throttle"] else "",
+        f"grouped by {trigger['key']}" if trigger["key"] else "",
+        f"during {trigger['between']}" if trigger["between"] else "",
     ]
-    return ", ".join(filter(None, parts)) or "at each event"
+    return ", ".join(filter(None, parts)) or "on every event"
 
 
 def _events(console: Console, name: str) -> None:
     events = console.client.triggers.list_events(name, limit=100)["events"]
-    with card(f"Latest events of {plain(name)}", "and what each started", key="trigger_events"):
+    with card(f"Latest events of {plain(name)}", key="trigger_events"):
         if not events:
             st.caption("No matching event has arrived yet.")
             return
-        table = pd.DataFrame(
-            {
-                "state": [[event["state"]] for event in events],
-                "at": [clock(event["at"], console.zone) for event in events],
-                "type": [event["type"] for event in events],
-                "id": [event["id"] for event in events],
-                "key": [event["key"] for event in events],
-                "reason": [event["reason"] for event in events],
-                "data": [json.dumps(event["event"].get("data"))[:200] for event in events],
-            }
-        )
-        st.dataframe(
-            table,
-            hide_index=True,
-            key="trigger_events_table",
-            row_height=36,
-            alt=f"{counted(len(events), 'event')}, the latest first",
-            column_config={
-                "state": st.column_config.MultiselectColumn(
-                    options=list(STATES), color=list(STATES.values())
-                )
-            },
-        )
-        run = next((event["execution_id"] for event in events if event["execution_id"]), "")
-        if run:
-            console.link("The latest run", "execution", id=run)
+        event_table(console, events, key="trigger_events_table")

@@ -1,4 +1,4 @@
-"""Webhooks page section that inspects, verifies, resends, compares or converts a request."""
+"""Request bins page section that inspects, verifies, resends, compares or converts a request."""
 
 from __future__ import annotations
 
@@ -21,11 +21,11 @@ if TYPE_CHECKING:
     from engine.model.events.hooks import SenderName
 
 
-TABS: Final = ("Request", "Signature", "Send again", "Compare", "Use it")
+TABS: Final = ("Request", "Signature", "Resend", "Compare", "Convert")
 FORMS: Final[dict[str, Literal["job", "trigger", "pytest", "curl"]]] = {
-    "A job": "job",
-    "A trigger": "trigger",
-    "A test": "pytest",
+    "Job": "job",
+    "Trigger": "trigger",
+    "pytest": "pytest",
     "curl": "curl",
 }
 LANGUAGES: Final = {"job": "yaml", "trigger": "yaml", "pytest": "python", "curl": "bash"}
@@ -57,7 +57,7 @@ def show_capture(console: Console, request_bin: types.Bin, identity: str) -> Non
             _request(console, capture, namespace)
         elif view == "Signature":
             _signature(console, request_bin, name, identity)
-        elif view == "Send again":
+        elif view == "Resend":
             _send(console, request_bin, name, identity)
         elif view == "Compare":
             _compare(console, name, identity)
@@ -218,7 +218,9 @@ def _compare(console: Console, name: str, identity: str) -> None:
         ]: f"{clock(capture['at'], console.zone)} {capture['method']} {capture['path'] or '/'}"
         for capture in other_captures
     }
-    other_id = st.selectbox("With", [*labels], format_func=labels.__getitem__, key="compared_with")
+    other_id = st.selectbox(
+        "Compare with", [*labels], format_func=labels.__getitem__, key="compared_with"
+    )
     comparison = console.client.bins.compare_captures(name, identity, other=other_id)
     if not comparison["differences"]:
         st.success("The two requests are identical, byte for byte.", icon=":material/check:")
@@ -231,7 +233,7 @@ def _compare(console: Console, name: str, identity: str) -> None:
         for difference in comparison["differences"]
     ]
     st.dataframe(
-        pd.DataFrame(rows, columns=["field", "this one", "the other"]),
+        pd.DataFrame(rows, columns=["field", "this request", "other request"]),
         hide_index=True,
         alt="Fields that differ",
     )
@@ -239,7 +241,7 @@ def _compare(console: Console, name: str, identity: str) -> None:
 
 def _convert(console: Console, request_bin: types.Bin, name: str, identity: str) -> None:
     """Convert a captured request to a job, a trigger, a test or a curl command."""
-    label = st.segmented_control("Convert to", [*FORMS], default="A job", required=True)
+    label = st.segmented_control("Convert to", [*FORMS], default="Job", required=True)
     form = FORMS[label]
     new_name = st.text_input("Name", request_bin["name"], key="turned_name")
     job, url, secret = None, None, ""
@@ -247,7 +249,7 @@ def _convert(console: Console, request_bin: types.Bin, name: str, identity: str)
         job = st.selectbox("Job to start", reference_choices(console, "")(["job"]))
         secret = st.text_input("Secret of the sender", type="password", autocomplete="new-password")
     else:
-        url = st.text_input("URL", key="turned_url", placeholder="the bin")
+        url = st.text_input("URL", key="turned_url", placeholder="The URL of the request bin")
     try:
         converted = console.client.bins.turn_capture(
             name, identity, form, name=new_name, url=url, job=job
@@ -260,9 +262,9 @@ def _convert(console: Console, request_bin: types.Bin, name: str, identity: str)
         st.caption(
             f"Omitted because they contain credentials: {plain(', '.join(converted['left_out']))}"
         )
-    if form == "job" and st.button("Create the job", icon=":material/add:"):
+    if form == "job" and st.button("Create job", icon=":material/add:"):
         _create_job(console, cast("types.JobDocument", converted["document"]))
-    if form == "trigger" and st.button("Create the trigger", disabled=not secret):
+    if form == "trigger" and st.button("Create trigger", disabled=not secret):
         trigger = cast("types.TriggerRequest", converted["document"])
         _create_trigger(console, trigger | {"secret": secret})
 

@@ -1,4 +1,4 @@
-"""Webhooks page dialogs that create a request bin and capture a job's request."""
+"""Dialogs that create a request bin and capture a job's request."""
 
 from __future__ import annotations
 

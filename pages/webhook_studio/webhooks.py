@@ -11,7 +11,7 @@ import streamlit as st
 from app.client.errors import ApiError, Unreachable
 from app.console.page import Page
 from app.console.session import Console
-from app.console.widgets.format import clock, counted
+from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.row_selection import url_row_selection
 from pages.webhook_studio.capture import show_capture
@@ -20,7 +20,7 @@ from pages.webhook_studio.dialogs import capture_job_dialog, new_bin_dialog
 PAGE = Page(
     "Request bins",
     ":material/webhook:",
-    2,
+    3,
     "Events",
     needs="capture:read",
     keywords="studio bins capture inspect request signature forward replay hook webhooks",
@@ -30,17 +30,19 @@ PAGE = Page(
 PACE: Final = "2s"
 SHOWN: Final = 200
 CHOSEN: Final = "capture"
-SIGNED: Final = {True: "signed", False: "not signed", None: ""}
+SIGNED: Final = {True: "valid", False: "invalid", None: ""}
 
 
 def render(console: Console) -> None:
     with header("Request bins", f"captured requests, exactly as received · {console.times}"):
-        if console.may("bin:create") and st.button("New bin", icon=":material/add:"):
-            st.dialog("New bin")(new_bin_dialog)(console)
-    bins = console.client.bins.list()
+        if console.may("bin:create") and st.button(
+            "New request bin", type="primary", icon=":material/add:"
+        ):
+            st.dialog("New request bin")(new_bin_dialog)(console)
+    bins = console.client.bins.list(namespace=console.namespace or None)
     if not bins:
         empty_state(
-            "No request bin yet",
+            "No request bins yet",
             "A request bin is a URL that stores every request sent to it. Use it to "
             "inspect a request, find out why a signature fails, resend it, or turn it "
             "into a job.",
@@ -51,7 +53,7 @@ def render(console: Console) -> None:
     if st.session_state.get("bin") not in names:
         st.session_state["bin"] = names[0]
     with st.container(horizontal=True, vertical_alignment="bottom", key="webhooks_bin"):
-        name = st.selectbox("Bin", names, key="bin", bind="query-params", width=280)
+        name = st.selectbox("Request bin", names, key="bin", bind="query-params", width=280)
         request_bin = bins[names.index(name)]
         may_send = (
             console.may("capture:send", request_bin["namespace"]) and request_bin["capture_path"]
@@ -77,7 +79,7 @@ def destructive_actions(console: Console, name: str) -> None:
         if console.carry_out(
             f"clear_{name}",
             lambda key: console.client.bins.clear(name, idempotency_key=key),
-            f"{name} is empty",
+            f"Cleared {plain(name)}",
         ):
             st.query_params.pop(CHOSEN, None)
             st.rerun()
@@ -86,43 +88,43 @@ def destructive_actions(console: Console, name: str) -> None:
         if console.carry_out(
             f"renew_{name}",
             lambda key: console.client.bins.renew_address(name, idempotency_key=key),
-            f"{name} has a new address",
+            f"{plain(name)} has a new URL",
         ):
             st.rerun()
 
     confirm_button(
-        "Empty",
+        "Clear",
         "clear_bin",
         "All requests captured so far will be deleted.",
         clear,
         ":material/mop:",
     )
-    effect = "The old address will stop accepting requests."
-    confirm_button("New address", "renew_bin", effect, renew, ":material/key:")
+    effect = "The old URL will stop accepting requests."
+    confirm_button("Replace URL", "renew_bin", effect, renew, ":material/key:")
 
 
 def _captures(console: Console, name: str) -> str:
     """Show a request bin's captured requests, and return the id of the latest."""
     response = console.client.bins.list_captures(name, limit=SHOWN)
     captures = response["captures"]
-    with card("Captures", counted(len(captures), "request"), key="webhooks_captures"):
+    with card("Captured requests", counted(len(captures), "request"), key="webhooks_captures"):
         if response["missing"]:
             st.caption(
                 f"{', '.join(response['missing'])} did not respond, so some requests may be "
                 "missing."
             )
         if not captures:
-            st.caption("No requests yet. Send one to the address above.")
+            st.caption("No requests yet. Send one to the URL above.")
             return ""
         table = pd.DataFrame(
             {
-                "at": [clock(capture["at"], console.zone) for capture in captures],
-                "request": [capture["method"] for capture in captures],
+                "received": [clock(capture["at"], console.zone) for capture in captures],
+                "method": [capture["method"] for capture in captures],
                 "path": [capture["path"] or "/" for capture in captures],
-                "type": [capture["content_type"] for capture in captures],
+                "content type": [capture["content_type"] for capture in captures],
                 "bytes": [capture["size"] for capture in captures],
-                "answered": [str(capture["status"] or "dropped") for capture in captures],
-                "from": [capture["client"] for capture in captures],
+                "response": [str(capture["status"] or "dropped") for capture in captures],
+                "client": [capture["client"] for capture in captures],
             }
         )
         if any(capture["signed"] is not None for capture in captures):

@@ -21,6 +21,8 @@ from app.features.subscriptions.writes import SubscriptionWrites
 from app.features.triggers.metrics import source_states
 from app.features.triggers.results import event_results
 from app.features.triggers.schemas import (
+    EventLog,
+    LoggedEvent,
     ReceivedEvents,
     SentEvent,
     TriggerEvent,
@@ -31,7 +33,7 @@ from app.features.triggers.writes import EventWrites
 from app.node.services import Services
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
-from engine.history.queries.events import TriggerEventRecord, latest_events
+from engine.history.queries.events import TriggerEventRecord, event_log, latest_events
 from engine.model.events.event import (
     BATCH,
     CLUSTER_EVENT_PREFIX,
@@ -183,6 +185,32 @@ async def list_trigger_sources(request: Request) -> Reply[TriggerSources]:
     )
     sources = [source for source in all_sources if view.resource(f"trigger/{source['trigger']}")]
     return fetched(request, {"sources": sources, "total": len(sources)})
+
+
+@all_triggers.get("/events", responses=errors(400))
+async def list_event_log(
+    request: Request,
+    namespace: Annotated[
+        str | None, Query(description="Only the events of triggers in this namespace.")
+    ] = None,
+    limit: Limit = 100,
+) -> Reply[EventLog]:
+    """List the latest events of all triggers that the caller may read.
+
+    An event is listed once for each trigger that accepted or ignored it.
+    """
+    services = services_of(request)
+    triggers = [
+        f"{trigger.namespace}/{trigger.name}"
+        for trigger in services.view.resources("trigger")
+        if not namespace or trigger.namespace == namespace
+    ]
+    await catch_up(request)
+    events = await run_in_threadpool(event_log, services.history, triggers, limit)
+    listed: list[LoggedEvent] = [
+        {**_event_document(services, event), "trigger": trigger} for trigger, event in events
+    ]
+    return fetched(request, {"events": listed, "total": len(listed)})
 
 
 @of_triggers.get("/events", responses=errors(404))

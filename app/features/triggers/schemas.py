@@ -91,6 +91,19 @@ class TriggerEvents(ResponseModel):
     total: int
 
 
+class LoggedEvent(TriggerEvent):
+    """An event, and the trigger that accepted or ignored it."""
+
+    trigger: Annotated[str, Field(description="The trigger, as namespace/name.")]
+
+
+class EventLog(ResponseModel):
+    """The latest events of all triggers, newest first."""
+
+    events: list[LoggedEvent]
+    total: int
+
+
 @renamed(fault="error")
 class TriggerSource(ResponseModel):
     """The status of a trigger's event source."""

@@ -96,3 +96,17 @@ def latest_events(
             TriggerEventRecord(*row)
             for row in db.execute(sql("latest_events"), parameters).fetchall()
         ]
+
+
+def event_log(
+    history: Readable, triggers: Collection[str], most: int
+) -> list[tuple[str, TriggerEventRecord]]:
+    """Return the latest events of several triggers, newest first, each with its trigger.
+
+    Triggers are named as `namespace/name`.
+    """
+    if not triggers:
+        return []
+    with history.cursor() as db:
+        rows = db.execute(sql("event_log"), {"triggers": [*triggers], "most": most}).fetchall()
+    return [(trigger, TriggerEventRecord(*values)) for trigger, *values in rows]

@@ -7,8 +7,9 @@ CASES = {
     "list_trigger_events": Case("triggers/$resource:trigger/-/events"),
 }
 
-WITHOUT_INPUT = ("list_trigger_sources",)
+WITHOUT_INPUT = ("list_trigger_sources", "list_event_log")
 
 PAGES = [
     ("triggers.triggers", {}),
+    ("triggers.event_log", {}),
 ]

@@ -65,6 +65,22 @@ def test_events_are_shown_even_without_a_leader(
     assert list(at.dataframe[1].value["type"]) == ["order.paid"]
 
 
+def test_the_event_log_lists_the_events_of_the_chosen_namespace(module_pages: Pages) -> None:
+    client = module_pages.client
+    for namespace, wanted in (("shop", "true"), ("ops", "false")):
+        job = {"name": "ship", "schedule": "@daily", "webhook": {"url": "http://api.example"}}
+        client.jobs.create(job | {"namespace": namespace})
+        trigger = {"name": "sent", "job": "ship", "event_types": ["parcel.sent"], "filter": wanted}
+        client.triggers.create(trigger | {"namespace": namespace})
+    client.events.send({"type": "parcel.sent", "data": {}})
+    everywhere = module_pages.open("triggers.event_log").dataframe[0].value
+    assert {"shop/sent", "ops/sent"} <= {*everywhere["trigger"]}
+    (row,) = module_pages.open("triggers.event_log", ns="ops").dataframe[0].value.itertuples()
+    assert (row.trigger, [*row.result]) == ("ops/sent", ["ignored"])
+    assert "No events yet" in texts(module_pages.open("triggers.event_log", ns="unused"))
+    assert [*module_pages.open(PAGE, ns="shop").dataframe[0].value["trigger"]] == ["shop/sent"]
+
+
 def test_a_trigger_is_created_from_a_job_connection_and_topic(module_pages: Pages) -> None:
     at = module_pages.open(PAGE, new="trigger", job="backup")
     field(at, "Secret").set_value("only for webhooks").run()

@@ -36,7 +36,7 @@ def opened(pages: Pages, capture_id: str, view: str) -> AppTest:
 
 
 def test_the_page_shows_a_notice_without_a_bin(pages: Pages) -> None:
-    assert "No request bin yet" in unescaped_texts(pages.open(PAGE))
+    assert "No request bins yet" in unescaped_texts(pages.open(PAGE))
 
 
 def test_a_capture_is_shown_redacted_with_its_address(module_pages: Pages, capture_id: str) -> None:
@@ -56,7 +56,7 @@ def test_a_signature_is_explained(module_pages: Pages, capture_id: str) -> None:
 
 
 def test_a_capture_is_resent_with_changes(module_pages: Pages, capture_id: str) -> None:
-    at = opened(module_pages, capture_id, "Send again")
+    at = opened(module_pages, capture_id, "Resend")
     at.text_input[0].input(create_bin(module_pages, "receiver"))
     at.text_area[0].input("X-A: b\nX-Api-Key:")
     press(at, "Send")
@@ -67,7 +67,7 @@ def test_a_capture_is_resent_with_changes(module_pages: Pages, capture_id: str) 
 
 
 def test_a_capture_is_converted_to_a_job(module_pages: Pages, capture_id: str) -> None:
-    press(opened(module_pages, capture_id, "Use it"), "Create the job")
+    press(opened(module_pages, capture_id, "Convert"), "Create job")
     job = module_pages.client.jobs.read("default/hooks")
     assert "main" in job["webhook"]["body"]
     assert module_pages.went == [("job", {"id": job["id"]})]

@@ -1,0 +1,40 @@
+"""Console page that lists the latest events of all triggers, and what each of them started."""
+
+from __future__ import annotations
+
+from typing import Final
+
+import streamlit as st
+
+from app.console.page import Page
+from app.console.session import Console
+from app.console.widgets.format import counted
+from app.console.widgets.layout import empty_state, header, tall
+from pages.triggers.event_table import event_table
+
+PAGE = Page(
+    "Event log",
+    ":material/list:",
+    1,
+    "Events",
+    needs="trigger:read",
+    keywords="events received ignored history webhook deliveries",
+)
+SHOWN: Final = 200
+
+
+def render(console: Console) -> None:
+    with header("Event log", f"the events that triggers received · {console.times}"):
+        if st.button("Refresh", icon=":material/refresh:"):
+            st.rerun()
+    log = console.client.triggers.list_event_log(namespace=console.namespace or None, limit=SHOWN)
+    if not log["events"]:
+        text = "When a trigger receives an event, it is listed here with the run that it started."
+        empty_state("No events yet", text, key="event_log")
+        return
+    with tall("event_log"):
+        event_table(console, log["events"], key="event_log_table", height="stretch")
+    st.caption(
+        f"Showing the latest {counted(len(log['events']), 'event')}. To search all of them, query "
+        "the table `events` on the SQL page."
+    )
