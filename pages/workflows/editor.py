@@ -124,17 +124,18 @@ def _bind_to_yaml(drawing: CanvasState, field: str, *, empty: str) -> dict[str, 
 
     `empty` is the field's value for which the input is blank.
     """
-    key = f"{drawing.writing.identity}_field_{field}"
     document, unreadable = drawing.writing.read()
     value = str(document.get(field) or empty)
     text = "" if value == empty else value
-    if not unreadable and st.session_state.get(key) != text:
-        st.session_state[key] = text
+    # The text is the input's default, under a key of its own. A value that is assigned through the
+    # session state is sent only once, and can get lost while the page opens.
+    key = f"{drawing.writing.identity}_field_{field}_{hash(text)}"
 
     def store() -> None:
         drawing.put((field,), st.session_state[key].strip() or empty)
 
-    return {"key": key, "on_change": store, "disabled": bool(unreadable), "autocomplete": "off"}
+    options = {"on_change": store, "disabled": bool(unreadable), "autocomplete": "off"}
+    return {"key": key, "value": text, **options}
 
 
 def _plan(

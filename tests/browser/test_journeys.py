@@ -199,6 +199,7 @@ def test_three_steps_are_drawn_and_the_failed_one_is_fixed_and_resumed(
     click("link", "Edit step")
     expect(page.get_by_label("URL ∗", exact=True)).to_have_value(urls["http-2"])
     idle(page)
+    expect(page.get_by_label("Name", exact=True)).to_have_value("three-steps")
     fill(page, "URL ∗", f"{node.url}/echo")
     click("button", "Save")
     expect(page.get_by_text("· version 2")).to_be_visible()
