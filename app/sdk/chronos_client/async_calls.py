@@ -1526,7 +1526,12 @@ class AsyncIncidents(AsyncAsking):
     """Incidents: see the methods."""
 
     async def list(
-        self, *, state: str | None = None, job_id: str | None = None, limit: int | None = None
+        self,
+        *,
+        state: str | None = None,
+        job_id: str | None = None,
+        namespace: str | None = None,
+        limit: int | None = None,
     ) -> types.Incidents:
         """List incidents, newest first.
 
@@ -1534,10 +1539,13 @@ class AsyncIncidents(AsyncAsking):
             state: Only incidents in these states, separated by commas: open, acknowledged or
                 resolved.
             job_id: Only incidents that involve this job, given by ID or namespace/name.
+            namespace: Only incidents that involve a job in this namespace, or no job at all.
             limit: Maximum number of rows to return.
         """
         found: types.Incidents = await self._asks(
-            "GET", "/api/v1/incidents", {"state": state, "job_id": job_id, "limit": limit}
+            "GET",
+            "/api/v1/incidents",
+            {"state": state, "job_id": job_id, "namespace": namespace, "limit": limit},
         )
         return found
 
@@ -2941,6 +2949,22 @@ class AsyncTriggers(
     AsyncKind["types.TriggerRequest", "types.TriggerRequestPatch", "types.Trigger"]
 ):
     """Triggers: see the methods."""
+
+    async def list_event_log(
+        self, *, namespace: str | None = None, limit: int | None = None
+    ) -> types.EventLog:
+        """List the latest events of all triggers that the caller may read.
+
+        An event is listed once for each trigger that accepted or ignored it.
+
+        Args:
+            namespace: Only the events of triggers in this namespace.
+            limit: Maximum number of rows to return.
+        """
+        found: types.EventLog = await self._asks(
+            "GET", "/api/v1/triggers/-/events", {"namespace": namespace, "limit": limit}
+        )
+        return found
 
     async def list_sources(self) -> types.TriggerSources:
         """Show the status of the servers that triggers read, and which triggers have gone

@@ -1500,7 +1500,12 @@ class Incidents(Asking):
     """Incidents: see the methods."""
 
     def list(
-        self, *, state: str | None = None, job_id: str | None = None, limit: int | None = None
+        self,
+        *,
+        state: str | None = None,
+        job_id: str | None = None,
+        namespace: str | None = None,
+        limit: int | None = None,
     ) -> types.Incidents:
         """List incidents, newest first.
 
@@ -1508,10 +1513,13 @@ class Incidents(Asking):
             state: Only incidents in these states, separated by commas: open, acknowledged or
                 resolved.
             job_id: Only incidents that involve this job, given by ID or namespace/name.
+            namespace: Only incidents that involve a job in this namespace, or no job at all.
             limit: Maximum number of rows to return.
         """
         found: types.Incidents = self._asks(
-            "GET", "/api/v1/incidents", {"state": state, "job_id": job_id, "limit": limit}
+            "GET",
+            "/api/v1/incidents",
+            {"state": state, "job_id": job_id, "namespace": namespace, "limit": limit},
         )
         return found
 
@@ -2891,6 +2899,22 @@ class Templates(Asking):
 
 class Triggers(Kind["types.TriggerRequest", "types.TriggerRequestPatch", "types.Trigger"]):
     """Triggers: see the methods."""
+
+    def list_event_log(
+        self, *, namespace: str | None = None, limit: int | None = None
+    ) -> types.EventLog:
+        """List the latest events of all triggers that the caller may read.
+
+        An event is listed once for each trigger that accepted or ignored it.
+
+        Args:
+            namespace: Only the events of triggers in this namespace.
+            limit: Maximum number of rows to return.
+        """
+        found: types.EventLog = self._asks(
+            "GET", "/api/v1/triggers/-/events", {"namespace": namespace, "limit": limit}
+        )
+        return found
 
     def list_sources(self) -> types.TriggerSources:
         """Show the status of the servers that triggers read, and which triggers have gone

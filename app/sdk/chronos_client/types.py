@@ -2859,6 +2859,13 @@ class EventDocument(TypedDict):
     text: str
 
 
+class EventLog(TypedDict):
+    """The latest events of all triggers, newest first."""
+
+    events: list[LoggedEvent]
+    total: int
+
+
 class EventResults(TypedDict):
     """An event and how triggers handled it.
 
@@ -4712,6 +4719,29 @@ class LoadForecast(TypedDict):
     jobs: int
     young: int
     measures: list[Load]
+
+
+class LoggedEvent(TypedDict):
+    """An event, and the trigger that accepted or ignored it."""
+
+    at: str
+    id: str
+    source: str
+    type: str
+    key: str
+    """The correlation key that groups this event with others."""
+    execution_id: str
+    """The run that the event started. Empty if the event was ignored."""
+    state: str
+    """The status of the event's run, `waiting` before the run exists, or `left` if the event
+    was ignored.
+    """
+    reason: str
+    """Why the trigger ignored the event."""
+    event: dict[str, Any]
+    """The event itself. Its data is omitted if it is large."""
+    trigger: str
+    """The trigger, as namespace/name."""
 
 
 class LoggedIn(TypedDict):
