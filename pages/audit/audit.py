@@ -89,8 +89,7 @@ def _filters(console: Console) -> dict[str, Any]:
                     "a secret."
                 ),
             ),
-            # `audit_namespace` is the parameter of links from earlier releases.
-            "namespace": console.namespace or st.query_params.get("audit_namespace", ""),
+            "namespace": console.namespace,
         }
         outcome = st.segmented_control(
             "Outcome", list(OUTCOMES), key="audit_outcome", bind="query-params"

@@ -32,8 +32,7 @@ STATES: Final = {"running": "blue", "done": "green", "cancelled": "gray"}
 
 
 def render(console: Console) -> None:
-    # Links from earlier releases name the namespace in a parameter of this page.
-    namespace = console.namespace or st.query_params.get("dead_namespace", "")
+    namespace = console.namespace
     runs = f"runs in {namespace}" if namespace else "runs"
     caption = f"{runs} that failed permanently and have not been rerun · {console.times}"
     with header("Dead letters", caption):

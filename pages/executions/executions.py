@@ -25,8 +25,7 @@ PAGE_SIZE = 50
 
 
 def render(console: Console) -> None:
-    # Links from earlier releases name the namespace in a parameter of this page.
-    namespace = console.namespace or st.query_params.get("executions_namespace", "")
+    namespace = console.namespace
     scope = f"namespace {namespace}" if namespace else "newest first"
     with header("Runs", f"{scope} · {console.times}"):
         if st.button("Refresh", icon=":material/refresh:"):

@@ -22,9 +22,7 @@ if TYPE_CHECKING:
 
 PAGE = Page("Jobs", ":material/list_alt:", 0, "Jobs")
 PAGE_SIZE = 50
-NAMESPACE_PARAM: Final = "jobs_namespace"
 SELECTED_MAX: Final = 1_000
-DEMO_TAG = "chronos-demo:true"
 STATUSES = ["success", "failed", "skipped", "cancelled", "unknown", "none"]
 SORTS = {
     "name": "Name",
@@ -37,9 +35,8 @@ COLORS = ["green", "red", "violet", "gray", "orange", "gray"]
 
 def render(console: Console) -> None:
     with header("Jobs", console.times):
-        _offer_to_clear_demo(console)
         if console.may("job:create") and st.button("Import", icon=":material/upload:"):
-            console.go("import_crontab")
+            console.go("import_wizard")
         if console.may("job:create") and st.button(
             "New job", type="primary", icon=":material/add:", shortcut="N"
         ):
@@ -92,30 +89,6 @@ def _all_that_match(
     return page["jobs"]
 
 
-def _offer_to_clear_demo(console: Console) -> None:
-    """Show a button that deletes the demo jobs, if there are any."""
-    count = console.client.jobs.list(tag=[DEMO_TAG], limit=1).first()["total"]
-    if count and st.button("Clear the demo", icon=":material/delete_sweep:"):
-        st.dialog("Clear the demo workspace?")(clear_demo)(console, count)
-
-
-def clear_demo(console: Console, count: int) -> None:
-    """Ask for confirmation, and then delete the demo jobs."""
-    jobs = "job" if count == 1 else "jobs"
-    st.markdown(f"This deletes **{count}** {jobs} with the tag `{DEMO_TAG}`, and no others.")
-    st.caption(
-        "The jobs stop running and their open runs are cancelled. Their history is retained."
-    )
-    if not st.button("Delete the demo jobs", type="primary", icon=":material/delete_sweep:"):
-        return
-    cleared = console.carry_out(
-        "clear_demo", lambda key: console.client.demo.clear(idempotency_key=key)
-    )
-    if cleared is not None:
-        console.flash(f"{cleared['deleted']} deleted")
-        st.rerun()
-
-
 def _filters(console: Console) -> tuple[dict[str, Any], str]:
     """Show the job filters, and return the `GET /api/v1/jobs` parameters and sort order."""
     with st.container(horizontal=True, vertical_alignment="bottom", wrap=False, key="filters_jobs"):
@@ -132,7 +105,6 @@ def _filters(console: Console) -> tuple[dict[str, Any], str]:
         state = st.pills(
             "State", ["enabled", "disabled", "failing"], key="jobs_state", bind="query-params"
         )
-        namespace = _linked_namespace() or console.namespace
         st.space("stretch")
         sort = st.selectbox(
             "Sort by",
@@ -151,21 +123,12 @@ def _filters(console: Console) -> tuple[dict[str, Any], str]:
             )
     filters = {
         "q": search or None,
-        "namespace": namespace or None,
+        "namespace": console.namespace or None,
         "tag": tags or None,
         "enabled": {"enabled": True, "disabled": False}.get(state or ""),
         "failing": True if state == "failing" else None,
     }
     return filters, sort
-
-
-def _linked_namespace() -> str:
-    """Return the namespace that the URL restricts this list to, with a button to remove it."""
-    namespace = st.query_params.get(NAMESPACE_PARAM, "")
-    if namespace and st.button(f"Namespace: {plain(namespace)}", icon=":material/close:"):
-        del st.query_params[NAMESPACE_PARAM]
-        st.rerun()
-    return namespace
 
 
 def _table(console: Console, jobs: list[types.ListedJob], key: str) -> list[types.ListedJob]:

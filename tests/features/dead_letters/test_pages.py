@@ -36,8 +36,7 @@ def test_listed_runs_are_redriven_at_the_chosen_rate(
     run = fail_run(module_pages, module_node, "ops", "listed")
     fail_run(module_pages, module_node, "shop", "unlisted")
     at = module_pages.open(PAGE, ns="ops")
-    for page in (at, module_pages.open(PAGE, dead_namespace="ops")):
-        assert list(page.dataframe[1].value["job"]) == ["ops/listed"]
+    assert list(at.dataframe[1].value["job"]) == ["ops/listed"]
     at.number_input(key="dead_pace").set_value(30)
     at.button(key="dead_start").click().run()
     assert redriven_runs(module_node) == [run]

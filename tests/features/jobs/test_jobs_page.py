@@ -17,7 +17,6 @@ from tests.kit.page_node import (
     BAD_GATEWAY,
     PageNode,
     assert_rendered,
-    buttons,
     field,
     press,
     texts,
@@ -27,7 +26,6 @@ from tests.kit.shapes import declared
 
 pytestmark = pytest.mark.slow
 
-CLEAR = "Clear the demo"
 AT = "2026-11-25T14:30:00Z"
 
 
@@ -98,7 +96,7 @@ def test_failing_filter_lists_enabled_jobs_that_have_not_recovered(node: PageNod
         job = node.create_job(name, namespace="failing", enabled=name != "disabled")
         node.finished_run(job)
     node.finished_run(job, AttemptOutcome.SUCCESS)
-    app = node.pages.open("jobs.jobs", jobs_namespace="failing", jobs_state="failing")
+    app = node.pages.open("jobs.jobs", ns="failing", jobs_state="failing")
     assert listed(app) == ["broken"]
     others = node.client.request("GET", "/api/v1/jobs", {"namespace": "failing", "failing": False})
     assert [job["name"] for job in others["jobs"]] == ["disabled", "recovered"]
@@ -129,14 +127,6 @@ def test_invalid_tag_filter_is_explained(node: PageNode) -> None:
     assert not app.exception
     assert app.error[0].value.count("has no key") == 1
     assert field(app, "Tag").value == ":x"
-
-
-def test_the_demo_is_cleared_only_when_it_is_confirmed(node: PageNode) -> None:
-    assert CLEAR not in buttons(node.pages.open("jobs.jobs"))
-    node.create_job("demo", tags={"chronos-demo": "true"})
-    assert "**1** job with the tag" in texts(press(node.pages.open("jobs.jobs"), CLEAR))
-    app = press(node.pages.open_part("jobs.jobs", "clear_demo", 1), "Delete the demo jobs")
-    assert "1 deleted" in app.toast[0].value
 
 
 def test_run_now_needs_confirmation(node: PageNode) -> None:
