@@ -97,19 +97,19 @@ def grid_data(
     workflow: types.Workflow, listed: Sequence[types.WorkflowRun], zone: str
 ) -> dict[str, Any]:
     """Return what the grid draws: a column for each run, oldest first, and a row for each step."""
-    runs = sorted(listed, key=_start_of)
+    runs = sorted(listed, key=lambda run: (_scheduled_time(run), _start_of(run)))
     resumed = {run["replay_of"] for run in runs}
     longest = max(seconds_of(run) or 0 for run in runs) or 1
     columns = [
         {
             "status": run["status"],
             "label": _label(
-                f"Run of {clock(_start_of(run).isoformat(), zone)}",
+                f"Run of {clock(run['scheduled_time'], zone)}",
                 run["status"],
                 duration_of(run),
                 "resumed later" if run["id"] in resumed else "",
             ),
-            "time": f"{_start_of(run).astimezone(ZoneInfo(zone)):%-d %b %H:%M}",
+            "time": f"{_scheduled_time(run).astimezone(ZoneInfo(zone)):%-d %b %H:%M}",
             "height": (seconds_of(run) or 0) / longest,
             "page": PAGE,
             "params": {"id": workflow["id"], "run": run["id"]},
@@ -151,7 +151,7 @@ def _cell(run: types.WorkflowRun, name: str, zone: str) -> dict[str, Any] | None
         return None
     items = state.get("items")
     label = _label(
-        f"{name} in the run of {clock(_start_of(run).isoformat(), zone)}",
+        f"{name} in the run of {clock(run['scheduled_time'], zone)}",
         state["status"],
         f"{items['succeeded']:,} of {items['total']:,} succeeded" if items else "",
         duration_of(state),
@@ -161,6 +161,10 @@ def _cell(run: types.WorkflowRun, name: str, zone: str) -> dict[str, Any] | None
     if state.get("execution_id") and not items:
         page, params = "execution", {"id": state["execution_id"]}
     return {"status": state["status"], "label": label, "page": page, "params": params}
+
+
+def _scheduled_time(run: types.WorkflowRun) -> datetime:
+    return datetime.fromisoformat(run["scheduled_time"])
 
 
 def _start_of(run: types.WorkflowRun) -> datetime:
