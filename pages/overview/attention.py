@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 JOBS_MAX: Final = 5
+LATE_JOBS_MAX: Final = 2
 INCIDENTS_MAX: Final = 3
 ALARMS_MAX: Final = 3
 DETAIL_CHARS_MAX: Final = 300
@@ -49,8 +50,9 @@ def needs_attention(
     incidents = _open_incidents(console)
     problems = [
         *map(_alarm_problem, alarms[:ALARMS_MAX]),
-        *(_job_problem(job, now) for job in jobs),
+        *(_job_problem(job, now) for job in jobs if job["status"] != "late"),
         *list(_incident_problems(console, incidents, jobs, alarms, now))[:INCIDENTS_MAX],
+        *[_job_problem(job, now) for job in jobs if job["status"] == "late"][:LATE_JOBS_MAX],
     ]
     with card("Needs attention", key="attention"):
         if not problems:
@@ -70,7 +72,9 @@ def needs_attention(
 def _open_incidents(console: Console) -> types.Incidents:
     try:
         limit = JOBS_MAX + ALARMS_MAX + INCIDENTS_MAX  # some are left out as duplicates
-        return console.client.incidents.list(state="open", limit=limit)
+        return console.client.incidents.list(
+            state="open", namespace=console.namespace or None, limit=limit
+        )
     except ApiError as error:
         if error.status != HTTPStatus.NOT_FOUND:  # the first release has no incidents
             raise
@@ -118,7 +122,11 @@ def _incident_problems(
         else:
             page, params = "", {}
         opened = f"opened {ago(incident['opened_at'], now)}"
-        yield Problem(":orange-badge[incident]", title, incident["cause"], opened, page, params)
+        detail = incident["cause"]
+        if len(incident["jobs"]) == 1:  # a link is too narrow for the whole title
+            (job,) = incident["jobs"]
+            title, detail = job, f"{title.removeprefix(job).strip(' :')}: {detail}"
+        yield Problem(":orange-badge[incident]", title, detail, opened, page, params)
 
 
 def _full_name(job: Mapping[str, Any]) -> str:

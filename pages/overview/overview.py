@@ -66,6 +66,8 @@ def render(console: Console) -> None:
             label_visibility="collapsed",
             required=True,
         )
+        if console.may("job:create") and st.button("Import", icon=":material/upload:"):
+            console.go("import_wizard")
         if console.may("job:create") and st.button(
             "New job", type="primary", icon=":material/add:", shortcut="N"
         ):
@@ -209,7 +211,9 @@ def _feature_links(console: Console) -> None:
 
 def _anomalies(console: Console) -> None:
     """Show the latest open anomalies, such as slowdowns or failures at a particular hour."""
-    response = console.client.findings.list(state="open", limit=UNUSUAL_MAX).first()
+    response = console.client.findings.list(
+        state="open", namespace=console.namespace or None, limit=UNUSUAL_MAX
+    ).first()
     if not response["findings"]:
         return
     more = response["total"] - len(response["findings"])
@@ -235,7 +239,7 @@ def _questions(console: Console) -> None:
 def _up_next(data: types.Overview, now: datetime) -> None:
     with card("Up next", key="up_next"):
         if not data["up_next"]:
-            st.caption("No enabled job has an upcoming fire time.")
+            st.caption("No enabled job has an upcoming run.")
             return
         rows = {row["job_name"]: ago(row["next_run"], now) for row in data["up_next"][:ROWS_MAX]}
         alt_text = f"The next {counted(len(rows), 'job')} to run, and the time until each starts"

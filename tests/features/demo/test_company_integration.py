@@ -16,7 +16,7 @@ from tests.kit.page_node import assert_rendered, press, unescaped_texts
 pytestmark = [pytest.mark.slow, pytest.mark.analytics]
 
 ERROR_LINE = "pg_dump: error: could not write to output file: No space left on device"
-NOT_ABOUT_THE_DEMO = {"people", "import_crontab", "import_jobs", "import_history", "live"}
+NOT_ABOUT_THE_DEMO = {"people", "import_wizard", "live"}
 """Tabs that show users, a form, or only what happens while they are open."""
 USED_KINDS = {"bin", "subscription", "policy"}
 """The demo has resources of these kinds, so their tabs are no longer under More."""
