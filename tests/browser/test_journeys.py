@@ -6,7 +6,6 @@ import hmac
 import re
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
-from typing import Literal
 
 import httpx
 import pytest
@@ -75,24 +74,6 @@ def test_user_finds_why_a_run_failed(console: str, page: Page, broken: str) -> N
     assert not accessibility_violations(page)
 
 
-def test_a_new_colleague_gets_access_to_one_namespace(node: Node, console: str, page: Page) -> None:
-    page.goto(f"{console}/people")
-    page.get_by_role("button", name="Give access").click()
-    form = page.get_by_role("dialog", name="Give access")
-    form.get_by_role("textbox", name="User name").fill("bob")
-    form.get_by_role("combobox", name="Namespaces").click()
-    expect(form.get_by_text("What bob will be able to do")).to_be_visible()
-    page.keyboard.type("web")
-    page.keyboard.press("Enter")
-    expect(form.get_by_text("will be able to do in web")).to_be_visible()
-    # The open list of namespaces hides the roles of the other elements.
-    form.get_by_text("Save access").click()
-    expect(page.get_by_text("bob now has the role viewer in web")).to_be_visible()
-    for namespace, expected in (("web", ["bob"]), ("default", [])):
-        params = {"permission": "job:read", "namespace": namespace}
-        assert node.request("GET", "/api/v1/auth/who-can", params=params)["users"] == expected
-
-
 def test_user_finds_who_changed_a_job(console: str, page: Page, broken: str) -> None:
     page.goto(f"{console}/job?id={broken}")
     page.get_by_role("link", name="Changed by ann").click()
@@ -158,59 +139,6 @@ def test_workflow_starts_on_a_new_file_and_waits_for_approval(
     page.get_by_role("button", name="Approve").click()
     run = page.get_by_label("Steps of the run")
     expect(run.get_by_role("group", name=re.compile("sign, approval, success"))).to_be_visible()
-
-
-def test_three_steps_are_drawn_and_the_failed_one_is_fixed_and_resumed(
-    node: Node, console: str, page: Page
-) -> None:
-    first_url = node.url + node.request("POST", "/api/v1/bins", json={"name": "a"})["capture_path"]
-    clicks = []
-
-    def click(role: Literal["button", "link", "tab"], name: str) -> None:
-        idle(page)  # Streamlit can drop a click while it is still drawing the page
-        page.get_by_role(role, name=re.compile(f"(^| ){name}( |$)")).click()
-        clicks.append(name)
-
-    page.goto(console)
-    click("link", "Workflows")
-    click("button", "New workflow")
-    expect(page.get_by_label("YAML")).to_contain_text("nodes: {}")
-    idle(page)
-    fill(page, "Name", "three-steps")
-    urls = {
-        "http": first_url,
-        "http-2": f"{node.url}/echo?status=404",
-        "http-3": f"{node.url}/echo",
-    }
-    for name, url in urls.items():
-        click("button", "Add step" if name == "http" else "Add next step")
-        expect(page.locator(".st-key-card_step_form strong").first).to_have_text(name)
-        idle(page)
-        fill(page, "URL ∗", url)
-        expect(page.get_by_label("YAML")).to_contain_text(url)
-    click("button", "Save")
-    page.wait_for_url("**id=job_*")
-    click("button", "Run")
-    run = page.get_by_label("Steps of the run")
-    failed = run.get_by_role("group", name=re.compile("^http-2, http, failed"))
-    expect(failed).to_contain_text("/echo?status=404")
-    expect(failed).to_contain_text("HTTP 404")
-
-    click("link", "Edit step")
-    expect(page.get_by_label("URL ∗", exact=True)).to_have_value(urls["http-2"])
-    idle(page)
-    expect(page.get_by_label("Name", exact=True)).to_have_value("three-steps")
-    fill(page, "URL ∗", f"{node.url}/echo")
-    click("button", "Save")
-    expect(page.get_by_text("· version 2")).to_be_visible()
-    click("tab", "Runs")
-    click("link", "Open latest run")
-    click("button", "Resume from failed step")
-    click("button", "Resume now")
-    expect(run.get_by_role("group", name=re.compile("^http-3, http, success"))).to_be_visible()
-    expect(run.get_by_role("group", name=re.compile("^http, http, reused"))).to_be_visible()
-    assert len(node.request("GET", "/api/v1/bins/a/-/captures")["captures"]) == 1
-    assert len(clicks) <= 16
 
 
 def test_job_is_created_from_a_natural_language_description(

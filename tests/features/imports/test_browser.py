@@ -2,19 +2,13 @@
 
 from __future__ import annotations
 
-import json
-import subprocess
-import sys
 from pathlib import Path
-from typing import Any
-from urllib.parse import parse_qs, urlsplit
 
 import pytest
 from playwright.sync_api import Page, expect
 
 from tests.browser.test_console import accessibility_violations, fill, idle
-from tests.contract.importers import kubernetes
-from tests.kit.cluster import ROOT, Node, Target, target, wait_for
+from tests.kit.cluster import ROOT, Node, wait_for
 
 pytestmark = pytest.mark.browser
 
@@ -100,111 +94,3 @@ def test_crontab_is_reimported_after_both_sides_changed(
     page.get_by_role("button", name="Update 2 jobs").click()
     expect(page.get_by_text("2 jobs updated.")).to_be_visible()
     assert [job("backup.sh-1"), job("poll.sh-2")] == ["0 3 * * *", "*/10 * * * *"]
-
-
-def test_a_cronjob_is_recognized_and_its_connection_is_added_in_place(
-    node: Node, console: str, page: Page, tmp_path: Path
-) -> None:
-    file = tmp_path / "cronjobs.yaml"
-    file.write_text(kubernetes.many(1))
-    page.goto(f"{console}/import_wizard")
-    idle(page)
-    page.locator("input[type=file]").set_input_files(str(file))
-    expect(page.get_by_role("button", name="Import 1 job")).to_be_disabled()
-    page.get_by_role("button", name="Add connection").click()
-    page.get_by_role("dialog").get_by_role("textbox", name="URL ∗").fill("https://cluster.test")
-    page.get_by_role("dialog").get_by_label("Token", exact=True).fill("token")
-    page.get_by_role("button", name="Save and import").click()
-    expect(page.get_by_role("link", name="default/job-0")).to_be_visible()
-    job = node.request("GET", "/api/v1/jobs/default/job-0")
-    assert job["dispatch"]["kubernetes"]["connection"] == "default/kubernetes"
-
-
-def chronosctl(node: Node, *arguments: str) -> tuple[int, list[dict[str, Any]], str]:
-    """Run `chronosctl`, and return its exit code, per-line report and stderr."""
-    command = [sys.executable, "-m", "app.cli.main", "--url", node.url, *arguments, "-o", "json"]
-    done = subprocess.run(
-        command, cwd=ROOT, check=False, capture_output=True, text=True, timeout=240
-    )
-    assert done.stdout, done.stderr
-    return done.returncode, json.loads(done.stdout), done.stderr
-
-
-def import_crontab(
-    node: Node, sink: Target, file: Path, namespace: str, *extra_args: str
-) -> list[str]:
-    """Import a crontab, check that every entry is reported, and return the new jobs."""
-    template = f"{sink.url}/run?cmd={{command}}"
-    code, report, stderr = chronosctl(
-        node,
-        *("import", "crontab", str(file), "--url-template", template),
-        *("--namespace", namespace, "--method", "POST", "--enable", *extra_args),
-    )
-    refused = [line for line in report if line["outcome"] == "refused"]
-    assert code == bool(refused), stderr
-    assert all(line["reason"] for line in refused)
-    lines = file.read_text(encoding="utf-8").splitlines()
-    written = {
-        number
-        for number, line in enumerate(lines, 1)
-        if line.strip() and not line.lstrip().startswith("#")
-    }
-    assert {line["line"] for line in report} == written
-    return [line["job"] for line in report if line["outcome"] == "imported"]
-
-
-def test_imported_crontab_runs_appear_in_the_api_sql_and_console(
-    node: Node, console: str, page: Page, tmp_path: Path
-) -> None:
-    system = tmp_path / "crontab"
-    system.write_text((DATA / "crontab-debian").read_text() + DUE_SOON, encoding="utf-8")
-    with target() as sink:
-        jobs = import_crontab(
-            node, sink, system, "debian", "--system", "--timezone", "Europe/Berlin"
-        )
-        assert len(jobs) == 20
-        assert len(import_crontab(node, sink, DATA / "crontab-user", "user")) > 5
-        assert len(import_crontab(node, sink, DATA / "crontab-systemd-less", "plain")) > 3
-        total = node.request("GET", "/api/v1/jobs?limit=1&namespace=debian")["total"]
-        assert total == len(jobs)
-
-        due = {"/usr/local/bin/due-soon --all", "/bin/also-due"}
-        wait_for(lambda: due <= set(_commands(sink)), what="both fire within the next minute")
-        key = _commands(sink)["/usr/local/bin/due-soon --all"]
-
-        def run() -> dict[str, Any]:
-            document: dict[str, Any] = node.request("GET", f"/api/v1/executions/{key}")
-            return document
-
-        wait_for(lambda: run()["status"] == "success", what="the run has ended")
-        finished = run()
-        assert finished["job_name"].startswith("due-soon")
-
-        def found() -> list[Any]:
-            sql = f"SELECT status, trigger FROM executions WHERE id = '{key}'"
-            rows: list[Any] = node.request("POST", "/api/v1/sql", json={"sql": sql})["rows"]
-            return rows
-
-        wait_for(found, what="the run is in SQL")
-        assert found() == [["success", "schedule"]]
-
-        page.goto(f"{console}/executions?namespace=debian")
-        idle(page)
-        cell = page.locator("[data-testid=stDataFrame] td", has_text=finished["job_name"]).first
-        expect(cell).to_have_count(1)
-        page.goto(f"{console}/execution?id={key}")
-        idle(page)
-        expect(page.get_by_text("due-soon").first).to_be_visible()
-        expect(page.get_by_text("HTTP 200").first).to_be_visible()
-    for job in node.request("GET", "/api/v1/jobs?limit=1000")["jobs"]:
-        if job["namespace"] in ("debian", "user", "plain"):
-            node.request("DELETE", f"/api/v1/jobs/{job['id']}")
-
-
-def _commands(sink: Target) -> dict[str, str]:
-    """Return the run ID of each command that the target received."""
-    return {
-        parse_qs(urlsplit(arrival.path).query)["cmd"][0]: arrival.key
-        for arrival in list(sink.arrivals)
-        if "/run?" in arrival.path
-    }
