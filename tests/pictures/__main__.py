@@ -81,8 +81,8 @@ def capture_normal_operation(camera: Camera, node: Node) -> None:
     """Take the screenshots of the demo and the shop in normal operation."""
     camera.take("jobs", "jobs")
     camera.take("resources", "resources?id=namespace/shop")
-    camera.take("import-crontab", "import_crontab", paste_crontab)
-    camera.take("import-history", "import_history", upload_history)
+    camera.take("import-crontab", "import_wizard", paste_crontab)
+    camera.take("import-history", "import_wizard", upload_history)
     camera.take("pauses", "pauses", height=760)
     camera.take("calendars", "calendars?calendar_name=munich")
     camera.take("herd", "schedules?schedules_view=Crowded+minutes&schedules_off=true")
@@ -160,7 +160,7 @@ def finding(node: Node, job: str) -> str:
 
 def paste_crontab(page: Page) -> None:
     page.get_by_label("Or paste it").fill(CRONTAB)
-    page.get_by_text("the node", exact=True).click()
+    page.keyboard.press("Control+Enter")
     idle(page)
 
 

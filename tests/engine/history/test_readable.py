@@ -37,7 +37,7 @@ TEXTS = {
 }
 VALUES = (
     dict.fromkeys(TEXTS, "text")
-    | {name: ["text"] for name in ("ids", "job_ids", "jobs", "keys")}
+    | {name: ["text"] for name in ("ids", "job_ids", "jobs", "keys", "triggers")}
     | {"marks": [1], "tags": "{}", "pointer": "/team", "excluded": "^paused"}
 )
 """Parameters that are neither numbers nor cast to a list."""

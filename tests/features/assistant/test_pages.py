@@ -120,9 +120,9 @@ def test_question_fills_the_sql_editor_without_running_it(
     module_pages: Pages, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     # The table browser would start a sandbox process.
-    monkeypatch.setattr("pages.sql.sql._table_statistics", lambda _console: [])
+    monkeypatch.setattr("pages.sql.sql.table_browser", lambda _console: None)
     at = module_pages.open("sql.sql")
     text_input(at, "Ask in your own words").set_value("which jobs failed yesterday?").run()
-    assert at.text_area[0].value.startswith("-- which jobs failed yesterday?\nSELECT")
+    assert at.session_state["sql_text"].startswith("-- which jobs failed yesterday?\nSELECT")
     assert not at.dataframe
     assert "Running" not in markdown(at)

@@ -132,8 +132,8 @@ def test_the_list_is_filtered_and_links_to_dedicated_pages(
     assert "robot (1)" in unescaped_texts(at)
     at.text_input(key="resources_filter").set_value("nothing").run(timeout=30)
     assert len(at.dataframe[0].value) == 0
-    press(at, "Open the Alerts page")
-    assert module_pages.went == [("notifications", {})]
+    press(at, "Open the On-call page")
+    assert module_pages.went == [("on_call", {})]
 
 
 def test_a_job_links_to_its_triggers_and_to_a_new_trigger(module_pages: Pages) -> None:
