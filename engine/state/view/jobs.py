@@ -84,9 +84,11 @@ class JobView(BaseView):
 
     def count_failing(self) -> int:
         """Return the number of failing jobs; see `is_failing`."""
-        last_runs = self._state.last_runs
+        state = self._state
         return sum(
-            is_failing(job, last_runs.get(job.id)) for job in list(self._state.jobs.values())
+            is_failing(job, last)
+            for key, last in list(state.last_runs.items())
+            if last.failures and (job := state.jobs.get(key))
         )
 
     def count_jobs(self) -> tuple[int, int]:
