@@ -31,7 +31,7 @@ def namespace_switcher(console: Console) -> None:
             chosen = st.query_params.pop(name)
             st.session_state[NAMESPACE_KEY] = st.query_params[NAMESPACE_KEY] = chosen
     st.selectbox(
-        "Namespace",
+        "Filter by namespace",
         _namespaces(console),
         None,
         key=NAMESPACE_KEY,

@@ -135,7 +135,7 @@ def test_validation_error_is_shown_beside_its_field(console: str, page: Page) ->
     page.goto(f"{console}/editor")
     idle(page)
     fill(page, "Name", "no good name")
-    page.get_by_role("button", name="Save").click()
+    page.get_by_role("button", name=re.compile("Save(?! and run)")).click()
     expect(page.get_by_text("is not a name").first).to_be_visible()
     expect(page.get_by_label("Name", exact=True)).to_have_value("no good name")
 
@@ -195,7 +195,7 @@ def test_failure_count_links_to_the_failed_runs(
     page.wait_for_url("**/executions?executions_status=failed")
     idle(page)
     expect(page.get_by_role("combobox", name="Status")).to_have_value("failed")
-    expect(page.get_by_text(re.compile(r"page 1 · \d+ in all"))).to_be_visible()
+    expect(page.get_by_text(re.compile(r"Page 1 · \d+ run"))).to_be_visible()
 
 
 def test_user_installs_and_upgrades_a_template(node: Node, console: str, page: Page) -> None:

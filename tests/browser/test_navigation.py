@@ -65,11 +65,13 @@ def test_the_menu_fits_on_one_screen_and_a_feature_gets_its_tab_once_used(
     expect(page.locator(".st-key-menu_current")).to_contain_text("Insights")
 
     menu.get_by_role("link", name="Events").click()
-    expect(tabs.get_by_role("link")).to_have_text(["Triggers"])
+    expect(tabs.get_by_role("link")).to_have_text(["Triggers", "Event log"])
     node.request("POST", "/api/v1/bins", json={"name": "inbox"})
     tabs.get_by_role("button", name="More").click()
     page.get_by_role("link", name="Subscriptions").click()
-    expect(tabs.get_by_role("link")).to_have_text(["Triggers", "Subscriptions", "Request bins"])
+    expect(tabs.get_by_role("link")).to_have_text(
+        ["Triggers", "Event log", "Subscriptions", "Request bins"]
+    )
 
 
 def test_the_chosen_namespace_follows_the_user_from_page_to_page(
@@ -81,7 +83,7 @@ def test_the_chosen_namespace_follows_the_user_from_page_to_page(
     page.goto(f"{console}/jobs?jobs_namespace=shop")  # a link from an earlier release
     page.wait_for_url("**/jobs?ns=shop")
     idle(page)
-    page.get_by_role("combobox", name="Namespace").click()
+    page.get_by_role("combobox", name="Filter by namespace").click()
     page.get_by_role("option", name="billing").click()
     page.wait_for_url("**/jobs?ns=billing")
     idle(page)

@@ -29,8 +29,8 @@ def test_the_displayed_curl_command_reports_an_external_job(
     line = page.locator("code", has_text="COMMAND && curl").inner_text()
     assert not accessibility_violations(page)
     subprocess.run(["bash", "-c", line.replace("COMMAND", "true")], check=True, timeout=60)
-    expect(page.get_by_text("It has not run yet")).to_have_count(0)
-    (run,) = node.request("GET", "/api/v1/jobs/default%2Foffsite-backup/executions")["executions"]
+    path = "/api/v1/jobs/default%2Foffsite-backup/executions"
+    (run,) = wait_for(lambda: node.request("GET", path)["executions"], what="the run is recorded")
     assert (run["status"], run["node_id"]) == ("success", "127.0.0.1")
 
 

@@ -58,17 +58,17 @@ def test_palette_reports_no_results_and_closes_on_escape(console: str, page: Pag
     page.goto(console)
     idle(page)
     page.get_by_role("button", name="Search").click()
-    page.get_by_role("combobox").fill("no such thing")
+    page.get_by_role("combobox", name="Search").fill("no such thing")
     expect(page.get_by_text("Nothing found")).to_be_visible()
     page.keyboard.press("Escape")
-    expect(page.get_by_role("combobox")).not_to_be_visible()
+    expect(page.get_by_role("combobox", name="Search")).not_to_be_visible()
 
 
 def test_inferred_filter_can_be_removed(console: str, page: Page, failed: str) -> None:
     page.goto(console)
     idle(page)
     page.get_by_role("button", name="Search").click()
-    box = page.get_by_role("combobox")
+    box = page.get_by_role("combobox", name="Search")
     box.fill("paused hourly export")
     expect(page.get_by_role("button", name="Without paused")).to_be_visible()
     expect(page.get_by_role("option", name="nightly-export")).to_have_count(0)

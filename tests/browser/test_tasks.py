@@ -60,8 +60,8 @@ class User:
         self._clicks += 1
 
     def type(self, label, text):
-        self.page.get_by_label(label, exact=True).wait_for()
         idle(self.page)
+        expect(self.page.get_by_label(label, exact=True)).to_have_count(1)
         fill(self.page, label, text)
 
     def upload(self, file, text):
@@ -158,7 +158,7 @@ def test_find_out_why_a_run_failed_and_run_it_again(user: User, node: Node) -> N
     failed = run(node, "dump")["id"]
     with user.task(clicks=5) as page:
         expect(page.locator(".st-key-card_attention")).to_contain_text("ERROR: disk full")
-        user.click("link", "default/dump")
+        user.click_on(page.get_by_role("link", name="default/dump"))
         page.wait_for_url(f"**/execution?id={failed}")
         expect(page.get_by_text("ERROR: disk full").last).to_be_in_viewport()
         user.click("button", "Run again")
