@@ -31,6 +31,7 @@ CLIENTS_MAX = 500
 TOKEN = "_token"  # a session state key
 WHO = "_who"
 """Session state key for the current user's name and the scope of each permission."""
+_ZONE_KEY = "zone"
 _FLASH = "_flash"
 _INTENT = "_intent_"
 _SHOWN = "_shown"
@@ -93,7 +94,7 @@ class Console:
             "Time zone",
             CLOCKS,
             default="mine",
-            key="zone",
+            key=_ZONE_KEY,
             bind="query-params",
             required=True,
             help="Show times in your time zone, in each job's own time zone, or in UTC",
@@ -130,6 +131,8 @@ class Console:
 
     def go(self, page: str, **params: str) -> None:
         """Switch to another page, with its parameters in the URL."""
+        for name in (NAMESPACE_KEY, _ZONE_KEY):  # Streamlit keeps these, and refuses to set them
+            params.pop(name, None)
         st.switch_page(self._pages[page], query_params=params)
 
     def link(self, label: str, page: str, **params: str) -> None:

@@ -92,3 +92,10 @@ def test_the_chosen_namespace_follows_the_user_from_page_to_page(
         [re.compile("billing-report")]
     )
     assert page.url.endswith("?ns=billing")
+    idle(page)
+    page.get_by_role("button", name="New job").click()
+    expect(page.get_by_label("Namespace", exact=True)).to_have_value("billing")
+    idle(page)
+    page.go_back()
+    expect(page.locator(".st-key-card_up_next").get_by_role("row")).to_have_count(1)
+    assert page.url.endswith("/?ns=billing")
