@@ -115,7 +115,7 @@ def _filters(console: Console, namespace: str) -> dict[str, Any] | None:
                 width=165,
             )
             for end, label, placeholder in (
-                ("since", "Since", "yesterday 02:00"),
+                ("since", "Since", "any time"),
                 ("until", "Until", "now"),
             )
         ]

@@ -96,7 +96,7 @@ def _live(console: Console, window: str) -> None:
         unreachable(error)
         return
     _feature_links(console)
-    _cards(console, data, window)
+    _cards(console, data, window, now)
     left, right = st.columns([2.2, 1])
     with left:
         _executions(console, board, window)
@@ -114,7 +114,9 @@ def _live(console: Console, window: str) -> None:
 def _executions(console: Console, board: types.Timeline, window: str) -> None:
     """Show recent runs with one lane per job. A bar for many runs opens the timeline."""
     lanes, total = len(board["lanes"]), board["lanes_total"]
-    lanes_note = f"{lanes} of {total} jobs, those with failures first · " if total > lanes else ""
+    lanes_note = (
+        f"{lanes} of the {total} jobs with runs, failures first · " if total > lanes else ""
+    )
     with card("Runs", f"{lanes_note}last {window} · click a bar to open it", key="timeline"):
         if not lanes:
             st.caption("Nothing ran in this window.")
@@ -139,7 +141,7 @@ def _executions(console: Console, board: types.Timeline, window: str) -> None:
             )
 
 
-def _cards(console: Console, data: types.Overview, window: str) -> None:
+def _cards(console: Console, data: types.Overview, window: str, now: datetime) -> None:
     """Show the five key metrics, each with a link to its details."""
     series = charts.trim_leading_empty_buckets(data["series"])
     counts, lateness = data["counts"], data["lateness_ms"]
@@ -152,7 +154,10 @@ def _cards(console: Console, data: types.Overview, window: str) -> None:
             color="red" if counts["failed"] else "gray",
             bars=[bucket["failed"] for bucket in series],
         )
-        console.link("Failed runs", "executions", executions_status="failed")
+        since = clock((now - SPANS[window]).isoformat(), console.zone)
+        console.link(
+            "Failed runs", "executions", executions_status="failed", executions_since=since
+        )
     with row[1], _number("runs"):
         _metric(
             "Runs / min",
@@ -241,6 +246,13 @@ def _up_next(data: types.Overview, now: datetime) -> None:
         if not data["up_next"]:
             st.caption("No enabled job has an upcoming run.")
             return
-        rows = {row["job_name"]: ago(row["next_run"], now) for row in data["up_next"][:ROWS_MAX]}
+        rows = {
+            plain(f"{row['namespace']}/{row['job_name']}"): _time_until(row["next_run"], now)
+            for row in data["up_next"][:ROWS_MAX]
+        }
         alt_text = f"The next {counted(len(rows), 'job')} to run, and the time until each starts"
         st.table(rows, border="horizontal", alt=alt_text)
+
+
+def _time_until(next_run: str, now: datetime) -> str:
+    return ago(next_run, now) if datetime.fromisoformat(next_run) > now else "now"

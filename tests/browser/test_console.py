@@ -192,7 +192,7 @@ def test_failure_count_links_to_the_failed_runs(
     page.goto(console)
     idle(page)
     page.get_by_role("link", name="Failed runs").click()
-    page.wait_for_url("**/executions?executions_status=failed")
+    page.wait_for_url("**/executions?executions_status=failed&*")
     idle(page)
     expect(page.get_by_role("combobox", name="Status")).to_have_value("failed")
     expect(page.get_by_text(re.compile(r"Page 1 · \d+ run"))).to_be_visible()

@@ -61,7 +61,15 @@ def test_overview_merges_runs_on_one_axis_and_links_to_details(node: PageNode) -
     assert dict(overview.query_params) == {"window": "24h", "timeline": "false"}
     for label in LINKS:
         node.pages.come_back(press(app, label))
+    assert node.pages.went[0][1].pop("executions_since")
     assert node.pages.went == list(LINKS.values())
+
+
+def test_up_next_tells_apart_jobs_of_the_same_name(node: PageNode) -> None:
+    for namespace in ("billing", "shop"):
+        node.create_job("report", namespace=namespace, enabled=True)
+    (table,) = node.pages.open("overview.overview").table
+    assert len(table.value) == 2
 
 
 def test_failing_job_needs_attention_until_it_succeeds(
