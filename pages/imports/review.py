@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
 import pandas as pd
@@ -31,6 +31,10 @@ LISTED: Final = 12
 """The most job links, and the most errors, that the result shows."""
 _PREVIEW: Final = "_import_preview"
 _RESULT: Final = "_import_result"
+CELL_CHARS_MAX: Final = 50
+NOTES_VISIBLE: Final = 6
+NOTES_MAX: Final = 200
+NOTES_HEIGHT_PX: Final = 280
 
 
 def review(
@@ -116,8 +120,27 @@ def _show_items(preview: Preview, summary: str) -> None:
             "notes": st.column_config.TextColumn(width="large"),
         },
     )
+    _show_long_notes(preview.columns)
     for remark in preview.remarks:
         st.caption(f":material/info: {plain(remark)}")
+
+
+def _show_long_notes(columns: Mapping[str, Sequence[object]]) -> None:
+    """Repeat the notes that are too long for a table cell, which cuts them off."""
+    if "line" in columns:
+        subjects = [f"Line {number}" for number in columns["line"]]
+    else:
+        subjects = [str(name) for name in columns["name in the source"]]
+    notes = [
+        f"- **{plain(subject)}:** {plain(note)}"
+        for subject, note in zip(subjects, map(str, columns["notes"]), strict=True)
+        if len(note) > CELL_CHARS_MAX
+    ]
+    if notes:
+        with st.container(height=NOTES_HEIGHT_PX if len(notes) > NOTES_VISIBLE else "content"):
+            st.markdown("\n".join(notes[:NOTES_MAX]))
+            if len(notes) > NOTES_MAX:
+                st.caption("For the other notes, double-click their cells in the table.")
 
 
 def _warn_about_commands(console: Console, options: JobOptions, count: int) -> None:

@@ -47,8 +47,8 @@ def alert_channels_card(console: Console, draft: Draft) -> list[str] | None:
         )
         if all((rule["namespace"], rule["name"]) != ("default", "default") for rule in rules):
             st.caption(
-                "Channels are notified about all jobs, because there is no alert rule named "
-                "default."
+                "You can leave this empty: until you create an alert rule named default, every "
+                "job also alerts the channels of its namespace and of the namespace default."
             )
         elif chosen:
             st.caption("These channels replace those of the rule named default for this job.")

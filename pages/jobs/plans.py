@@ -38,8 +38,8 @@ def show_plan(plan: types.JobPlan, *, can_run: bool = True) -> None:
         st.markdown(f":red-badge[:material/gavel: {plain(message)}]")
     if not plan["violations"]:
         for problem in plan["against"]:
-            field = f" ({problem['field']})" if problem["field"] else ""
-            st.caption(plain(f"Still to resolve{field}: {problem['reason']}"))
+            field = problem["field"].replace("webhook.url", "the URL")
+            st.caption(plain(f"Cannot be saved yet: {field} {problem['reason']}"))
 
 
 def show_times(plan: types.JobPlan, zone: str) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from textwrap import shorten
 from threading import Thread
 from typing import TYPE_CHECKING, Any, Final
 
@@ -291,7 +292,7 @@ def _recent() -> None:
     if recent:
         with card("Recent queries", key="recent"):
             for index, text in enumerate(recent):
-                label = " ".join(text.split())[:30]
+                label = shorten(text, 60, placeholder=" …")
                 st.button(
                     plain(label),
                     key=f"recent_{index}",

@@ -17,7 +17,7 @@ variables:
   db_schema: {title: Schema, default: public, pattern: "[A-Za-z_][A-Za-z0-9_]*"}
   function: {title: Function, required: true, example: refresh_sales, pattern: "[A-Za-z_][A-Za-z0-9_]*"}
   batch: {type: integer, title: Argument batch, default: 1000, min: 1, max: 1000000}
-  patience: {type: duration, title: Patience, default: 5m, min: 1s, max: 6h}
+  patience: {type: duration, title: Timeout, default: 5m, min: 1s, max: 6h}
   schedule: {type: cron, title: Schedule, default: "*/15 * * * *"}
   timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
 job:
@@ -51,7 +51,7 @@ variables:
   db_schema: {title: Schema, default: public, pattern: "[A-Za-z_][A-Za-z0-9_]*"}
   function: {title: Function, required: true, example: refresh_sales, pattern: "[A-Za-z_][A-Za-z0-9_]*"}
   batch: {type: integer, title: Argument batch, default: 1000, min: 1, max: 1000000}
-  patience: {type: duration, title: Patience, default: 5m, min: 1s, max: 6h}
+  patience: {type: duration, title: Timeout, default: 5m, min: 1s, max: 6h}
   schedule: {type: cron, title: Schedule, default: "*/15 * * * *"}
   timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
 job:

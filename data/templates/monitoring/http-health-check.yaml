@@ -10,7 +10,7 @@ tags: [http, uptime]
 documentation: https://developer.mozilla.org/en-US/docs/Web/HTTP/Status
 variables:
   endpoint_url: {type: url, title: Address, required: true, example: "https://www.example.org/healthz"}
-  patience: {type: duration, title: Patience, default: 5s, min: 100ms, max: 5m}
+  patience: {type: duration, title: Timeout, default: 5s, min: 100ms, max: 5m}
   tries: {type: integer, title: Tries before it counts as failed, default: 2, min: 1, max: 10}
   schedule: {type: cron, title: Schedule, default: "*/2 * * * *"}
   timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}

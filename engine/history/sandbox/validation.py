@@ -167,7 +167,7 @@ class _SyntaxValidator:
             table_names = ", ".join(sorted(self._published))
             raise sql_error(
                 f"the query reads {node.get('table_name')!r}, which is not published",
-                f"{table_names}",
+                "runs are in the table executions" if name == "runs" else table_names,
             )
 
     def _check_table_function(self, function: dict[str, Any]) -> None:
