@@ -20,6 +20,16 @@ def takes_change(execution: Mapping[str, Any]) -> bool:
     return is_call(execution) or (execution.get("request") or {}).get("options") is not None
 
 
+def is_workflow_run(execution: Mapping[str, Any]) -> bool:
+    """Return whether a run belongs to a workflow, and so sends no request of its own."""
+    return str((execution.get("request") or {}).get("url", "")).startswith("workflow:")
+
+
+def is_heartbeat_run(execution: Mapping[str, Any]) -> bool:
+    """Return whether a run belongs to a heartbeat job, which Chronos cannot start."""
+    return (execution.get("request") or {}).get("method") == "PING"
+
+
 def runs_a_command(execution: Mapping[str, Any]) -> bool:
     """Return whether a run executes a shell command."""
     return (execution.get("request") or {}).get("method") == _COMMAND_METHOD

@@ -60,7 +60,7 @@ class _DayPhrase(NamedTuple):
     ending: str
 
 
-def explain(timing: Timing, key: str = "") -> str:
+def explain(timing: Timing, key: str = "", *, with_offset: bool = True) -> str:
     """Return one sentence, without a full stop, that says when a schedule fires.
 
     >>> explain(Timing(text="25 2 * * 1-5", timezone="Europe/Berlin"))
@@ -69,6 +69,8 @@ def explain(timing: Timing, key: str = "") -> str:
     Args:
         timing: the schedule as the user wrote it.
         key: the job's id, if there is one. Values derived from it, such as `H`, are shown resolved.
+        with_offset: whether to say where in its interval an `@every` schedule fires. This does
+            not apply to a heartbeat job, whose pings decide that.
 
     Raises:
         InvalidDocument: the schedule is invalid, as in `schedule_of`.
@@ -82,7 +84,8 @@ def explain(timing: Timing, key: str = "") -> str:
         assert isinstance(schedule, BoundedSchedule)
         schedule = schedule.schedule
     if isinstance(schedule, Every):
-        sentence = f"Every {_period(schedule.period_us)}{_phase(schedule, key)}"
+        offset = _phase(schedule, key) if with_offset else ""
+        sentence = f"Every {_period(schedule.period_us)}{offset}"
     elif isinstance(schedule, Once):
         moment = to_datetime(schedule.at)
         sentence = f"Once, on {moment:%Y-%m-%d} at {moment:%H:%M:%S} UTC"

@@ -35,6 +35,8 @@ WHICH: Final[dict[Literal["undone", "skipped", "failed", "all"], str]] = {
     "all": "all scheduled times",
 }
 STATES: Final = {"running": "blue", "done": "green", "cancelled": "gray"}
+MISSED_PING: Final = "missed: no ping"
+"""The start of the reason for a heartbeat job's missed run, which cannot be backfilled."""
 
 
 def render(console: Console) -> None:
@@ -51,7 +53,11 @@ def render(console: Console) -> None:
 
 def _missed(console: Console) -> None:
     response = console.client.list_missed()
-    rows = [row for row in response["missed"] if console.namespace in ("", row["namespace"])]
+    rows = [
+        row
+        for row in response["missed"]
+        if console.namespace in ("", row["namespace"]) and not row["reason"].startswith(MISSED_PING)
+    ]
     caption = "last 7 days; select a row to backfill it"
     with card("Missed runs", caption, key="missed"):
         if not rows:
@@ -126,7 +132,7 @@ def _backfills(console: Console) -> None:
         table = pd.DataFrame(
             {
                 "state": [[row["state"]] for row in rows],
-                "job": [row["job_name"] for row in rows],
+                "job": [row["job_name"] or "(deleted job)" for row in rows],
                 "started": [row["begun"] / max(1, row["total"]) for row in rows],
                 "runs": [row["total"] for row in rows],
                 "failed": [row["failed"] for row in rows],
@@ -148,7 +154,10 @@ def _backfills(console: Console) -> None:
                 ),
                 "started": st.column_config.ProgressColumn(format="percent"),
                 "job": link_column(
-                    console, "job", [row["job_id"] for row in rows], key="backfills"
+                    console,
+                    "job",
+                    [row["job_name"] and row["job_id"] for row in rows],
+                    key="backfills",
                 ),
             },
         )

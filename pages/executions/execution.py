@@ -10,7 +10,7 @@ import streamlit as st
 
 from analytics.charts.units import duration
 from app.client.errors import ApiError, Unreachable
-from app.client.run_summary import progress_words, takes_change
+from app.client.run_summary import is_heartbeat_run, is_workflow_run, progress_words, takes_change
 from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.comments import comments
@@ -65,7 +65,7 @@ def render(console: Console) -> None:
                 f":material/upload_file: Imported under the label {plain(label)}. This run "
                 "happened in another system, so its attempts and request are not available."
             )
-        elif execution.get("request"):
+        elif execution.get("request") and not is_heartbeat_run(execution):
             with st.expander("Request"):
                 st.code(json.dumps(execution["request"], indent=2), language="json")
                 st.caption("Secrets are redacted.")
@@ -99,13 +99,14 @@ def _stage(execution: types.ExecutionDetail) -> tuple[str, int, int]:
 
 def _actions(console: Console, execution: types.ExecutionDetail) -> None:
     identity = execution["id"]
-    request = execution["request"]
-    is_workflow = request and request.get("url", "").startswith("workflow:")
-    if is_workflow and st.button("Steps", icon=":material/account_tree:", key="open_steps"):
+    if is_workflow_run(execution) and st.button(
+        "Steps", icon=":material/account_tree:", key="open_steps"
+    ):
         console.go("workflow", id=execution["job_id"], run=identity)
     if st.button("Job", icon=":material/work:", key="open_job"):
         console.go("job", id=execution["job_id"])
-    if st.button("Replay", icon=":material/slow_motion_video:", key="open_replay"):
+    has_steps = not (is_workflow_run(execution) or is_heartbeat_run(execution))
+    if has_steps and st.button("Replay", icon=":material/slow_motion_video:", key="open_replay"):
         step = 0 if execution["status"] in ("success", *OPEN) else _failing_step(console, identity)
         console.go("replay", id=identity, **({"step": str(step)} if step else {}))
     if trace := execution.get("trace_url"):  # nodes of earlier releases do not report traces
@@ -123,7 +124,7 @@ def _actions(console: Console, execution: types.ExecutionDetail) -> None:
             ":material/stop_circle:",
         )
         return
-    if not console.may("execution:replay", namespace):
+    if is_heartbeat_run(execution) or not console.may("execution:replay", namespace):
         return
     if takes_change(execution) and st.button(
         "Rerun with changes", icon=":material/edit:", key="again_changed"

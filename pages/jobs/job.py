@@ -156,7 +156,8 @@ def _confirm_delete(console: Console, job: types.Job) -> None:
 
 
 def _versions(console: Console, job: types.Job) -> None:
-    canary_form(console, job)
+    if protocol_of(job) != "heartbeat":
+        canary_form(console, job)
     versions = console.client.jobs.list_versions(job["id"])["versions"]
     number = earlier_version(
         versions, _version_lines, key="job", zone=console.zone_of(job), language="yaml"

@@ -90,6 +90,15 @@ def _next_run(console: Console, job: types.Job, *, can_run: bool) -> None:
         if not can_run:
             st.markdown("None until the job can run.")
             return
+        if (
+            protocol_of(job) == "heartbeat"
+            and job["schedule"].startswith("@every")
+            and job["next_run"]
+        ):
+            due = job["next_run"]  # each ping moves it, so later times are not known yet
+            st.markdown(f"**{clock(due, zone)}** :blue-badge[{ago(due, _now())}]")
+            st.caption("The next ping is expected at this time.")
+            return
         schedule = console.client.jobs.next_fires(job["id"], count=NEXT_RUNS)
         if not schedule["enabled"]:
             st.markdown("None: the job is disabled.")

@@ -12,6 +12,7 @@ from app.console.session import Console
 from app.console.widgets.changes import redraw_on_changes
 from app.console.widgets.format import cause, clock, counted
 from app.console.widgets.rows import linked_table
+from pages.jobs.definition import protocol_of
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -49,7 +50,7 @@ def runs_tab(console: Console, job: types.Job) -> None:
             "Status", STATUSES, key="job_status", bind="query-params", label_visibility="collapsed"
         )
         st.space("stretch")
-        if console.may("backfill:create", job["namespace"]):
+        if protocol_of(job) != "heartbeat" and console.may("backfill:create", job["namespace"]):
             console.link("Start a backfill", "catch_up", job=f"{job['namespace']}/{job['name']}")
     page = latest_runs(console, job, [status] if status else None)
     if rows := page["executions"]:
@@ -80,6 +81,7 @@ def _table(console: Console, job: types.Job, rows: list[types.Execution]) -> Non
         [row["id"] for row in rows],
         key=f"job_history_{job['id']}",
         height="content",
+        placeholder="–",
         alt=f"The latest {counted(len(rows), 'run')} of {job['name']}",
         column_config={
             "status": st.column_config.MultiselectColumn(options=STATUSES, color=COLORS)

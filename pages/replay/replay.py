@@ -9,6 +9,7 @@ import streamlit as st
 from streamlit.runtime.uploaded_file_manager import UploadedFile
 
 from app.client.errors import ApiError, Unreachable
+from app.client.run_summary import is_heartbeat_run, is_workflow_run
 from app.console.page import Page
 from app.console.session import Console, show_error
 from app.console.widgets.layout import card, empty_state, header, unreachable
@@ -77,13 +78,21 @@ def _open_latest(console: Console) -> str:
             status=statuses, namespace=console.namespace or None, limit=SEARCHED_RUNS
         ).first()
         for run in page["executions"]:
-            if run["attempts"] and run.get("job_version") != 0:  # imported runs have no steps
+            if _has_steps(run):
                 state = cursor_state_for(run["id"])
                 state.unlinked = True
                 if STEP not in st.query_params:
                     state.go_on(failing_step(console.client, run["id"]))
                 return run["id"]
     return ""
+
+
+def _has_steps(run: types.Execution) -> bool:
+    """Return whether Chronos itself sent a request for a run, and so recorded its steps."""
+    is_imported = run.get("job_version") == 0
+    return bool(run["attempts"]) and not (
+        is_imported or is_workflow_run(run) or is_heartbeat_run(run)
+    )
 
 
 def _replay(walk: ReplayNavigator) -> Mapping[str, Any]:

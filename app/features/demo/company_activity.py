@@ -75,7 +75,6 @@ class CompanyActivity:
         await self._report_old_statements()
         await self._backfill_workflow()
         await self._resume_workflow()
-        # Last, because Replay opens the latest failed run, and cannot step through a workflow.
         await self._run_once(RATES)
 
     async def finish(self) -> None:

@@ -55,5 +55,5 @@ def add_recent_runs(
             }
         )
     for job, entry in zip(jobs, listed, strict=True):
-        entry["words"] = explain(job.spec.timing, job.id)
+        entry["words"] = explain(job.spec.timing, job.id, with_offset=not job.spec.runs_elsewhere)
         entry["recent_runs"] = runs[job.id]

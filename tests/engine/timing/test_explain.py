@@ -68,6 +68,10 @@ def test_per_job_offsets_are_described() -> None:
     )
 
 
+def test_the_offset_can_be_left_out() -> None:
+    assert explain(Timing(text="@every 1h"), "job_1", with_offset=False) == "Every hour"
+
+
 def test_an_offset_of_one_unit_keeps_its_number() -> None:
     timing = Timing(text="@every 2s")
     descriptions = {explain(timing, f"job_{number}") for number in range(20)}

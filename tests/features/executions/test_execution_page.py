@@ -170,6 +170,23 @@ def test_run_again_sends_only_what_was_changed_and_shows_the_differences(node: P
     assert f"- {URL}\n+ {URL}/other" in texts(show(node, replay["id"]))
 
 
+def test_a_heartbeat_run_cannot_be_run_again(node: PageNode) -> None:
+    run = node.finished_run(node.create_job("pinged"))
+    ping = {"request": {"url": "", "method": "PING", "headers": {}, "body": ""}}
+    with node.overriding(
+        "GET", f"executions/{run}", answer(node.client.executions.read(run) | ping)
+    ):
+        assert "Run again" not in buttons(show(node, run))
+
+
+def test_replay_does_not_open_a_workflow_run_by_default(node: PageNode) -> None:
+    run = node.client.executions.read(node.finished_run(node.create_job("flow")))
+    run["request"] = {"url": "workflow:2", "method": "STEPS", "headers": {}, "body": ""}
+    listed = {"executions": [run], "total": 1, "next_cursor": None}
+    with node.overriding("GET", "executions", answer(listed)):
+        assert "No run to replay yet" in texts(node.pages.open("replay.replay"))
+
+
 def test_report_run_cannot_be_replayed_with_changes(node: PageNode) -> None:
     job = node.create_job("report", dispatch={"type": "report", "report": {"kind": "weekly"}})
     run = node.finished_run(job)

@@ -242,3 +242,19 @@ def test_pauses_and_backfills_are_filtered_by_namespace(node: PageNode) -> None:
     for page in ("pauses.pauses", "backfills.catch_up"):
         assert listed(node.pages.open(page, ns="east")) == ["east/held"]
     assert node.pages.open(page, job="west/held").selectbox(key="backfill_job").value == "west/held"
+
+
+def test_a_missed_ping_is_not_offered_for_backfilling(node: PageNode) -> None:
+    missed = [{"namespace": "default", "reason": "missed: no ping came within 30m"}]
+    with node.overriding("GET", "missed", answer({"missed": missed, "fires": 1, "more": False})):
+        assert "None. A run is missed if" in texts(node.pages.open("backfills.catch_up"))
+
+
+def test_an_interval_heartbeat_shows_its_next_ping_and_no_offset(node: PageNode) -> None:
+    heartbeat = {"type": "heartbeat", "heartbeat": {}}
+    job = node.create_job("pinged", schedule="@every 24h", dispatch=heartbeat, enabled=True)
+    table = node.pages.open("jobs.jobs", jobs_q="pinged").dataframe[0].value
+    assert table["schedule"].tolist() == ["Every 24 hours"]
+    shown = texts(node.pages.open("jobs.job", id=job["id"]))
+    assert "The next ping is expected" in shown
+    assert "offset" not in shown
