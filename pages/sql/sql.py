@@ -85,11 +85,15 @@ def _editor_tab(console: Console, saved: Mapping[str, types.Query]) -> None:
 
 
 def _fill(query: types.Query | None) -> None:
-    """Fill the editor from the saved query or the SQL in the URL, if it is new."""
+    """Fill the editor from the saved query or the SQL in the URL, if it is new.
+
+    A saved query is also run. SQL from the URL is not, since anyone can write such a link.
+    """
+    linked = st.query_params.get(LINK)
     if query and st.session_state.get(FILLED_WITH) != query["name"]:
         st.session_state[FILLED_WITH] = query["name"]
         st.session_state[TEXT] = query["sql"]
-    linked = st.query_params.get(LINK)
+        st.session_state[library.RUN_NOW] = not linked
     if linked and st.session_state.get(LINKED) != linked:
         st.session_state[LINKED] = st.session_state[TEXT] = linked
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from app.features.sql.saved_queries import built_in_queries
 from pages.sql.library import SAMPLES
+from pages.sql.sql import REQUEST
 from tests.kit.cluster import wait_for
 from tests.kit.fixtures.pages import Pages
 from tests.kit.page_node import buttons, press, texts
@@ -17,6 +18,14 @@ def test_a_sample_query_runs_with_one_click(module_pages: Pages) -> None:
     wait_for(lambda: "Cancel" not in buttons(at.run()), what="the query has ended")
     assert "No rows match" in texts(at)
     assert at.query_params["query"] == "runs-per-day"
+
+
+def test_a_link_runs_a_saved_query_but_not_its_own_sql(module_pages: Pages) -> None:
+    assert REQUEST in module_pages.open("sql.sql", query="runs-per-day").session_state
+    for saved in ({}, {"query": "runs-per-day"}):
+        at = module_pages.open("sql.sql", sql="SELECT 1", **saved)
+        assert at.session_state["sql_text"] == "SELECT 1"
+        assert REQUEST not in at.session_state
 
 
 def test_saved_queries_follow_the_namespace_and_open_in_the_editor(module_pages: Pages) -> None:
