@@ -11,6 +11,7 @@ import streamlit as st
 from app.console.session import Console
 from app.console.widgets.format import counted
 from app.console.widgets.layout import card, empty_state
+from app.console.widgets.rows import link_column
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -32,6 +33,7 @@ def owners(console: Console) -> None:
         return
     entries.sort(key=lambda entry: not entry["suspended_reason"])
     with card("Owners", counted(len(entries), "resource"), key="owners_list"):
+        jobs = [_job_name(entry["resource"]) for entry in entries]
         table = pd.DataFrame(
             {
                 "resource": entry["resource"],
@@ -41,8 +43,19 @@ def owners(console: Console) -> None:
             }
             for entry in entries
         )
-        st.dataframe(table, hide_index=True, alt="Resources, their owners and their permissions")
+        st.dataframe(
+            table,
+            hide_index=True,
+            alt="Resources, their owners and their permissions",
+            column_config={"resource": link_column(console, "job", jobs, key="owners")},
+        )
     _transfer_form(console, entries)
+
+
+def _job_name(resource: str) -> str:
+    """Return a job's or workflow's namespace/name, or "" for another kind of resource."""
+    kind, _, name = resource.partition("/")
+    return name if kind == "job" else ""
 
 
 def _transfer_form(console: Console, entries: list[types.OwnedResource]) -> None:

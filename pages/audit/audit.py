@@ -16,9 +16,10 @@ from app.console.page import Page
 from app.console.saving import save_resource
 from app.console.session import Console
 from app.console.widgets.differences import changed_lines
-from app.console.widgets.format import clock, counted, plain
+from app.console.widgets.format import clock, counted, localize_timestamps, plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.row_selection import url_row_selection
+from app.console.widgets.rows import link_column
 from app.features.audit.client import describe_protection, export_lines
 from engine.core.clock import SystemClock, to_datetime
 
@@ -54,7 +55,7 @@ def render(console: Console) -> None:
     with exporting:
         _export(console, filters)
     response = console.client.audit.list(**filters, limit=RECORDS_SHOWN).first()
-    left, right = st.columns([3, 2])
+    left, right = st.columns([7, 3])
     with left:
         if response["records"]:
             _records(console, response)
@@ -75,7 +76,7 @@ def render(console: Console) -> None:
 
 def _filters(console: Console) -> dict[str, Any]:
     """Show the audit log filters, which are stored in the URL, and return their values."""
-    with st.container(horizontal=True, vertical_alignment="bottom"):
+    with st.container(horizontal=True):
         filters: dict[str, Any] = {
             "q": st.text_input("Search", key="audit_words", bind="query-params", width=150),
             "user_id": st.text_input("User", key="audit_who", bind="query-params", width=140),
@@ -146,6 +147,7 @@ def _records(console: Console, response: types.AuditRecords) -> None:
         }
     )
     ids = [record["id"] for record in records]
+    job_ids = [record["resource"] if record["resource_name"] else "" for record in records]
     total = counted(response["total"], "record")
     st.dataframe(
         table,
@@ -154,6 +156,7 @@ def _records(console: Console, response: types.AuditRecords) -> None:
         row_height=36,
         height="content" if len(records) < 15 else 620,
         alt=f"The latest {len(records)} of {total}",
+        column_config={"resource": link_column(console, "job", job_ids, key="audit_job")},
     )
     if response["total"] > len(records):
         st.caption(f"The latest {len(records)} of {total}")
@@ -204,7 +207,8 @@ def _proof(console: Console) -> None:
     state, status = console.client.audit.show_head(), console.client.audit.show_status()
     head = state["head"]
     with card("Integrity", counted(state["size"], "record"), key="proof"):
-        st.markdown(f"{VERDICTS[status['verified']]} {plain(status['reason'])}")
+        reason = localize_timestamps(status["reason"], console.zone)
+        st.markdown(f"{VERDICTS[status['verified']]} {plain(reason)}")
         if head is not None:
             st.markdown(
                 f"{head['size']:,} records signed at "

@@ -14,8 +14,10 @@ from app.console.saving import save_resource
 from app.console.session import Console, show_failure
 from app.console.widgets.format import clock, counted, plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header
+from app.console.widgets.rows import link_column
 from app.formats.document import parse, write_yaml
 from engine.core.errors import InvalidDocument
+from engine.model.kinds.policy import EXECUTION, JOB
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -69,7 +71,7 @@ def render(console: Console) -> None:
             "write your own, and preview its effect before you save it.",
             key="policies",
         )
-    left, right = st.columns([3, 2])
+    left, right = st.columns(2)
     with left:
         _editor(console, by_id, library)
     with right:
@@ -149,7 +151,8 @@ def _editor(
             st.session_state[PREVIEW_RESULT] = (text, preview)
         seen_of, preview = st.session_state.get(PREVIEW_RESULT, ("", None))
         if preview is not None and seen_of == text:
-            _show_preview(preview)
+            policy_type = (_document(text) or {}).get("type", JOB)
+            _show_preview(console, preview, of_jobs=policy_type in (JOB, EXECUTION))
 
 
 def _label(choice: str) -> str:
@@ -203,7 +206,7 @@ def _delete_button(console: Console, name: str) -> None:
     )
 
 
-def _show_preview(preview: types.PolicyPreview) -> None:
+def _show_preview(console: Console, preview: types.PolicyPreview, *, of_jobs: bool) -> None:
     """Show a policy's preview: its effect, warnings about its rules, and violations."""
     icon, color = (
         (":material/block:", "orange") if preview["denied"] else (":material/check:", "green")
@@ -232,7 +235,9 @@ def _show_preview(preview: types.PolicyPreview) -> None:
             }
         )
         text = f"The first {counted(len(preview['first']), 'resource')} that violate a rule"
-        st.dataframe(table, hide_index=True, key="policy_first", alt=text)
+        names = [resource["name"] for resource, _ in broken]
+        links = {"name": link_column(console, "job", names, key="policy_first")} if of_jobs else {}
+        st.dataframe(table, hide_index=True, key="policy_first", alt=text, column_config=links)
 
 
 def _short(value: Any) -> str:

@@ -54,6 +54,7 @@ def link_column(console: Console, page: str, ids: Sequence[str], *, key: str) ->
     """Return the configuration of a table column whose cells open `page` with their row's ID.
 
     It uses buttons, because Streamlit's link column opens a new browser tab with a new session.
+    A cell whose ID is empty opens nothing.
     """
     if chosen := st.session_state.pop(f"{key}_opened", None):
         console.go(page, id=chosen)
